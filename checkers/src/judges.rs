@@ -1,8 +1,13 @@
 //! Choice of the checker for an object and its promise.
 
-use tribunal_history::{Object, Promise, Value};
+use tribunal_history::{Nanos, Object, Promise, Value};
 
 use crate::accounting::{self, CounterBounds, NothingInvented, PnCounter, TotalQueue, UniqueIds};
+use crate::catalog::{CatalogOrder, Listings};
+use crate::converges::Converges;
+use crate::jobs::{DeadWorkers, WordCount};
+use crate::leased_locks::{Exclusive, Fenced};
+use crate::non_blocking::NonBlocking;
 use crate::{
     CausalConsistency, Checker, CommonLeader, Convergence, Counter, EndsWithin, FencedLock,
     FifoQueue, IdGenerator, Isolation, IsolationLevel, Linearizable, Log, MultiRegister,
@@ -15,6 +20,24 @@ pub fn judge_of(object: Object, promise: Promise) -> Option<Box<dyn Checker>> {
         return Some(Box::new(EndsWithin::new(limit)));
     }
     Some(match (promise, object) {
+        (
+            Promise::NonBlocking,
+            Object::Bank | Object::ShardedBank | Object::MultiRegister | Object::MultiList,
+        ) => Box::new(NonBlocking),
+        (Promise::Exclusive, Object::LeasedLock) => Box::new(Exclusive),
+        (Promise::Fenced, Object::LeasedLock) => Box::new(Fenced),
+        (Promise::ListedWithin(millis), Object::Catalog) => {
+            Box::new(Listings { limit: Nanos::from_millis(millis.into()) })
+        }
+        (Promise::Linearizable, Object::Catalog) => Box::new(CatalogOrder),
+        (Promise::ListedWithin(millis), Object::Jobs) => {
+            Box::new(DeadWorkers { limit: Nanos::from_millis(millis.into()) })
+        }
+        (Promise::ExactlyOnce, Object::Jobs) => Box::new(WordCount),
+        (
+            Promise::Convergent,
+            Object::PnCounter | Object::OrSet | Object::LwwRegister | Object::Members,
+        ) => Box::new(Converges(object)),
         (Promise::OnePerEpoch, _) => Box::new(OneLeader),
         (Promise::OneAtATime, _) => Box::new(OneAtATime::new(OneAtATime::LIVE_DELAY)),
         (Promise::Convergent, Object::Leader) => Box::new(CommonLeader),
@@ -55,7 +78,10 @@ pub fn judge_of(object: Object, promise: Promise) -> Option<Box<dyn Checker>> {
         (Promise::NothingInvented, Object::Counter) => Box::new(NothingInvented::sums()),
         (_, Object::MultiRegister) => Box::new(Isolation::rw_register(level_of(promise)?)),
         (_, Object::MultiList) => Box::new(Isolation::list_append(level_of(promise)?)),
-        (_, Object::Bank) => return bank(level_of(promise)?),
+        (_, Object::Bank) => return bank(accounting::Bank::new(), level_of(promise)?),
+        (_, Object::ShardedBank) => {
+            return bank(accounting::Bank::new().with_shards(), level_of(promise)?);
+        }
         _ => return None,
     })
 }
@@ -70,9 +96,9 @@ fn level_of(promise: Promise) -> Option<IsolationLevel> {
 }
 
 /// Checker of a bank. Only levels without lost updates and without read skew keep its total.
-fn bank(level: IsolationLevel) -> Option<Box<dyn Checker>> {
+fn bank(bank: accounting::Bank, level: IsolationLevel) -> Option<Box<dyn Checker>> {
     let accounts = Object::BANK_ACCOUNTS as i64;
-    let bank = accounting::Bank::new().accounts((0..accounts).map(Value::Int));
+    let bank = bank.accounts((0..accounts).map(Value::Int));
     let keeping = [IsolationLevel::SNAPSHOT_ISOLATION, IsolationLevel::REPEATABLE_READ];
     // A system that loses whole transfers still has the same money.
     let keeps_total = level == IsolationLevel::NOTHING_INVENTED
@@ -85,8 +111,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_object_except_a_leader_has_a_linearizability_checker() {
-        for object in Object::ALL.iter().filter(|it| **it != Object::Leader) {
+    fn objects_have_a_linearizability_checker() {
+        for object in Object::ALL
+            .iter()
+            .filter(|it| !it.is_eventual() && ![Object::LeasedLock, Object::Jobs].contains(it))
+        {
             assert!(judge_of(*object, Promise::Linearizable).is_some(), "{object}");
             assert!(judge_of(*object, Promise::EndsWithin(5)).is_some(), "{object}");
         }

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{FaultRecord, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Record};
+use tribunal_history::{
+    FaultRecord, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
+};
 
 /// Time after an outage in which nodes may still suspect each other: they must connect again, and
 /// the next heartbeat must arrive.
@@ -50,6 +52,20 @@ pub(crate) fn outside(span: Span, mut excluded: Vec<Span>) -> Vec<Span> {
 /// Total length of spans that do not overlap.
 pub(crate) fn length(spans: &[Span]) -> Nanos {
     spans.iter().fold(Nanos::ZERO, |sum, span| sum + span.until.since(span.from))
+}
+
+/// Times at which the timers of a leader may have begun again, in order: elections, and both ends
+/// of faults that left no majority.
+pub(crate) fn timer_restarts(record: &Record) -> Vec<Nanos> {
+    let elections = record.node_events.iter().filter_map(|event| match event {
+        NodeEvent::Note { time, note: Note::Role { role: Role::Leader, .. }, .. } => Some(*time),
+        _ => None,
+    });
+    let without_majority = record.faults.iter().filter(|fault| !fault.survivable);
+    let outages_of_majority = without_majority.flat_map(|fault| [fault.begun, fault.healed]);
+    let mut restarts: Vec<Nanos> = elections.chain(outages_of_majority.flatten()).collect();
+    restarts.sort_unstable();
+    restarts
 }
 
 /// Outages of nodes, and the faults of a run.

@@ -2,11 +2,14 @@
 
 use tribunal_history::Nanos;
 
-use crate::{Config, Core};
+use crate::{Config, Core, RequestBody};
 
 /// Core that the model checker can explore. The default methods are correct for every core; an
 /// implementation makes the search smaller or its output more readable.
 pub trait Explored: Core<Message: Sync, Record: Sync> + Sync {
+    /// Name of the timer that the bound `timeouts` counts.
+    const TIMER: &str = "election timer";
+
     /// Records on the disk of a node that has started once and done nothing else.
     fn first_records(_config: &Config) -> Vec<Self::Record> {
         Vec::new()
@@ -20,6 +23,11 @@ pub trait Explored: Core<Message: Sync, Record: Sync> + Sync {
     /// Whether the node handles a client's command now. By default only a leader does.
     fn takes_commands(&self) -> bool {
         self.as_log().is_some_and(|log| log.leads())
+    }
+
+    /// Client's command with this number; `None` for the usual change of one key.
+    fn command(_config: &Config, _number: u8) -> Option<RequestBody> {
+        None
     }
 
     /// Whether the receiver may read its clock while it handles the message.

@@ -70,12 +70,15 @@ impl<C: Core> Core for Groups<C> {
         me: NodeId,
         disk: Recovered<OfGroup<C::Record>>,
     ) -> Result<Groups<C>, Refused> {
-        let recover = |disk: Recovered<C::Record>| {
-            let core = C::recover(config, me, disk.clone())?;
+        let recover = |(disk, group): (Recovered<C::Record>, u16)| {
+            // If the groups are shards, each state machine needs its number.
+            let mut config = config.clone();
+            config.commit.shard = config.commit.shard.and(Some(group));
+            let core = C::recover(&config, me, disk.clone())?;
             Ok(Group { core, out: Effects::new(), writes: VecDeque::new(), disk })
         };
         let disks = split_by_group(disk, usize::from(Self::groups(config)))?;
-        let groups = disks.into_iter().map(recover).collect::<Result<_, Refused>>()?;
+        let groups = disks.into_iter().zip(0..).map(recover).collect::<Result<_, Refused>>()?;
         Ok(Groups { groups, drops_others: config.bugs.has(DROPS_OTHERS) })
     }
 
@@ -133,6 +136,11 @@ impl<C: Core> Core for Groups<C> {
 impl<C: Explored> Explored for Groups<C> {}
 
 impl<C: Core> Groups<C> {
+    /// Cores of the groups, in order.
+    pub(crate) fn cores(&self) -> impl Iterator<Item = &C> {
+        self.groups.iter().map(|group| &group.core)
+    }
+
     /// Passes an event to one group and forwards the group's effects.
     fn step(
         &mut self,

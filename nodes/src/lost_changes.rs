@@ -62,11 +62,17 @@ pub(crate) fn nothing_invented(faults: Vec<FaultFamily>) -> ClaimLevel {
 /// A node whose disk loses data may forget its vote or a part of its log. Two leaders can then
 /// commit different entries at one index.
 pub(crate) fn linearizable_while_disks_keep_data(faults: Vec<FaultFamily>) -> Claim {
-    let all = faults.iter().copied().chain([FaultFamily::DiskLoss]).collect();
-    let mut after_data_loss = nothing_invented(all);
-    after_data_loss.allows.extend(FORGOTTEN_ENTRIES.map(|invariant| invariant.as_str().to_owned()));
-    after_data_loss.allows.extend(STOPPED_NODES.map(str::to_owned));
+    let weaker = after_data_loss(&faults);
     let mut claim = Claim::one(faults, Promise::Linearizable);
-    claim.rungs.push(after_data_loss);
+    claim.rungs.push(weaker);
     claim
+}
+
+/// Level of a claim for `faults` together with disks that lose synced data.
+pub(crate) fn after_data_loss(faults: &[FaultFamily]) -> ClaimLevel {
+    let mut level =
+        nothing_invented(faults.iter().copied().chain([FaultFamily::DiskLoss]).collect());
+    level.allows.extend(FORGOTTEN_ENTRIES.map(|invariant| invariant.as_str().to_owned()));
+    level.allows.extend(STOPPED_NODES.map(str::to_owned));
+    level
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::{Check, Nanos, RunLine};
+use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
 
 use crate::batch_parts::Part;
 use crate::run_status::RunStatus;
@@ -30,6 +30,8 @@ pub struct Batch {
     pub notes: Vec<String>,
     /// Violations that the system's claim allows: a text for each kind, with the number of runs.
     pub expected: Vec<String>,
+    /// Operations during the partitions of all runs. Only campaigns measure them.
+    pub partitions: PartitionTotals,
     /// Parts that are reported as one row each. Empty unless the runs belong to a campaign.
     pub parts: Vec<Part>,
 }

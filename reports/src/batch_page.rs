@@ -8,6 +8,7 @@ use tribunal_history::Check;
 use crate::batch::{Batch, BatchRun, cell};
 use crate::batch_figures::{FIGURES, Figure, figures};
 use crate::batch_parts::{PARTS_MAX, Part, TITLES};
+use crate::cap_picture::CapPicture;
 use crate::policy::policy;
 use crate::run_status::RunStatus;
 use crate::text::{clean, thousands};
@@ -101,6 +102,7 @@ struct Page {
     effort: String,
     notes: Vec<String>,
     titles: [&'static str; 7],
+    cap: Option<CapPicture>,
     parts: Vec<PartView>,
     groups: Vec<GroupView>,
     coverage: Vec<CoverageView>,
@@ -126,6 +128,7 @@ pub fn render_batch_html(batch: &Batch) -> String {
         effort: tally.effort(),
         notes: batch.remarks().iter().map(|remark| as_sentence(remark)).collect(),
         titles: TITLES,
+        cap: CapPicture::of(&batch.parts, &mut cuts),
         parts: parts(batch, &mut cuts),
         groups: groups(batch, &mut cuts),
         coverage: coverage(batch, &mut cuts),

@@ -1,5 +1,7 @@
 //! Parts of a batch, such as the combinations of a campaign, each as a row of a table.
 
+use tribunal_history::PartitionTotals;
+
 use crate::batch::{Batch, Tally, length};
 use crate::markdown::escaped;
 use crate::run_status::RunStatus;
@@ -24,6 +26,7 @@ pub struct Part {
     run_status: RunStatus,
     tally: Tally,
     what: String,
+    partitions: PartitionTotals,
 }
 
 impl Part {
@@ -42,7 +45,13 @@ impl Part {
         let what = failure.into_iter().chain(gap).chain(lacks).chain(expected);
         let what = what.collect::<Vec<_>>().join("; ");
         let (run_status, tally) = (batch.run_status(), batch.tally());
-        Part { name: clean(name, 300), run_status, tally, what: clean(&what, 600) }
+        Part {
+            name: clean(name, 300),
+            run_status,
+            tally,
+            what: clean(&what, 600),
+            partitions: batch.partitions,
+        }
     }
 
     /// Texts for the columns [`TITLES`].
@@ -65,6 +74,10 @@ impl Part {
 
     pub(crate) fn what(&self) -> &str {
         &self.what
+    }
+
+    pub(crate) const fn partitions(&self) -> &PartitionTotals {
+        &self.partitions
     }
 
     /// Number of runs in the part.

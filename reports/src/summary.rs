@@ -6,6 +6,7 @@ use tribunal_history::{
 
 use crate::decisive_pair::{DecisivePair, WitnessRow, decisive_pair};
 use crate::fault_view::{Fate, FaultView};
+use crate::partitions::Partitions;
 use crate::run_status::RunStatus;
 use crate::text::{capitalised, clean, counted, listed, seconds, thousands};
 use crate::text_counterexample::TextCounterexample;
@@ -13,7 +14,7 @@ use crate::text_counterexample::TextCounterexample;
 /// Maximum number of rows in each of the three tables.
 const ROWS_MAX: usize = 16;
 /// Checkers whose summaries contain measurements. Reports show these summaries for a pass as well.
-const MEASURING_CHECKERS: [&str; 1] = ["failure-detector"];
+const MEASURING_CHECKERS: [&str; 2] = ["failure-detector", "converges"];
 /// Maximum length of a sentence from outside this crate, in characters.
 const SENTENCE_MAX: usize = 240;
 
@@ -44,6 +45,7 @@ pub(crate) struct Summary {
     pub(crate) properties: Vec<Row>,
     pub(crate) coverage: Vec<Row>,
     pub(crate) health: Vec<Row>,
+    pub(crate) partitions: Partitions,
     /// Number of operations invoked.
     pub(crate) operations: u64,
     /// Text about rows that did not fit.
@@ -73,6 +75,7 @@ impl Summary {
             properties: bounded_rows(properties(trial), "properties", &mut cuts),
             coverage: bounded_rows(trial.gates.iter().map(gate), "gates", &mut cuts),
             health: bounded_rows(trial.health.iter().map(health), "health checks", &mut cuts),
+            partitions: Partitions::of(trial, record, faults),
             operations,
             decisive_pair,
             text_counterexample,
@@ -86,6 +89,9 @@ impl Summary {
         }
         summary.add_measurements(trial);
         summary.add_expected_violations(trial);
+        if trial.state != RunState::Running {
+            summary.paragraph.extend(summary.partitions.sentence());
+        }
         summary.add_conditions(trial);
         summary
     }

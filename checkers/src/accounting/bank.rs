@@ -32,12 +32,13 @@ pub struct Bank {
     total: Option<i64>,
     accounts: Option<BTreeSet<Value>>,
     negative: bool,
+    has_shards: bool,
 }
 
 impl Bank {
     /// Checker that learns total and accounts from the reads, and forbids negative balances.
     pub const fn new() -> Bank {
-        Bank { total: None, accounts: None, negative: false }
+        Bank { total: None, accounts: None, negative: false, has_shards: false }
     }
 
     /// Sets the expected sum of all balances.
@@ -58,6 +59,12 @@ impl Bank {
     #[must_use]
     pub const fn allow_negative(mut self) -> Bank {
         self.negative = true;
+        self
+    }
+
+    /// Also accepts `add` and `remove`, by which shards join and leave.
+    pub(crate) const fn with_shards(mut self) -> Bank {
+        self.has_shards = true;
         self
     }
 }
@@ -129,6 +136,7 @@ impl Account for Bank {
                     }
                 }
                 Function::Read => {}
+                Function::Add | Function::Remove if self.has_shards => {}
                 _ => return Err(key_calls.unsupported(call, "bank").into()),
             }
         }

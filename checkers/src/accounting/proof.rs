@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use tribunal_history::{Witness, WitnessOperation, WitnessRole};
 
 use super::key_calls::KeyCalls;
+use super::key_result::KeyViolation;
 use crate::witness::shown_call::{SHOWN_MAX, entry, introduction};
 
 /// Selected calls of one key, named A, B, … in order of invocation.
@@ -40,6 +41,19 @@ impl<'a> Proof<'a> {
     pub(crate) fn name(&self, position: usize) -> String {
         let place = self.shown.iter().position(|at| *at == position).unwrap_or_default();
         Witness::name(place)
+    }
+
+    /// Violation with this proof, at the time at which the culprit ended. The last line of
+    /// `argument` is the reason why the culprit is impossible.
+    pub(crate) fn violation(
+        self,
+        (anomaly, subject): (&'static str, String),
+        headline: String,
+        argument: Vec<String>,
+    ) -> KeyViolation {
+        let at = self.key_calls.calls[self.culprit].completed_at;
+        let reason = argument.last().cloned().unwrap_or_default();
+        KeyViolation { anomaly, subject, headline, at, witness: self.witness(reason, argument) }
     }
 
     /// Builds the witness. Its text lists the calls after *Let*, and after *Then* the argument that

@@ -375,7 +375,7 @@ impl<'a, M: Model> Search<'a, M> {
     fn record_progress(&mut self) {
         let Some(first_to_end) = self.list.first_to_end() else { return };
         let end = self.operations[self.definite[first_to_end]].end;
-        debug_assert!(end != NEVER);
+        assert!(end != NEVER);
         let progress = (end, self.path.len() - self.crashed, Reverse(self.crashed));
         if progress <= self.furthest && self.stuck.blocked.is_some() {
             return;

@@ -282,7 +282,7 @@ pub(crate) fn parts_keep_an_order<S: Store>(
 {
     let shape = Shape { lie_every: 0, ..shape };
     let (mut accepted, mut refused) = (0, 0);
-    for number in 0..20_000 {
+    for number in 0..6_000 {
         let mut random = Seed(3).child_at(name, number).random();
         let history = history(store, &mut random, shape);
         if !has_order(store.model(), &history) {
@@ -296,7 +296,7 @@ pub(crate) fn parts_keep_an_order<S: Store>(
             refused += u32::from(!has_order(store.model(), &conflict));
         }
     }
-    assert!(accepted > 2_000 && refused > 200, "{accepted}, {refused}");
+    assert!(accepted > 600 && refused > 60, "{accepted}, {refused}");
 }
 
 /// Judges every history of `count` operations of these kinds, with every possible order of

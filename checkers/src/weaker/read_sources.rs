@@ -79,7 +79,7 @@ impl<'a> ReadSources<'a> {
                     Source::Nothing
                 }
                 Some((value, Some((writer, 1)))) if !value.is_nil() => {
-                    debug_assert!(kept[*writer as usize], "a writer that was seen is kept");
+                    assert!(kept[*writer as usize], "a writer that was seen is kept");
                     Source::Write(renumbered[*writer as usize])
                 }
                 Some((value, Some((_, writers)))) => {

@@ -15,7 +15,9 @@ use std::time::Instant;
 
 use tribunal_history::{CoverageMark, Nanos, RunLine};
 
-use tribunal_reports::{Batch, BatchRun, Gap, Style, batch_markdown, batch_table, run_words};
+use tribunal_reports::{
+    Batch, BatchRun, Gap, Style, batch_markdown, batch_table, partition_totals, run_words,
+};
 
 use crate::args::{Cli, Format, RunArgs};
 use crate::exit::{Exit, Failure};
@@ -104,7 +106,7 @@ pub(crate) fn perform(
         exit,
         next: batch.next.map(|(_, step)| step),
         failure: fatal.or_else(|| batch.unsaved.as_ref().map(Unsaved::failure)),
-        batch: batch.batch,
+        batch: Batch { partitions: batch.tallies.partitions, ..batch.batch },
     })
 }
 
@@ -330,6 +332,9 @@ impl RunningBatch<'_> {
             BatchPosition { number: number + 1, of: self.series.count, failed: self.failed };
         let done = attempt(&self.cli.store, settled, Some(position))?;
         let exit = done.exit();
+        if self.is_continuable && exit != Exit::Interrupted {
+            self.tallies.partitions.add(&partition_totals(&done.trial, &done.record));
+        }
         self.store_run(number, &done);
         // End the batch, because a problem of the machine would affect the next seed as well.
         if let Some(failure) = done.failure.filter(|it| it.exit == Exit::Environment) {

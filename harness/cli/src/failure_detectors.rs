@@ -1,7 +1,7 @@
 //! Checker for the failure detectors of a system's nodes.
 
 use tribunal_checkers::{Checker, FailureDetector};
-use tribunal_history::{Nanos, Plan};
+use tribunal_history::{Nanos, Object, Plan};
 use tribunal_nodes::Config;
 use tribunal_nodes::failure_detector::SERVER_SUSPECTED;
 use tribunal_systems::System;
@@ -30,7 +30,13 @@ pub(crate) fn detector_checker(plan: &Plan) -> Option<Box<dyn Checker>> {
 fn checker(config: &Config) -> FailureDetector {
     let notice =
         config.election_min.times(4).max(config.heartbeat.times(20)).max(SUSPICION_LIMIT_MIN);
-    let checker = FailureDetector::new(notice);
+    // In SWIM, a node pings each member within twice as many periods as there are members.
+    let rounds = config.gossip.period.times(2 * config.nodes.len() as u64);
+    let checker = FailureDetector::new(if config.object == Object::Members {
+        notice.max(rounds)
+    } else {
+        notice
+    });
     match config.phi {
         0 => checker,
         phi => checker.with_phi(phi, config.heartbeat),

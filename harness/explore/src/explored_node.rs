@@ -1,6 +1,7 @@
 //! Explored node: core, durability gate and disk, and its reaction to an input.
 
 use tribunal_history::{Function, Nanos, NodeId, Note, Object, Operation, Value};
+use tribunal_nodes::commit::TransactionId;
 use tribunal_nodes::{
     ClientId, Config, DurabilityGate, Effect, Effects, Event, EventContext, Explored, Request,
     RequestBody, TimerId, WriteId, guarded, renumber_writes, words_of,
@@ -48,11 +49,13 @@ pub(crate) struct NodeOutput<M> {
     pub(crate) sends: Vec<(NodeId, M)>,
     /// Notes, in order.
     pub(crate) notes: Vec<Note>,
+    /// Transactions that were committed (true) or aborted.
+    pub(crate) ended: Vec<(TransactionId, bool)>,
 }
 
 impl<M> Default for NodeOutput<M> {
     fn default() -> Self {
-        NodeOutput { sends: Vec::new(), notes: Vec::new() }
+        NodeOutput { sends: Vec::new(), notes: Vec::new(), ended: Vec::new() }
     }
 }
 
@@ -117,10 +120,9 @@ impl<C: Explored> ExploredNode<C> {
                 next.handle(rules, *when, Event::Timer(*timer), output)?;
             }
             Input::Command(number) => {
-                let event = Event::Request {
-                    client: ClientId(1),
-                    request: numbered_command(rules, *number),
-                };
+                let mut request = numbered_command(rules, *number);
+                request.body = C::command(&rules.config, *number).unwrap_or(request.body);
+                let event = Event::Request { client: ClientId(1), request };
                 next.handle(rules, EventTime::Soon, event, output)?;
             }
             Input::Sync => next.sync(rules, output)?,
@@ -183,6 +185,7 @@ impl<C: Explored> ExploredNode<C> {
         let ExploredNode { core, out, .. } = self;
         catch_panic(|| core.handle(at, event, out))?;
         output.notes.append(&mut self.out.notes);
+        output.ended.append(&mut self.out.ended);
         let mut ready = Vec::new();
         self.gate.admit(self.out.effects.drain(..), &mut ready);
         self.execute(ready, output);

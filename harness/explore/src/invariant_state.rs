@@ -1,6 +1,7 @@
 //! State of the invariants, which is a part of the cluster state.
 
 use tribunal_history::{NodeId, Note};
+use tribunal_nodes::commit::TransactionId;
 use tribunal_nodes::{Invariants, ReplicatedLog};
 
 use crate::cluster_state::NODES_MAX;
@@ -23,14 +24,16 @@ impl InvariantState {
         node: NodeId,
         is_restart: bool,
         log: Option<&dyn ReplicatedLog>,
-        notes: &[Note],
+        (notes, ended): (&[Note], &[(TransactionId, bool)]),
     ) -> Result<InvariantState, Broken> {
         let mut next = self.clone();
         let incarnation = &mut next.restarts[node.slot()];
         *incarnation += u8::from(is_restart);
         let incarnation = u32::from(*incarnation);
-        let Some(log) = log else { return Ok(next) };
-        match next.invariants.after_event((node, incarnation), log, notes) {
+        let invariants = &mut next.invariants;
+        let checked =
+            log.map_or(Ok(()), |it| invariants.after_event((node, incarnation), it, notes));
+        match checked.and_then(|()| invariants.after_transactions(node, ended)) {
             Ok(()) => Ok(next),
             Err((invariant, words)) => {
                 Err(Broken { property: invariant.as_str().to_owned(), node, words })

@@ -27,12 +27,22 @@ pub struct ClaimLevel {
     /// these anomalies as *expected*; every other violation is a bug.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub allows: Vec<String>,
+    /// Further expected anomalies, which correct nodes show so often that they say nothing about a
+    /// planted bug. Unlike those in `allows`, they stay expected when a bug is planted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub by_design: Vec<String>,
 }
 
 impl ClaimLevel {
     /// Creates a level without limits that allows no anomaly.
     pub const fn new(faults: Vec<FaultFamily>, promise: Promise) -> ClaimLevel {
-        ClaimLevel { faults, limits: Vec::new(), promise, allows: Vec::new() }
+        ClaimLevel {
+            faults,
+            limits: Vec::new(),
+            promise,
+            allows: Vec::new(),
+            by_design: Vec::new(),
+        }
     }
 
     /// Returns true if the promise holds under `faults`.
@@ -47,7 +57,8 @@ impl ClaimLevel {
         let plain = anomaly.trim_end_matches("-process").trim_end_matches("-realtime");
         [anomaly, plain].into_iter().any(|anomaly| {
             let of_checker = format!("{checker}: {anomaly}");
-            self.allows.iter().any(|allowed| *allowed == anomaly || *allowed == of_checker)
+            let mut allowed = self.allows.iter().chain(&self.by_design);
+            allowed.any(|allowed| *allowed == anomaly || *allowed == of_checker)
         })
     }
 
@@ -67,11 +78,30 @@ impl Claim {
         Claim { rungs: vec![ClaimLevel::new(faults, promise)] }
     }
 
-    /// Returns a claim with only the strongest promise, which must hold under every fault.
+    /// Returns a claim with only the strongest promise, which must hold under every fault. Promises
+    /// about time stay together with the strongest one about data.
     pub fn strict(self) -> Claim {
-        let all = FaultFamily::ALL.to_vec();
-        let strongest = self.rungs.first().map(|rung| ClaimLevel::new(all, rung.promise));
-        Claim { rungs: strongest.into_iter().collect() }
+        let about_time = self.rungs.iter().take_while(|rung| rung.promise.is_about_time()).count();
+        let strict = |rung: &ClaimLevel| ClaimLevel::new(FaultFamily::ALL.to_vec(), rung.promise);
+        let mut rungs: Vec<_> = self.rungs.iter().take(about_time + 1).map(strict).collect();
+        rungs.dedup();
+        Claim { rungs }
+    }
+
+    /// Returns the claim for a network that delays messages even without a fault. If the claim is
+    /// about time, all levels then expect the anomalies of packet faults.
+    #[must_use]
+    pub fn with_late_messages(mut self) -> Claim {
+        let of_packets = |rung: &ClaimLevel| rung.faults.contains(&FaultFamily::Packet);
+        let is_about_time = self.rungs.first().is_some_and(|rung| rung.promise.is_about_time());
+        if let Some(at) = self.rungs.iter().position(of_packets).filter(|_| is_about_time) {
+            let (stronger, rest) = self.rungs.split_at_mut(at);
+            for rung in stronger {
+                rung.allows.clone_from(&rest[0].allows);
+                rung.by_design.clone_from(&rest[0].by_design);
+            }
+        }
+        self
     }
 
     /// Returns the first level that covers all of `faults`.
@@ -145,6 +175,27 @@ mod tests {
         let faults = under(&[FaultFamily::Partition, FaultFamily::DiskLoss]);
         assert_eq!(strict.promises(&faults), [Promise::Linearizable]);
         assert!(strict.rung(&faults).is_some());
+    }
+
+    #[test]
+    fn a_promise_about_time_does_not_replace_one_about_data() {
+        let both = [Promise::NonBlocking, Promise::Serializable];
+        let mut claim = Claim::one(Vec::new(), both[0]);
+        claim.rungs.push(ClaimLevel::new(vec![FaultFamily::Kill], both[1]));
+        claim.rungs.push(ClaimLevel::new(FaultFamily::ALL.to_vec(), Promise::NothingInvented));
+        assert_eq!(claim.promises(&under(&[])), both);
+        assert_eq!(claim.strict().promises(&under(&[FaultFamily::DiskLoss])), both);
+    }
+
+    #[test]
+    fn late_messages_excuse_only_promises_about_time() {
+        let permits = |promise| {
+            let mut claim = Claim::one(Vec::new(), promise);
+            claim.rungs.push(ClaimLevel::new(vec![FaultFamily::Packet], Promise::NothingLost));
+            claim.rungs[1].allows = vec!["late".into()];
+            claim.with_late_messages().rungs[0].permits("any", "late")
+        };
+        assert!(permits(Promise::NonBlocking) && !permits(Promise::Linearizable));
     }
 
     #[test]

@@ -57,6 +57,15 @@ pub enum Promise {
     StrongSessionSerializable,
     /// Isolation level: transactions seem to run one after the other, in real time.
     StrictSerializable,
+    /// No node that stays up keeps locks for long because it does not know a transaction's outcome.
+    NonBlocking,
+    /// No two clients hold a lock in conflicting modes while their leases last.
+    Exclusive,
+    /// Fencing tokens only grow, and no update under a lock is lost.
+    Fenced,
+    /// A dead instance of a service, or the task of a dead worker, is listed for at most this
+    /// number of milliseconds.
+    ListedWithin(u16),
 }
 
 /// Error for the name of a promise that does not exist.
@@ -74,7 +83,7 @@ fn promise_names() -> String {
 
 impl Promise {
     /// All promises without a time limit.
-    const NAMED: [Promise; 21] = [
+    const NAMED: [Promise; 24] = [
         Promise::Linearizable,
         Promise::Sequential,
         Promise::Causal,
@@ -96,6 +105,9 @@ impl Promise {
         Promise::Serializable,
         Promise::StrongSessionSerializable,
         Promise::StrictSerializable,
+        Promise::NonBlocking,
+        Promise::Exclusive,
+        Promise::Fenced,
     ];
 
     /// Name of the promise, without a time limit.
@@ -123,6 +135,10 @@ impl Promise {
             Promise::Serializable => "serializable",
             Promise::StrongSessionSerializable => "strong-session-serializable",
             Promise::StrictSerializable => "strict-serializable",
+            Promise::NonBlocking => "non-blocking",
+            Promise::Exclusive => "exclusive",
+            Promise::Fenced => "fenced",
+            Promise::ListedWithin(_) => "listed-within",
         }
     }
 
@@ -162,6 +178,10 @@ impl Promise {
             Promise::StrictSerializable => {
                 "transactions seem to run one after the other, in real time"
             }
+            Promise::NonBlocking => "no key stays locked because an outcome is unknown",
+            Promise::Exclusive => "no two clients hold a lock while their leases last",
+            Promise::Fenced => "fencing tokens only grow, and no update under a lock is lost",
+            Promise::ListedWithin(_) => "the dead are listed no longer than a time limit",
         }
     }
 
@@ -173,6 +193,12 @@ impl Promise {
         }
     }
 
+    /// Whether the promise is only about time, and so says nothing about the data. A claim that has
+    /// it makes the promise of a later level as well.
+    pub(crate) const fn is_about_time(self) -> bool {
+        matches!(self, Promise::NonBlocking | Promise::Exclusive | Promise::ListedWithin(_))
+    }
+
     /// Whether every system that keeps this promise also keeps `weaker`, the promise of a later
     /// level of its claim. Promises about the number of leaders imply no other promise, because the
     /// nodes may still disagree in the end. Only a time limit implies that operations end.
@@ -182,7 +208,7 @@ impl Promise {
         match (self, weaker) {
             (Promise::EndsWithin(limit), Promise::EndsWithin(longer)) => limit <= longer,
             (Promise::EndsWithin(_), _) | (_, Promise::EndsWithin(_)) => false,
-            _ => self == weaker || !counts_leaders(self),
+            _ => self == weaker || !(counts_leaders(self) || self.is_about_time()),
         }
     }
 }
@@ -191,6 +217,7 @@ impl fmt::Display for Promise {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Promise::EndsWithin(seconds) => write!(f, "{} {seconds}s", self.as_str()),
+            Promise::ListedWithin(millis) => write!(f, "{} {millis}ms", self.as_str()),
             _ => f.write_str(self.as_str()),
         }
     }
@@ -206,7 +233,11 @@ impl FromStr for Promise {
             let seconds = limit.trim_end().parse().ok().filter(|seconds| *seconds > 0)?;
             Some(Promise::EndsWithin(seconds))
         };
-        named.or_else(limited).ok_or_else(|| UnknownPromise(text.to_owned()))
+        let listed = || {
+            let limit = text.strip_prefix("listed-within ")?.trim().strip_suffix("ms")?;
+            limit.trim_end().parse().ok().map(Promise::ListedWithin)
+        };
+        named.or_else(limited).or_else(listed).ok_or_else(|| UnknownPromise(text.to_owned()))
     }
 }
 
@@ -228,7 +259,10 @@ mod tests {
 
     #[test]
     fn each_promise_is_read_from_its_own_text() {
-        for promise in Promise::NAMED.into_iter().chain([Promise::EndsWithin(10)]) {
+        for promise in Promise::NAMED
+            .into_iter()
+            .chain([Promise::EndsWithin(10), Promise::ListedWithin(1_500)])
+        {
             let text = serde_json::to_string(&promise).unwrap();
             assert_eq!(text, format!("\"{promise}\""));
             assert_eq!(serde_json::from_str::<Promise>(&text).unwrap(), promise);

@@ -1,5 +1,6 @@
 //! Starts, stops, pauses and events of nodes.
 
+use postcard::ser_flavors::Size;
 use tribunal_cluster::{Cause, DriverEvent, NodeAction, NodeOutage};
 use tribunal_history::{CoverageMark, Nanos, NodeId, NodeState, Note, Role, Suspicion};
 use tribunal_nodes::{
@@ -282,9 +283,10 @@ impl<C: Core> World<'_, C> {
                 return self.report_state(slot, NodeState::Down, Cause::Unasked, reason);
             }
         }
-        self.check_invariants(slot, &output.notes);
+        self.check_invariants(slot, &output);
         self.apply_notes(slot, &output.notes);
         output.notes.clear();
+        output.ended.clear();
         for (number, effect) in output.effects.drain(..).enumerate() {
             let is_last = matches!(effect, NodeEffect::Send(..)) && self.dies_at_send(slot);
             self.perform(slot, DrawKey { ordinal: ordinal << 16 | number as u64, ..key }, effect);
@@ -296,17 +298,20 @@ impl<C: Core> World<'_, C> {
         self.arm(slot);
     }
 
-    fn check_invariants(&mut self, slot: usize, notes: &[Note]) {
+    fn check_invariants(&mut self, slot: usize, output: &NodeOutput<C::Message>) {
         let sim_node = &self.nodes[slot];
-        let Some(log) = sim_node.running.as_ref().and_then(|running| running.core.as_log()) else {
-            return;
-        };
-        self.trace.mix(log_digest(log));
+        let log = sim_node.running.as_ref().and_then(|running| running.core.as_log());
+        if let Some(log) = log {
+            self.trace.mix(log_digest(log));
+        }
         if self.violation.is_some() {
             return;
         }
+        let process = (sim_node.node, sim_node.incarnation);
+        let checked =
+            log.map_or(Ok(()), |it| self.invariants.after_event(process, it, &output.notes));
         if let Err((invariant, text)) =
-            self.invariants.after_event((sim_node.node, sim_node.incarnation), log, notes)
+            checked.and_then(|()| self.invariants.after_transactions(sim_node.node, &output.ended))
         {
             let (node, time, event) = (sim_node.node, self.now, self.events);
             self.violation = Some(Violation { invariant, node, time, event, text });
@@ -361,6 +366,11 @@ impl<C: Core> World<'_, C> {
         match effect {
             NodeEffect::Send(to, message) => {
                 self.messages += 1;
+                // Measuring takes time, so it is done only where traffic is the price of agreement.
+                if self.options.config.object.is_eventual() {
+                    let size = postcard::serialize_with_flavor(&message, Size::default());
+                    self.message_bytes += size.map_or(0, |size: usize| size as u64);
+                }
                 let link = self.link_between(Some(node), Some(to));
                 self.send(link, message);
             }

@@ -2,6 +2,7 @@
 
 use tribunal_cluster::ClockOffset;
 use tribunal_history::{ClockKind, Nanos, NodeId, Note};
+use tribunal_nodes::commit::TransactionId;
 use tribunal_nodes::store::RecordStore;
 use tribunal_nodes::{
     ClientId, ClockFault, ClockModel, ClockOffsets, Config, Core, DRIFT_PPM_MAX, DRIFT_PPM_MIN,
@@ -31,11 +32,13 @@ pub(crate) enum NodeEffect<M> {
 pub(crate) struct NodeOutput<M> {
     pub(crate) effects: Vec<NodeEffect<M>>,
     pub(crate) notes: Vec<Note>,
+    /// Transactions that were committed (true) or aborted.
+    pub(crate) ended: Vec<(TransactionId, bool)>,
 }
 
 impl<M> NodeOutput<M> {
     pub(crate) const fn new() -> NodeOutput<M> {
-        NodeOutput { effects: Vec::new(), notes: Vec::new() }
+        NodeOutput { effects: Vec::new(), notes: Vec::new(), ended: Vec::new() }
     }
 }
 
@@ -124,6 +127,7 @@ impl<C: Core> RunningNode<C> {
         let (monotonic, wall) = (self.clock.monotonic(uptime), self.clock.wall(uptime));
         self.core.handle(EventContext { monotonic, wall, entropy }, event, &mut self.out);
         output.notes.append(&mut self.out.notes);
+        output.ended.append(&mut self.out.ended);
         self.gate.admit(self.out.effects.drain(..), &mut self.ready);
         self.execute(output)?;
         if self.is_lazy && self.gate.durable_up_to() < self.out.last_write() {

@@ -85,6 +85,7 @@ pub(crate) struct World<'a, C: Core> {
     steps_now: u64,
     pub(crate) events: u64,
     pub(crate) messages: u64,
+    pub(crate) message_bytes: u64,
     problem: Option<String>,
 }
 
@@ -138,6 +139,7 @@ impl<'a, C: Core> World<'a, C> {
             steps_now: 0,
             events: 0,
             messages: 0,
+            message_bytes: 0,
             problem: None,
             options,
         }
@@ -174,6 +176,7 @@ impl<'a, C: Core> World<'a, C> {
             lines: self.lines,
             events: self.events,
             messages: self.messages,
+            message_bytes: self.message_bytes,
             ended: self.now,
             problem: self.problem,
         }

@@ -42,7 +42,7 @@ impl RealDisk {
     }
 
     fn path(&self, file: &str) -> PathBuf {
-        debug_assert!(!file.contains('/'), "a disk's names are flat");
+        assert!(!file.contains('/'), "a disk's names are flat");
         self.directory.join(file)
     }
 

@@ -7,7 +7,7 @@ use super::codec::SnapshotError;
 use super::sessions::Admission;
 use super::{Answer, Input, Sessions, State};
 use crate::bugs::OUTSIDE_SNAPSHOT;
-use crate::{Config, Response};
+use crate::{Config, Refusal, Response};
 
 /// Result of applying one input.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -37,13 +37,10 @@ impl Machine {
     pub fn new(config: &Config) -> Machine {
         Machine {
             applied: 0,
-            state: State::of(config.object),
+            state: State::new(config),
             sessions: Sessions::new(config.sessions),
             deduplicates: deduplicates(config),
-            previous: config
-                .bugs
-                .has(OUTSIDE_SNAPSHOT.name)
-                .then(|| State::of(config.object).into()),
+            previous: config.bugs.has(OUTSIDE_SNAPSHOT.name).then(|| State::new(config).into()),
         }
     }
 
@@ -55,6 +52,11 @@ impl Machine {
     /// Returns this machine without its sessions, for the planted bug `snapshot.no_sessions`.
     pub(crate) fn without_sessions(self, config: &Config) -> Machine {
         Machine { sessions: Sessions::new(config.sessions), ..self }
+    }
+
+    /// Applies an operation past the sessions, for the planted bug `apply.replay_twice`.
+    pub(crate) fn execute_again(&mut self, operation: &Operation) {
+        let _ = self.state.apply(self.applied, operation);
     }
 
     /// State of the object.
@@ -94,6 +96,12 @@ impl Machine {
             }
             Input::Command { session, sequence, operation } => {
                 self.command(*session, *sequence, operation)
+            }
+            Input::Internal(command) => {
+                let result = self.state.apply_internal(index, command);
+                let response =
+                    result.map_or(Response::Refused(Refusal::Rejected), Response::Internal);
+                Applied { response, mark: None }
             }
             Input::Read(operation) => Applied { response: self.read(operation), mark: None },
         }
@@ -145,8 +153,7 @@ impl Machine {
         if !self.sessions.complete(config.sessions) {
             return Err(SnapshotError::Contradiction("two sessions were last used by one entry"));
         }
-        if std::mem::discriminant(&self.state) != std::mem::discriminant(&State::of(config.object))
-        {
+        if std::mem::discriminant(&self.state) != std::mem::discriminant(&State::new(config)) {
             return Err(SnapshotError::Contradiction("it holds another object than the cluster"));
         }
         self.deduplicates = deduplicates(config);
@@ -165,7 +172,6 @@ mod tests {
 
     use super::super::{decode, encode};
     use super::*;
-    use crate::Refusal;
 
     fn config(sessions: u32) -> Config {
         Config { sessions, ..Config::new(vec![NodeId(1)]) }

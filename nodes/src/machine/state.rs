@@ -8,22 +8,29 @@ use serde::{Deserialize, Serialize};
 use tribunal_history::{Function, Object, Operation, Value};
 
 use super::objects::{Bank, Counter, Lock, Log, Map, Queue, Set};
-use crate::Refusal;
+use super::{decode, encode};
+use crate::commit::Shard;
+use crate::discovery::Catalog;
+use crate::lock_service::LockTable;
+use crate::scheduler::Jobs;
+use crate::{Config, Refusal};
 
-/// Objects that the nodes can replicate with a log. Excludes [`Object::Leader`], because election
-/// protocols answer from their own state, and [`Object::Echo`], which has no state.
-pub const REPLICATED: &[Object] = &{
-    let mut all = [Object::Register; Object::ALL.len() - 2];
-    let (mut place, mut next) = (0, 0);
-    while next < Object::ALL.len() {
-        if !matches!(Object::ALL[next], Object::Leader | Object::Echo) {
-            all[place] = Object::ALL[next];
-            place += 1;
-        }
-        next += 1;
-    }
-    all
-};
+/// Objects that any replicated log serves by itself. The others have no state, as [`Object::Echo`],
+/// or belong to one kind of system, as [`Object::Leader`] to elections.
+pub const REPLICATED: &[Object] = &[
+    Object::Register,
+    Object::Map,
+    Object::MultiRegister,
+    Object::Queue,
+    Object::Set,
+    Object::Counter,
+    Object::Ids,
+    Object::Lock,
+    Object::Log,
+    Object::Consensus,
+    Object::MultiList,
+    Object::Bank,
+];
 
 /// Maximum size of a value in an operation, in bytes as counted by `bytes`.
 pub const VALUE_BYTES_MAX: usize = 1 << 20;
@@ -57,12 +64,28 @@ macro_rules! state_machines {
         #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
         pub enum State {
             $(#[doc = concat!("A [`", stringify!($name), "`].")] $name($name),)*
+            /// State of the lock service.
+            LockTable(LockTable),
+            /// State of discovery.
+            Catalog(Catalog),
+            /// One shard of atomic commitment.
+            Shard(Box<Shard>),
+            /// State of the scheduler.
+            Jobs(Jobs),
         }
 
         impl State {
-            /// Creates the initial state of `object`.
-            pub fn of(object: Object) -> State {
-                match object { $($(Object::$object)|+ => State::$name($name::default()),)* }
+            /// Creates the initial state of the configured object or shard.
+            pub fn new(config: &Config) -> State {
+                if let Some(number) = config.commit.shard {
+                    return State::Shard(Box::new(Shard::new(config, number)));
+                }
+                match config.object {
+                    $($(Object::$object)|+ => State::$name($name::default()),)*
+                    Object::LeasedLock => State::LockTable(LockTable::new(config)),
+                    Object::Catalog => State::Catalog(Catalog::new(config)),
+                    Object::Jobs => State::Jobs(Jobs::new(config)),
+                }
             }
 
             /// Applies an operation, as [`StateMachine::apply`].
@@ -70,7 +93,13 @@ macro_rules! state_machines {
             /// # Errors
             /// As [`StateMachine::apply`].
             pub fn apply(&mut self, position: u64, operation: &Operation) -> Answer {
-                match self { $(State::$name(object) => object.apply(position, operation),)* }
+                match self {
+                    $(State::$name(object) => object.apply(position, operation),)*
+                    State::LockTable(table) => table.apply(position, operation),
+                    State::Catalog(catalog) => catalog.apply(position, operation),
+                    State::Jobs(jobs) => jobs.apply(operation),
+                    State::Shard(_) => Err(Refusal::Rejected),
+                }
             }
 
             /// Answers a read, as [`StateMachine::read`].
@@ -78,20 +107,49 @@ macro_rules! state_machines {
             /// # Errors
             /// As [`StateMachine::read`].
             pub fn read(&self, operation: &Operation) -> Answer {
-                match self { $(State::$name(object) => object.read(operation),)* }
+                match self {
+                    $(State::$name(object) => object.read(operation),)*
+                    State::Catalog(catalog) => catalog.read(operation),
+                    State::Jobs(jobs) => jobs.read(operation),
+                    State::LockTable(_) | State::Shard(_) => Err(Refusal::Rejected),
+                }
             }
         }
     };
 }
 
+impl State {
+    /// Creates the initial state of `object`, with the default configuration.
+    pub fn of(object: Object) -> State {
+        State::new(&Config { object, ..Config::new(Vec::new()) })
+    }
+
+    /// Applies the encoded command of a service, and returns the encoded result. `None` if this
+    /// state has no such command.
+    pub(super) fn apply_internal(&mut self, position: u64, command: &[u8]) -> Option<Vec<u8>> {
+        match self {
+            State::Shard(shard) => {
+                let batch: Vec<_> = decode(command).ok()?;
+                return Some(encode(&batch.iter().map(|it| shard.apply(it)).collect::<Vec<_>>()));
+            }
+            State::LockTable(table) => table.expire(position, decode(command).ok()?),
+            State::Catalog(catalog) => catalog.report(position, decode(command).ok()?),
+            State::Jobs(jobs) => jobs.report(position, decode(command).ok()?),
+            _ => return None,
+        }
+        Some(Vec::new())
+    }
+}
+
 state_machines! {
-    Map holds Register | Map | MultiRegister | MultiList | Consensus | Leader,
+    Map holds Register | Map | MultiRegister | MultiList | Consensus | Leader | LwwRegister
+        | Members,
     Queue holds Queue,
-    Set holds Set,
-    Counter holds Counter | Ids,
+    Set holds Set | OrSet,
+    Counter holds Counter | Ids | PnCounter,
     Lock holds Lock,
     Log holds Log | Echo,
-    Bank holds Bank,
+    Bank holds Bank | ShardedBank,
 }
 
 /// Whether a function only reads, so that a replica can answer it from its state without a log
@@ -156,7 +214,7 @@ mod tests {
 
     #[test]
     fn every_object_accepts_its_functions() {
-        for object in Object::ALL {
+        for object in REPLICATED {
             for function in Function::ALL {
                 let argument = match function {
                     Function::Cas => Value::pair(Value::Nil, Value::Int(1)),

@@ -10,7 +10,7 @@ use crate::{CoreInfo, LEADER_OPTIONS, NodeCount, NodeOption, info};
 /// Node that belongs to several Raft groups.
 pub type MultiRaft = Groups<Raft>;
 
-const GROUPS: NodeOption = NodeOption::new(
+pub(crate) const GROUPS: NodeOption = NodeOption::new(
     "groups",
     "number of Raft groups that the keys are distributed over",
     (1, GROUPS_MAX),

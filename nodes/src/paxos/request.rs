@@ -36,6 +36,7 @@ impl Paxos {
             // ids, two of a million sessions are equal once in 500 clusters, and even then only
             // equal values for the same key are confused.
             Ok(Input::OpenSession) => Ok(Some(Response::Session(at.entropy % SESSION_ID_COUNT))),
+            Ok(Input::Internal(_)) => Err(Refusal::Rejected),
             Ok(Input::Read(operation)) => self.read(at, (client, id), operation, out),
             Ok(Input::Command { session, sequence, operation }) => {
                 proposal_of(session, sequence, operation)

@@ -12,7 +12,7 @@ use crate::store::StoreError;
 use crate::tls::Right;
 use crate::{
     AdminRequest, Answer, ClientId, ClockFault, ClockModel, Core, DurabilityGate, Effect, Effects,
-    Event, EventContext, Refusal, Request, Response, WriteId,
+    Event, EventContext, Refusal, Request, RequestBody, Response, WriteId,
 };
 
 use super::NodeError;
@@ -134,6 +134,8 @@ impl<C: Core> Driver<C> {
             entropy: self.random.bits(),
         };
         self.core.handle(at, event, &mut self.out);
+        // Only the simulator and the explorer see all nodes, and compare these outcomes.
+        self.out.ended.clear();
         for note in self.out.notes.drain(..) {
             self.notes.report(note);
         }
@@ -203,7 +205,7 @@ impl<C: Core> Driver<C> {
     /// Whether a client with this right may not send the request.
     fn is_forbidden(&self, right: Right, request: &Request) -> bool {
         let checks = !self.unchecked_forwards || self.notes.role().0 == Role::Leader;
-        checks && !right.allows(&request.body)
+        matches!(request.body, RequestBody::Internal(_)) || checks && !right.allows(&request.body)
     }
 
     fn handle_admin(&mut self, input: AdminInput) {

@@ -35,6 +35,7 @@ impl Right {
         match request {
             RequestBody::Read(_) => true,
             RequestBody::OpenSession | RequestBody::Command { .. } => self >= Right::Write,
+            RequestBody::Internal(_) => false,
         }
     }
 }

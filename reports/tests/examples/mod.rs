@@ -178,6 +178,7 @@ pub(crate) fn swarm() -> Batch {
         shared: false,
     };
     Batch {
+        partitions: Default::default(),
         title: "register × drawn from each seed (sim), planted: read.local_leader, seeds 1–400"
             .into(),
         runs,

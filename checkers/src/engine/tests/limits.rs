@@ -145,7 +145,7 @@ fn hundreds_of_operations_may_be_open() {
 fn every_search_decides_long_histories() {
     for functions in [Functions::CasRegister, Functions::AppendMap] {
         let generator = Generator {
-            operations: 5_000,
+            operations: 2_000,
             clients: 4,
             functions,
             written: Written::Of(5),

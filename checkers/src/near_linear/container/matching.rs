@@ -43,7 +43,7 @@ pub(crate) fn attempt<D: Discipline>(operations: &[Interval<Container<D>>]) -> O
     order.extend(takes.iter().map(|take| (take.moment, true, take.operation)));
     order.extend(puts.iter().map(|put| (put.moment, false, put.operation)));
     order.sort_unstable();
-    debug_assert!(order.iter().all(|(moment, ..)| *moment != NEVER));
+    assert!(order.iter().all(|(moment, ..)| *moment != NEVER));
     Attempt::Legal(order.into_iter().map(|(_, _, operation)| operation as usize).collect())
 }
 

@@ -85,6 +85,7 @@ struct Worker<'a> {
     series: &'a Series,
     store: &'a std::path::Path,
     interrupt_counter: &'a InterruptCounter,
+    measures_partitions: bool,
     /// Whether a run with this exit ends the batch.
     ends_batch: &'a (dyn Fn(Exit) -> bool + Sync),
 }
@@ -96,8 +97,9 @@ impl Worker<'_> {
                 return self.queue.end_at(0);
             }
             let settled = self.series.settle(number, self.store);
-            let summary =
-                settled.map(|settled| sim_summary(&settled, self.interrupt_counter.interrupts()));
+            let summary = settled.map(|settled| {
+                sim_summary(&settled, self.measures_partitions, self.interrupt_counter.interrupts())
+            });
             if summary.as_ref().map_or(true, |sim_summary| (self.ends_batch)(sim_summary.exit)) {
                 self.queue.end_at(number + 1);
             }
@@ -138,6 +140,8 @@ impl RunningBatch<'_> {
                     series: &series,
                     store,
                     interrupt_counter,
+                    // Only the page of a campaign shows them, and they take time.
+                    measures_partitions: self.is_continuable,
                     ends_batch: &ends_batch,
                 };
                 scope.spawn(move || worker.work(&sender));
@@ -234,6 +238,7 @@ impl RunningBatch<'_> {
             self.exit = Some(exit.merge(unknown));
         }
         let note = format!("digest of all traces {:016x}", tallies.digest());
+        self.batch.notes.extend(tallies.convergence());
         self.batch.notes.push(note);
         self.batch.expected = tallies.expected().collect();
         // If another process may continue the batch, log the totals only when all runs are done, so

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use tribunal_history::{Check, Nanos, RunLine};
+use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
 use tribunal_reports::{Batch, Gap, Part, Style, batch_markdown, batch_table};
 
 use super::combination::Combination;
@@ -36,6 +36,9 @@ struct Row<'a> {
     /// Exit code; `None` if no run was made.
     exit: Option<u8>,
     passed: u64,
+    /// Operations during partitions; `None` if there was no partition.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    partitions: Option<PartitionTotals>,
     runs: &'a [RunLine],
 }
 
@@ -87,6 +90,10 @@ impl Outcome<'_> {
                     complete: result.as_ref().is_some_and(|result| result.complete),
                     exit: result.as_ref().map(|result| result.exit),
                     passed,
+                    partitions: result
+                        .as_ref()
+                        .map(|it| it.partitions)
+                        .filter(|it| it.partitions > 0),
                     runs: result.as_ref().map_or(&[], |result| &result.runs),
                 }
             });

@@ -8,7 +8,7 @@ use std::str::FromStr;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::RunLog;
-use tribunal_history::{Check, Nanos, RunLine};
+use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
 use tribunal_reports::{Batch, BatchRun, Gap, Passed};
 
 use super::combination::Combination;
@@ -175,6 +175,9 @@ pub(super) struct StoredResult {
     /// Descriptions of the violations that the system's claim allows.
     #[serde(skip_serializing_if = "Vec::is_empty", default)]
     expected: Vec<String>,
+    /// Operations during partitions.
+    #[serde(default)]
+    pub(super) partitions: PartitionTotals,
     notes: Vec<String>,
     /// Suggested next command.
     #[serde(skip_serializing_if = "Option::is_none", default)]
@@ -202,6 +205,7 @@ impl StoredResult {
             missing: batch.gap.as_ref().map(|gap| gap.words.clone()),
             is_failure: batch.gap.as_ref().is_some_and(|gap| gap.is_failure),
             expected: batch.expected.clone(),
+            partitions: batch.partitions,
             notes: batch.notes.clone(),
             next: ended.next.clone(),
             runs: batch.runs.iter().map(|run| run.line.clone()).collect(),
@@ -247,6 +251,7 @@ impl StoredResult {
             missing: Some("its process was killed before the end".into()),
             is_failure: false,
             expected: Vec::new(),
+            partitions: PartitionTotals::default(),
             notes: Vec::new(),
             next: None,
             runs,
@@ -281,6 +286,7 @@ impl StoredResult {
             coverage: self.missed.clone(),
             gap: self.missing.clone().map(|words| Gap { words, is_failure }),
             expected: self.expected.clone(),
+            partitions: self.partitions,
             notes: self.notes.clone(),
             ..Batch::default()
         })

@@ -13,6 +13,8 @@ use clap::{Args, ValueEnum};
   tribunal explore --bug vote.no_persist        find the shortest run that reveals a planted bug
   tribunal explore --bug commit.prior_term_by_count --from figure-8
   tribunal explore --nodes 4 --from elected --bound terms=3,timeouts=2,removals=2,prompt=1
+  tribunal explore --system two-phase-commit --bound prompt=1
+  tribunal explore --system three-phase-commit --termination timeouts
   tribunal explore --walks 100000 --seed 7 --bound terms=4,crashes=3,timeouts=6
   tribunal explore --replay store/explored/raft-vote.no_persist-fresh.json",
     after_help = "\x1b[1mBounds:\x1b[0m
@@ -24,7 +26,8 @@ use clap::{Args, ValueEnum};
   prompt       1: writes are durable at once; messages arrive at once and in order, or are lost
   [default: terms=1,commands=0,crashes=1,duplicates=0,timeouts=2,heartbeats=0,entries=1,compact=0;
   from figure-8: terms=4,crashes=0,timeouts=1;
-  from elected: terms=2,crashes=0,timeouts=1]
+  from elected: terms=2,crashes=0,timeouts=1;
+  two-phase-commit and three-phase-commit: commands=1]
   Lost messages have no bound: in some runs, any number of messages is never delivered.
 
 \x1b[1mExit codes:\x1b[0m 0 every state within the bounds was visited without a violation,
@@ -46,6 +49,9 @@ pub(crate) struct ExploreArgs {
     /// How the members of Raft change with the bound removals: single or joint
     #[arg(long, value_enum, hide_possible_values = true, default_value_t)]
     pub membership: MemberChanges,
+    /// Termination protocol of three-phase-commit: backup, timeouts or quorum [default: backup]
+    #[arg(long, value_enum, hide_possible_values = true)]
+    pub termination: Option<TerminationName>,
     /// Start state: fresh; elected, in which n1 leads and all logs are equal; or figure-8, which
     /// is (c) in figure 8 of the Raft paper
     #[arg(long, value_enum, hide_possible_values = true, default_value_t)]
@@ -87,6 +93,17 @@ pub(crate) enum MemberChanges {
     Single,
     /// Several voters at once, by joint consensus.
     Joint,
+}
+
+/// Termination protocol of three-phase commit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(crate) enum TerminationName {
+    /// A backup coordinator decides by the participants that answer in time.
+    Backup,
+    /// Each participant decides alone.
+    Timeouts,
+    /// A backup coordinator decides by a majority.
+    Quorum,
 }
 
 /// State in which runs start.

@@ -16,6 +16,15 @@ use crate::{output, suggest};
 /// Advice for errors in `[[workload]]`.
 const WORKLOAD_HELP: &str = "see docs/own-system.md and `tribunal list models`";
 
+/// Workloads that some systems serve in a form of their own, each with the name of that form.
+const OWN_FORMS: [(&str, &str); 5] = [
+    ("lock", "leased-lock"),
+    ("register", "lww-register"),
+    ("counter", "g-counter"),
+    ("set", "g-set"),
+    ("failure-detector", "member-failures"),
+];
+
 /// Determines the system and the workload.
 ///
 /// # Errors
@@ -28,9 +37,13 @@ pub(super) fn system_and_workload(
     let served: Vec<&'static Workload> = own.into_iter().chain(served(system)).collect();
     let name = sources.args.workload.clone();
     let register = served.iter().find(|workload| workload.name == "register");
-    let default = register.or(served.first()).map_or("register", |workload| workload.name);
+    let first_object = system.core().and_then(|core| core.objects.first());
+    let typical = served.iter().find(|workload| Some(&workload.object) == first_object);
+    let default =
+        register.or(typical).or(served.first()).map_or("register", |workload| workload.name);
     let name = sources.value("workload", name, |plan| plan.workload.clone(), || default.into());
-    if let Some(workload) = served.iter().find(|workload| workload.name == name) {
+    let is_named = |it: &str| it == name || OWN_FORMS.contains(&(name.as_str(), it));
+    if let Some(workload) = served.iter().find(|workload| is_named(workload.name)) {
         return Ok((system, *workload));
     }
     let names: Vec<_> = served.iter().map(|workload| workload.name).collect();

@@ -6,9 +6,10 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicU32;
 
 use tribunal_history::{
-    Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, Phase, PhaseSpan, Record,
-    RunState, Seed, Trial, Verdict,
+    Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
+    Record, RunState, Seed, Trial, Verdict,
 };
+use tribunal_reports::partition_totals;
 
 use super::{FinishedRun, post_run, run_options, trial};
 use crate::exit::Exit;
@@ -40,11 +41,20 @@ pub(crate) struct SimSummary {
     pub trace: u64,
     /// Duration in virtual time.
     pub lasted: Nanos,
+    /// Time from the end of the load until all copies agreed, if a checker measured it.
+    pub converged: Option<Nanos>,
+    /// Operations during partitions; all zero unless they were asked for.
+    pub partitions: PartitionTotals,
 }
 
 /// Simulates and checks a run on this thread, without writing files.
-pub(crate) fn sim_summary(settled: &Settled, interrupts: &AtomicU32) -> SimSummary {
-    let summary = catch_unwind(AssertUnwindSafe(|| summarize(settled, interrupts)));
+pub(crate) fn sim_summary(
+    settled: &Settled,
+    measures_partitions: bool,
+    interrupts: &AtomicU32,
+) -> SimSummary {
+    let summary =
+        catch_unwind(AssertUnwindSafe(|| summarize(settled, measures_partitions, interrupts)));
     summary.unwrap_or_else(|_| SimSummary {
         seed: settled.plan.seed,
         exit: Exit::Bug,
@@ -57,17 +67,27 @@ pub(crate) fn sim_summary(settled: &Settled, interrupts: &AtomicU32) -> SimSumma
         marks: BTreeSet::new(),
         trace: 0,
         lasted: Nanos::ZERO,
+        converged: None,
+        partitions: PartitionTotals::default(),
     })
 }
 
-fn summarize(settled: &Settled, interrupts: &AtomicU32) -> SimSummary {
+fn summarize(settled: &Settled, measures_partitions: bool, interrupts: &AtomicU32) -> SimSummary {
     let begun = trial::begun(String::new(), "", settled, "".as_ref());
     let (run_output, details) =
         sim::simulate_in_memory(settled, run_options(settled, true), None, interrupts);
     let (trial, record) = post_run::judged(begun, settled.workload, run_output, interrupts);
     let is_end = |kind| matches!(kind, EventKind::Ok | EventKind::Fail | EventKind::Info);
     let events = record.history.events();
+    let agreed =
+        trial.findings.iter().find(|it| it.checker == "converges" && it.verdict == Verdict::Valid);
+    let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
     SimSummary {
+        converged: agreed.and_then(|it| Some(it.at?.since(load?.ended?))),
+        partitions: match measures_partitions {
+            true => partition_totals(&trial, &record),
+            false => PartitionTotals::default(),
+        },
         seed: settled.plan.seed,
         exit: exit_without_shared_gates(&trial),
         is_cut: trial.state == RunState::Interrupted,
@@ -275,6 +295,8 @@ mod tests {
             marks: BTreeSet::new(),
             trace,
             lasted: Nanos::ZERO,
+            converged: None,
+            partitions: PartitionTotals::default(),
         }
     }
 

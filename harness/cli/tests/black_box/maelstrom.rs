@@ -33,7 +33,9 @@ fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
         return;
     }
     let tribunal = Tribunal::new();
-    run(&tribunal, "once", "broadcast", &[]).exits(1).prints("lost element");
+    run(&tribunal, "once", "broadcast", &["--recovery-limit", "5s"])
+        .exits(1)
+        .prints("lost element");
     let page = tribunal.call(&["show", "latest"]).exits(0);
     assert!(page.stdout.contains("broadcast"), "{}", page.stdout);
     run(&tribunal, "random", "unique-ids", &["--nemesis", "none"]).exits(1).prints("duplicate id");

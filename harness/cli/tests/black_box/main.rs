@@ -3,6 +3,7 @@
 mod as_printed;
 mod batch;
 mod campaign;
+mod cap;
 mod check;
 mod docker;
 #[path = "../ended/mod.rs"]
@@ -19,6 +20,7 @@ mod prune;
 mod recheck;
 mod redis_cluster;
 mod replay;
+mod services;
 mod shrink;
 mod sim;
 mod sim_batch;

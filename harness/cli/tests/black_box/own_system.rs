@@ -105,7 +105,9 @@ fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
         let tribunal = Tribunal::new();
         let folder = new_system(&tribunal);
         replace(&folder, "client.py", answer, &format!("{answer}\n{more}"));
-        run(&tribunal, &folder, &["--nemesis", "none"]).exits(3).prints(expected);
+        run(&tribunal, &folder, &["--nemesis", "none", "--recovery-limit", "3s"])
+            .exits(3)
+            .prints(expected);
     }
 }
 

@@ -19,13 +19,28 @@ pub(super) struct LastAnswers {
     answered: BTreeMap<NodeId, Nanos>,
     /// Time at which an answer last differed from the previous one of its node.
     changed: Nanos,
+    /// Start of each node's last answered read.
+    asked: BTreeMap<NodeId, Nanos>,
+    /// Time at which the last change of the load was acknowledged.
+    acknowledged: Nanos,
 }
 
 impl LastAnswers {
     /// Creates an empty collection. `must_agree` is [`super::RunOptions::must_agree`].
     pub(super) fn new(object: Object, must_agree: bool) -> LastAnswers {
         let answers = must_agree.then(BTreeMap::new);
-        LastAnswers { object, answers, answered: BTreeMap::new(), changed: Nanos::ZERO }
+        let (answered, asked, start) = (BTreeMap::new(), BTreeMap::new(), Nanos::ZERO);
+        LastAnswers { object, answers, answered, changed: start, asked, acknowledged: start }
+    }
+
+    /// Notes a change that was acknowledged. Earlier reads may miss it, so they must be repeated.
+    pub(super) const fn note_change(&mut self, now: Nanos) {
+        self.acknowledged = now;
+    }
+
+    /// Notes the start of a read that a node has answered.
+    pub(super) fn note_start(&mut self, invoked: Nanos, node: NodeId) {
+        self.asked.insert(node, invoked);
     }
 
     pub(super) fn note(&mut self, now: Nanos, node: NodeId, answer: &Value) {
@@ -51,11 +66,12 @@ impl LastAnswers {
     /// compared.
     pub(super) fn agree(&self) -> bool {
         let Some(answers) = &self.answers else { return true };
-        let is_stable = self.object != Object::Counter
+        let is_stable = !matches!(self.object, Object::Counter | Object::PnCounter)
             || self.answered.values().all(|at| at.since(self.changed) >= EQUAL_SUMS_TIME);
         let mut answers = answers.values();
         let first = answers.next();
-        is_stable && answers.all(|answer| Some(answer) == first)
+        let are_current = self.asked.values().all(|at| *at >= self.acknowledged);
+        is_stable && are_current && answers.all(|answer| Some(answer) == first)
     }
 }
 
@@ -73,6 +89,16 @@ mod tests {
         answers.note(NOW, NodeId(2), &Value::Int(2));
         assert!(!answers.agree());
         answers.note(NOW, NodeId(1), &Value::Int(2));
+        assert!(answers.agree());
+    }
+
+    #[test]
+    fn a_read_that_began_before_the_last_change_is_repeated() {
+        let mut answers = LastAnswers::new(Object::OrSet, true);
+        answers.note_change(NOW);
+        answers.note_start(Nanos::from_secs(8), NodeId(1));
+        assert!(!answers.agree());
+        answers.note_start(NOW, NodeId(1));
         assert!(answers.agree());
     }
 

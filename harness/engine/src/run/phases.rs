@@ -220,6 +220,7 @@ impl Run {
         let known = (self.roles.roles(), self.node_mapping.as_ref());
         self.faults.begin_due(now, began, known, out);
         self.faults.heal_due(now, out);
+        self.generator.advance(now);
         for index in self.threads.due(now) {
             let node = self.threads.all[index as usize].node;
             let operation = match self.threads.is_scripted() {

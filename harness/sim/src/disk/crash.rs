@@ -97,9 +97,9 @@ impl SimDisk {
         };
         report.names_lost = changes - kept;
         report.acknowledged_lost += self.names.crash(kept as usize) as u64;
-        let names = &self.names;
+        let reachable = self.names.reachable();
         self.files.retain(|id, file| {
-            let named = names.is_reachable(*id);
+            let named = reachable.contains(id);
             if !named {
                 report.blocks_lost += file.dirty_blocks().len() as u64;
             }

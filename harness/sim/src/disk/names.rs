@@ -1,6 +1,6 @@
 //! Directory: current names, and names that survive a crash.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 pub(super) type FileId = u64;
 
@@ -100,12 +100,13 @@ impl Names {
         lied
     }
 
-    /// Returns true if a name refers to the file now, or can refer to it after a crash.
-    pub(super) fn is_reachable(&self, file: FileId) -> bool {
-        let created =
-            |change: &Change| matches!(change, Change::Create { file: made, .. } if *made == file);
-        self.shown.values().chain(self.durable.values()).any(|named| *named == file)
-            || self.journal.iter().any(created)
+    /// Files to which a name refers now, or can refer after a crash.
+    pub(super) fn reachable(&self) -> BTreeSet<FileId> {
+        let created = self.journal.iter().filter_map(|change| match change {
+            Change::Create { file, .. } => Some(file),
+            Change::Rename { .. } | Change::Remove { .. } => None,
+        });
+        self.shown.values().chain(self.durable.values()).chain(created).copied().collect()
     }
 
     fn apply_unsynced(&mut self, change: Change) {

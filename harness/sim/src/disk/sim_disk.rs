@@ -230,8 +230,8 @@ impl SimDisk {
 
     /// Deletes files that no name refers to and that no crash can bring back.
     pub(super) fn forget_unnamed(&mut self) {
-        let names = &self.names;
-        self.files.retain(|file, _| names.is_reachable(*file));
+        let reachable = self.names.reachable();
+        self.files.retain(|file, _| reachable.contains(file));
         self.used = self.files.values().map(|file| file.cache.len() as u64).sum();
     }
 

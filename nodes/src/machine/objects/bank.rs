@@ -25,7 +25,7 @@ impl StateMachine for Bank {
         if operation.function != Function::Transfer {
             return self.read(operation);
         }
-        let (from, to, amount) = transfer(&operation.value).ok_or(Refusal::Rejected)?;
+        let (from, to, amount) = parse_transfer(&operation.value).ok_or(Refusal::Rejected)?;
         if !(0..=self.balances[from]).contains(&amount) {
             return Err(Refusal::Rejected);
         }
@@ -44,7 +44,7 @@ impl StateMachine for Bank {
 }
 
 /// Accounts and amount of `[["from" a] ["to" b] ["amount" n]]`; `None` for any other value.
-fn transfer(value: &Value) -> Option<(usize, usize, i64)> {
+pub(crate) fn parse_transfer(value: &Value) -> Option<(usize, usize, i64)> {
     let Value::List(parts) = value else { return None };
     let part = |name: &str| {
         parts.iter().filter_map(Value::as_pair).find_map(|pair| match pair {

@@ -105,14 +105,14 @@ impl Map {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Access {
+pub(crate) enum Access {
     Read,
     Write,
     Append,
 }
 
 /// List with one more element; `None` if `list` is neither a list nor nil, or would be too long.
-fn with_element(list: &Value, element: &Value) -> Option<Value> {
+pub(crate) fn with_element(list: &Value, element: &Value) -> Option<Value> {
     let before = match list {
         Value::Nil => &[][..],
         Value::List(elements) => elements,
@@ -123,7 +123,7 @@ fn with_element(list: &Value, element: &Value) -> Option<Value> {
 }
 
 /// Parses a step of a transaction: `["r" key nil]`, `["w" key value]` or `["append" key element]`.
-fn parse_step(value: &Value) -> Option<(&Value, Access, &Value, &Value)> {
+pub(crate) fn parse_step(value: &Value) -> Option<(&Value, Access, &Value, &Value)> {
     let Value::List(parts) = value else { return None };
     let [name, key, value] = &parts[..] else { return None };
     let Value::Text(text) = name else { return None };

@@ -1,0 +1,104 @@
+//! Service discovery with health checks and load balancing, after Consul.
+//!
+//! Each node can run one *instance* of a service. The `catalog` in the replicated log lists the
+//! instances and their health. An instance fails its check if its node renews it no more, or, with
+//! active checks, if it does not answer the leader. Each node watches the catalog (`watch`) and
+//! sends the requests of its clients to the listed instances (`balancer`).
+
+mod agent;
+mod balancer;
+mod bugs;
+mod catalog;
+#[cfg(test)]
+mod tests;
+mod watch;
+
+pub(crate) use agent::Agent;
+pub use agent::Message;
+pub use catalog::Catalog;
+
+use serde::{Deserialize, Serialize};
+use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Nanos, Object, Promise};
+
+pub(crate) use crate::service::Service;
+use crate::service::{LOG, survived_faults};
+use crate::{Config, CoreInfo, LEADER_OPTIONS, NodeCount, NodeOption, info};
+
+/// The leader reported that an instance has failed its check.
+const CHECK_FAILED: CoverageMark = CoverageMark::new("check-failed");
+/// A node balanced a request by a list that it could not confirm.
+const OLD_LIST_USED: CoverageMark = CoverageMark::new("old-list-used");
+
+/// Time in milliseconds that the claim allows besides the TTL: for the last renewal to be
+/// committed, for the timers, and for the commit of the failure.
+const COMMIT_MILLIS: u64 = 500;
+
+/// Configuration of discovery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct DiscoveryConfig {
+    /// Time without a sign of life after which an instance fails its check.
+    pub ttl: Nanos,
+    /// Whether the leader asks the instances, instead of waiting for their renewals.
+    pub has_active_checks: bool,
+}
+
+impl DiscoveryConfig {
+    /// A short TTL, so that a run of seconds sees many instances fail.
+    pub const DEFAULT: DiscoveryConfig =
+        DiscoveryConfig { ttl: Nanos::from_secs(1), has_active_checks: false };
+}
+
+const OPTIONS: [NodeOption; LEADER_OPTIONS.len() + 3] = info::leader_options_and([
+    LOG,
+    NodeOption::new(
+        "ttl-ms",
+        "milliseconds without a sign of life after which an instance is no longer listed",
+        (500, 60_000),
+        |config, millis| config.discovery.ttl = Nanos::from_millis(millis.into()),
+    ),
+    NodeOption::words(
+        "checks",
+        "nodes renew their instances in the log, or the leader asks the instances",
+        &["ttl", "active"],
+        |config, word| config.discovery.has_active_checks = word == 1,
+    ),
+]);
+
+/// Entry of this service in the registry.
+pub const INFO: CoreInfo = CoreInfo {
+    name: "discovery",
+    about: "a catalog of service instances with health checks, watches and load balancing",
+    nodes: NodeCount { min: 2, max: 9, default: 5 },
+    objects: &[Object::Catalog],
+    bugs: bugs::BUGS,
+    marks: &[CHECK_FAILED, OLD_LIST_USED, CoverageMark::ElectionWon, CoverageMark::Compacted],
+    options: &OPTIONS,
+    claim,
+};
+
+/// A dead instance is listed for about a TTL, and for another one after a failover, because the new
+/// leader's timers begin again. Faults that delay renewals or timers leave no bound.
+fn claim(config: &Config) -> Claim {
+    use FaultFamily::{Client, Kill, Power};
+    let millis = config.discovery.ttl.as_millis() + COMMIT_MILLIS;
+    let bounded = Promise::ListedWithin(millis.try_into().unwrap_or(u16::MAX));
+    let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
+    let level = |faults, promise, allows: &[&str], by_design: &[&str]| ClaimLevel {
+        allows: names(allows),
+        by_design: names(by_design),
+        ..ClaimLevel::new(faults, promise)
+    };
+    let after_crashes = ["listed after failover", "living instance removed"];
+    let rungs = vec![
+        // A slow network can cause an election without any fault.
+        level(vec![Client], bounded, &[], &after_crashes[..1]),
+        level(vec![Client, Kill, Power], bounded, &[], &after_crashes),
+        level(
+            survived_faults(config),
+            Promise::Linearizable,
+            &["dead instance listed"],
+            &after_crashes,
+        ),
+    ];
+    Claim { rungs }
+}
