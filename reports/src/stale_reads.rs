@@ -66,7 +66,9 @@ impl Changes {
         };
         let only_grows = calls.iter().all(|call| amount(call.argument).is_some());
         let sums = only_grows.then(|| adds.iter().map(running_sum).collect());
-        are_all(&[Function::Add]).then_some(Changes::Adds(adds, sums))
+        // An add of a list submits a job, which reads do not return as an element.
+        let are_plain = calls.iter().all(|call| values.list(call.argument).is_none());
+        (are_plain && are_all(&[Function::Add])).then_some(Changes::Adds(adds, sums))
     }
 
     /// Time at which the oldest change was acknowledged that a result lacks; the maximum if it
@@ -154,6 +156,18 @@ mod tests {
         let counter = |count| age(Function::Add, &[1, 1, 1], Value::Int(count));
         assert_eq!([3, 2, 0].map(counter), [Some(0), Some(5), Some(9)]);
         assert_eq!(age(Function::Add, &[4, 5, 6], Value::pair(4.into(), 6.into())), Some(7));
+    }
+
+    #[test]
+    fn reads_of_jobs_are_not_measured() {
+        let (mut history, process) = (History::new(), ProcessId(0));
+        for (at, function) in [(0, Function::Add), (2, Function::Read)] {
+            let list = Value::pair(1.into(), 2.into());
+            let operation = Operation::new(function, 0, list.clone());
+            history.invoke(Nanos(at), process, None, &operation).unwrap();
+            history.complete(Nanos(at + 1), process, &Outcome::Ok(list)).unwrap();
+        }
+        assert_eq!(staleness(&history.calls(), history.values()), [None, None]);
     }
 
     #[test]
