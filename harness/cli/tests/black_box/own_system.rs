@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::{Ended, Tribunal};
+use crate::support::{Ended, Tribunal, nodes_of, wait_until};
 
 /// Whether Python is installed, as it is in continuous integration.
 pub(crate) fn has_python() -> bool {
@@ -237,11 +237,18 @@ fn existing_nodes_are_tested_and_keep_running() {
          [client]\nprogram = \"python3\"\nargs = [\"{{here}}/client.py\"]\n"
     );
     fs::write(Path::new(&folder).join("system.toml"), description).unwrap();
-    let ended = run(&tribunal, &folder, &[]);
+    let (ended, is_live) = std::thread::scope(|scope| {
+        let running = scope.spawn(|| run(&tribunal, &folder, &[]));
+        wait_until("a client program runs", || !nodes_of(&tribunal.store()).is_empty());
+        let ledger = fs::File::open(tribunal.store().join("latest/ledger.jsonl")).unwrap();
+        let is_live = ledger.try_lock().is_err();
+        (running.join().unwrap(), is_live)
+    });
     let stays = std::net::TcpStream::connect(free).is_ok();
     let cut = run(&tribunal, &folder, &["--nemesis", "pause"]);
     assert!(control("kill").success());
     ended.exits(0).prints("kill");
+    assert!(is_live, "the ledger was not locked, so `clean` would end the client programs");
     assert!(stays, "the server has ended with the run");
     cut.prints("no commands `pause` and `resume`");
 }

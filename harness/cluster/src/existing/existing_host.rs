@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use tokio::time::Instant;
 use tribunal_history::{Fault, FaultKind, Link, NodeId};
@@ -11,7 +12,7 @@ use super::commands::NodeCommands;
 use super::existing_node::ExistingLauncher;
 use crate::ledger::file_error;
 use crate::live::{Host, HostSetup, Links, LiveCluster, LiveOptions, Logs, NodePlacement};
-use crate::{Addresses, BoxFuture, ClusterError, LinkState, Unsupported};
+use crate::{Addresses, BoxFuture, ClusterError, Ledger, LinkState, Unsupported};
 
 /// Nodes of an existing cluster, each with its address for clients and its commands.
 pub type ExistingNodes = Vec<(SocketAddr, NodeCommands)>;
@@ -21,8 +22,8 @@ pub type ExistingNodes = Vec<(SocketAddr, NodeCommands)>;
 pub struct ExistingOptions {
     /// Folder of the run, for the output of the commands.
     pub folder: PathBuf,
-    /// Id of the run.
-    pub run_id: String,
+    /// Ledger of the run.
+    pub ledger: Arc<Ledger>,
     /// Start of the run.
     pub origin: Instant,
     /// Nodes, in order.
@@ -35,8 +36,9 @@ pub type ExistingCluster = LiveCluster<ExistingHost>;
 impl ExistingCluster {
     /// Creates a cluster from nodes that already run.
     pub fn existing(options: ExistingOptions) -> ExistingCluster {
-        let ExistingOptions { folder, run_id, origin, nodes } = options;
-        let host = ExistingHost { folder: folder.clone(), nodes };
+        let ExistingOptions { folder, ledger, origin, nodes } = options;
+        let run_id = ledger.mark().run_id.clone();
+        let host = ExistingHost { folder: folder.clone(), nodes, _ledger: ledger };
         let (token, lossy, all_notes) = (String::new(), false, false);
         LiveCluster::on(host, LiveOptions { folder, run_id, token, lossy, all_notes, origin })
     }
@@ -46,6 +48,8 @@ impl ExistingCluster {
 pub struct ExistingHost {
     folder: PathBuf,
     nodes: ExistingNodes,
+    /// Kept for its lock: without it `clean` takes the run for dead and ends its client programs.
+    _ledger: Arc<Ledger>,
 }
 
 impl ExistingHost {
