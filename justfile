@@ -9,6 +9,10 @@ fix:
     cargo fmt --all
     cargo clippy --workspace --all-targets --fix --allow-dirty
 
+# Pack the program with its manual, man pages and completions into target/archive.
+archive:
+    cargo build --release --locked
+    .ci/archive target/release/tribunal target/archive
 
 # Run a short part of the nightly tests; for flags see `.ci/nightly --help`.
 nightly *flags:

@@ -1,6 +1,6 @@
 //! Interface of all checkers.
 
-use tribunal_history::{Finding, Record};
+use tribunal_history::{Finding, Record, Verdict};
 
 use crate::{Budget, Monitor};
 
@@ -18,9 +18,20 @@ pub trait Checker: Send + Sync {
     /// finding is *unknown* and names the limit.
     fn check(&self, record: &Record, budget: &Budget) -> Vec<Finding>;
 
+    /// Worst verdict of [`Checker::check`]; *unknown* without findings. A checker may be faster
+    /// here, because it need not explain a violation.
+    fn verdict(&self, record: &Record, budget: &Budget) -> Verdict {
+        worst(&self.check(record, budget))
+    }
+
     /// Monitor that detects the same violations while the history grows; `None` if the checker
     /// judges only finished histories.
     fn monitor(&self) -> Option<Box<dyn Monitor>> {
         None
     }
+}
+
+/// Worst verdict of these findings; *unknown* if there are none.
+pub(crate) fn worst(findings: &[Finding]) -> Verdict {
+    findings.iter().map(|finding| finding.verdict).max().unwrap_or(Verdict::Unknown)
 }

@@ -10,7 +10,7 @@ use tribunal_history::Cost;
 
 use crate::algorithm::{Attempt, Obstacle};
 use crate::certificate::{Confirmation, confirm_within, is_linearization};
-use crate::engine::{Answer, Engine, Exhausted};
+use crate::engine::{Aim, Answer, Engine, Exhausted};
 use crate::interval::NEVER;
 use crate::normal::Applied;
 use crate::{Budget, Interval, Model};
@@ -83,17 +83,20 @@ pub enum Doubt {
 /// If an operation ends before it begins, if its beginning is [`NEVER`], or if calls do not ascend.
 pub fn decide<M: Model>(model: &M, operations: &[Interval<M>], budget: &Budget<'_>) -> Decision<M> {
     match SpacedMoments::of(operations) {
-        Some(spaced) => spaced.restore(decide_spaced(model, &spaced.operations, budget)),
-        None => decide_spaced(model, operations, budget),
+        Some(spaced) => {
+            spaced.restore(decide_spaced(model, &spaced.operations, budget, Aim::Prefix))
+        }
+        None => decide_spaced(model, operations, budget, Aim::Prefix),
     }
 }
 
 /// As [`decide`], for operations whose moments are distinct odd numbers, like those of a recorded
-/// history.
+/// history. With [`Aim::Verdict`], the moment of a [`Ground`] need not be the first.
 pub(crate) fn decide_spaced<M: Model>(
     model: &M,
     operations: &[Interval<M>],
     budget: &Budget<'_>,
+    aim: Aim,
 ) -> Decision<M> {
     let mut obstacles = Vec::new();
     if let Some(decision) = run_algorithms(model, operations, budget, &mut obstacles) {
@@ -101,9 +104,9 @@ pub(crate) fn decide_spaced<M: Model>(
     }
     let parts = model.parts(operations);
     if parts.len() > 1 {
-        return parts::decide_parts(model, operations, parts, budget, obstacles);
+        return parts::decide_parts(model, operations, parts, (budget, aim), obstacles);
     }
-    run_search(model, operations, budget, Engine::JustInTime, obstacles)
+    run_search(model, operations, budget, (Engine::JustInTime, aim), obstacles)
 }
 
 /// Decides one of the parts that [`Model::parts`] returns.
@@ -111,10 +114,12 @@ fn decide_part<M: Model>(
     model: &M,
     operations: &[Interval<M>],
     budget: &Budget<'_>,
+    aim: Aim,
 ) -> Decision<M> {
     let mut obstacles = Vec::new();
-    run_algorithms(model, operations, budget, &mut obstacles)
-        .unwrap_or_else(|| run_search(model, operations, budget, Engine::JustInTime, obstacles))
+    run_algorithms(model, operations, budget, &mut obstacles).unwrap_or_else(|| {
+        run_search(model, operations, budget, (Engine::JustInTime, aim), obstacles)
+    })
 }
 
 /// Result of the first of the model's algorithms that decides; `None` if none does. Adds the
@@ -160,8 +165,9 @@ pub fn decide_with<M: Model>(
     budget: &Budget<'_>,
     engine: Engine,
 ) -> Decision<M> {
-    let decide =
-        |operations: &[Interval<M>]| run_search(model, operations, budget, engine, Vec::new());
+    let decide = |operations: &[Interval<M>]| {
+        run_search(model, operations, budget, (engine, Aim::Prefix), Vec::new())
+    };
     match SpacedMoments::of(operations) {
         Some(spaced) => spaced.restore(decide(&spaced.operations)),
         None => decide(operations),
@@ -224,12 +230,12 @@ fn run_search<M: Model>(
     model: &M,
     operations: &[Interval<M>],
     budget: &Budget<'_>,
-    engine: Engine,
+    (engine, aim): (Engine, Aim),
     obstacles: Vec<(&'static str, Obstacle)>,
 ) -> Decision<M> {
     let mut normal = operations.to_vec();
     let applied = model.normalise(&mut normal);
-    let outcome = engine.search(model, &normal, budget);
+    let outcome = engine.search(model, &normal, budget, aim);
     let positions = positions(&normal, operations);
     let ruling = match outcome.answer {
         Answer::Legal(order) => {

@@ -22,6 +22,7 @@
 //!    `antichain` stores the configurations that need not be visited again, and `trail` records the
 //!    operations placed.
 //! 6. `race` runs several searches in turns, and `refinement` starts the race and reads its result.
+//!    `nearby` looks for a short contradiction where the race is stuck.
 //! 7. `states`, `crash_counts` and `index` store each state and each count of crashed operations
 //!    once, and number them. `meter` counts states and bytes against the budget.
 
@@ -34,6 +35,7 @@ mod event_list;
 mod index;
 mod lookahead;
 mod meter;
+mod nearby;
 mod race;
 mod refinement;
 mod space;
@@ -60,6 +62,19 @@ pub(crate) const fn is_recorded<M: Model>(operations: &[Interval<M>]) -> bool {
     operations.len() <= RECORDED_MAX
 }
 
+/// Results that a search must have if no order is legal. Each further one can cost as much again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Aim {
+    /// Only that there is none. [`Stuck::blocked`] ends some prefix without a legal order.
+    Stretch,
+    /// As [`Aim::Stretch`], but a stretch of the history may show it (**J8**).
+    Verdict,
+    /// Also the shortest prefix without one.
+    Prefix,
+    /// Also the longest legal order.
+    Order,
+}
+
 /// Algorithm that searches for a legal order.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Engine {
@@ -83,9 +98,10 @@ impl Engine {
         model: &M,
         operations: &[Interval<M>],
         budget: &Budget<'_>,
+        aim: Aim,
     ) -> Outcome {
         match self {
-            Engine::JustInTime => just_in_time(model, operations, budget, &Entrant::ALL),
+            Engine::JustInTime => just_in_time(model, operations, budget, &Entrant::ALL, aim),
             Engine::WingGongLowe => {
                 wing_gong_lowe::search(model, operations, budget, wing_gong_lowe::Rules::ALL)
             }
@@ -106,7 +122,7 @@ pub(crate) fn search<M: Model>(
     operations: &[Interval<M>],
     budget: &Budget<'_>,
 ) -> Outcome {
-    Engine::JustInTime.search(model, operations, budget)
+    Engine::JustInTime.search(model, operations, budget, Aim::Order)
 }
 
 fn just_in_time<M: Model>(
@@ -114,6 +130,7 @@ fn just_in_time<M: Model>(
     operations: &[Interval<M>],
     budget: &Budget<'_>,
     entrants: &[Entrant],
+    aim: Aim,
 ) -> Outcome {
     let mut meter = Meter::new(budget);
     let exhausted = |what| Answer::Exhausted(what, Stuck::default());
@@ -125,7 +142,7 @@ fn just_in_time<M: Model>(
         let bytes = timeline.bytes() as u64;
         return Outcome { answer: exhausted(what), states: 0, bytes };
     }
-    let mut space = Space::new(model, operations, timeline, meter);
+    let mut space = Space::new(model, operations, timeline, meter, aim);
     let answer = refinement::refine(&mut space, entrants);
     Outcome { answer, states: space.meter.states(), bytes: space.meter.peak() }
 }

@@ -11,6 +11,7 @@ use tribunal_history::{Call, Completion, Finding, Record, TimeBase, ValueId, Val
 
 use crate::certificate::{Confirmation, confirm_within};
 use crate::decide::{Decision, Doubt, Ground, Ruling, decide_spaced, decide_with};
+use crate::engine::Aim;
 use crate::interval::{Interval, NEVER, moment};
 use crate::models::cell::Cell;
 use crate::online::keys::Keys;
@@ -33,15 +34,32 @@ const UNSHRUNK_MAX: usize = 8;
 /// Largest number of operations of a bad key for which weaker consistency models are tried.
 const LADDER_OPERATIONS_MAX: usize = 200_000;
 
+/// Number of states for each weaker consistency model, besides as many as the verdict took and two
+/// for each operation.
+const LADDER_STATES: u64 = 100;
+
 /// Largest number of states for each weaker consistency model.
 const LADDER_STATES_MAX: u64 = 200_000;
 
+/// Number of states of a key in the first round, besides two for each of its operations.
+const FIRST_ROUND_STATES: u64 = 250;
+
+/// Factors of these states in the rounds before the last, which has the whole budget. The early
+/// rounds are close, because most violations need few states. The later ones are far apart, because
+/// each round repeats the work of those before.
+const ROUND_FACTORS: [u64; 5] = [1, 3, 9, 100, 2_000];
+
+/// Number of states of all keys in a round from which they are judged on several threads. Starting
+/// the threads takes as long as a smaller round.
+const PARALLEL_STATES_MIN: u64 = 20_000;
+
 /// Judges whether every key behaves like one atomic copy (Herlihy and Wing 1990).
 ///
-/// All keys are judged, independently of each other, on up to eight threads. The finding describes
-/// the first bad key in the order of [`tribunal_history::Value`], with its counterexample. Separate
-/// code confirms each verdict. For *valid*, it replays a legal order. For *invalid*, it tries every
-/// order of the operations in the counterexample; if there are too many, the finding says so.
+/// Keys are judged independently of each other, on up to eight threads; those that need a long
+/// search only as long as no key is in violation. The finding describes the first bad key in the
+/// order of [`tribunal_history::Value`], with its counterexample. Separate code confirms each
+/// verdict. For *valid*, it replays a legal order. For *invalid*, it tries every order of the
+/// operations in the counterexample; if there are too many, the finding says so.
 ///
 /// Cost: near-linear if one of the model's algorithms applies. Otherwise exponential in the number
 /// of operations open at a time in the worst case, limited by the budget. See
@@ -104,6 +122,10 @@ impl<N: Notation> Checker for Linearizable<N> {
         self.check_from(record, &Start::NOTHING, budget)
     }
 
+    fn verdict(&self, record: &Record, budget: &Budget<'_>) -> Verdict {
+        self.verdict_from(record, &Start::NOTHING, budget)
+    }
+
     fn monitor(&self) -> Option<Box<dyn Monitor>> {
         Some(Box::new(Keys::new(self.model.clone())))
     }
@@ -111,6 +133,23 @@ impl<N: Notation> Checker for Linearizable<N> {
 
 impl<N: Notation> Begins for Linearizable<N> {
     fn check_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Vec<Finding> {
+        vec![self.finding(record, start, budget, true)]
+    }
+
+    fn verdict_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Verdict {
+        self.finding(record, start, budget, false).verdict
+    }
+}
+
+impl<N: Notation> Linearizable<N> {
+    /// Finding about all keys; with a counterexample if `explains` is true.
+    fn finding(
+        &self,
+        record: &Record,
+        start: &Start,
+        budget: &Budget<'_>,
+        explains: bool,
+    ) -> Finding {
         let calls = record.history.calls();
         let keys = by_key(&calls, record.history.values());
         let (calls, keys) = with_start(calls, keys, start);
@@ -126,13 +165,14 @@ impl<N: Notation> Begins for Linearizable<N> {
         let mut finding = verdicts.finding(self.name());
         // A failed certificate shows a defect of the checker, so the finding gets no
         // counterexample.
-        if !finding.is_defect()
+        if explains
+            && !finding.is_defect()
             && let Some((place, bad)) = verdicts.first_bad()
             && let Some(ground) = &grounds[place]
         {
             judge.explain(bad, ground, &verdicts, &mut finding);
         }
-        vec![finding]
+        finding
     }
 }
 
@@ -147,27 +187,63 @@ struct Judge<'a, N> {
 }
 
 impl<N: Notation> Judge<'_, N> {
-    /// Judges every key; the result does not depend on the threads. Returns a proof for each key
-    /// that is in violation.
+    /// Judges the keys in rounds with growing numbers of states, until all are decided or one is in
+    /// violation. So a hard key does not delay a verdict that an easy one gives. The result does
+    /// not depend on the threads. Returns a proof for each key that is in violation.
     fn keys(&self, keys: Vec<(ValueId, Vec<usize>)>) -> (Vec<KeyVerdict>, Vec<Option<Ground<N>>>) {
-        let sizes = keys.iter().map(|(_, members)| members.len()).collect();
-        let judged: Vec<OnceLock<_>> = keys.iter().map(|_| OnceLock::new()).collect();
-        in_parallel(sizes, &|place| {
-            let (key, members) = &keys[place];
-            // `set` cannot fail, because each position is visited once.
-            let _ = judged[place].set(self.key(*key, members));
-        });
-        let mut verdicts = Vec::with_capacity(keys.len());
-        let mut grounds = Vec::with_capacity(keys.len());
-        for ((_, members), judged) in keys.into_iter().zip(judged) {
-            let (verdict, ground) = judged.into_inner().expect("invariant: every place is visited");
-            verdicts.push(KeyVerdict { members, ..verdict });
-            grounds.push(ground);
+        let postponed = |(key, _): &(ValueId, _)| KeyVerdict {
+            judgement: KeyJudgement::Postponed,
+            ..KeyVerdict::new(*key)
+        };
+        let mut verdicts: Vec<_> = keys.iter().map(postponed).collect();
+        let mut grounds: Vec<_> = keys.iter().map(|_| None).collect();
+        for factor in ROUND_FACTORS.into_iter().chain([u64::MAX]) {
+            let is_open =
+                |place: &usize| matches!(verdicts[*place].judgement, KeyJudgement::Postponed);
+            let open: Vec<usize> = (0..keys.len()).filter(is_open).collect();
+            let sizes: Vec<usize> = open.iter().map(|place| keys[*place].1.len()).collect();
+            let states = round_states(&sizes, factor, self.budget.states);
+            let judged: Vec<OnceLock<_>> = open.iter().map(|_| OnceLock::new()).collect();
+            let judge = |at: usize| {
+                let (key, members) = &keys[open[at]];
+                let budget = Budget { states: states[at], ..*self.budget };
+                judged[at].get_or_init(|| self.key(*key, members, &budget)).1.is_some()
+            };
+            let total = states.iter().fold(0, |sum, states| states.saturating_add(sum));
+            if open.len() > 1 && total >= PARALLEL_STATES_MIN {
+                in_parallel(sizes, &|at| _ = judge(at));
+            } else {
+                // The first round visits every key, so that easy keys are always judged.
+                for at in 0..open.len() {
+                    if judge(at) && factor > 1 {
+                        break;
+                    }
+                }
+            }
+            for ((place, states), judged) in open.into_iter().zip(states).zip(judged) {
+                let Some((mut verdict, ground)) = judged.into_inner() else { continue };
+                verdict.cost.states += verdicts[place].cost.states;
+                if states < self.budget.states && verdict.lacks_states() {
+                    verdict.judgement = KeyJudgement::Postponed;
+                }
+                (verdicts[place], grounds[place]) = (verdict, ground);
+            }
+            if grounds.iter().any(Option::is_some) {
+                break;
+            }
+        }
+        for (verdict, (_, members)) in verdicts.iter_mut().zip(keys) {
+            verdict.members = members;
         }
         (verdicts, grounds)
     }
 
-    fn key(&self, key: ValueId, members: &[usize]) -> (KeyVerdict, Option<Ground<N>>) {
+    fn key(
+        &self,
+        key: ValueId,
+        members: &[usize],
+        budget: &Budget<'_>,
+    ) -> (KeyVerdict, Option<Ground<N>>) {
         let mut verdict = KeyVerdict::new(key);
         let operations = match self.decode(members) {
             Ok(operations) => operations,
@@ -177,8 +253,8 @@ impl<N: Notation> Judge<'_, N> {
             }
         };
         let Decision { ruling, decided_by, obstacles, applied, cost } = match self.engine {
-            None => decide_spaced(self.model, &operations, self.budget),
-            Some(engine) => decide_with(self.model, &operations, self.budget, engine),
+            None => decide_spaced(self.model, &operations, budget, Aim::Verdict),
+            Some(engine) => decide_with(self.model, &operations, budget, engine),
         };
         let mut impossible = None;
         verdict.judgement = match ruling {
@@ -231,16 +307,17 @@ impl<N: Notation> Judge<'_, N> {
         finding: &mut Finding,
     ) {
         let Ok(all) = self.decode(&bad.members) else { return };
+        let states = bad.cost.states;
         let conflict = match ground {
             // The algorithm has chosen these operations to be easy to read.
             Ground::Core(conflict) if conflict.len() <= UNSHRUNK_MAX => {
                 Conflict { operations: conflict.clone(), minimal: true, states: 0 }
             }
-            Ground::Core(conflict) => shrink(self.model, conflict.clone(), NEVER, self.budget),
-            Ground::Until(until) => shrink(self.model, all.clone(), *until, self.budget),
+            Ground::Core(conflict) => shrink(self.model, conflict, (NEVER, states), self.budget),
+            Ground::Until(until) => shrink(self.model, &all, (*until, states), self.budget),
             Ground::Part(part, until) => {
-                let part = part.iter().map(|position| all[*position].clone()).collect();
-                shrink(self.model, part, *until, self.budget)
+                let part: Vec<_> = part.iter().map(|position| all[*position].clone()).collect();
+                shrink(self.model, &part, (*until, states), self.budget)
             }
         };
         let confirmation = confirm_within(self.model, &conflict.operations, self.budget);
@@ -277,11 +354,19 @@ impl<N: Notation> Judge<'_, N> {
         }
         let members = &bad.members[self.start.steps.len()..];
         let calls: Vec<Call> = members.iter().map(|index| self.calls[*index]).collect();
-        let budget = Budget { states: LADDER_STATES_MAX, ..*self.budget };
+        let states = LADDER_STATES + bad.cost.states + 2 * calls.len() as u64;
+        let budget = Budget { states: states.min(LADDER_STATES_MAX), ..*self.budget };
         let subject = Subject { calls: &calls, values: self.values, first: self.start.value };
         let ladder = judge_all_models(subject, &budget, Some(Verdict::Invalid)).ok()?;
         Some(format!("{}: {}", verdicts.name(bad), ladder.describe()))
     }
+}
+
+/// Number of states of each key, given by its size, in the round with this factor. A single key
+/// delays no other, so it gets all of `most`.
+fn round_states(sizes: &[usize], factor: u64, most: u64) -> Vec<u64> {
+    let states = |size: &usize| (FIRST_ROUND_STATES + 2 * *size as u64).saturating_mul(factor);
+    sizes.iter().map(|size| if sizes.len() == 1 { most } else { states(size).min(most) }).collect()
 }
 
 /// Lines that say whether the counterexample may not be the smallest, and whether it is

@@ -5,7 +5,7 @@ use std::fmt::{self, Debug};
 use tribunal_history::Verdict;
 
 use crate::decide::{Decision, Doubt, Ground, Ruling, SpacedMoments, decide_spaced};
-use crate::engine::{Answer, Exhausted, search};
+use crate::engine::{Aim, Answer, Exhausted, search};
 use crate::interval::NEVER;
 use crate::witness::shrink::shrink;
 use crate::{Budget, Confirmation, Interval, Model, Recorder, confirm_within};
@@ -80,7 +80,8 @@ where
 {
     let spaced = SpacedMoments::of(operations);
     let operations = spaced.as_ref().map_or(operations, |spaced| &spaced.operations);
-    let Decision { ruling, decided_by, .. } = decide_spaced(model, operations, budget);
+    let Decision { ruling, decided_by, cost, .. } =
+        decide_spaced(model, operations, budget, Aim::Verdict);
     let report = |verdict, summary| Report { verdict, summary, decided_by, counterexample: None };
     let count = operations.len();
     let defect = |by| {
@@ -102,7 +103,7 @@ where
             report(Verdict::Unknown, format!("{what} for {count} operations"))
         }
         Ruling::Impossible(ground) => {
-            let conflict = conflict(model, operations, ground, budget);
+            let conflict = conflict(model, operations, (ground, cost.states), budget);
             let confirmation = confirm_within(model, &conflict, budget);
             if confirmation == Confirmation::Refuted {
                 return report(Verdict::Unknown, defect("the search"));
@@ -126,16 +127,17 @@ where
 fn conflict<M: Model>(
     model: &M,
     operations: &[Interval<M>],
-    ground: Ground<M>,
+    (ground, states): (Ground<M>, u64),
     budget: &Budget<'_>,
 ) -> Vec<Interval<M>> {
     match ground {
         Ground::Core(conflict) if conflict.len() <= CHOSEN_MAX => conflict,
-        Ground::Core(conflict) => shrink(model, conflict, NEVER, budget).operations,
-        Ground::Until(until) => shrink(model, operations.to_vec(), until, budget).operations,
+        Ground::Core(conflict) => shrink(model, &conflict, (NEVER, states), budget).operations,
+        Ground::Until(until) => shrink(model, operations, (until, states), budget).operations,
         Ground::Part(part, until) => {
-            let part = part.into_iter().map(|position| operations[position].clone()).collect();
-            shrink(model, part, until, budget).operations
+            let part: Vec<_> =
+                part.into_iter().map(|position| operations[position].clone()).collect();
+            shrink(model, &part, (until, states), budget).operations
         }
     }
 }

@@ -10,7 +10,7 @@ mod remove_start;
 use std::borrow::Cow;
 
 use tribunal_history::{
-    Call, Completion, Finding, Function, Nanos, ProcessId, Record, Value, ValueId,
+    Call, Completion, Finding, Function, Nanos, ProcessId, Record, Value, ValueId, Verdict,
 };
 
 use crate::{Budget, Checker};
@@ -23,6 +23,11 @@ const START_PROCESS: ProcessId = ProcessId(u32::MAX);
 pub(crate) trait Begins: Checker {
     /// Returns the findings for objects that are all in the state `start` at first.
     fn check_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Vec<Finding>;
+
+    /// Worst verdict of [`Begins::check_from`]; see [`Checker::verdict`].
+    fn verdict_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Verdict {
+        crate::checker::worst(&self.check_from(record, start, budget))
+    }
 }
 
 /// Operation that is part of creating an initial state: its function, argument and result.

@@ -263,7 +263,7 @@ impl DockerHost {
             images: Arc::clone(images),
             user_image: self.user_image.clone(),
             limits: self.options.limits,
-            logs: Logs::create(&folder)?,
+            logs: Logs::with_times(&folder, self.options.origin)?,
             client: agent.published.client,
             client_port: self.options.link_ports().client,
             container: None,

@@ -85,11 +85,13 @@ impl ClockModel {
     }
 
     /// Reading of the monotonic clock at the true time `now`. Never decreases as `now` grows.
+    #[inline]
     pub fn monotonic(&self, now: Nanos) -> Nanos {
         clamp_to_nanos(self.monotonic.shown(now))
     }
 
     /// Reading of the wall clock at the true time `now`.
+    #[inline]
     pub fn wall(&self, now: Nanos) -> Nanos {
         clamp_to_nanos(i128::from(self.wall_start.0) + self.wall.shown(now))
     }
@@ -97,6 +99,7 @@ impl ClockModel {
     /// Earliest true time at which the monotonic clock shows at least `deadline`, if no further
     /// clock fault follows. Never before the latest change of the clock; [`Nanos::MAX`] if the
     /// clock is frozen or the time overflows.
+    #[inline]
     pub fn when(&self, deadline: Nanos) -> Nanos {
         let track = &self.monotonic;
         let need = i128::from(deadline.0) - i128::from(track.since.0) - track.offset;
@@ -192,6 +195,7 @@ struct Track {
 impl Track {
     const TRUE: Track = Track { since: Nanos::ZERO, offset: 0, ppm: 0 };
 
+    #[inline]
     fn shown(&self, now: Nanos) -> i128 {
         let now = now.max(self.since);
         // Most clocks run at the true rate, and a division of 128 bits is slow.
@@ -212,6 +216,7 @@ impl Track {
     }
 }
 
+#[inline]
 fn clamp_to_nanos(value: i128) -> Nanos {
     Nanos(u64::try_from(value.max(0)).unwrap_or(u64::MAX))
 }

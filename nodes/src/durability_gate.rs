@@ -56,11 +56,19 @@ impl<C: Core> DurabilityGate<C> {
         ready: &mut Vec<Effect<C>>,
     ) {
         for effect in effects {
-            match wait_of(&effect) {
-                Some((_, after)) if after > self.durable => self.waiting.push_back(effect),
-                _ => ready.push(effect),
-            }
+            if self.must_wait(&effect) { self.hold(effect) } else { ready.push(effect) }
         }
+    }
+
+    /// Whether a new effect names a write that is not durable. A driver must then pass it to
+    /// [`DurabilityGate::hold`]; it executes other effects at once.
+    pub fn must_wait(&self, effect: &Effect<C>) -> bool {
+        wait_of(effect).is_some_and(|(_, after)| after > self.durable)
+    }
+
+    /// Keeps an effect that [must wait](DurabilityGate::must_wait) until its write is durable.
+    pub fn hold(&mut self, effect: Effect<C>) {
+        self.waiting.push_back(effect);
     }
 
     /// Records that every write up to `id` is durable, and appends the released effects to `ready`
@@ -72,6 +80,14 @@ impl<C: Core> DurabilityGate<C> {
             return;
         }
         self.durable = id;
+        // Usually the writes of the effects are in order, so that a prefix is released and no more.
+        let is_free = |effect: &Effect<C>| wait_of(effect).is_none_or(|(_, after)| after <= id);
+        while self.waiting.front().is_some_and(is_free) {
+            ready.extend(self.waiting.pop_front());
+        }
+        if !self.waiting.iter().any(is_free) {
+            return;
+        }
         let mut blocked = BTreeSet::new();
         for effect in std::mem::take(&mut self.waiting) {
             let Some((destination, after)) = wait_of(&effect) else {

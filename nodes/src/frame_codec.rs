@@ -9,6 +9,8 @@
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::encode_into::encode_into;
+
 /// Length of the checksum in bytes.
 const CHECKSUM_BYTES: usize = 4;
 
@@ -18,11 +20,17 @@ const USUAL_BYTES: usize = 128;
 /// Encodes a message for a frame: the message in postcard format, then its CRC-32 in big-endian
 /// order.
 pub fn encode_frame(message: &impl Serialize) -> Vec<u8> {
-    let mut body = postcard::to_extend(message, Vec::with_capacity(USUAL_BYTES))
-        .expect("invariant: messages are plain data, which postcard encodes into a vector");
-    let sum = crc32fast::hash(&body);
-    body.extend_from_slice(&sum.to_be_bytes());
-    body
+    let mut frame = Vec::with_capacity(USUAL_BYTES);
+    encode_frame_into(message, &mut frame);
+    frame
+}
+
+/// As [`encode_frame`], into a buffer whose content it replaces.
+pub fn encode_frame_into(message: &impl Serialize, frame: &mut Vec<u8>) {
+    frame.clear();
+    encode_into(message, frame);
+    let sum = crc32fast::hash(frame);
+    frame.extend_from_slice(&sum.to_be_bytes());
 }
 
 /// Decodes the message in a frame. Returns `None` if the checksum is wrong or the frame does not

@@ -11,9 +11,13 @@ pub(crate) fn reached_by_majority(numbers: impl Iterator<Item = u64>) -> u64 {
         reached[count] = number;
         count += 1;
     }
-    let reached = &mut reached[..count];
-    reached.sort_unstable_by(|a, b| b.cmp(a));
-    reached[count / 2]
+    // For so few numbers, counting is faster than sorting.
+    let reached = &reached[..count];
+    let by_majority = |number: u64| {
+        let count_reached = reached.iter().filter(|other| **other >= number).count();
+        if count_reached > count / 2 { number } else { 0 }
+    };
+    reached.iter().copied().map(by_majority).max().unwrap_or(0)
 }
 
 #[cfg(test)]

@@ -7,12 +7,12 @@
 //! the request, at most once, so its refusal is reliable. Any other node answers a command with
 //! *unknown*.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note};
 
-use crate::{ClientId, Core, Effects, Refusal, Request, RequestBody, Response, TimerId, WriteId};
+use crate::{
+    ClientId, Core, Effects, Refusal, Request, RequestBody, Response, TimerId, VecMap, WriteId,
+};
 
 /// Timer for forwarded requests that got no answer in time.
 pub(crate) const RELAY: TimerId = TimerId(3);
@@ -52,8 +52,8 @@ pub enum Relayed {
         incarnation: u64,
         /// Number of the request within the sender's incarnation.
         token: u64,
-        /// Body of the request.
-        body: RequestBody,
+        /// Body of the request. It is boxed, because it would double the size of every message.
+        body: Box<RequestBody>,
     },
     /// Answer to a forwarded request.
     Answer {
@@ -111,7 +111,7 @@ pub(crate) struct Relay {
     /// the same numbers.
     incarnation: u64,
     last: u64,
-    waiting: BTreeMap<u64, PendingRequest>,
+    waiting: VecMap<u64, PendingRequest>,
 }
 
 impl Relay {
@@ -140,7 +140,7 @@ impl Relay {
         self.last += 1;
         let (token, incarnation) = (self.last, self.incarnation);
         self.waiting.insert(token, PendingRequest { client, request: request.id, expires_at });
-        let ask = Relayed::Ask { epoch, incarnation, token, body: request.body };
+        let ask = Relayed::Ask { epoch, incarnation, token, body: Box::new(request.body) };
         // Waits for no write: the message does not depend on this node's durable state.
         out.send_after(leader, C::relayed(ask), WriteId::NONE);
         out.note(Note::Mark(CoverageMark::Forwarded));
@@ -164,12 +164,12 @@ impl Relay {
     /// Answers requests that have expired with *unknown*: the leader may or may not have executed
     /// them.
     pub(crate) fn expire<C: Relays>(&mut self, now: Nanos, out: &mut Effects<C>) {
-        while let Some(oldest) = self.waiting.first_entry() {
-            let PendingRequest { client, request, expires_at } = *oldest.get();
+        while let Some((&token, &oldest)) = self.waiting.first() {
+            let PendingRequest { client, request, expires_at } = oldest;
             if expires_at > now {
                 return out.set_timer(RELAY, expires_at);
             }
-            oldest.remove();
+            self.waiting.remove(&token);
             respond(Origin::Client { client, request }, Response::Unknown, out);
         }
     }
@@ -179,7 +179,7 @@ impl Relay {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct SeenRequests {
     /// Highest request number seen from each incarnation of a node.
-    newest: BTreeMap<(NodeId, u64), u64>,
+    newest: VecMap<(NodeId, u64), u64>,
 }
 
 impl SeenRequests {

@@ -157,6 +157,9 @@
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     const target = event.target instanceof Element ? event.target : document.body;
     if (target.closest("input, textarea, select, [contenteditable]")) return;
+    // In a drawing that is wider than its frame, the arrow keys scroll.
+    const scrolls = target.matches(".scroll, .drawing, pre") && target.scrollWidth > target.clientWidth;
+    if (scrolls && event.key.startsWith("Arrow")) return;
     const digit = /^[1-9]$/.test(event.key) ? sections[Number(event.key) - 1] : null;
     const act = digit ? () => digit.scrollIntoView() : keys[event.key];
     if (!act || !(digit || Object.hasOwn(keys, event.key))) return;

@@ -3,6 +3,7 @@
 use tribunal_history::RunLine;
 
 use crate::batch::Batch;
+use crate::batch_standing::Standing;
 use crate::text::{clean, counted};
 
 /// Maximum number of error annotations. GitHub shows ten for each step and drops the others
@@ -14,32 +15,28 @@ const SEEDS_MAX: usize = 12;
 /// Returns workflow commands that annotate the failures, one in each line: at most 8 errors, first
 /// for missing runs and then for the most severe failures, and a notice with the number of all
 /// others. `counts` selects the runs that count as failures; the notice gives the number of other
-/// runs that did not pass. No text in a command can start another command.
+/// runs that did not pass. A missed threshold always counts. No text in a command can start another
+/// command.
 pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<String> {
     let mut groups = batch.groups();
-    let not_passed: usize = groups.iter().map(|group| group.runs.len()).sum();
-    for group in &mut groups {
+    let mut uncounted = 0;
+    for group in groups.iter_mut().filter(|group| group.standing != Standing::Missed) {
+        let before = group.runs.len();
         group.runs.retain(|run| counts(&run.line));
+        uncounted += (before - group.runs.len()) as u64;
     }
     groups.retain(|group| !group.runs.is_empty());
-    let failures: usize = groups.iter().map(|group| group.runs.len()).sum();
-    let uncounted = (not_passed - failures) as u64;
     let gap = batch.gap.as_ref().map(|gap| {
         let title = format!("{} {}", gap.run_status().word(), clean(&batch.title, 200));
         let text = format!("Runs are missing: {}", gap.describe());
         format!("::error title={}::{}", property(&title), message(&text))
     });
     let most = ERRORS_MAX - usize::from(gap.is_some());
-    let kinds = groups.iter().take(most).filter_map(|group| {
-        let first = &group.runs.first()?.line;
-        let title = format!("{} {}", group.run_status.word(), group.cell);
-        let text = format!(
-            "{}\n{}\nrepeat: {}",
-            clean(&first.sentence, 300),
-            group.rate(SEEDS_MAX),
-            clean(&first.repeat, 600)
-        );
-        Some(format!("::error title={}::{}", property(&title), message(&text)))
+    let kinds = groups.iter().take(most).map(|group| {
+        let title = format!("{} {}", group.word(), group.cell);
+        let repeat = clean(&group.runs[0].line.repeat, 600);
+        let text = format!("{}\n{}\nrepeat: {repeat}", group.sentence(), group.rate(SEEDS_MAX));
+        format!("::error title={}::{}", property(&title), message(&text))
     });
     let mut lines: Vec<String> = gap.into_iter().chain(kinds).collect();
     let more = groups.len().saturating_sub(most);

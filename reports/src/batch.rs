@@ -1,12 +1,13 @@
 //! A batch of runs, and the figures that all reports about the batch share.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
 
 use crate::batch_parts::Part;
+use crate::batch_standing::Standing;
 use crate::run_status::RunStatus;
-use crate::text::{clean, counted, listed, thousands};
+use crate::text::{clean, counted, listed};
 
 /// System that is left out of the name of a [`cell`].
 const DEFAULT_SYSTEM: &str = "raft";
@@ -18,10 +19,14 @@ const BUGS_MAX: usize = 8;
 pub struct Batch {
     /// Title of the batch.
     pub title: String,
-    /// The runs that have a summary, in order.
+    /// The runs that have a summary, in order. A run that was shrunk from an earlier one is not
+    /// counted, but shown as the example of its violation.
     pub runs: Vec<BatchRun>,
     /// Passed runs without a summary.
     pub passed: Passed,
+    /// Number of these runs by the id of their batch, if the runs are of several batches. The rate
+    /// of a failure then counts only the batches in which it occurred.
+    pub passed_by_batch: BTreeMap<String, u64>,
     /// Coverage that all runs together must reach. A failed check makes the batch unknown.
     pub coverage: Vec<Check>,
     /// Missing runs that prevent a *valid* status of the batch.
@@ -87,6 +92,10 @@ pub(crate) struct Tally {
     pub(crate) invalid: u64,
     pub(crate) harness: u64,
     pub(crate) unknown: u64,
+    /// Number of runs that missed a threshold, whatever their status.
+    pub(crate) missed: u64,
+    /// Number of runs that did not pass, for any reason.
+    pub(crate) failed: u64,
     pub(crate) operations: u64,
     pub(crate) faults: u64,
     pub(crate) took: Nanos,
@@ -100,6 +109,8 @@ impl Tally {
             tally.operations = tally.operations.saturating_add(operations(line));
             tally.faults = tally.faults.saturating_add(line.faults_installed);
             tally.took = tally.took + line.duration;
+            tally.missed += u64::from(!line.missed_thresholds.is_empty());
+            tally.failed += u64::from(Standing::of_line(line) != Standing::PASSED);
             match RunStatus::of_line(line) {
                 RunStatus::Invalid => tally.invalid += 1,
                 RunStatus::HarnessError => tally.harness += 1,
@@ -137,6 +148,9 @@ impl Tally {
             let verb = if self.unknown == 1 { "is" } else { "are" };
             sentence.push_str(&format!("; {} {verb} unknown", self.unknown));
         }
+        if self.missed > 0 {
+            sentence.push_str(&format!("; {} missed a threshold", self.missed));
+        }
         sentence
     }
 
@@ -161,46 +175,14 @@ pub fn length(time: Nanos) -> String {
     }
 }
 
-/// Runs that failed in the same way, as far as their summaries show. They probably have one cause.
-pub(crate) struct Group<'a> {
-    pub(crate) run_status: RunStatus,
-    /// Cell of the runs, as [`cell`] returns it. Parts that differ between the runs are counted.
-    pub(crate) cell: String,
-    /// Kind of failure, such as `linearizable/stale-read`.
-    pub(crate) kind: String,
-    /// The runs, by number of operations. Those with a report come first.
-    pub(crate) runs: Vec<&'a BatchRun>,
-    /// Number of all runs in the cell, failed or not. If the group has several cells, number of all
-    /// runs of the system.
-    pub(crate) total: u64,
-}
-
-impl Group<'_> {
-    /// Text such as `3 of 40 runs: seeds 1, 2, 7`, with at most `most` seeds.
-    pub(crate) fn rate(&self, most: usize) -> String {
-        let noun = if self.runs.len() == 1 { "seed" } else { "seeds" };
-        format!("{}: {noun} {}", self.share(), self.seeds(0, most))
-    }
-
-    /// Text such as `3 of 40 runs`.
-    pub(crate) fn share(&self) -> String {
-        format!("{} of {}", thousands(self.runs.len() as u64), counted(self.total, "run", "runs"))
-    }
-
-    /// Text such as `1, 2, 7 and 4 more`: the seeds from the run at index `first` on, at most
-    /// `most`.
-    pub(crate) fn seeds(&self, first: usize, most: usize) -> String {
-        let runs = self.runs.iter().skip(first);
-        let seeds: Vec<String> = runs.take(most).map(|run| run.line.seed.to_string()).collect();
-        let rest = self.runs.len().saturating_sub(first + most);
-        let more = if rest > 0 { format!(" and {rest} more") } else { String::new() };
-        format!("{}{more}", seeds.join(", "))
-    }
-}
-
 impl Batch {
+    /// The runs in order, without those that were shrunk from one of them.
+    pub(crate) fn tested(&self) -> Vec<&BatchRun> {
+        self.tested_and_shrunk().0
+    }
+
     pub(crate) fn tally(&self) -> Tally {
-        let mut tally = Tally::of(self.runs.iter().map(|run| &run.line));
+        let mut tally = Tally::of(self.tested().into_iter().map(|run| &run.line));
         if self.passed.runs > 0 {
             tally.runs += self.passed.runs;
             tally.operations = tally.operations.saturating_add(self.passed.operations);
@@ -215,14 +197,14 @@ impl Batch {
         self.coverage.iter().any(|row| row.passed == Some(false))
     }
 
-    /// Status of the batch: the worst one of its runs, its gap and its coverage.
-    pub(crate) fn run_status(&self) -> RunStatus {
-        let runs = self.tally().run_status();
+    /// Standing of the batch: the worst one of its runs, its gap and its coverage.
+    pub(crate) fn standing(&self) -> Standing {
+        let tally = self.tally();
         let gap = self.gap.as_ref().map(Gap::run_status);
         let lacks = self.lacks_coverage().then_some(RunStatus::Unknown);
-        gap.into_iter()
-            .chain(lacks)
-            .fold(runs, |a, b| if b.severity() < a.severity() { b } else { a })
+        let worse = |a: RunStatus, b: RunStatus| if b.severity() < a.severity() { b } else { a };
+        let worst = gap.into_iter().chain(lacks).fold(tally.run_status(), worse);
+        Standing::new(worst, tally.missed > 0)
     }
 
     /// Text about missing runs, followed by at most 20 notes.
@@ -231,87 +213,12 @@ impl Batch {
         self.gap.iter().map(Gap::describe).chain(notes).collect()
     }
 
-    /// The runs, sorted by status, the worst first. Runs with the same status stay in order.
+    /// The runs, sorted by standing, the worst first. Runs with the same standing stay in order.
     pub(crate) fn worst_first(&self) -> Vec<&BatchRun> {
-        let mut runs: Vec<&BatchRun> = self.runs.iter().collect();
-        runs.sort_by_key(|run| RunStatus::of_line(&run.line).severity());
+        let mut runs = self.tested();
+        runs.sort_by_key(|run| Standing::of_line(&run.line).severity());
         runs
     }
-
-    /// Groups of failed runs, the worst first. Failures under different nemeses can be in one
-    /// group.
-    pub(crate) fn groups(&self) -> Vec<Group<'_>> {
-        let mut groups: Vec<Group<'_>> = Vec::new();
-        let mut places = BTreeMap::new();
-        for run in self.worst_first() {
-            let run_status = RunStatus::of_line(&run.line);
-            if run_status == RunStatus::Valid {
-                break;
-            }
-            let (system, kind) = (subject(&run.line), kind(&run.line));
-            let key = (run_status.severity(), system, kind.clone(), harness_error(&run.line));
-            let at = *places.entry(key).or_insert_with(|| {
-                let (cell, runs) = (String::new(), Vec::new());
-                groups.push(Group { run_status, cell, kind, runs, total: 0 });
-                groups.len() - 1
-            });
-            groups[at].runs.push(run);
-        }
-        let of_cells = count(self.runs.iter().map(|run| cell(&run.line)));
-        let of_systems = count(self.runs.iter().map(|run| subject(&run.line)));
-        for group in &mut groups {
-            group.runs.sort_by_key(|run| (run.report.is_none(), operations(&run.line)));
-            let first = &group.runs[0].line;
-            let (own, is_one) = common_cell(&group.runs);
-            let known = if is_one { of_cells.get(&own) } else { of_systems.get(&subject(first)) };
-            group.total = match self.passed.runs {
-                0 => known.copied().unwrap_or(0),
-                // The cells of runs without a summary are unknown, so all runs count here.
-                passed => passed + self.runs.len() as u64,
-            };
-            group.cell = own;
-        }
-        groups
-    }
-}
-
-/// Number of occurrences of each value.
-fn count<T: Ord>(all: impl Iterator<Item = T>) -> BTreeMap<T, u64> {
-    let mut counts = BTreeMap::new();
-    all.for_each(|one| *counts.entry(one).or_default() += 1);
-    counts
-}
-
-/// System of a run with its planted bugs. Failures of different subjects have different causes.
-fn subject(line: &RunLine) -> (String, Vec<String>) {
-    (line.system.clone(), line.bugs.clone())
-}
-
-/// Error text of a run whose harness failed. Digits are left out, because they differ between runs
-/// with the same error. Empty for other runs.
-fn harness_error(line: &RunLine) -> String {
-    if RunStatus::of_line(line) != RunStatus::HarnessError {
-        return String::new();
-    }
-    clean(&line.sentence, 200).split(|c: char| c.is_ascii_digit()).collect()
-}
-
-/// Cell of these runs, which have the same system, and whether all runs have the same cell. Parts
-/// that differ are counted, as in `register × 7 nemeses (sim)`.
-fn common_cell(runs: &[&BatchRun]) -> (String, bool) {
-    let common = |field: fn(&RunLine) -> &String, many: &str| {
-        let different: BTreeSet<&String> = runs.iter().map(|run| field(&run.line)).collect();
-        match different.len() {
-            0 | 1 => (runs.first().map_or(String::new(), |run| field(&run.line).clone()), true),
-            count => (format!("{count} {many}"), false),
-        }
-    };
-    let workload = common(|line| &line.workload, "workloads");
-    let nemesis = common(|line| &line.nemesis, "nemeses");
-    let cluster = common(|line| &line.cluster, "clusters");
-    let (system, bugs) = runs.first().map(|run| subject(&run.line)).unwrap_or_default();
-    let cell = cell_of([&workload.0, &nemesis.0, &cluster.0, &system], &bugs);
-    (cell, workload.1 && nemesis.1 && cluster.1)
 }
 
 /// Name of a run's cell. A cell is a combination of workload, nemesis, cluster, system and planted
@@ -342,16 +249,4 @@ pub(crate) fn cell_of([workload, nemesis, cluster, system]: [&str; 4], bugs: &[S
 /// Number of operations that ended.
 pub(crate) fn operations(line: &RunLine) -> u64 {
     line.ok.saturating_add(line.fail).saturating_add(line.info)
-}
-
-/// Kind of failure of the run's worst checker or gate, as an identifier without parts that depend
-/// on the seed. Empty for a harness error, which the status already shows.
-pub(crate) fn kind(line: &RunLine) -> String {
-    let worst = line.points.first().map_or("", |point| point.kind.as_str());
-    match (RunStatus::of_line(line), worst) {
-        (RunStatus::HarnessError, _) => String::new(),
-        (_, "gate") => line.points.first().map_or(String::new(), |point| clean(&point.name, 100)),
-        (_, "") => "unknown".into(),
-        (_, kind) => clean(kind, 100),
-    }
 }

@@ -1,8 +1,10 @@
 //! Many runs as Markdown, for step summaries and mails.
 
-use crate::batch::{Batch, Group, Tally, cell, length};
+use crate::batch::{Batch, Tally, cell, length};
 use crate::batch_figures::{FIGURES, figures};
+use crate::batch_groups::Group;
 use crate::batch_parts::{PARTS_MAX, push_markdown};
+use crate::batch_standing::{Standing, reason};
 use crate::markdown::{escaped, fenced};
 use crate::run_status::RunStatus;
 use crate::text::{clean, thousands};
@@ -21,11 +23,11 @@ const ROWS_MAX: usize = 400;
 /// runs. Strings of the system under test cannot leave their table cell or become markup.
 pub fn batch_markdown(batch: &Batch) -> String {
     let tally = batch.tally();
-    let run_status = batch.run_status();
+    let standing = batch.standing();
     let mut out = format!(
         "### {} {}: {}\n\n**{}**\n\n{}.\n\n",
-        run_status.mark(),
-        run_status.word(),
+        standing.mark(),
+        standing.word(),
         escaped(&clean(&batch.title, 200)),
         escaped(&tally.sentence()),
         tally.effort()
@@ -78,25 +80,28 @@ pub fn cut_markdown(text: &str, most: usize) -> String {
 }
 
 fn push_group(out: &mut String, group: &Group<'_>) {
-    let Some(first) = group.runs.first() else { return };
-    let line = &first.line;
-    let what = format!("{} {} {}", group.run_status.mark(), group.run_status.word(), group.kind);
+    let line = &group.example().line;
+    let what = format!("{} {} {}", group.standing.mark(), group.word(), group.kind);
     out.push_str(&format!(
-        "#### {}\n\n{}.  \n{}; {}.\n\n",
+        "#### {}\n\n{}.  \n{}; {}.  \nRate: {}.\n\n",
         escaped(what.trim_end()),
-        escaped(&clean(&line.sentence, 300)),
+        escaped(&group.sentence()),
         escaped(&group.rate(SEEDS_MAX)),
         escaped(&group.cell),
+        group.percent(),
     ));
-    let mut lines: Vec<String> = line.words.iter().take(40).map(|it| clean(it, 300)).collect();
+    let mut lines = group.words();
     if !lines.is_empty() {
         lines.push(String::new());
     }
-    lines.push(clean(&line.repeat, 2_000));
+    lines.extend(group.commands().into_iter().map(|(_, command)| command));
     let body = fenced(&lines.join("\n"));
+    let example = match group.shrunk {
+        Some(_) => format!("Shrunk to {}", group.size()),
+        None => format!("Seed {}", line.seed),
+    };
     out.push_str(&format!(
-        "<details><summary>Seed {}: why, and how to repeat it</summary>\n\n{body}\n</details>\n\n",
-        line.seed
+        "<details><summary>{example}: why, and how to repeat it</summary>\n\n{body}\n</details>\n\n"
     ));
 }
 
@@ -119,7 +124,7 @@ fn push_coverage(out: &mut String, batch: &Batch) {
 
 fn push_cells(out: &mut String, batch: &Batch) {
     let mut cells = std::collections::BTreeMap::<String, Vec<_>>::new();
-    for run in &batch.runs {
+    for run in batch.tested() {
         cells.entry(cell(&run.line)).or_default().push(&run.line);
     }
     if cells.is_empty() {
@@ -149,16 +154,15 @@ fn push_runs(out: &mut String, batch: &Batch) {
     out.push_str(&format!("|---|---|---|{}---|\n", "---:|".repeat(FIGURES.len())));
     for run in runs.iter().take(ROWS_MAX) {
         let line = &run.line;
-        let run_status = RunStatus::of_line(line);
-        let what = if run_status == RunStatus::Valid { "" } else { line.sentence.as_str() };
+        let standing = Standing::of_line(line);
         out.push_str(&format!(
             "| {} | {} {} | {} | {} | {} |\n",
             line.seed,
-            run_status.mark(),
-            run_status.word(),
+            standing.mark(),
+            standing.word(),
             escaped(&cell(line)),
             figures(line).collect::<Vec<_>>().join(" | "),
-            escaped(&clean(what, 160)),
+            escaped(&clean(&reason(line), 160)),
         ));
     }
     out.push('\n');

@@ -1,4 +1,4 @@
-//! Page of many runs: first the failures, then a grid of all runs.
+//! Page of many runs: the matrix of a campaign, the failures, then a grid of all runs.
 
 use std::collections::BTreeMap;
 
@@ -7,19 +7,22 @@ use tribunal_history::Check;
 
 use crate::batch::{Batch, BatchRun, cell};
 use crate::batch_figures::{FIGURES, Figure, figures};
-use crate::batch_parts::{PARTS_MAX, Part, TITLES};
+use crate::batch_groups::Group;
+use crate::batch_matrix::Matrix;
+use crate::batch_parts::PARTS_MAX;
+use crate::batch_standing::{Standing, reason};
 use crate::cap_picture::CapPicture;
 use crate::policy::policy;
 use crate::run_status::RunStatus;
-use crate::text::{clean, thousands};
+use crate::text::{clean, counted, thousands};
 
 const STYLE: &str =
     concat!(include_str!("../assets/page.css"), include_str!("../assets/batch.css"));
-const SCRIPT: &str = include_str!("../assets/page.js");
+const SCRIPT: &str = concat!(include_str!("../assets/page.js"), include_str!("../assets/batch.js"));
 
 /// Maximum number of kinds of failures that the page describes.
 const GROUPS_MAX: usize = 40;
-/// Maximum number of seeds, and of links, for one kind of failure.
+/// Maximum number of seeds for one kind of failure.
 const SEEDS_MAX: usize = 12;
 /// Maximum number of cells (see [`cell`]), and of rows of coverage, that the page shows.
 const CELLS_MAX: usize = 200;
@@ -28,23 +31,29 @@ const CHIPS_MAX: usize = 400;
 /// Maximum number of rows in the table of all runs.
 const ROWS_MAX: usize = 2_000;
 
-struct Link {
+/// Seed of a failed run, with the link to its report if that was kept.
+struct SeedLink {
     seed: String,
-    href: String,
+    href: Option<String>,
 }
 
 struct GroupView {
-    run_status: RunStatus,
+    standing: Standing,
+    word: &'static str,
     cell: String,
     kind: String,
     sentence: String,
     share: String,
-    seeds: String,
+    percent: String,
+    seeds: Vec<SeedLink>,
+    /// Number of seeds that are not shown.
+    more: usize,
     is_one: bool,
+    /// Origin and size of the example.
+    example: String,
+    href: Option<String>,
     words: String,
-    seed: String,
-    repeat: String,
-    links: Vec<Link>,
+    commands: Vec<(String, String)>,
 }
 
 struct Chip {
@@ -81,40 +90,33 @@ struct RowView {
     href: Option<String>,
 }
 
-struct PartView {
-    name: String,
-    mark: &'static str,
-    word: &'static str,
-    class: &'static str,
-    figures: [String; 7],
-    what: String,
-}
-
 #[derive(Template)]
 #[template(path = "batch.html")]
 struct Page {
     policy: String,
     style: &'static str,
     script: &'static str,
-    run_status: RunStatus,
+    standing: Standing,
     title: String,
     sentence: String,
     effort: String,
     notes: Vec<String>,
-    titles: [&'static str; 7],
     cap: Option<CapPicture>,
-    parts: Vec<PartView>,
+    matrix: Option<Matrix>,
     groups: Vec<GroupView>,
     coverage: Vec<CoverageView>,
     cells: Vec<CellView>,
     columns: &'static [Figure],
     rows: Vec<RowView>,
+    /// Whether some runs are only counted, and have no row.
+    has_counted: bool,
     cuts: Vec<String>,
 }
 
-/// Renders many runs as one offline HTML page: first the failures, then a mark for each run, with
-/// links to the reports that were kept. The page uses no network, and works without its script. The
-/// size of the page is bounded; passed runs are left out first. O(runs · log runs).
+/// Renders many runs as one offline HTML page: the matrix of a campaign, each kind of failure with
+/// its smallest example, then a mark for each run, with links to the reports that were kept. The
+/// page uses no network, and works without its script. The size of the page is bounded; passed runs
+/// are left out first. O(runs · log runs).
 pub fn render_batch_html(batch: &Batch) -> String {
     let tally = batch.tally();
     let mut cuts = Vec::new();
@@ -122,19 +124,19 @@ pub fn render_batch_html(batch: &Batch) -> String {
         policy: policy(SCRIPT, STYLE),
         style: STYLE,
         script: SCRIPT,
-        run_status: batch.run_status(),
+        standing: batch.standing(),
         title: clean(&batch.title, 200),
         sentence: tally.sentence(),
         effort: tally.effort(),
         notes: batch.remarks().iter().map(|remark| as_sentence(remark)).collect(),
-        titles: TITLES,
         cap: CapPicture::of(&batch.parts, &mut cuts),
-        parts: parts(batch, &mut cuts),
+        matrix: matrix(batch, &mut cuts),
         groups: groups(batch, &mut cuts),
         coverage: coverage(batch, &mut cuts),
         cells: cells(batch, &mut cuts),
         columns: &FIGURES,
         rows: rows(batch, &mut cuts),
+        has_counted: batch.passed.runs > 0,
         cuts,
     };
     let mut out = String::with_capacity(1 << 16);
@@ -148,48 +150,48 @@ fn as_sentence(remark: &str) -> String {
     format!("{remark}{end}")
 }
 
-fn parts(batch: &Batch, cuts: &mut Vec<String>) -> Vec<PartView> {
+fn matrix(batch: &Batch, cuts: &mut Vec<String>) -> Option<Matrix> {
     note_omitted(batch.parts.len(), PARTS_MAX, "combinations", cuts);
-    let view = |part: &Part| PartView {
-        name: part.name().to_owned(),
-        mark: part.run_status().mark(),
-        word: part.run_status().word(),
-        class: part.run_status().class(),
-        figures: part.figures(),
-        what: part.what().to_owned(),
-    };
-    batch.parts.iter().take(PARTS_MAX).map(view).collect()
+    Matrix::of(&batch.parts)
 }
 
 fn groups(batch: &Batch, cuts: &mut Vec<String>) -> Vec<GroupView> {
     let groups = batch.groups();
     note_omitted(groups.len(), GROUPS_MAX, "kinds of failures", cuts);
-    groups
-        .iter()
-        .take(GROUPS_MAX)
-        .filter_map(|group| {
-            let first = &group.runs.first()?.line;
-            let links = group
-                .runs
-                .iter()
-                .filter_map(|run| Some(Link { seed: run.line.seed.to_string(), href: href(run)? }));
-            let words: Vec<String> =
-                first.words.iter().take(40).map(|line| clean(line, 300)).collect();
-            Some(GroupView {
-                run_status: group.run_status,
-                cell: group.cell.clone(),
-                kind: group.kind.clone(),
-                sentence: clean(&first.sentence, 300),
-                share: group.share(),
-                seeds: group.seeds(0, SEEDS_MAX),
-                is_one: group.runs.len() == 1,
-                words: words.join("\n"),
-                seed: first.seed.to_string(),
-                repeat: clean(&first.repeat, 2_000),
-                links: links.take(SEEDS_MAX).collect(),
-            })
-        })
-        .collect()
+    groups.iter().take(GROUPS_MAX).map(group).collect()
+}
+
+fn group(group: &Group<'_>) -> GroupView {
+    let seed = |run: &&BatchRun| SeedLink { seed: run.line.seed.to_string(), href: link(run) };
+    GroupView {
+        standing: group.standing,
+        word: group.word(),
+        cell: group.cell.clone(),
+        kind: group.kind.clone(),
+        sentence: group.sentence(),
+        share: group.share(),
+        percent: group.percent(),
+        seeds: group.runs.iter().take(SEEDS_MAX).map(seed).collect(),
+        more: group.runs.len().saturating_sub(SEEDS_MAX),
+        is_one: group.runs.len() == 1,
+        example: example(group),
+        href: link(group.example()),
+        words: group.words().join("\n"),
+        commands: group.commands(),
+    }
+}
+
+/// Origin and size of a group's example, without a full stop.
+fn example(group: &Group<'_>) -> String {
+    let (line, size) = (&group.example().line, group.size());
+    if group.shrunk.is_some() {
+        return format!("Shrunk to {size}");
+    }
+    let needed = line.counterexample_operations.filter(|_| group.standing != Standing::Missed);
+    let needed = needed.map(|count| {
+        format!("; the counterexample has {}", counted(count, "operation", "operations"))
+    });
+    format!("Seed {}, with {size}{}", line.seed, needed.unwrap_or_default())
 }
 
 fn coverage(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CoverageView> {
@@ -209,20 +211,20 @@ fn coverage(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CoverageView> {
 }
 
 /// The cells with a mark for each run. Empty if some runs have no summary, because their cells are
-/// unknown, and for campaigns, which have a table of their combinations.
+/// unknown, and for campaigns, which have a matrix of their combinations.
 fn cells(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CellView> {
     if batch.passed.runs > 0 || !batch.parts.is_empty() {
         return Vec::new();
     }
     let mut cells: BTreeMap<String, Vec<&BatchRun>> = BTreeMap::new();
-    for run in &batch.runs {
+    for run in batch.tested() {
         cells.entry(cell(&run.line)).or_default().push(run);
     }
     note_omitted(cells.len(), CELLS_MAX, "cells", cuts);
     let view = |(name, runs): (String, Vec<&BatchRun>)| CellView {
         name,
         runs: runs.len(),
-        failed: runs.iter().filter(|it| RunStatus::of_line(&it.line) != RunStatus::Valid).count(),
+        failed: runs.iter().filter(|it| Standing::of_line(&it.line) != Standing::PASSED).count(),
         chips: runs.iter().take(CHIPS_MAX).map(|run| chip(run)).collect(),
         more: runs.len().saturating_sub(CHIPS_MAX),
     };
@@ -230,12 +232,12 @@ fn cells(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CellView> {
 }
 
 fn chip(run: &BatchRun) -> Chip {
-    let run_status = RunStatus::of_line(&run.line);
+    let standing = Standing::of_line(&run.line);
     Chip {
-        mark: run_status.mark(),
-        class: run_status.class(),
-        title: format!("seed {}: {}", run.line.seed, run_status.word()),
-        href: href(run),
+        mark: standing.mark(),
+        class: standing.class(),
+        title: format!("seed {}: {}", run.line.seed, standing.word()),
+        href: link(run),
     }
 }
 
@@ -247,24 +249,27 @@ fn rows(batch: &Batch, cuts: &mut Vec<String>) -> Vec<RowView> {
 
 fn row(run: &BatchRun) -> RowView {
     let line = &run.line;
-    let run_status = RunStatus::of_line(line);
-    let what = if run_status == RunStatus::Valid { "" } else { line.sentence.as_str() };
+    let standing = Standing::of_line(line);
     RowView {
         seed: line.seed.to_string(),
-        mark: run_status.mark(),
-        word: run_status.word(),
-        class: run_status.class(),
+        mark: standing.mark(),
+        word: standing.word(),
+        class: standing.class(),
         cell: cell(line),
         figures: figures(line).collect(),
-        what: clean(what, 300),
-        href: href(run),
+        what: clean(&reason(line), 300),
+        href: link(run),
     }
 }
 
-/// Link to the run's report in the file system. All characters that are not usual in paths are
-/// escaped, so that the link cannot name another scheme or host.
-fn href(run: &BatchRun) -> Option<String> {
-    let path = run.report.as_deref()?;
+/// Link to the run's report; `None` if the report was not kept.
+fn link(run: &BatchRun) -> Option<String> {
+    run.report.as_deref().map(href)
+}
+
+/// Link to a path in the file system. All characters that are not usual in paths are escaped, so
+/// that the link cannot name another scheme or host.
+pub(crate) fn href(path: &str) -> String {
     let mut out = String::from(if path.starts_with('/') { "file://" } else { "./" });
     for byte in path.bytes().take(4_096) {
         match byte {
@@ -274,7 +279,7 @@ fn href(run: &BatchRun) -> Option<String> {
             other => out.push_str(&format!("%{other:02X}")),
         }
     }
-    Some(out)
+    out
 }
 
 fn note_omitted(count: usize, most: usize, what: &str, cuts: &mut Vec<String>) {

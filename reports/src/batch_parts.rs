@@ -3,8 +3,9 @@
 use tribunal_history::PartitionTotals;
 
 use crate::batch::{Batch, Tally, length};
+use crate::batch_groups::{Group, GroupKey};
+use crate::batch_standing::Standing;
 use crate::markdown::escaped;
-use crate::run_status::RunStatus;
 use crate::style::Style;
 use crate::text::{clean, shortened, thousands};
 
@@ -12,6 +13,8 @@ use crate::text::{clean, shortened, thousands};
 pub(crate) const PARTS_MAX: usize = 2_000;
 /// Maximum number of seeds of failed runs for each part.
 const SEEDS_MAX: usize = 5;
+/// Maximum number of kinds of failure that a page describes for each part.
+const FAILURES_MAX: usize = 4;
 /// Maximum length of the last column in the terminal, in characters.
 const WHAT_MAX: usize = 100;
 
@@ -23,35 +26,78 @@ pub(crate) const TITLES: [&str; 7] =
 #[derive(Clone, Debug)]
 pub struct Part {
     name: String,
-    run_status: RunStatus,
+    standing: Standing,
     tally: Tally,
     what: String,
+    /// Missing runs, missed coverage and expected violations.
+    remarks: String,
+    /// The worst kinds of failure, at most [`FAILURES_MAX`].
+    failures: Vec<PartFailure>,
+    /// Identities of all kinds of failure.
+    group_keys: Vec<GroupKey>,
     partitions: PartitionTotals,
+    page: Option<String>,
+    command: String,
+}
+
+/// Kind of failure in a part.
+#[derive(Clone, Debug)]
+pub(crate) struct PartFailure {
+    pub(crate) kind: String,
+    pub(crate) sentence: String,
+    /// Number of runs, and their seeds.
+    pub(crate) rate: String,
+    pub(crate) percent: String,
+    /// Path of the example's report.
+    pub(crate) report: Option<String>,
+    pub(crate) is_shrunk: bool,
+}
+
+impl PartFailure {
+    fn of(group: &Group<'_>) -> PartFailure {
+        PartFailure {
+            kind: if group.kind.is_empty() { group.word().into() } else { group.kind.clone() },
+            sentence: group.sentence(),
+            rate: group.rate(SEEDS_MAX),
+            percent: group.percent(),
+            report: group.example().report.clone(),
+            is_shrunk: group.shrunk.is_some(),
+        }
+    }
 }
 
 impl Part {
     /// Summary of the runs of a part. Its last column has the worst kind of failure with the seeds,
-    /// and the violations that the system's claim allows.
+    /// and the violations that the system's claim allows. The matrix of a page takes its rows and
+    /// columns from names of the form `system: workload × nemesis (cluster)`.
     pub fn of(name: &str, batch: &Batch) -> Part {
         let groups = batch.groups();
-        let failure = groups.first().map(|group| {
-            let kind = if group.kind.is_empty() { group.run_status.word() } else { &group.kind };
-            format!("{kind}, {}", group.rate(SEEDS_MAX))
-        });
+        let failures: Vec<_> = groups.iter().take(FAILURES_MAX).map(PartFailure::of).collect();
+        let failure = failures.first().map(|it| format!("{}, {}", it.kind, it.rate));
         let lacks = batch.coverage.iter().find(|row| row.passed == Some(false));
         let gap = batch.gap.as_ref().map(|gap| gap.describe());
         let lacks = lacks.map(|row| format!("{}: {}", clean(&row.name, 100), row.figure));
-        let expected = batch.expected.iter().cloned();
-        let what = failure.into_iter().chain(gap).chain(lacks).chain(expected);
-        let what = what.collect::<Vec<_>>().join("; ");
-        let (run_status, tally) = (batch.run_status(), batch.tally());
+        let remarks: Vec<String> =
+            gap.into_iter().chain(lacks).chain(batch.expected.iter().cloned()).collect();
+        let what: Vec<String> = failure.into_iter().chain(remarks.iter().cloned()).collect();
         Part {
             name: clean(name, 300),
-            run_status,
-            tally,
-            what: clean(&what, 600),
+            standing: batch.standing(),
+            tally: batch.tally(),
+            what: clean(&what.join("; "), 600),
+            remarks: clean(&remarks.join("; "), 600),
+            failures,
+            group_keys: groups.into_iter().map(|group| group.key).collect(),
             partitions: batch.partitions,
+            page: None,
+            command: String::new(),
         }
+    }
+
+    /// Adds the command that runs the part, and the path of its own page from the page's folder.
+    #[must_use]
+    pub fn with_source(self, command: &str, page: Option<String>) -> Part {
+        Part { command: clean(command, 1_000), page, ..self }
     }
 
     /// Texts for the columns [`TITLES`].
@@ -64,16 +110,37 @@ impl Part {
         [runs, invalid, harness, unknown, operations, thousands(it.faults), length(it.took)]
     }
 
-    pub(crate) const fn run_status(&self) -> RunStatus {
-        self.run_status
+    pub(crate) const fn standing(&self) -> Standing {
+        self.standing
     }
 
     pub(crate) fn name(&self) -> &str {
         &self.name
     }
 
-    pub(crate) fn what(&self) -> &str {
-        &self.what
+    pub(crate) fn remarks(&self) -> &str {
+        &self.remarks
+    }
+
+    pub(crate) fn failures(&self) -> &[PartFailure] {
+        &self.failures
+    }
+
+    pub(crate) fn group_keys(&self) -> &[GroupKey] {
+        &self.group_keys
+    }
+
+    pub(crate) fn page(&self) -> Option<&str> {
+        self.page.as_deref()
+    }
+
+    pub(crate) fn command(&self) -> &str {
+        &self.command
+    }
+
+    /// Number of runs that did not pass.
+    pub(crate) const fn failed(&self) -> u64 {
+        self.tally.failed
     }
 
     pub(crate) const fn partitions(&self) -> &PartitionTotals {
@@ -89,7 +156,7 @@ impl Part {
 /// Appends the parts as a table for a terminal.
 pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
     let cells = |part: &Part| {
-        let verdict = format!("{} {}", part.run_status.mark(), part.run_status.word());
+        let verdict = format!("{} {}", part.standing.mark(), part.standing.word());
         let what = shortened(&part.what, WHAT_MAX);
         let mut cells = vec![verdict, part.name.clone()];
         cells.extend(part.figures());
@@ -107,7 +174,7 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
         let mut text = String::from(" ");
         for (column, cell) in row.iter().enumerate() {
             let pad = " ".repeat(widths[column] - cell.chars().count());
-            let class = number.checked_sub(1).map_or("", |at| parts[at].run_status.class());
+            let class = number.checked_sub(1).map_or("", |at| parts[at].standing.class());
             text.push_str(&match column {
                 0 if class != "valid" => format!(" {}{pad} ", style.paint(class, cell)),
                 // Figures are aligned to the right.
@@ -128,8 +195,8 @@ pub(crate) fn push_markdown(out: &mut String, parts: &[Part]) {
         out.push_str(&format!(
             "| {} | {} {} | {} | {} |\n",
             escaped(&part.name),
-            part.run_status.mark(),
-            part.run_status.word(),
+            part.standing.mark(),
+            part.standing.word(),
             part.figures().join(" | "),
             escaped(&clean(&part.what, 200)),
         ));
@@ -141,6 +208,7 @@ pub(crate) fn push_markdown(out: &mut String, parts: &[Part]) {
 mod tests {
     use super::*;
     use crate::batch::{Gap, Passed};
+    use crate::run_status::RunStatus;
     use tribunal_history::Nanos;
 
     fn parts() -> Vec<Part> {
@@ -155,8 +223,8 @@ mod tests {
     #[test]
     fn a_part_without_runs_is_unknown_and_has_the_reason() {
         let parts = parts();
-        assert_eq!(parts[0].run_status, RunStatus::Valid);
-        assert_eq!(parts[1].run_status, RunStatus::Unknown);
+        assert_eq!(parts[0].standing, Standing::PASSED);
+        assert_eq!(parts[1].standing, Standing::Status(RunStatus::Unknown));
         assert!(parts[1].what.contains("0 of 5 runs"));
     }
 
@@ -165,8 +233,8 @@ mod tests {
         let expected = vec!["one-at-a-time: two leaders (expected): in 3 runs".to_owned()];
         let passed = Passed { runs: 3, ..Passed::default() };
         let part = Part::of("bully", &Batch { passed, expected, ..Batch::default() });
-        assert_eq!(part.run_status(), RunStatus::Valid);
-        assert!(part.what().contains("two leaders (expected)"), "{}", part.what());
+        assert_eq!(part.standing, Standing::PASSED);
+        assert!(part.what.contains("two leaders (expected)"), "{}", part.what);
     }
 
     #[test]

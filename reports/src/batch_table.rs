@@ -1,9 +1,11 @@
 //! Many runs as a table for a terminal.
 
 use crate::Style;
-use crate::batch::{Batch, BatchRun, Group, length, operations};
+use crate::batch::{Batch, BatchRun, length, operations};
 use crate::batch_figures::{FIGURES, figures};
+use crate::batch_groups::Group;
 use crate::batch_parts::push_table as push_parts;
+use crate::batch_standing::{Standing, reason};
 use crate::run_status::RunStatus;
 use crate::text::{clean, counted, shortened, thousands};
 
@@ -16,14 +18,23 @@ const SEEDS_MAX: usize = 10;
 /// Maximum length of the last column, in characters.
 const WHAT_MAX: usize = 70;
 
+/// Row of the table.
+struct Row<'a> {
+    run: &'a BatchRun,
+    /// Text of the last column.
+    what: String,
+    /// Lines below the row.
+    below: Vec<String>,
+}
+
 /// Renders a table of the failures and a summary of all runs, with a line end at the end. Runs that
-/// failed in the same way share a row, which shows the first of them, and a line with the other
-/// seeds. A batch of at most 50 runs also shows the runs that passed. A campaign has a row for each
-/// combination instead.
+/// failed in the same way share a row, which shows the smallest of them, and lines with the other
+/// seeds, the rate and the shrunk example. A batch of at most 50 runs also shows the runs that
+/// passed. A campaign has a row for each combination instead.
 pub fn batch_table(batch: &Batch, style: Style) -> String {
     let tally = batch.tally();
-    let run_status = batch.run_status();
-    let word = style.paint(run_status.class(), run_status.word());
+    let standing = batch.standing();
+    let word = style.paint(standing.class(), standing.word());
     let mut out = format!("{word}  {}\n\n", style.paint("strong", &clean(&batch.title, 200)));
     out.push_str(&format!("  {}: {}\n\n", tally.sentence(), tally.effort()));
     if !batch.parts.is_empty() {
@@ -31,17 +42,16 @@ pub fn batch_table(batch: &Batch, style: Style) -> String {
         push_remarks(&mut out, batch);
         return out;
     }
-    let groups = batch.groups();
-    let failed = groups.iter().filter_map(|group| Some((*group.runs.first()?, others(group))));
-    let has_failed = |run: &&BatchRun| RunStatus::of_line(&run.line) != RunStatus::Valid;
-    let passed = batch.runs.iter().filter(|run| !has_failed(run) && batch.runs.len() <= ALL_MAX);
-    let rows: Vec<(&BatchRun, String)> =
-        failed.chain(passed.map(|run| (run, String::new()))).collect();
+    let (groups, runs) = (batch.groups(), batch.tested());
+    let failed = groups.iter().map(group_row);
+    let passed = runs.iter().filter(|run| Standing::of_line(&run.line) == Standing::PASSED);
+    let (shown, hidden) =
+        if runs.len() <= ALL_MAX { (ALL_MAX, 0) } else { (0, passed.clone().count()) };
+    let passed = passed.take(shown).map(|run| Row { run, what: String::new(), below: Vec::new() });
+    let rows: Vec<Row<'_>> = failed.chain(passed).collect();
     if !rows.is_empty() {
         push_table(&mut out, &rows[..rows.len().min(ROWS_MAX)], style);
     }
-    let failing = batch.runs.iter().filter(has_failed).count();
-    let hidden = if batch.runs.len() > ALL_MAX { batch.runs.len() - failing } else { 0 };
     let omitted = hidden as u64 + batch.passed.runs;
     if omitted > 0 {
         let noun = counted(omitted, "valid run is", "valid runs are");
@@ -71,24 +81,31 @@ fn push_remarks(out: &mut String, batch: &Batch) {
     }
 }
 
-/// Text about the other runs that failed in the same way; empty if there are none.
-fn others(group: &Group<'_>) -> String {
-    match group.runs.len() {
-        0 | 1 => String::new(),
-        count => format!(
-            "  and in {}: {} {}",
+/// Row of a group's smallest run, with the other seeds, the rate and the shrunk example below it.
+fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
+    let count = group.runs.len();
+    let others = (count > 1).then(|| {
+        format!(
+            "and in {}: {} {}",
             counted(count as u64 - 1, "other run", "other runs"),
             if count == 2 { "seed" } else { "seeds" },
             group.seeds(1, SEEDS_MAX)
-        ),
-    }
+        )
+    });
+    let rate = (group.total > 1).then(|| format!("{}: {}", group.share(), group.percent()));
+    let shrunk = group
+        .shrunk
+        .map(|run| format!("shrunk to {}: run {}", group.size(), clean(&run.line.run_id, 100)));
+    let run = group.runs[0];
+    let what = if group.shrunk.is_some() { reason(&run.line) } else { group.sentence() };
+    Row { run, what, below: others.into_iter().chain(rate).chain(shrunk).collect() }
 }
 
-/// Appends the runs as rows, each followed by its text about other runs, if there is one.
-fn push_table(out: &mut String, runs: &[(&BatchRun, String)], style: Style) {
+/// Appends the rows, each followed by its further lines.
+fn push_table(out: &mut String, runs: &[Row<'_>], style: Style) {
     let titles = FIGURES.iter().map(|figure| figure.title.to_lowercase());
     let head = whole_row(["seed", "verdict"].map(str::to_owned), titles, "what".to_owned());
-    let rows: Vec<Vec<String>> = runs.iter().map(|(run, _)| row(run)).collect();
+    let rows: Vec<Vec<String>> = runs.iter().map(row).collect();
     let all = || std::iter::once(&head).chain(&rows);
     let width = |column: usize| all().map(|row| row[column].chars().count()).max().unwrap_or(0);
     let widths: Vec<usize> = (0..head.len()).map(width).collect();
@@ -100,7 +117,7 @@ fn push_table(out: &mut String, runs: &[(&BatchRun, String)], style: Style) {
             text.push_str(&match column {
                 2.. if column < head.len() - 1 => format!(" {pad}{cell} "),
                 1 if number > 0 => {
-                    let class = RunStatus::of_line(&runs[number - 1].0.line).class();
+                    let class = Standing::of_line(&runs[number - 1].run.line).class();
                     let class = if class == "valid" { "" } else { class };
                     format!(" {}{pad} ", style.paint(class, cell))
                 }
@@ -109,10 +126,8 @@ fn push_table(out: &mut String, runs: &[(&BatchRun, String)], style: Style) {
         }
         out.push_str(text.trim_end());
         out.push('\n');
-        if let Some((_, others)) =
-            number.checked_sub(1).map(|at| &runs[at]).filter(|it| !it.1.is_empty())
-        {
-            out.push_str(&format!("  {}\n", style.paint("dim", others)));
+        for line in number.checked_sub(1).iter().flat_map(|at| &runs[*at].below) {
+            out.push_str(&format!("    {}\n", style.paint("dim", line)));
         }
     }
 }
@@ -125,28 +140,27 @@ fn whole_row(
     first.into_iter().chain(figures).chain([last]).collect()
 }
 
-fn row(run: &BatchRun) -> Vec<String> {
+fn row(Row { run, what, .. }: &Row<'_>) -> Vec<String> {
     let line = &run.line;
-    let run_status = RunStatus::of_line(line);
-    let what = if run_status == RunStatus::Valid { "" } else { line.sentence.as_str() };
-    let first = [line.seed.to_string(), format!("{} {}", run_status.mark(), run_status.word())];
+    let standing = Standing::of_line(line);
+    let first = [line.seed.to_string(), format!("{} {}", standing.mark(), standing.word())];
     whole_row(first, figures(line), shortened(&clean(what, WHAT_MAX), WHAT_MAX))
 }
 
 /// One line about a run, for progress output.
 pub fn run_words(run: &tribunal_history::RunLine) -> String {
-    let run_status = RunStatus::of_line(run);
+    let standing = Standing::of_line(run);
     let mut text = format!(
         "{} {:13} {:>7} operations   {:>3}/{} faults   {}",
-        run_status.mark(),
-        run_status.word(),
+        standing.mark(),
+        standing.word(),
         thousands(operations(run)),
         run.faults_installed,
         run.faults_planned,
         length(run.duration)
     );
-    if run_status != RunStatus::Valid {
-        text.push_str(&format!("   {}", shortened(&clean(&run.sentence, 120), 120)));
+    if standing != Standing::PASSED {
+        text.push_str(&format!("   {}", shortened(&clean(&reason(run), 120), 120)));
     }
     text
 }

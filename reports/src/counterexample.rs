@@ -1,11 +1,12 @@
 //! Counterexamples on the page: the drawing, the steps as a table, and the explanation.
 
-use tribunal_history::{Finding, Trial, Witness, WitnessOperation, WitnessRole};
+use tribunal_history::{Finding, History, Record, Trial, Witness, WitnessOperation, WitnessRole};
 
 use crate::decisive_pair::{outcome_word, span};
 use crate::fault_view::FaultView;
-use crate::text::{clean, thousands};
-use crate::{cycle_drawing, swimlanes};
+use crate::text::{clean, thousands, with_clients};
+use crate::timeline_data::value_text;
+use crate::{cycle_drawing, swimlanes, timeline_view};
 
 /// Maximum number of counterexamples that the page draws.
 const DRAWN_MAX: usize = 4;
@@ -45,11 +46,13 @@ pub(crate) struct Counterexample {
     pub(crate) initial: String,
     pub(crate) rows: Vec<StepRow>,
     pub(crate) words: String,
+    /// View of the timeline with the other operations of that time.
+    pub(crate) view: String,
 }
 
 /// Counterexamples of a run, violations first. Omitted parts are listed in `cuts`.
 pub(crate) fn counterexamples(
-    trial: &Trial,
+    (trial, record): (&Trial, &Record),
     faults: &[FaultView<'_>],
     cuts: &mut Vec<String>,
 ) -> Vec<Counterexample> {
@@ -74,7 +77,7 @@ pub(crate) fn counterexamples(
         .enumerate()
         .map(|(position, (finding, witness))| {
             let bounded = bounded(witness, cuts);
-            counterexample(position + 1, finding, &bounded, faults)
+            counterexample(position + 1, (finding, &bounded), &record.history, faults)
         })
         .collect()
 }
@@ -110,15 +113,20 @@ fn bounded(witness: &Witness, cuts: &mut Vec<String>) -> Witness {
         core: witness.core.max(witness.operations.len() as u64),
         clock: witness.clock,
         shrunk_from: witness.shrunk_from,
-        words: witness.words.iter().take(WORDS_MAX).map(|it| clean(it, WORD_CHARS_MAX)).collect(),
+        words: witness
+            .words
+            .iter()
+            .take(WORDS_MAX)
+            .map(|it| with_clients(&clean(it, WORD_CHARS_MAX)))
+            .collect(),
         operations,
     }
 }
 
 fn counterexample(
     number: usize,
-    finding: &Finding,
-    witness: &Witness,
+    (finding, witness): (&Finding, &Witness),
+    history: &History,
     faults: &[FaultView<'_>],
 ) -> Counterexample {
     let subject = clean(&finding.subject, 60);
@@ -132,6 +140,25 @@ fn counterexample(
         rows: rows(witness),
         words: witness.words.join("\n"),
         heading,
+        view: view(witness, history),
+    }
+}
+
+/// View of the timeline with the time of a counterexample, and with its key if it has only one.
+fn view(witness: &Witness, history: &History) -> String {
+    let operations = || witness.operations.iter();
+    let from = operations().map(|it| it.invoked).min().unwrap_or_default();
+    let to = operations().map(|it| it.completed.unwrap_or(it.invoked)).max().unwrap_or_default();
+    let interval = timeline_view::interval(witness.clock, (from, to), to);
+    let mut keys = operations().filter_map(|it| Some(history.events().get(it.index as usize)?.key));
+    match keys.next().filter(|first| !first.is_nil() && keys.all(|key| key == *first)) {
+        Some(key) => {
+            format!(
+                "{}&{interval}",
+                timeline_view::filter("key", &value_text(history.values(), key))
+            )
+        }
+        None => interval,
     }
 }
 
@@ -179,7 +206,7 @@ fn row(witness: &Witness, bar: usize, step: String, state: String) -> StepRow {
         },
         step,
         client: format!("client {}{via}", operation.process),
-        label: format!("{} = {}", Witness::name(bar), operation.label),
+        label: format!("{}: {}", Witness::name(bar), operation.label),
         when: format!("{} {}", outcome_word(operation.outcome), span(witness, operation)),
         state,
         bar: bar.to_string(),

@@ -94,7 +94,11 @@ fn view(record: &FaultRecord, load: Nanos, nodes: u16) -> FaultView<'_> {
     };
     FaultView {
         record,
-        name: format!("{} #{}", planned.family, planned.id),
+        name: match planned.family {
+            // `client #2` would read like the name of a client.
+            FaultFamily::Client => format!("client fault #{}", planned.id),
+            family => format!("{family} #{}", planned.id),
+        },
         family: planned.family,
         what: planned.describe(),
         fate: fate(record),

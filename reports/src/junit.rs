@@ -1,6 +1,7 @@
 //! JUnit XML, so that a dashboard shows *which* property failed.
 //!
-//! A violation is a `failure`; any other problem that leaves a run without a verdict is an `error`.
+//! A violation or a missed threshold is a `failure`; any other problem that leaves a run without a
+//! verdict is an `error`.
 //! No test is `skipped`, because a test that was not meaningful enough must not look green.
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -9,6 +10,7 @@ use tribunal_history::{
 };
 
 use crate::batch::{Batch, Gap, cell, cell_of};
+use crate::batch_standing::{Standing, missed};
 use crate::fault_view::fault_views;
 use crate::run_line::{finding, gate, harness, slug};
 use crate::run_status::RunStatus;
@@ -66,6 +68,10 @@ pub fn junit(trial: &Trial, record: &Record) -> String {
         let summary = Summary::new(trial, record, &fault_views(trial, record));
         cases.push(undecided(&class, &summary.sentence, &repeat(trial)));
     }
+    for check in &trial.thresholds {
+        let point = threshold(&check.name, &check.figure, check.passed == Some(true));
+        cases.push(case(&class, &point, &repeat(trial)));
+    }
     add_bounded(&mut suite, cases);
     file("tribunal", [suite])
 }
@@ -96,7 +102,7 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
     let mut suite = TestSuite::new(batch_suite_name("together", batch));
     // Any other combination of a campaign appears as failed test cases of its runs, coverage or
     // gap.
-    let valid = batch.parts.iter().filter(|part| part.run_status() == RunStatus::Valid);
+    let valid = batch.parts.iter().filter(|part| part.standing() == Standing::PASSED);
     for part in valid.take(SUITES_MAX) {
         let name = format!("{}: {} runs", part.name(), part.runs());
         suite.add_test_case(case("together", &passed_point(&name), &[]));
@@ -152,6 +158,9 @@ fn line_suite(line: &RunLine) -> TestSuite {
     if !cases.iter().any(is_unsuccessful) && RunStatus::of_line(line) != RunStatus::Valid {
         cases.push(undecided(&class, &line.sentence, &lines));
     }
+    let repeat = &lines[line.words.len()..];
+    let missed = missed(line).map(|(name, figure)| threshold(name, figure, false));
+    cases.extend(missed.map(|point| case(&class, &point, repeat)));
     if cases.is_empty() {
         cases.push(case(&class, &passed_point("verdict"), &[]));
     }
@@ -229,6 +238,17 @@ fn case(class: &str, point: &Point, lines: &[String]) -> TestCase {
 
 fn passed_point(name: &str) -> Point {
     Point { name: name.into(), verdict: Verdict::Valid, kind: String::new(), words: String::new() }
+}
+
+/// Result of a threshold, with its measured figure.
+fn threshold(name: &str, figure: &str, is_met: bool) -> Point {
+    let name = clean(name, 100);
+    Point {
+        words: format!("missed {name}: {}", clean(figure, 200)),
+        name: format!("threshold: {name}"),
+        verdict: if is_met { Verdict::Valid } else { Verdict::Invalid },
+        kind: "threshold".into(),
+    }
 }
 
 /// Test case for a health check. A failed check does not change the verdict, so the test case

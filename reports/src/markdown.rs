@@ -5,7 +5,7 @@ use tribunal_history::{Record, Trial};
 use crate::fault_view::{FaultView, fault_views};
 use crate::statistics::Statistics;
 use crate::summary::{Row, Summary, worst};
-use crate::text::{clean, thousands};
+use crate::text::{capitalised, clean, thousands, with_clients};
 
 /// Maximum number of faults in the table.
 const FAULTS_MAX: usize = 40;
@@ -25,6 +25,12 @@ pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
         escaped(&summary.title),
         escaped(&summary.sentence)
     );
+    if let Some(cause) = &summary.cause {
+        for (name, text) in &cause.lines {
+            out.push_str(&format!("- {}: {}\n", capitalised(name), escaped(text)));
+        }
+        out.push('\n');
+    }
     for line in &summary.paragraph {
         out.push_str(&format!("{}  \n", escaped(line)));
     }
@@ -33,6 +39,7 @@ pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
     }
     push_explanation(&mut out, trial);
     push_rows(&mut out, "Property", &summary.properties);
+    push_rows(&mut out, "Threshold", &summary.thresholds);
     push_rows(&mut out, "Was the test meaningful?", &summary.coverage);
     push_rows(&mut out, "Harness health", &summary.health);
     push_faults(&mut out, &faults);
@@ -52,7 +59,7 @@ fn push_explanation(out: &mut String, trial: &Trial) {
         return;
     }
     let lines: Vec<String> =
-        witness.words.iter().take(WORDS_MAX).map(|line| clean(line, 300)).collect();
+        witness.words.iter().take(WORDS_MAX).map(|line| with_clients(&clean(line, 300))).collect();
     out.push_str(&fenced(&lines.join("\n")));
     let rest = witness.words.len().saturating_sub(WORDS_MAX);
     if rest > 0 {

@@ -1,7 +1,7 @@
 //! HTML page of one run: collects all data and fills the template.
 
 use askama::Template;
-use tribunal_history::{ClaimLevel, Record, Trial};
+use tribunal_history::{ClaimLevel, Nanos, NodeId, Record, TimeBase, Trial};
 
 use crate::counterexample::{Counterexample, counterexamples};
 use crate::fault_table::{self, FaultRow};
@@ -12,11 +12,19 @@ use crate::space_time::{self, SpaceTime};
 use crate::statistics::Statistics;
 use crate::strip_data::StripData;
 use crate::strips::{self, Strips};
-use crate::summary::Summary;
+use crate::summary::{Row, Summary};
 use crate::text::{clean, counted, seconds, thousands};
+use crate::timeline_data::TimelineData;
+use crate::timeline_view;
 
-const STYLE: &str = include_str!("../assets/page.css");
-const SCRIPT: &str = include_str!("../assets/page.js");
+const STYLE: &str =
+    concat!(include_str!("../assets/page.css"), include_str!("../assets/timeline/timeline.css"));
+const SCRIPT: &str = concat!(
+    include_str!("../assets/page.js"),
+    include_str!("../assets/timeline/run_data.js"),
+    include_str!("../assets/timeline/strips.js"),
+    include_str!("../assets/timeline/controls.js"),
+);
 
 /// Maximum number of rows for settings, for facts and for timings.
 const ROWS_MAX: usize = 36;
@@ -55,7 +63,9 @@ struct Page<'a> {
     /// folder.
     is_run: bool,
     title: String,
+    clock: TimeBase,
     about: String,
+    operations: String,
     run_id: String,
     started: String,
     system: String,
@@ -64,6 +74,10 @@ struct Page<'a> {
     counterexamples: Vec<Counterexample>,
     messages: Option<SpaceTime>,
     strips: Strips,
+    /// Encoded data of the interactive timeline.
+    timeline: Option<String>,
+    /// View of the timeline around the violation.
+    violation_view: Option<String>,
     faults: Vec<FaultRow<'a>>,
     statistics: Statistics,
     matches: Vec<MatchView>,
@@ -79,33 +93,91 @@ struct Page<'a> {
     cuts: Vec<String>,
 }
 
+impl Page<'_> {
+    /// Ids and names of the sections that the page has.
+    fn contents(&self) -> Vec<(&'static str, &'static str)> {
+        let sections = [
+            ("verdict", "Verdict", true),
+            ("counterexample-1", "Counterexample", !self.counterexamples.is_empty()),
+            ("messages", "Messages", self.messages.is_some()),
+            ("checks", "Checks", true),
+            ("when", "Timeline", true),
+            ("faults", "Faults", self.has_faults()),
+            ("partitions", "Partitions", !self.summary.partitions.rows.is_empty()),
+            ("statistics", "Statistics", true),
+            ("logs", "Logs", self.is_run),
+            ("reproduce", "Reproduce", self.is_run),
+            ("environment", "Environment", self.is_run),
+            ("files", "Files", true),
+        ];
+        sections.into_iter().filter(|it| it.2).map(|(id, name, _)| (id, name)).collect()
+    }
+
+    fn has_faults(&self) -> bool {
+        self.is_run || !self.faults.is_empty()
+    }
+
+    /// Section that shows what a row of the checks counts, with the view if it is the timeline.
+    fn target(&self, row: &Row) -> Option<(&'static str, Option<&str>)> {
+        let mentions = |words: &[&str]| words.iter().any(|word| row.name.contains(word));
+        match row.class {
+            _ if row.figure.is_empty() => None,
+            "invalid" if !self.counterexamples.is_empty() => Some(("counterexample-1", None)),
+            "invalid" => Some(("when", self.violation_view.as_deref())),
+            _ if mentions(&["fault"]) && self.has_faults() => Some(("faults", None)),
+            _ if mentions(&["ok of every"]) => Some(("statistics", None)),
+            _ if mentions(&["operations", "read", "ok ", "recovery", "throughput"]) => {
+                Some(("when", Some("")))
+            }
+            _ => None,
+        }
+    }
+}
+
 /// Renders a run as one offline HTML page with inline style, script and drawings. The page uses no
-/// network, and works without its script. The size of the page is bounded: without logs and without
-/// findings to draw, it is well under 200 KiB. O(events · log processes).
+/// network, and works without its script. It has at most 16 MiB, of which 12 are for the
+/// operations. O(events · log values).
 ///
 /// The findings are those in `trial.findings`.
 pub fn render_html(trial: &Trial, record: &Record) -> String {
+    render_html_with_logs(trial, record, &[])
+}
+
+/// As [`render_html`]. The timeline also shows these lines of the nodes' logs, each at its time.
+pub fn render_html_with_logs(
+    trial: &Trial,
+    record: &Record,
+    log_lines: &[(Nanos, NodeId, String)],
+) -> String {
     let faults = fault_views(trial, record);
     let summary = Summary::new(trial, record, &faults);
     let mut cuts = summary.cuts.clone();
     let data = StripData::new(trial, record, &faults);
     let is_run = trial.plan.cluster != "none";
+    let (cause, clock) = (summary.cause.as_ref(), record.history.clock());
+    let relevant = cause.map_or(&[][..], |cause| &cause.faults);
+    let timeline = TimelineData { trial, record, strips: &data, relevant, log_lines };
+    let interval = cause.and_then(|cause| cause.interval);
     let page = Page {
+        timeline: timeline.encode(&mut cuts),
+        violation_view: interval.map(|it| timeline_view::interval(clock, it, it.1)),
         policy: policy(SCRIPT, STYLE),
         style: STYLE,
         script: SCRIPT,
         is_run,
         title: if is_run { summary.title.clone() } else { clean(&trial.run_id, 80) },
-        about: about(trial, &summary),
+        clock,
+        about: about(trial),
+        operations: counted(summary.operations, "operation", "operations"),
         run_id: clean(&trial.run_id, 80),
         started: clean(&trial.started, 40),
         system: clean(&trial.plan.system, 60),
         repeat: trial.commands.first().map(|(_, command)| clean(command, 2_000)),
         findings: findings(trial, &mut cuts),
-        counterexamples: counterexamples(trial, &faults, &mut cuts),
+        counterexamples: counterexamples((trial, record), &faults, &mut cuts),
         messages: space_time::draw(trial, record),
         strips: strips::draw(&data, &summary, &mut cuts),
-        faults: fault_table::rows(&faults, &mut cuts),
+        faults: fault_table::rows(&faults, relevant, trial, &mut cuts),
         statistics: Statistics::new(&record.history),
         matches: logs::matches(&record.log_matches, &mut cuts),
         exits: logs::exits(trial, &mut cuts),
@@ -130,14 +202,14 @@ pub fn render_html(trial: &Trial, record: &Record) -> String {
     out
 }
 
-/// Text such as `raft on process · 5 nodes · 20.0 s · 2,919 operations`.
-fn about(trial: &Trial, summary: &Summary) -> String {
-    let (plan, operations) = (&trial.plan, counted(summary.operations, "operation", "operations"));
+/// Text such as `raft on process · 5 nodes · 20.0 s`.
+fn about(trial: &Trial) -> String {
+    let plan = &trial.plan;
     if plan.cluster == "none" {
-        return format!("a recorded history · {operations}");
+        return "a recorded history".to_owned();
     }
     format!(
-        "{} on {} · {} · {} · {operations}",
+        "{} on {} · {} · {}",
         clean(&plan.system, 60),
         clean(&plan.cluster, 30),
         counted(u64::from(plan.nodes), "node", "nodes"),
@@ -199,7 +271,7 @@ fn timings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<Fact> {
         value: span.ended.map_or("not ended".into(), |end| end.since(span.began).to_string()),
         origin: format!("from {}", seconds(span.began)),
     };
-    let timing = |(name, time): &(String, tribunal_history::Nanos)| Fact {
+    let timing = |(name, time): &(String, Nanos)| Fact {
         name: clean(name, 80),
         value: time.to_string(),
         origin: String::new(),

@@ -5,9 +5,10 @@ use tribunal_history::{
 };
 
 use crate::fault_view::{Fate, fault_views};
+use crate::run_figures::run_figures;
 use crate::run_status::RunStatus;
 use crate::summary::{Summary, worst};
-use crate::text::clean;
+use crate::text::{clean, with_clients};
 
 /// Maximum number of checkers and gates in a line.
 const POINTS_MAX: usize = 24;
@@ -19,6 +20,8 @@ const SENTENCE_MAX: usize = 240;
 const NAME_MAX: usize = 100;
 /// Maximum number of planted bugs that are named.
 const BUGS_MAX: usize = 8;
+/// Maximum number of missed thresholds in a line.
+const THRESHOLDS_MAX: usize = 16;
 /// Maximum length of a command, in characters.
 const COMMAND_MAX: usize = 2_000;
 
@@ -48,6 +51,8 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
     let count =
         |kind| record.history.events().iter().filter(|event| event.kind == kind).count() as u64;
     let installed = faults.iter().filter(|fault| fault.fate == Fate::Installed).count();
+    let shrunk_from = trial.settings.iter().find(|setting| setting.name == "shrunk from");
+    let witness = worst(trial).and_then(|finding| finding.witness.as_ref());
     RunLine {
         tribunal_run: RunLine::VERSION,
         run_id: clean(&trial.run_id, NAME_MAX),
@@ -78,7 +83,18 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
         words: describe(trial),
         repeat: clean(&ending.repeat, COMMAND_MAX),
         report: ending.report,
+        figures: Some(run_figures(trial, record)),
+        missed_thresholds: missed_thresholds(trial),
+        shrunk_from: shrunk_from.map(|setting| clean(&setting.value, NAME_MAX)),
+        counterexample_operations: witness.map(|it| it.core.max(it.operations.len() as u64)),
     }
+}
+
+/// Missed thresholds, each as `p99 < 200ms: 340 ms`.
+fn missed_thresholds(trial: &Trial) -> Vec<String> {
+    let missed = trial.thresholds.iter().filter(|check| check.passed == Some(false));
+    let words = |it: &Check| format!("{}: {}", clean(&it.name, 60), clean(&it.figure, NAME_MAX));
+    missed.take(THRESHOLDS_MAX).map(words).collect()
 }
 
 /// Headline of the run. For a harness error, the headline is the error itself, which the report's
@@ -155,7 +171,7 @@ fn describe(trial: &Trial) -> Vec<String> {
     let witness = worst(trial).and_then(|finding| finding.witness.as_ref());
     let lines = witness.map(|witness| witness.words.as_slice()).unwrap_or_default();
     let mut words: Vec<String> =
-        lines.iter().take(WORDS_MAX).map(|line| clean(line, SENTENCE_MAX)).collect();
+        lines.iter().take(WORDS_MAX).map(|line| with_clients(&clean(line, SENTENCE_MAX))).collect();
     let rest = lines.len().saturating_sub(WORDS_MAX);
     if rest > 0 {
         words.push(format!("({rest} more lines are left out)"));

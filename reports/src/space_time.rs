@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use tribunal_history::{
-    Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Trial, Witness,
-    WitnessOperation,
+    Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
+    Witness, WitnessOperation,
 };
 
 use crate::node_lanes::{NODES_MAX, NodeLane, node_lanes};
@@ -18,21 +18,24 @@ pub(crate) const MESSAGES_MAX: usize = 240;
 /// Maximum number of state changes of nodes that are drawn.
 const CHANGES_MAX: usize = 60;
 /// Maximum length of a label, in characters.
-const LABEL_CHARS_MAX: usize = 26;
+const LABEL_CHARS_MAX: usize = 44;
 
 const LEFT: f64 = 92.0;
 const TOP: f64 = 44.0;
 /// Distance in pixels between the lines of two nodes. `.lane-names` in `page.css` has the same
 /// columns.
-const COLUMN_WIDTH: f64 = 168.0;
+const COLUMN_WIDTH: f64 = 64.0;
+/// Distance between the last line and the texts. All texts are right of the arrows, which would
+/// otherwise cross them.
+const TEXT_MARGIN: f64 = 22.0;
 /// Height of an event with a label.
-const LABELLED_HEIGHT: f64 = 13.0;
+const LABELLED_HEIGHT: f64 = 14.0;
 /// Height of the violation line and its text.
 const VIOLATION_HEIGHT: f64 = 2.0 * LABELLED_HEIGHT;
 /// Height of the arrow of a message that was stopped at an unknown time.
 const STOPPED_HEIGHT: f64 = 9.0;
 /// Width of a bold character.
-const BOLD_CHAR_WIDTH: f64 = 7.6;
+const BOLD_CHAR_WIDTH: f64 = 8.0;
 /// Height of an event without a label.
 const PLAIN_HEIGHT: f64 = 5.0;
 /// Height of a gap in which no event happened for longer than [`GAP_DURATION_MIN`].
@@ -79,6 +82,8 @@ pub(crate) struct Scene<'a> {
     pub(crate) operations: Vec<(String, &'a WitnessOperation)>,
     /// Time and description of the violation.
     pub(crate) violation: Option<(Nanos, String)>,
+    /// Positions of the recorded messages that the violation needs.
+    pub(crate) needed: Vec<usize>,
 }
 
 /// The message diagram with its texts.
@@ -127,10 +132,12 @@ pub(crate) fn draw(trial: &Trial, record: &Record) -> Option<SpaceTime> {
     let (changes, omitted_changes) = changes(record, (from, until));
     let operations = shown_operations(trial, (from, until));
     let violation = violation(trial).filter(|(at, _)| *at >= from);
-    scene(
-        recorded,
-        Scene { clock: AxisUnit::Seconds, lanes, changes, omitted_changes, operations, violation },
-    )
+    let needed = trial.removals.iter().filter_map(|it| match it.removed {
+        Removed::Message(position) if !it.violation_stays => Some(position as usize),
+        _ => None,
+    });
+    let (clock, needed) = (AxisUnit::Seconds, needed.collect());
+    scene(recorded, Scene { clock, lanes, changes, omitted_changes, operations, violation, needed })
 }
 
 /// First violation whose time is known, with a short description.
@@ -149,7 +156,7 @@ fn shown(recorded: &Messages) -> &[Message] {
 
 /// Draws messages together with the other parts; `None` if there are no messages.
 pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> {
-    let Scene { clock, lanes, changes, omitted_changes, operations, violation } = scene;
+    let Scene { clock, lanes, changes, omitted_changes, operations, violation, needed } = scene;
     let messages = shown(recorded);
     let (from, until) = (messages.first()?.sent, recorded.until);
     let mut timeline = timeline(messages, &changes, &operations);
@@ -161,7 +168,8 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
         );
     }
     let (heights, height) = heights(&timeline, messages);
-    let width = width(lanes.len(), &changes, violation.as_ref().map(|(_, what)| what.as_str()));
+    let texts = LEFT + lanes.len() as f64 * COLUMN_WIDTH + TEXT_MARGIN;
+    let width = texts + text_width(&changes, violation.as_ref().map(|(_, what)| what.as_str()));
     let mut words = describe(recorded, clock);
     if omitted_changes > 0 {
         let changes = counted(omitted_changes as u64, "earlier change", "earlier changes");
@@ -169,14 +177,15 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     }
     let svg = Svg::new("space-time", (width, height + 18.0), "Messages", &words.join(" "));
     let mut drawing =
-        Drawing { svg, clock, timeline: &timeline, heights: &heights, bottom: height };
+        Drawing { svg, clock, timeline: &timeline, heights: &heights, bottom: height, texts };
     drawing.time();
     drawing.lines(&lanes, (from, until));
     for (number, change) in changes.iter().enumerate() {
         drawing.state_change(number, change);
     }
     for (number, message) in messages.iter().enumerate() {
-        drawing.message(number, message);
+        let position = recorded.messages.len() - messages.len() + number;
+        drawing.message(number, message, needed.contains(&position));
     }
     for (number, (name, operation)) in operations.iter().enumerate() {
         drawing.operation(number, name, operation);
@@ -265,15 +274,11 @@ fn timeline(
     timeline
 }
 
-/// Width of the drawing, with enough space for all texts at its right edge.
-fn width(lanes: usize, changes: &[Change], violation: Option<&str>) -> f64 {
-    let room = |words: &str| words.chars().count() as f64 * BOLD_CHAR_WIDTH;
-    let change =
-        |it: &Change| column(Some(it.node)) + 16.0 + room(&it.words) + 4.0 * BOLD_CHAR_WIDTH;
-    let violation = violation.map_or(0.0, |what| room(what) + 20.0 * BOLD_CHAR_WIDTH);
-    let lines = LEFT + lanes as f64 * COLUMN_WIDTH + 60.0;
-    let within = changes.iter().filter(|it| usize::from(it.node.0) <= lanes);
-    within.map(change).fold(lines.max(violation), f64::max)
+/// Width of the column of texts.
+fn text_width(changes: &[Change], violation: Option<&str>) -> f64 {
+    let changes = changes.iter().map(|it| it.words.chars().count() + 4);
+    let violation = violation.map(|what| what.chars().count() + 20);
+    changes.chain(violation).fold(LABEL_CHARS_MAX + 24, usize::max) as f64 * BOLD_CHAR_WIDTH
 }
 
 /// Vertical position of each event, and the height of the drawing.
@@ -335,6 +340,8 @@ struct Drawing<'a> {
     timeline: &'a [(Nanos, TimelinePoint)],
     heights: &'a BTreeMap<TimelinePoint, f64>,
     bottom: f64,
+    /// Left edge of the column of texts.
+    texts: f64,
 }
 
 impl Drawing<'_> {
@@ -392,16 +399,22 @@ impl Drawing<'_> {
     fn violation(&mut self, width: f64, words: &str) {
         let y = self.y(TimelinePoint::Violated);
         self.svg.line((0.0, y), (width, y), "finding-line violation");
-        self.svg.text((4.0, y - 6.0), Anchor::Start, "finding-label outlined", words);
+        self.svg.text((self.texts, y - 6.0), Anchor::Start, "finding-label", words);
+    }
+
+    /// Writes a text in the column of texts, with a dotted line to the place that it describes.
+    fn label(&mut self, (x, y): (f64, f64), class: &str, words: &str) {
+        self.svg.line((x, y), (self.texts - 4.0, y), "leader");
+        self.svg.text((self.texts, y + 3.5), Anchor::Start, class, words);
     }
 
     fn state_change(&mut self, number: usize, change: &Change) {
         let (x, y) = (column(Some(change.node)), self.y(TimelinePoint::Change(number)));
         let words = format!("{} {}", change.node, change.words);
-        self.svg.text((x + 8.0, y + 3.5), Anchor::Start, "finding-label", &words);
+        self.label((x, y), "finding-label", &words);
     }
 
-    fn message(&mut self, number: usize, message: &Message) {
+    fn message(&mut self, number: usize, message: &Message, is_needed: bool) {
         let from = (column(message.from), self.y(TimelinePoint::Sent(number)));
         let (right, full) = (column(message.to), message.ended.is_some());
         let ends = match full {
@@ -421,6 +434,7 @@ impl Drawing<'_> {
         move_to(&mut commands, from);
         line_to(&mut commands, to);
         let class = match message.fate {
+            MessageFate::Came if is_needed => "message needed",
             MessageFate::Came => "message",
             MessageFate::Repeated => "message repeated",
             MessageFate::UnderWay => "message open",
@@ -442,9 +456,8 @@ impl Drawing<'_> {
         }
         let term = message.term.map(|term| format!(" t{term}")).unwrap_or_default();
         let label = shortened(&clean(&message.label, 60), LABEL_CHARS_MAX);
-        let anchor = if towards > 0.0 { Anchor::Start } else { Anchor::End };
-        let at = (from.0 + towards * 9.0, from.1 - 1.5);
-        self.svg.text(at, anchor, "message-label", &format!("{label}{term}"));
+        let class = if is_needed { "message-label needed" } else { "message-label" };
+        self.label(from, class, &format!("{}: {label}{term}", entry.path));
     }
 
     /// Draws two strokes where a message was stopped. Each has the horizontal offsets of its upper
@@ -470,7 +483,6 @@ impl Drawing<'_> {
 
     /// Marks the beginning and the end of an operation of the counterexample.
     fn operation(&mut self, number: usize, name: &str, operation: &WitnessOperation) {
-        let x = column(None) - 7.0;
         let label = shortened(&clean(&operation.label, 60), LABEL_CHARS_MAX);
         for (point, words) in [
             (TimelinePoint::Began(number), format!("{name} begins: {label}")),
@@ -478,7 +490,7 @@ impl Drawing<'_> {
         ] {
             if let Some(y) = self.heights.get(&point).copied() {
                 self.svg.circle((column(None), y), 3.4, "dot");
-                self.svg.text((x + 16.0, y + 3.5), Anchor::Start, "reason", &words);
+                self.label((column(None), y), "reason", &words);
             }
         }
     }

@@ -6,15 +6,20 @@ use hdrhistogram::Histogram;
 use tribunal_history::{Completion, EventKind, Function, History, Nanos, ValueId};
 
 use crate::text::{clean, seconds, thousands};
+use crate::timeline_view::filter;
 
 /// Maximum number of functions with a row of their own, and of error classes.
 const ROWS_MAX: usize = 20;
+/// Name of the row for the functions without a row of their own.
+const OTHERS: &str = "all other functions";
 /// Highest latency that is measured: one hour, in nanoseconds. Longer latencies count as one hour.
 const LATENCY_MAX_NS: u64 = 3_600_000_000_000;
 
 /// Figures of one function.
 pub(crate) struct FunctionRow {
     pub(crate) name: String,
+    /// View of the timeline with the operations of this row.
+    pub(crate) view: String,
     pub(crate) ok: String,
     pub(crate) fail: String,
     pub(crate) info: String,
@@ -28,6 +33,8 @@ pub(crate) struct FunctionRow {
 pub(crate) struct ErrorRow {
     pub(crate) outcome: &'static str,
     pub(crate) text: String,
+    /// View of the timeline with the operations of this row.
+    pub(crate) view: String,
     pub(crate) count: String,
     pub(crate) first: String,
 }
@@ -69,6 +76,7 @@ impl Tally {
             false => Nanos(self.latencies.value_at_quantile(q)).to_string(),
         };
         FunctionRow {
+            view: if name == OTHERS { String::new() } else { filter("function", &name) },
             name,
             ok: thousands(self.ok),
             fail: thousands(self.fail),
@@ -104,7 +112,7 @@ fn functions(history: &History) -> Vec<FunctionRow> {
         .iter()
         .map(|(function, tally)| tally.row(clean(history.function_name(*function), 40)))
         .collect();
-    rows.extend(others.map(|tally| tally.row("all other functions".into())));
+    rows.extend(others.map(|tally| tally.row(OTHERS.into())));
     rows
 }
 
@@ -126,6 +134,10 @@ fn errors(history: &History) -> (Vec<ErrorRow>, String) {
         .take(ROWS_MAX)
         .map(|((kind, error), (count, first))| ErrorRow {
             outcome: kind.as_str(),
+            view: format!(
+                "outcome={kind}&{}",
+                filter("value", &clean(history.values().text(error).unwrap_or_default(), 120))
+            ),
             text: clean(history.values().text(error).unwrap_or("no reason given"), 120),
             count: thousands(count),
             first: seconds(first),

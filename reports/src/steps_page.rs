@@ -57,6 +57,7 @@ pub fn render_steps_html(steps: &Steps) -> String {
         changes: changes.collect(),
         omitted_changes: 0,
         operations: Vec::new(),
+        needed: Vec::new(),
         // The run ends with the step that causes the violation.
         violation: Some((steps.messages.until, shortened(&clean(&steps.title, 400), TITLE_MAX))),
     };

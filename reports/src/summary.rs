@@ -1,14 +1,16 @@
 //! Texts that describe one run. The page, the terminal output and the Markdown all contain them.
 
 use tribunal_history::{
-    Check, EventKind, ExpectedViolation, Finding, Nanos, Record, RunState, Trial, Verdict,
+    Check, EventKind, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial,
+    Verdict,
 };
 
+use crate::cause::Cause;
 use crate::decisive_pair::{DecisivePair, WitnessRow, decisive_pair};
 use crate::fault_view::{Fate, FaultView};
 use crate::partitions::Partitions;
 use crate::run_status::RunStatus;
-use crate::text::{capitalised, clean, counted, listed, seconds, thousands};
+use crate::text::{capitalised, clean, counted, listed, thousands};
 use crate::text_counterexample::TextCounterexample;
 
 /// Maximum number of rows in each of the three tables.
@@ -30,6 +32,13 @@ pub(crate) struct Row {
     pub(crate) remark: String,
 }
 
+impl Row {
+    /// Whether the row shows a violation, an undecided property or a failed check.
+    pub(crate) fn is_failed(&self) -> bool {
+        !matches!(self.class, "valid" | "plain")
+    }
+}
+
 /// Texts that describe a run.
 pub(crate) struct Summary {
     pub(crate) run_status: RunStatus,
@@ -39,12 +48,15 @@ pub(crate) struct Summary {
     pub(crate) sentence: String,
     /// Further sentences, in order.
     pub(crate) paragraph: Vec<String>,
+    /// Facts about the violation that the sentence names.
+    pub(crate) cause: Option<Cause>,
     pub(crate) decisive_pair: Option<DecisivePair>,
     /// The counterexample of a violation, if there is one.
     pub(crate) text_counterexample: Option<TextCounterexample>,
     pub(crate) properties: Vec<Row>,
     pub(crate) coverage: Vec<Row>,
     pub(crate) health: Vec<Row>,
+    pub(crate) thresholds: Vec<Row>,
     pub(crate) partitions: Partitions,
     /// Number of operations invoked.
     pub(crate) operations: u64,
@@ -64,6 +76,10 @@ impl Summary {
         let decisive_pair = witness.and_then(|witness| decisive_pair(trial, faults, witness));
         let text_counterexample = witness
             .map(|witness| TextCounterexample::new(trial, faults, witness, decisive_pair.as_ref()));
+        let cause = shown.map(|finding| {
+            let at = finding.at.or(decisive_pair.as_ref().map(|it| it.at));
+            Cause::new((trial, record), faults, finding, at)
+        });
         let invocations = record.history.events().iter().filter(|it| it.kind == EventKind::Invoke);
         let operations = invocations.count() as u64;
         let mut cuts = Vec::new();
@@ -75,14 +91,16 @@ impl Summary {
             properties: bounded_rows(properties(trial), "properties", &mut cuts),
             coverage: bounded_rows(trial.gates.iter().map(gate), "gates", &mut cuts),
             health: bounded_rows(trial.health.iter().map(health), "health checks", &mut cuts),
+            thresholds: bounded_rows(trial.thresholds.iter().map(gate), "thresholds", &mut cuts),
             partitions: Partitions::of(trial, record, faults),
+            cause,
             operations,
             decisive_pair,
             text_counterexample,
             cuts,
         };
         match run_status {
-            RunStatus::Invalid => summary.describe_invalid(trial, worst, faults),
+            RunStatus::Invalid => summary.describe_invalid(worst),
             RunStatus::Unknown => summary.describe_unknown(trial),
             RunStatus::HarnessError => summary.describe_harness_error(trial),
             RunStatus::Valid => summary.describe_valid(trial, faults),
@@ -92,30 +110,19 @@ impl Summary {
         if trial.state != RunState::Running {
             summary.paragraph.extend(summary.partitions.sentence());
         }
+        summary.add_missed_thresholds();
         summary.add_conditions(trial);
         summary
     }
 
-    fn describe_invalid(
-        &mut self,
-        trial: &Trial,
-        worst: Option<&Finding>,
-        faults: &[FaultView<'_>],
-    ) {
-        let Some(finding) = worst else {
+    fn describe_invalid(&mut self, worst: Option<&Finding>) {
+        let (Some(finding), Some(cause)) = (worst, &self.cause) else {
             self.sentence = "A violation was found, but no finding describes it".into();
             return;
         };
-        let at = finding.at.or(self.decisive_pair.as_ref().map(|it| it.at));
-        let active: Vec<&FaultView<'_>> =
-            at.map_or(Vec::new(), |at| faults.iter().filter(|it| it.acts_at(at)).collect());
-        self.sentence = headline(finding, &active);
+        self.sentence = headline(finding, cause);
         if let Some(decisive_pair) = &self.decisive_pair {
             self.paragraph.extend(pair_lines(decisive_pair));
-        }
-        // The faults during a history from a file are unknown.
-        if trial.plan.cluster != "none" || !faults.is_empty() {
-            self.paragraph.push(fault_sentence(at, &active, faults));
         }
     }
 
@@ -209,6 +216,12 @@ impl Summary {
         }
     }
 
+    fn add_missed_thresholds(&mut self) {
+        for row in self.thresholds.iter().filter(|row| row.is_failed()) {
+            self.paragraph.push(format!("The threshold {} was missed: {}.", row.name, row.figure));
+        }
+    }
+
     /// Adds facts that matter for every verdict: planted bugs, an interruption, a harness error.
     fn add_conditions(&mut self, trial: &Trial) {
         let bugs: Vec<String> =
@@ -262,22 +275,38 @@ fn expected(trial: &Trial) -> Option<&ExpectedViolation> {
 fn title(trial: &Trial) -> String {
     let workload = clean(&trial.plan.workload, 40);
     match clean(&trial.plan.nemesis, 60) {
+        _ if trial.plan.script.is_some() => format!("{workload}: {}", ingredients(&trial.plan)),
         none if none.is_empty() || none == "none" => format!("{workload} × no faults"),
         nemesis => format!("{workload} × {nemesis}"),
     }
 }
 
-fn headline(finding: &Finding, active: &[&FaultView<'_>]) -> String {
+/// Parts that a shrunk run still needs, such as `4 operations and 1 kill fault on 3 nodes`.
+fn ingredients(plan: &Plan) -> String {
+    let operations = plan.script.as_ref().map_or(0, |script| script.operations.len());
+    let mut parts = vec![counted(operations as u64, "operation", "operations")];
+    for family in FaultFamily::ALL {
+        let count = plan.schedule.faults.iter().filter(|it| it.family == *family).count() as u64;
+        if count > 0 {
+            parts.push(counted(count, &format!("{family} fault"), &format!("{family} faults")));
+        }
+    }
+    if parts.len() == 1 {
+        parts.push("no fault".into());
+    }
+    format!("{} on {}", listed(&parts), counted(u64::from(plan.nodes), "node", "nodes"))
+}
+
+fn headline(finding: &Finding, cause: &Cause) -> String {
     let mut sentence = capitalised(&clean(&finding.summary, SENTENCE_MAX));
     let anomaly = clean(&finding.anomaly, 60);
     if !anomaly.is_empty() && !sentence.to_lowercase().contains(&anomaly.to_lowercase()) {
         sentence.push_str(&format!(": {anomaly}"));
     }
-    let names: Vec<String> = active.iter().take(3).map(|it| it.name.clone()).collect();
-    if !names.is_empty() {
-        sentence.push_str(&format!(" under {}", listed(&names)));
+    if cause.is_repetition {
+        sentence.push_str(", as if an operation was applied twice");
     }
-    sentence
+    sentence + &cause.circumstances
 }
 
 /// Anomaly of a finding, or its checker if it has no anomaly.
@@ -296,34 +325,6 @@ fn pair_lines(decisive_pair: &DecisivePair) -> Vec<String> {
     };
     let witness_rows = decisive_pair.a.iter().chain(std::iter::once(&decisive_pair.b));
     witness_rows.map(line).chain(std::iter::once(decisive_pair.explanation.clone())).collect()
-}
-
-fn fault_sentence(
-    at: Option<Nanos>,
-    active: &[&FaultView<'_>],
-    faults: &[FaultView<'_>],
-) -> String {
-    if !active.is_empty() {
-        let words: Vec<String> = active
-            .iter()
-            .take(4)
-            .map(|it| format!("{} on {} ({})", it.name, it.resolved, it.actual))
-            .collect();
-        return format!("Faults in force at that time: {}.", listed(&words));
-    }
-    let Some(at) = at else { return "The time of the violation is unknown.".into() };
-    let healed = faults.iter().filter(|it| it.fate == Fate::Installed);
-    let last = healed.filter(|it| it.ended.is_some_and(|end| end <= at)).max_by_key(|it| it.ended);
-    match last {
-        Some(fault) => {
-            let ago = at.since(fault.ended.unwrap_or(at));
-            format!(
-                "No fault was in force at that time; {} had been healed {ago} earlier.",
-                fault.name
-            )
-        }
-        None => format!("No fault had been in force before {}.", seconds(at)),
-    }
 }
 
 /// Rows for all findings, followed by the violations that the claim allows.

@@ -112,8 +112,10 @@ fn lanes(witness: &Witness) -> (Vec<Swimlane>, Vec<usize>) {
     (lanes, rows)
 }
 
-fn bar_label(operation: &WitnessOperation) -> String {
-    shortened(&operation.label, BAR_CHARS_MAX)
+/// Text of a bar, which begins with the name that the explanation uses.
+fn bar_label(witness: &Witness, operation: usize) -> String {
+    let label = shortened(&witness.operations[operation].label, BAR_CHARS_MAX);
+    format!("{}: {label}", Witness::name(operation))
 }
 
 /// Reason why the operation is refused; `None` if it is not refused.
@@ -123,8 +125,7 @@ fn reason(witness: &Witness, operation: usize) -> Option<String> {
 }
 
 fn bar_width(witness: &Witness, operation: usize) -> f64 {
-    let label =
-        bar_label(&witness.operations[operation]).chars().count() as f64 * BAR_CHAR_WIDTH + 22.0;
+    let label = bar_label(witness, operation).chars().count() as f64 * BAR_CHAR_WIDTH + 22.0;
     let reason = reason(witness, operation).map_or(0.0, |it| it.chars().count() as f64);
     label.max(reason * REASON_CHAR_WIDTH + 4.0)
 }
@@ -237,7 +238,7 @@ impl Drawing<'_> {
             line_to(&mut commands, (end, y + BAR_HEIGHT));
             self.svg.path(&commands, &class, &title);
         }
-        let label = bar_label(operation);
+        let label = bar_label(self.witness, position);
         let needed = label.chars().count() as f64 * BAR_CHAR_WIDTH + 22.0;
         let middle = x + (end - x).min(needed.max(220.0)) / 2.0;
         self.svg.text((middle, y + 16.0), Anchor::Middle, "op-label", &label);

@@ -6,6 +6,7 @@ use crate::Style;
 use crate::decisive_pair::WitnessRow;
 use crate::fault_view::fault_views;
 use crate::summary::{Row, Summary};
+use crate::text::counted;
 use crate::text_counterexample::TextCounterexample;
 
 /// Number of columns after which a line of rows wraps.
@@ -13,12 +14,52 @@ const COLUMNS: usize = 100;
 /// Number of columns for the names before the rows.
 const INDENT: usize = 15;
 
-/// Renders the verdict and its reasons as text for a terminal, with a line end at the end. A pass
-/// takes about six lines; a violation also has its counterexample and the argument. The caller adds
-/// paths and commands. Strings of the system under test contain no control characters here.
+/// Renders the verdict, its cause and every check as text for a terminal, with a line end at the
+/// end. The caller adds paths and commands. Strings of the system under test contain no control
+/// characters here.
 pub fn terminal(trial: &Trial, record: &Record, style: Style) -> String {
-    let faults = fault_views(trial, record);
-    let summary = Summary::new(trial, record, &faults);
+    let summary = Summary::new(trial, record, &fault_views(trial, record));
+    let mut out = verdict_and_cause(&summary, style);
+    for (name, rows) in tables(&summary) {
+        push_rows(&mut out, name, rows.iter(), style);
+    }
+    for cut in &summary.cuts {
+        out.push_str(&format!("  (not shown: {cut})\n"));
+    }
+    out
+}
+
+/// As [`terminal`], but with the properties, and of the other checks only those that failed.
+pub fn brief_terminal(trial: &Trial, record: &Record, style: Style) -> String {
+    let summary = Summary::new(trial, record, &fault_views(trial, record));
+    let mut out = verdict_and_cause(&summary, style);
+    let [(name, properties), others @ ..] = tables(&summary);
+    push_rows(&mut out, name, properties.iter(), style);
+    for (name, rows) in others {
+        push_rows(&mut out, name, rows.iter().filter(|row| row.is_failed()), style);
+    }
+    let passed = others.iter().flat_map(|(_, rows)| *rows).filter(|row| row.class == "valid");
+    if let count @ 1.. = passed.count() as u64 {
+        let passed = counted(count, "other check", "other checks");
+        out.push_str(&format!(
+            "  {:width$}{passed}; -v lists them\n",
+            "passed",
+            width = INDENT - 2
+        ));
+    }
+    out
+}
+
+fn tables(summary: &Summary) -> [(&'static str, &[Row]); 4] {
+    [
+        ("properties", &summary.properties),
+        ("thresholds", &summary.thresholds),
+        ("coverage", &summary.coverage),
+        ("harness", &summary.health),
+    ]
+}
+
+fn verdict_and_cause(summary: &Summary, style: Style) -> String {
     let run_status = summary.run_status;
     let verdict = style.paint(run_status.class(), run_status.word());
     let mut out = format!("{verdict}  {}\n\n", style.paint("strong", &summary.title));
@@ -36,11 +77,8 @@ pub fn terminal(trial: &Trial, record: &Record, style: Style) -> String {
     };
     push_paragraph(&mut out, &summary.paragraph[skipped..]);
     out.push('\n');
-    push_rows(&mut out, "properties", &summary.properties, style);
-    push_rows(&mut out, "coverage", &summary.coverage, style);
-    push_rows(&mut out, "harness", &summary.health, style);
-    for cut in &summary.cuts {
-        out.push_str(&format!("  (not shown: {cut})\n"));
+    for (name, text) in summary.cause.iter().flat_map(|cause| &cause.lines) {
+        out.push_str(&format!("  {name:<width$}{text}\n", width = INDENT - 2));
     }
     out
 }
@@ -89,7 +127,8 @@ fn counterexample_lines(text_counterexample: &TextCounterexample, style: Style) 
     out
 }
 
-fn push_rows(out: &mut String, name: &str, rows: &[Row], style: Style) {
+fn push_rows<'a>(out: &mut String, name: &str, rows: impl Iterator<Item = &'a Row>, style: Style) {
+    let rows: Vec<&Row> = rows.collect();
     if rows.is_empty() {
         return;
     }
@@ -105,7 +144,7 @@ fn push_rows(out: &mut String, name: &str, rows: &[Row], style: Style) {
             out.push_str("   ");
             column += 3;
         }
-        let class = if row.class == "valid" || row.class == "plain" { "" } else { row.class };
+        let class = if row.is_failed() { row.class } else { "" };
         out.push_str(&style.paint(class, &text));
         column += width;
     }

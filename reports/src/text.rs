@@ -59,6 +59,26 @@ pub(crate) fn shortened(text: &str, most: usize) -> String {
     out
 }
 
+/// A line of a checker's explanation in the words of the reports: `process 3 at n1` becomes
+/// `client 3 via n1`. Quoted values stay as they are.
+pub(crate) fn with_clients(line: &str) -> String {
+    let rename = |text: &str| {
+        let mut words: Vec<&str> = text.split(' ').collect();
+        for position in 1..words.len() {
+            let is_number = words[position].starts_with(|c: char| c.is_ascii_digit());
+            if words[position - 1] == "process" && is_number {
+                words[position - 1] = "client";
+                let at = words.get_mut(position + 1).filter(|word| **word == "at");
+                at.into_iter().for_each(|word| *word = "via");
+            }
+        }
+        words.join(" ")
+    };
+    let parts = line.split('"').enumerate();
+    let parts = parts.map(|(at, part)| if at % 2 == 0 { rename(part) } else { part.to_owned() });
+    parts.collect::<Vec<_>>().join("\"")
+}
+
 /// A number with its noun: `1 fault`, `2 faults`.
 pub(crate) fn counted(number: u64, one: &str, many: &str) -> String {
     format!("{} {}", thousands(number), if number == 1 { one } else { many })
@@ -104,6 +124,12 @@ pub(crate) fn listed(items: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn processes_are_called_clients_outside_of_values() {
+        let line = with_clients("A = put \"process 1\", ok, process 12 at n3; each process reads");
+        assert_eq!(line, "A = put \"process 1\", ok, client 12 via n3; each process reads");
+    }
 
     #[test]
     fn clean_text_has_no_hidden_characters() {

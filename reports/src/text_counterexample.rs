@@ -5,7 +5,7 @@ use tribunal_history::{Trial, Witness};
 use crate::counterexample::OPERATIONS_MAX;
 use crate::decisive_pair::{DecisivePair, WitnessRow, witness_row};
 use crate::fault_view::FaultView;
-use crate::text::{clean, counted};
+use crate::text::{clean, counted, with_clients};
 
 /// Maximum number of lines in an argument.
 const LINES_MAX: usize = 40;
@@ -34,7 +34,7 @@ impl TextCounterexample {
         let mut argument: Vec<String> = lines
             .iter()
             .take(LINES_MAX)
-            .map(|line| clean(line.trim_start(), LINE_CHARS_MAX))
+            .map(|line| with_clients(&clean(line.trim_start(), LINE_CHARS_MAX)))
             .collect();
         if lines.len() > LINES_MAX {
             let rest = (lines.len() - LINES_MAX) as u64;

@@ -6,10 +6,10 @@ mod markup;
 mod synthetic;
 
 use quick_junit::{NonSuccessKind, Report, TestCaseStatus};
-use tribunal_history::{Nanos, Random, Record, RunLine, RunState, Seed, Trial, Verdict};
+use tribunal_history::{Check, Nanos, Random, Record, RunLine, RunState, Seed, Trial, Verdict};
 use tribunal_reports::{
-    Batch, BatchRun, Ending, Gap, Style, annotations, batch_junit, batch_markdown, batch_table,
-    junit, render_batch_html, run_line,
+    Batch, BatchRun, Ending, Gap, Part, Passed, Style, annotations, batch_junit, batch_markdown,
+    batch_table, junit, render_batch_html, run_line,
 };
 
 fn runs() -> [(&'static str, (Trial, Record)); 5] {
@@ -148,8 +148,8 @@ fn many_failures() -> Batch {
 fn failures_of_one_kind_are_one_entry() {
     let batch = many_failures();
     let page = render_batch_html(&batch);
-    assert_eq!(page.matches("<div class=\"group\">").count(), 2);
-    assert!(page.contains("linearizable/stale-read <span class=\"aside\">22 of 24 runs</span>"));
+    assert_eq!(page.matches("<div class=\"group ").count(), 2);
+    assert!(page.contains("<b>22 of 24 runs</b>, <span class=\"num\">91.7 % (95 %: 74 to 97.7 %)"));
     assert!(page.contains("register × 22 nemeses (process)"));
     let summary = batch_markdown(&batch);
     assert_eq!(summary.matches("#### ").count(), 2);
@@ -162,6 +162,109 @@ fn failures_of_one_kind_are_one_entry() {
     assert_eq!(parse(&batch_junit(&batch)).test_suites.len(), 24);
 }
 
+/// Run that was shrunk from `from`, with this number of operations.
+fn shrunk(from: &RunLine, ok: u64) -> RunLine {
+    RunLine {
+        run_id: format!("shrunk-{ok}"),
+        shrunk_from: Some(from.run_id.clone()),
+        report: Some(format!("runs/shrunk-{ok}/report.html")),
+        repeat: format!("tribunal run --plan shrunk-{ok}"),
+        batch: None,
+        ok,
+        fail: 0,
+        info: 0,
+        faults_installed: 1,
+        ..from.clone()
+    }
+}
+
+#[test]
+fn a_shrunk_run_is_the_example_and_not_part_of_the_rate() {
+    let [valid, invalid, ..] = runs().map(|(_, run)| run);
+    let found = RunLine { cluster: "sim".into(), ..line(&invalid, 2, 1) };
+    let passed = RunLine { verdict: Verdict::Valid, exit: 0, points: Vec::new(), ..found.clone() };
+    let mut lines = vec![passed, found.clone(), line(&valid, 3, 0)];
+    assert_eq!(batch_of(lines.clone()).unshrunk_examples(), [&found]);
+    let first = shrunk(&found, 9);
+    lines.extend([first.clone(), shrunk(&first, 4)]);
+    let batch = batch_of(lines);
+    assert!(batch.unshrunk_examples().is_empty());
+    let page = render_batch_html(&batch);
+    assert!(page.contains("Shrunk to 4 operations and 1 fault. <a href=\"./../../runs/shrunk-4/"));
+    for text in [page, batch_markdown(&batch), batch_table(&batch, Style::PLAIN)] {
+        assert!(text.contains("1 of 3 runs found a violation"), "{text}");
+        assert!(text.contains("1 of 2 runs") && text.contains("shrunk-4"), "{text}");
+    }
+    assert!(annotations(&batch, |_| true)[0].ends_with("--seed 2"), "it needs no files");
+    assert_eq!(parse(&batch_junit(&batch)).failures, 1);
+    let alone = batch_of(vec![first]);
+    assert!(batch_table(&alone, Style::PLAIN).starts_with("INVALID"), "its origin is gone");
+}
+
+#[test]
+fn a_rate_counts_only_the_batches_with_the_failure() {
+    let found = line(&runs()[1].1, 2, 1);
+    let passed = |runs| Passed { runs, ..Passed::default() };
+    let own = Batch { passed: passed(9), ..batch_of(vec![found.clone()]) };
+    let all = Batch { passed: passed(99), ..own.clone() };
+    assert!(batch_markdown(&all).contains("1 of 100 runs: seed 2"));
+    let passed_by_batch = [(found.batch.expect("a batch"), 9), ("other".into(), 90)].into();
+    let other = Batch { passed: passed(90), ..Batch::default() };
+    let parts = vec![Part::of("a", &own), Part::of("b", &other)];
+    for batch in [Batch { passed_by_batch, ..all.clone() }, Batch { parts, ..all }] {
+        assert!(render_batch_html(&batch).contains("<dd><b>1 of 10 runs</b>"));
+    }
+}
+
+#[test]
+fn a_missed_threshold_is_red_and_leaves_the_verdict() {
+    let (mut trial, record) = synthetic::valid(20, 200);
+    let check = |name: &str, passed, figure: &str| Check {
+        name: name.into(),
+        passed: Some(passed),
+        figure: figure.into(),
+        remedy: String::new(),
+        shared: false,
+    };
+    let met = line(&(trial.clone(), record.clone()), 1, 0);
+    trial.thresholds = vec![check("ok > 90%", true, "99.00%"), check("p99 < 2ms", false, "7 ms")];
+    let single = parse(&junit(&trial, &record));
+    assert_eq!((single.failures, single.errors), (1, 0));
+    let cases = &single.test_suites[0].test_cases;
+    assert!(cases.iter().any(|case| case.name.as_str() == "threshold: ok > 90%"));
+    let missed = line(&(trial, record), 2, 5);
+    assert_eq!(missed.missed_thresholds, ["p99 < 2ms: 7 ms"]);
+    let batch = batch_of(vec![met, missed]);
+    let report = parse(&batch_junit(&batch));
+    assert_eq!((report.failures, report.errors), (1, 0));
+    let table = batch_table(&batch, Style::PLAIN);
+    assert!(table.starts_with("VALID, THRESHOLD MISSED"), "{table}");
+    assert!(table.contains("Missed p99 < 2ms: 7 ms"), "{table}");
+    for text in [table, batch_markdown(&batch), render_batch_html(&batch)] {
+        assert!(text.contains("1 missed a threshold") && text.contains("1 of 2 runs"), "{text}");
+    }
+    let lines = annotations(&batch, |_| false);
+    assert!(
+        lines.len() == 1 && lines[0].starts_with("::error title=THRESHOLD MISSED"),
+        "{lines:?}"
+    );
+}
+
+#[test]
+fn a_line_has_the_figures_and_the_size_of_the_example() {
+    let (mut trial, record) = synthetic::invalid(20, 200);
+    trial.settings[0].name = "shrunk from".into();
+    let witness = trial.findings[0].witness.as_mut().expect("a counterexample");
+    witness.core = 77;
+    let line = line(&(trial, record), 1, 1);
+    assert_eq!(
+        (line.shrunk_from.as_deref(), line.counterexample_operations),
+        (Some("raft"), Some(77))
+    );
+    let figures = line.figures.expect("figures");
+    assert!(figures.throughput > Some(100) && figures.p50 < figures.p99, "{figures:?}");
+}
+
 #[test]
 fn different_harness_errors_are_separate_entries() {
     let broken = runs()[3].1.clone();
@@ -172,7 +275,7 @@ fn different_harness_errors_are_separate_entries() {
         line(2, "n1 was not ready within 12 s"),
         line(3, "no room on the disk"),
     ]);
-    assert_eq!(render_batch_html(&batch).matches("<div class=\"group\">").count(), 2);
+    assert_eq!(render_batch_html(&batch).matches("<div class=\"group ").count(), 2);
 }
 
 #[test]
@@ -322,7 +425,14 @@ fn hostile_strings_leave_every_output_well_formed() {
         let mut random = Seed(seed).child("line").random();
         poisoned.report = Some(hostile(&mut random));
         poisoned.repeat = hostile(&mut random);
+        poisoned.missed_thresholds = vec![hostile(&mut random)];
         let batch = batch_of(vec![poisoned.clone(), line(&run, seed + 1, 1)]);
+        let name = format!("{0}: {0} × {0} ({0}){0}", hostile(&mut random));
+        let part = Part::of(&name, &batch).with_source(&name, Some(name.clone()));
+        let parts = vec![part, Part::of("a: b × c (d)", &batch)];
+        let page = render_batch_html(&Batch { parts, ..batch.clone() });
+        let is_injected = |tag: &markup::Tag| tag.name == "a" && tag.attributes.is_empty();
+        assert!(!markup::tags(&page).iter().any(is_injected));
         parse(&batch_junit(&batch));
         markup::tags(&render_batch_html(&batch));
         let lines = annotations(&batch, |_| true);

@@ -34,6 +34,7 @@ fn every_page_is_readable_and_loads_nothing_else() {
         for (width, scheme) in WIDTHS.into_iter().flat_map(|it| SCHEMES.map(|scheme| (it, scheme)))
         {
             browser.open(&file, width, scheme);
+            browser.evaluate("typeof timelineReady === 'undefined' || timelineReady");
             if let Some(folder) = &pictures {
                 let picture = folder.join(format!("{name}-{width}-{scheme}.png"));
                 std::fs::write(picture, browser.picture()).expect("the folder of pictures");

@@ -4,7 +4,7 @@
 mod synthetic;
 
 use tribunal_history::{ExpectedViolation, Finding, Record, Trial, Verdict};
-use tribunal_reports::{Style, junit, render_html, summary_markdown, terminal};
+use tribunal_reports::{Style, brief_terminal, junit, render_html, summary_markdown, terminal};
 
 fn runs() -> [(&'static str, (Trial, Record)); 5] {
     [
@@ -34,12 +34,14 @@ fn markdown_matches_its_snapshots() {
 }
 
 /// Compares the page without its style and script, which are separate files, and without its
-/// policy, which contains their hashes.
+/// policy, which contains their hashes. `timeline.rs` tests the compressed data.
 #[test]
 fn pages_match_their_snapshots() {
     for (name, (trial, record)) in runs() {
         let page = render_html(&trial, &record);
         let page = without(&without(&page, "<style>", "</style>"), "<script>", "</script>");
+        let data = "id=\"run-data\">";
+        let page = if page.contains(data) { without(&page, data, "</script>") } else { page };
         let policy = page.find("<meta http-equiv").expect("a policy");
         let after = policy + page[policy..].find('\n').expect("a line end") + 1;
         let page = format!("{}{}", &page[..policy], &page[after..]);
@@ -73,6 +75,23 @@ fn a_pass_has_few_lines_and_claims_no_proof() {
     let page = render_html(&trial, &record);
     let h1 = &page[page.find("<h1>").unwrap()..page.find("</h1>").unwrap()];
     assert!(h1.starts_with("<h1>No violation found in "), "{h1}");
+}
+
+#[test]
+fn the_brief_text_has_only_the_checks_that_failed() {
+    let (trial, record) = synthetic::unknown();
+    let [brief, whole] =
+        [brief_terminal, terminal].map(|render| render(&trial, &record, Style::PLAIN));
+    for check in trial.gates.iter().chain(&trial.health) {
+        assert!(whole.contains(&check.name), "{whole}");
+        assert_eq!(
+            brief.contains(&check.name),
+            check.passed == Some(false),
+            "{}: {brief}",
+            check.name
+        );
+    }
+    assert!(brief.ends_with("other checks; -v lists them\n"), "{brief}");
 }
 
 #[test]

@@ -153,7 +153,7 @@ fn hostile_strings_do_not_become_markup() {
                 assert!(known.contains(&(tag.name.clone(), name.clone())), "seed {seed}: {name}");
             }
         }
-        assert_eq!(scripts, 1);
+        assert_eq!(scripts, 2, "the script and its data");
         assert_visible(&page, seed);
     }
 }

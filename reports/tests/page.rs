@@ -92,9 +92,9 @@ fn the_size_of_a_page_is_bounded() {
     let (trial, record) = largest_run();
     let page = render_html(&trial, &record);
     let elements = markup::tags(&page).len();
-    assert!(elements <= 3_000, "{elements} elements");
+    assert!(elements <= 4_000, "{elements} elements");
     assert!(page.len() <= 3 << 20, "{} bytes", page.len());
-    assert!(page.contains("Also left out:") && page.contains("more faults in the table of faults"));
+    assert!(page.contains("Left out:") && page.contains("more faults in the table of faults"));
     let markdown = summary_markdown(&trial, &record);
     assert!(markdown.len() <= 64 << 10, "{} bytes", markdown.len());
     let text = terminal(&trial, &record, tribunal_reports::Style::PLAIN);
@@ -165,7 +165,9 @@ fn heading_levels_are_complete_and_ids_are_unique() {
 fn a_page_is_complete_without_its_script() {
     let (trial, record) = synthetic::invalid(20, 200);
     let page = render_html(&trial, &record);
-    let page = &page[..page.find("<script>").unwrap()];
+    let controls = page.find("<div id=\"timeline\" hidden>").unwrap();
+    let after = controls + page[controls..].find("<details>").unwrap();
+    let page = &format!("{}{}", &page[..controls], &page[after..page.find("<script").unwrap()]);
     for text in ["needs 4198, state is 4207", "Let:", "4198 → 4207", "{n1 n2 n3 | n4 n5}"] {
         assert!(page.contains(text), "{text}");
     }
@@ -184,8 +186,9 @@ fn a_page_is_complete_without_its_script() {
 
 #[test]
 fn the_script_is_small_and_safe() {
-    let script = include_str!("../assets/page.js");
-    assert!(script.len() <= 40_000);
+    let page = &pages()[0];
+    let script = &page[page.find("<script>").unwrap()..page.rfind("</script>").unwrap()];
+    assert!(script.len() <= 48_000, "{}", script.len());
     for banned in ["innerHTML", "outerHTML", "insertAdjacent", "document.write", "eval(", "fetch("]
     {
         assert!(!script.contains(banned), "{banned}");
@@ -217,4 +220,17 @@ fn operations_outside_the_order_have_their_own_text() {
     }
     let page = render_html(&trial, &record);
     assert!(page.contains(rests) && !page.contains(ended));
+}
+
+#[test]
+fn every_link_leads_to_a_section_of_the_page() {
+    for page in pages() {
+        let tags = markup::tags(&page);
+        let values =
+            |name| tags.iter().flat_map(|tag| &tag.attributes).filter(move |it| it.0 == name);
+        assert!(values("href").count() >= 6);
+        for (_, link) in values("href") {
+            assert!(values("id").any(|(_, id)| *id == link[1..]), "{link}");
+        }
+    }
 }

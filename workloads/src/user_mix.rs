@@ -180,6 +180,24 @@ mod tests {
     }
 
     #[test]
+    fn removals_from_a_set_name_elements_that_were_added() {
+        let shares = mix(&[(Function::Add, 1), (Function::Remove, 1)]);
+        let set = UserMix { object: Object::Set, values: None, operations: 200, ..shares };
+        let options = GeneratorOptions { mix: Some(set), ..GeneratorOptions::new(Seed(1), 2) };
+        let mut generator = generator(&options);
+        let (mut elements, mut removed) = (std::collections::BTreeSet::new(), 0);
+        for turn in 0..1_000 {
+            let Operation { function, key, value } = generator.next(turn % 2, NodeId(1)).unwrap();
+            assert!(matches!(value, Value::Int(_)), "{function} {value}");
+            match function {
+                Function::Add => assert!(elements.insert((key, value))),
+                _ => removed += u32::from(elements.remove(&(key, value))),
+            }
+        }
+        assert!(removed > 50, "{removed}");
+    }
+
+    #[test]
     fn a_final_poll_continues_until_no_message_is_left() {
         let log = UserMix { object: Object::Log, ..mix(&[(Function::Send, 1)]) };
         let options = GeneratorOptions { mix: Some(log), ..GeneratorOptions::new(Seed(1), 1) };

@@ -3,6 +3,7 @@
 use super::{Decision, Doubt, Ground, Ruling, decide_part};
 use crate::algorithm::Obstacle;
 use crate::certificate::is_linearization;
+use crate::engine::Aim;
 use crate::normal::Applied;
 use crate::{Budget, Interval, Model};
 
@@ -13,7 +14,7 @@ pub(super) fn decide_parts<M: Model>(
     model: &M,
     operations: &[Interval<M>],
     parts: Vec<Vec<usize>>,
-    budget: &Budget<'_>,
+    (budget, aim): (&Budget<'_>, Aim),
     obstacles: Vec<(&'static str, Obstacle)>,
 ) -> Decision<M> {
     let mut whole = Decision {
@@ -28,7 +29,7 @@ pub(super) fn decide_parts<M: Model>(
         let members: Vec<Interval<M>> =
             part.iter().map(|position| operations[*position].clone()).collect();
         let states = budget.states.saturating_sub(whole.cost.states);
-        let decision = decide_part(model, &members, &Budget { states, ..*budget });
+        let decision = decide_part(model, &members, &Budget { states, ..*budget }, aim);
         whole.add_part(&decision, &part);
         match decision.ruling {
             Ruling::Legal(order) => {

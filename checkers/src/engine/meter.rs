@@ -45,6 +45,16 @@ impl<'a> Meter<'a> {
         self.peak
     }
 
+    /// Budget of a search that runs within this one.
+    pub(super) const fn rest(&self) -> Budget<'a> {
+        Budget { bytes: self.budget.bytes - self.allocated, ..*self.budget }
+    }
+
+    /// Counts the states of a search that ran within this one.
+    pub(super) const fn add_states(&mut self, states: u64) {
+        self.states += states;
+    }
+
     /// Allows at most `states` further states.
     pub(super) fn limit_further_states(&mut self, states: u64) {
         self.limit = self.limit.min(self.states.saturating_add(states));

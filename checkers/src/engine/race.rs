@@ -5,16 +5,20 @@
 //! there is no order. A turn is measured in states, not in time, so that the result is the same on
 //! every machine.
 
-use super::Exhausted;
 use super::breadth_first::BreadthFirst;
 use super::depth_first::DepthFirst;
+use super::nearby::Nearby;
 use super::space::{Preference, Space};
 use super::timeline::Timeline;
 use super::trail::Step;
+use super::{Aim, Exhausted};
 use crate::Model;
 
 /// Number of states in a turn.
 const TURN_STATES: u64 = 1_000;
+
+/// Number of states after which the race looks whether it is stuck (**J8**).
+const SLICE_STATES: u64 = 40;
 
 /// Result of a search that has finished.
 pub(super) enum Ended {
@@ -80,6 +84,7 @@ pub(super) struct Race<M: Model> {
     at: usize,
     /// Number of states that each search may explore in its turn in the current round.
     states: u64,
+    nearby: Nearby,
 }
 
 impl<M: Model> Race<M> {
@@ -89,7 +94,7 @@ impl<M: Model> Race<M> {
         let mut waiting: Vec<Entrant> = entrants.collect();
         waiting.reverse();
         let states = TURN_STATES + space.timeline.items.len() as u64;
-        Race { waiting, running: Vec::new(), at: 0, states }
+        Race { waiting, running: Vec::new(), at: 0, states, nearby: Nearby::default() }
     }
 
     /// Runs the searches in turns until one finishes, and returns its result. One search starts in
@@ -114,7 +119,7 @@ impl<M: Model> Race<M> {
             while self.at < self.running.len() {
                 let (entrant, search) = &mut self.running[self.at];
                 space.is_exact = entrant.is_exact;
-                match search.run(space, self.states) {
+                match turn(&mut **search, space, self.states, &mut self.nearby) {
                     Ok(Some(ended)) => return Ok(ended),
                     Ok(None) => self.at += 1,
                     Err(Exhausted::Bytes) if self.running.len() > 1 => self.free_memory(space),
@@ -166,6 +171,27 @@ impl<M: Model> Race<M> {
         }
         self.at = second;
     }
+}
+
+/// Runs a search for about `states` states, unless a contradiction nearby ends the race.
+fn turn<M: Model>(
+    search: &mut dyn Search<M>,
+    space: &mut Space<'_, M>,
+    states: u64,
+    nearby: &mut Nearby,
+) -> Result<Option<Ended>, Exhausted> {
+    if space.aim != Aim::Verdict {
+        return search.run(space, states);
+    }
+    let end = space.meter.states() + states;
+    while space.meter.states() < end {
+        let ended = search.run(space, SLICE_STATES)?;
+        let ended = ended.or_else(|| nearby.blocking_end(space).map(Ended::Blocked));
+        if ended.is_some() {
+            return Ok(ended);
+        }
+    }
+    Ok(None)
 }
 
 fn release_memory<M: Model>(space: &mut Space<'_, M>, search: &dyn Search<M>) {

@@ -12,7 +12,7 @@ use super::race::{Ended, Entrant, Race};
 use super::space::Space;
 use super::timeline::Event;
 use super::trail::order;
-use super::{Answer, Exhausted, Stuck, is_recorded};
+use super::{Aim, Answer, Exhausted, Stuck};
 use crate::Model;
 
 /// Number of states that the search for the longest order may visit in any case.
@@ -44,7 +44,8 @@ pub(super) fn refine<M: Model>(space: &mut Space<'_, M>, entrants: &[Entrant]) -
                 }
             },
             Ended::Blocked(blocking_end) => {
-                if space.furthest.as_ref().is_some_and(|furthest| furthest.event == blocking_end) {
+                let is_reached = space.furthest.as_ref().is_some_and(|it| it.event == blocking_end);
+                if is_reached || space.aim <= Aim::Verdict {
                     break Ok(Found::Blocked(blocking_end));
                 }
                 // No order with the crashed operations available is known to reach this event:
@@ -89,7 +90,7 @@ fn find_longest_order<M: Model>(
     entrants: impl Iterator<Item = Entrant>,
     blocking_end: u32,
 ) {
-    if is_recorded(space.operations) {
+    if space.records_order() {
         space.looks_ahead = false;
         space.goal = blocking_end + 1;
         space.meter.limit_further_states(space.meter.states().max(LONGEST_STATES));

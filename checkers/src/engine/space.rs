@@ -11,7 +11,7 @@ use super::states::States;
 use super::timeline::{Event, Item, Timeline};
 use super::trail::{Step, Trail};
 use super::window::Window;
-use super::{Exhausted, is_recorded};
+use super::{Aim, Exhausted, is_recorded};
 use crate::{Interval, Model};
 
 /// A step that may come next.
@@ -41,7 +41,7 @@ pub(super) struct Furthest {
     pub event: u32,
     settled: u32,
     crashed: u32,
-    /// Steps that lead to the configuration; empty if the history is too long for [`is_recorded`].
+    /// Steps that lead to the configuration; empty unless [`Space::records_order`].
     pub steps: Vec<Step>,
 }
 
@@ -51,6 +51,7 @@ pub(super) struct Space<'a, M: Model> {
     pub operations: &'a [Interval<M>],
     pub timeline: Timeline,
     pub meter: Meter<'a>,
+    pub aim: Aim,
     pub crash_counts: CrashCounts,
     /// For each class, whether its crashed operations are counted (**J5**). A class that is not
     /// counted may be used any number of times.
@@ -75,6 +76,7 @@ impl<'a, M: Model> Space<'a, M> {
         operations: &'a [Interval<M>],
         timeline: Timeline,
         meter: Meter<'a>,
+        aim: Aim,
     ) -> Space<'a, M> {
         Space {
             model,
@@ -85,12 +87,18 @@ impl<'a, M: Model> Space<'a, M> {
             looks_ahead: true,
             timeline,
             meter,
+            aim,
             crash_counts: CrashCounts::new(),
             is_exact: false,
             furthest: None,
             states: States::new(),
             placeable: Vec::new(),
         }
+    }
+
+    /// Whether the search keeps the steps of its furthest configuration.
+    pub(super) fn records_order(&self) -> bool {
+        self.aim == Aim::Order && is_recorded(self.operations)
     }
 
     /// Configuration before the first event.
@@ -161,7 +169,7 @@ impl<'a, M: Model> Space<'a, M> {
         }) {
             return;
         }
-        let steps = match is_recorded(self.operations) {
+        let steps = match self.records_order() {
             true => self.steps(now, trail),
             false => Vec::new(),
         };

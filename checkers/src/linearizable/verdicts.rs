@@ -27,6 +27,8 @@ pub(super) enum KeyJudgement {
     /// The budget ended. The text names the time up to which the operations have a legal order, if
     /// this is known.
     Exhausted(Exhausted, Option<String>),
+    /// The key needs a longer search, which was not made because another key is in violation.
+    Postponed,
     /// The answer of this algorithm failed its check. This is a defect of the checker.
     Defect(&'static str),
 }
@@ -57,6 +59,11 @@ impl KeyVerdict {
             applied: Applied::default(),
             cost: Cost::default(),
         }
+    }
+
+    /// Whether a larger number of states may decide the key.
+    pub(super) const fn lacks_states(&self) -> bool {
+        matches!(self.judgement, KeyJudgement::Exhausted(Exhausted::States, _))
     }
 
     const fn verdict(&self) -> Verdict {
@@ -151,8 +158,9 @@ impl<'a> Verdicts<'a> {
         }
         let verb = if count == 1 { "is" } else { "are" };
         let total = with_thousands(self.keys.len() as u64);
+        let least = if self.count(Verdict::Unknown) > 0 { "at least " } else { "" };
         format!(
-            "{} of {total} keys {verb} not linearizable: {name} {headline}",
+            "{least}{} of {total} keys {verb} not linearizable: {name} {headline}",
             with_thousands(count)
         )
     }
@@ -206,6 +214,9 @@ impl<'a> Verdicts<'a> {
             KeyJudgement::Valid | KeyJudgement::Impossible => None,
             KeyJudgement::Malformed(malformed) => Some(malformed.to_string()),
             KeyJudgement::Defect(by) => Some(defect(by)),
+            KeyJudgement::Postponed => {
+                Some("not judged: it needs a long search, and another key is in violation".into())
+            }
             KeyJudgement::Exhausted(what, reached) => {
                 let what = match what {
                     Exhausted::States => format!("{} were not enough", plural(*states, "state")),

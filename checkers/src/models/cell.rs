@@ -171,7 +171,7 @@ impl Model for Cell {
                 Ok(if state == expected { new.clone() } else { state.clone() })
             }
             CellInput::Append(tail) => match state {
-                Datum::Text(text) => Ok(Datum::Text(Arc::from(format!("{text}{tail}")))),
+                Datum::Text(text) => Ok(Datum::Text(Arc::from([&**text, tail].concat()))),
                 Datum::Value(id) if id.is_nil() && tail.is_empty() => Ok(Datum::NIL),
                 Datum::Value(id) if id.is_nil() => Ok(Datum::Text(tail.clone())),
                 Datum::Value(_) => Err(WhyNot::NOT_TEXT),

@@ -7,6 +7,7 @@ use foldhash::fast::FixedState;
 
 use super::Step;
 use crate::decide::{Doubt, decide_spaced};
+use crate::engine::Aim;
 use crate::interval::NEVER;
 use crate::{Budget, Interval, Model, Ruling};
 
@@ -85,7 +86,7 @@ impl<M: Model> Recheck<M> {
         }
         self.due = self.ended + self.ended / 2;
         let budget = Budget { states: JUDGEMENT_STATES_MAX, ..Budget::DEFAULT };
-        match decide_spaced(model, &self.operations, &budget).ruling {
+        match decide_spaced(model, &self.operations, &budget, Aim::Verdict).ruling {
             Ruling::Legal(_) => Step::Fine,
             Ruling::Impossible(_) => Step::Violation("no order of its operations is legal".into()),
             Ruling::Unknown(Doubt::Certificate(by)) => Step::GiveUp(format!(

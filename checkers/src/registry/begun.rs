@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{Finding, Function, History, Record, Value};
+use tribunal_history::{Finding, Function, History, Record, Value, Verdict};
 
 use crate::start::{Begins, Start, Step};
 use crate::{Budget, Checker};
@@ -41,6 +41,12 @@ impl Checker for Begun {
         let mut findings = self.checker.check_from(&record, &start, budget);
         findings.iter_mut().for_each(|finding| start.hide_steps(finding));
         findings
+    }
+
+    fn verdict(&self, record: &Record, budget: &Budget<'_>) -> Verdict {
+        let steps = (self.opening)(&self.value, &record.history).unwrap_or_default();
+        let (record, start) = Start::of(record, &self.value, &steps);
+        self.checker.verdict_from(&record, &start, budget)
     }
 }
 

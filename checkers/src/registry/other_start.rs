@@ -32,14 +32,7 @@ impl Named {
         };
         candidates.into_iter().take(TRIED_MAX).find(|candidate| {
             let settings = Settings { initial: Some(candidate.clone()), ..Settings::default() };
-            let findings = self.make_with(&settings).map(|it| it.check(record, budget));
-            let is_valid = |findings: Vec<_>| {
-                !findings.is_empty()
-                    && findings
-                        .iter()
-                        .all(|it: &tribunal_history::Finding| it.verdict == Verdict::Valid)
-            };
-            findings.is_ok_and(is_valid)
+            self.make_with(&settings).is_ok_and(|it| it.verdict(record, budget) == Verdict::Valid)
         })
     }
 }

@@ -44,8 +44,7 @@ impl Named {
         let checker = self.make_with(&Settings::default()).ok()?;
         let mut starts = Vec::new();
         for (key, record) in by_key(&record.history)? {
-            let findings = checker.check(&record, budget);
-            if findings.iter().any(|finding| finding.verdict == Verdict::Invalid) {
+            if checker.verdict(&record, budget) == Verdict::Invalid {
                 starts.push((key, self.other_start(&record, budget)?));
             }
         }

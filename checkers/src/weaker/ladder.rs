@@ -180,8 +180,7 @@ pub(crate) fn judge_linearizability(trace: &Trace<'_>, budget: &Budget<'_>) -> V
     let step = (Function::Write, first.clone(), first.clone());
     let steps = if first.is_nil() { &[][..] } else { std::slice::from_ref(&step) };
     let (record, start) = Start::of(&record, &first, steps);
-    let findings = Linearizable::kv().check_from(&record, &start, budget);
-    findings.iter().map(|finding| finding.verdict).collect()
+    Linearizable::kv().verdict_from(&record, &start, budget)
 }
 
 /// History of these calls alone.

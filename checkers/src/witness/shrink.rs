@@ -14,15 +14,24 @@
 //!
 //! No reduction drops a single write, because a read may need it. Each candidate is judged again.
 
-use crate::engine::{Answer, Outcome, search};
+use crate::engine::{Aim, Answer, Engine, Outcome};
 use crate::interval::{Interval, NEVER, order_by_moment};
 use crate::{Budget, Model, Reductions};
+
+/// Number of states that a candidate may take in the first pass, besides two for each of its
+/// operations. Most candidates need far fewer, and an expensive one is rarely a good step.
+const FIRST_CANDIDATE_STATES: u64 = 100;
+
+/// Factor by which each further pass raises the states of a candidate.
+const PASS_FACTOR: u64 = 16;
 
 /// Maximum number of states for one candidate.
 const CANDIDATE_STATES_MAX: u64 = 100_000;
 
-/// Maximum number of states and operations for all candidates together.
-const TOTAL_COST_MAX: u64 = 3_000_000;
+/// States and operations of all candidates together: so many for each state and operation of the
+/// verdict, within these bounds.
+const COST_FACTOR: u64 = 64;
+const TOTAL_COST: std::ops::RangeInclusive<u64> = 200_000..=3_000_000;
 
 /// Maximum size of a history of which every possible start is tried.
 const EVERY_START_MAX: usize = 256;
@@ -46,36 +55,47 @@ pub(crate) struct Conflict<M: Model> {
 }
 
 /// Shrinks `operations`, which have no legal order. The part up to `until` is known to have none
-/// already.
+/// already. Finding that out took `states` states; the cost of shrinking is in proportion.
 pub(crate) fn shrink<M: Model>(
     model: &M,
-    operations: Vec<Interval<M>>,
-    until: u64,
+    original: &[Interval<M>],
+    (until, states): (u64, u64),
     budget: &Budget<'_>,
 ) -> Conflict<M> {
-    let order = order_by_moment(operations.iter().map(|operation| operation.begin));
-    let operations: Vec<_> = order.into_iter().map(|at| operations[at].clone()).collect();
-    let original = operations.clone();
-    let reductions = model.reductions();
-    let mut shrinker =
-        Shrinker { model, budget, reductions, operations, spent: 0, states: 0, gave_up: false };
-    // Moments of events are odd. `until` may be the even moment just before an event, which `| 1`
-    // includes.
-    shrinker.accept(cut(&shrinker.operations, until | 1));
-    shrinker.try_guesses();
-    // Late starts are tried first, because the other reductions can exhaust the budget on a long
-    // history.
-    shrinker.start_in_windows();
+    let order = order_by_moment(original.iter().map(|operation| operation.begin));
+    let original: Vec<_> = order.into_iter().map(|at| original[at].clone()).collect();
+    let cost = states.saturating_add(original.len() as u64).saturating_mul(COST_FACTOR);
+    let mut shrinker = Shrinker {
+        model,
+        budget,
+        reductions: model.reductions(),
+        // Moments of events are odd. `until` may be the even moment just before an event, which
+        // `| 1` includes.
+        operations: cut(&original, until | 1),
+        candidate_states: FIRST_CANDIDATE_STATES,
+        left: cost.clamp(*TOTAL_COST.start(), *TOTAL_COST.end()),
+        states: 0,
+        gave_up: false,
+    };
+    // Late starts come first, because they are cheap however long the history is. An accepted one
+    // also shows that the cut has no legal order, which otherwise needs a search.
+    if !shrinker.start_in_windows() {
+        let cut = std::mem::replace(&mut shrinker.operations, original.clone());
+        shrinker.candidate_states += states;
+        shrinker.accept(cut);
+        shrinker.candidate_states -= states;
+    }
     loop {
-        let before = shrinker.size();
-        shrinker.leave_out_units();
-        shrinker.reduce(&shrinker.pure(), without);
-        shrinker.reduce(&shrinker.completed(), weakened);
-        shrinker.cut_at_blocking_end();
-        shrinker.start_late();
-        if shrinker.size() == before || shrinker.is_spent() {
+        shrinker.pass();
+        if !shrinker.gave_up
+            || shrinker.is_spent()
+            || shrinker.candidate_states >= CANDIDATE_STATES_MAX
+        {
             break;
         }
+        shrinker.candidate_states =
+            CANDIDATE_STATES_MAX.min(shrinker.candidate_states * PASS_FACTOR);
+        shrinker.start_in_windows();
     }
     let minimal = !shrinker.is_spent() && !shrinker.gave_up;
     let mut operations = shrinker.operations;
@@ -106,10 +126,12 @@ struct Shrinker<'a, M: Model> {
     budget: &'a Budget<'a>,
     reductions: Reductions<M>,
     operations: Vec<Interval<M>>,
-    /// Number of states and operations examined.
-    spent: u64,
+    /// Number of states that a candidate may take, besides two for each of its operations.
+    candidate_states: u64,
+    /// Number of states and operations that may still be examined.
+    left: u64,
     states: u64,
-    /// Whether a candidate was too expensive to judge.
+    /// Whether a candidate of the last round was too expensive to judge.
     gave_up: bool,
 }
 
@@ -122,16 +144,35 @@ impl<M: Model> Shrinker<'_, M> {
     }
 
     fn is_spent(&self) -> bool {
-        self.spent >= TOTAL_COST_MAX || (self.budget.stop)()
+        self.left == 0 || (self.budget.stop)()
     }
 
-    fn judge(&mut self, candidate: &[Interval<M>]) -> Answer {
+    /// Applies all reductions in rounds, until none makes the conflict smaller.
+    fn pass(&mut self) {
+        self.try_guesses();
+        loop {
+            let before = self.size();
+            self.gave_up = false;
+            self.leave_out_units();
+            self.reduce(&self.pure(), without);
+            self.reduce(&self.completed(), weakened);
+            self.cut_at_blocking_end();
+            self.start_late();
+            if self.size() == before || self.is_spent() {
+                return;
+            }
+        }
+    }
+
+    fn judge(&mut self, candidate: &[Interval<M>], aim: Aim) -> Answer {
         let mut operations = candidate.to_vec();
         self.model.normalise(&mut operations);
-        let budget = Budget { states: CANDIDATE_STATES_MAX, ..*self.budget };
-        let Outcome { answer, states, .. } = search(self.model, &operations, &budget);
+        let states = self.candidate_states + 2 * candidate.len() as u64;
+        let budget = Budget { states, ..*self.budget };
+        let Outcome { answer, states, .. } =
+            Engine::JustInTime.search(self.model, &operations, &budget, aim);
         self.states += states;
-        self.spent += states + candidate.len() as u64;
+        self.left = self.left.saturating_sub(states + candidate.len() as u64);
         match answer {
             Answer::Impossible(mut stuck) => {
                 // The normal form changes positions, so `blocked` becomes the call number of its
@@ -149,7 +190,7 @@ impl<M: Model> Shrinker<'_, M> {
         if self.is_spent() {
             return false;
         }
-        match self.judge(&candidate) {
+        match self.judge(&candidate, Aim::Verdict) {
             Answer::Impossible(_) => {
                 self.operations = candidate;
                 true
@@ -206,7 +247,7 @@ impl<M: Model> Shrinker<'_, M> {
 
     fn cut_at_blocking_end(&mut self) {
         let operations = self.operations.clone();
-        if let Answer::Impossible(stuck) = self.judge(&operations)
+        if let Answer::Impossible(stuck) = self.judge(&operations, Aim::Prefix)
             && let Some(wall) = stuck.blocked
             && let Some(wall) = operations.iter().find(|operation| operation.call == wall)
             && !wall.is_pending()
@@ -217,25 +258,30 @@ impl<M: Model> Shrinker<'_, M> {
 
     /// Searches for a late start in windows at the end, each twice as long as the one before. Most
     /// contradictions need few earlier operations, and small candidates are judged quickly.
-    fn start_in_windows(&mut self) {
+    /// Returns whether one was found.
+    fn start_in_windows(&mut self) -> bool {
         let starts = self.starts();
-        let mut width = WINDOW_MIN;
+        let (mut width, mut tried) = (WINDOW_MIN, usize::MAX);
         while width < self.operations.len() {
             let before = self.operations.len() - width;
             let late = starts.partition_point(|(place, _)| *place <= before);
-            for (_, call) in starts[..late].iter().rev().take(STARTS_PER_WINDOW_MAX) {
-                if self.start_at(*call) {
-                    return;
+            for (place, call) in starts[..late].iter().rev().take(STARTS_PER_WINDOW_MAX) {
+                // An earlier window may have tried this start.
+                if *place < tried && self.start_at(*call) {
+                    return true;
                 }
+                tried = tried.min(*place);
             }
             width *= 2;
         }
+        false
     }
 
     /// Starts at the latest operation for which the remaining operations have no legal order.
     fn start_late(&mut self) {
         if self.operations.len() > EVERY_START_MAX {
-            return self.start_in_windows();
+            self.start_in_windows();
+            return;
         }
         for (_, call) in self.starts().into_iter().rev() {
             if self.start_at(call) {

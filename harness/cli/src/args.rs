@@ -1,6 +1,7 @@
 //! The command line.
 
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use tribunal_history::Nanos;
@@ -8,8 +9,12 @@ use tribunal_history::Nanos;
 use crate::bench::BenchArgs;
 use crate::campaign::{CampaignArgs, MergeArgs};
 use crate::explore::ExploreArgs;
+use crate::list::ListArgs;
+use crate::manual::{HelpArgs, ManArgs};
 use crate::new::NewArgs;
+use crate::project::{Origins, ProjectArgs};
 use crate::replay::ReplayArgs;
+use crate::serve::ServeArgs;
 
 const EXAMPLES: &str = "\x1b[1mExamples:\x1b[0m
   tribunal run                                  test a Raft cluster with faults for 20 s
@@ -21,17 +26,17 @@ const EXAMPLES: &str = "\x1b[1mExamples:\x1b[0m
   tribunal list                                 list systems, workloads, models, bugs, runs";
 
 const EXIT_CODES: &str = "\x1b[1mExit codes:\x1b[0m
-  0 valid   1 invalid   2 unknown   3 harness error   4 nothing ran   64 usage
-  65 unreadable history   69 environment   70 bug in tribunal   130 interrupted";
+  0 valid   1 invalid   2 unknown   3 harness error   4 nothing ran   5 threshold missed
+  64 usage   65 unreadable history   69 environment   70 bug in tribunal   130 interrupted";
 
 /// Tests distributed systems: starts a cluster, injects faults, checks the recorded history.
 #[derive(Debug, Parser)]
 #[command(name = "tribunal", version, before_help = EXAMPLES, after_help = EXIT_CODES)]
 #[command(arg_required_else_help = true, disable_help_subcommand = true)]
-pub(crate) struct Cli {
+pub(crate) struct Cli<C: Subcommand = Command> {
     /// Subcommand to run.
     #[command(subcommand)]
-    pub command: Command,
+    pub command: C,
     /// Folder of recorded runs.
     #[arg(long, global = true, value_name = "DIR", default_value = "store", display_order = 900)]
     pub store: PathBuf,
@@ -45,6 +50,31 @@ pub(crate) struct Cli {
         display_order = 901
     )]
     pub format: Format,
+    /// Also print the checks that passed.
+    #[arg(short, long, global = true, display_order = 902)]
+    pub verbose: bool,
+}
+
+impl Cli {
+    /// Parses the command line of this process.
+    ///
+    /// # Errors
+    /// If it is not valid, or asks for help or the version.
+    pub(crate) fn of_process() -> Result<Cli, clap::Error> {
+        // Describing all commands to the parser takes longer than checking a small history.
+        if std::env::args_os().nth(1).is_some_and(|first| first == "check")
+            && let Ok(cli) = Cli::<OnlyCheck>::try_parse()
+        {
+            let Cli { command: OnlyCheck::Check(args), store, format, verbose } = cli;
+            return Ok(Cli { command: Command::Check(args), store, format, verbose });
+        }
+        Cli::try_parse()
+    }
+}
+
+#[derive(Debug, Subcommand)]
+enum OnlyCheck {
+    Check(CheckArgs),
 }
 
 /// Format of a result.
@@ -89,8 +119,14 @@ pub(crate) enum Command {
     Clean(CleanArgs),
     /// Write one page, JUnit file and summary for all runs of some stores.
     Index(IndexArgs),
+    /// Browse, compare and follow the runs of a store in the browser.
+    Serve(ServeArgs),
     /// Measure the speed of the checkers.
     Bench(BenchArgs),
+    /// Show a page of the manual, or the help of a command.
+    Help(HelpArgs),
+    /// Write the man pages.
+    Man(ManArgs),
     /// Print a completion script for a shell.
     Completions(CompletionsArgs),
     /// Run a node of a cluster.
@@ -115,6 +151,7 @@ pub(crate) enum Command {
   tribunal run --bug read.local_leader --nemesis isolate-leader --seed 42
   tribunal run --plan latest                    repeat the last run
   tribunal run --runs 100 --keep-going          a hundred seeds, and one page for all
+  tribunal run --profile nightly                settings and thresholds from tribunal.toml
   tribunal run --cluster sim --verify           simulate in virtual time, in a second or two")]
 pub(crate) struct RunArgs {
     /// System to test: a name (see `tribunal list`), or a folder such as ./mine [default: raft]
@@ -193,12 +230,22 @@ pub(crate) struct RunArgs {
         hide_possible_values = true
     )]
     pub fail_on: Vec<FailOn>,
+    /// Exit with 5 unless the run meets this limit, as 'p99 < 200ms'; can be repeated. Figures:
+    /// recovery, p50, p99, ok, throughput
+    #[arg(long, value_name = "LIMIT")]
+    pub threshold: Vec<String>,
     /// Open the report in the browser
     #[arg(long)]
     pub open: bool,
     /// Flags of batches.
     #[command(flatten)]
     pub batch: BatchArgs,
+    /// Flags for the project file.
+    #[command(flatten)]
+    pub project: ProjectArgs,
+    /// Values above that are from the project file.
+    #[arg(skip)]
+    pub origins: Arc<Origins>,
 }
 
 /// Flags of `shrink`.
@@ -240,30 +287,27 @@ pub(crate) struct TraceArgs {
     pub stop_on_violation: bool,
 }
 
-/// Flags of `run` for batches.
+/// Flags of `run` for batches. All others need `--runs`, which the project file may give.
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct BatchArgs {
     /// Number of runs: seeds N, N+1, …; with --plan and without --seed, repeat the same plan
     #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub runs: Option<i64>,
     /// Simulations to run in parallel [default: number of cores]
-    #[arg(long, value_name = "N", requires = "runs", allow_negative_numbers = true)]
+    #[arg(long, value_name = "N", allow_negative_numbers = true)]
     pub jobs: Option<i64>,
     /// Continue after a failed run
-    #[arg(long, requires = "runs")]
+    #[arg(long)]
     pub keep_going: bool,
     /// Also keep the folders of runs that passed
-    #[arg(long, requires = "runs")]
+    #[arg(long)]
     pub keep_all: bool,
     /// Number of folders of failed runs to keep, the most severe first [default: 20]
-    #[arg(
-        long,
-        value_name = "N",
-        requires = "runs",
-        conflicts_with = "keep_all",
-        allow_negative_numbers = true
-    )]
+    #[arg(long, value_name = "N", conflicts_with = "keep_all", allow_negative_numbers = true)]
     pub keep_failures: Option<i64>,
+    /// Shrink one simulation for each kind of violation, and show it on the page
+    #[arg(long)]
+    pub shrink: bool,
 }
 
 /// Results that `--fail-on` can name.
@@ -374,33 +418,6 @@ pub(crate) struct ShowArgs {
     /// Folder or name of a run, or `latest`.
     #[arg(default_value = "latest")]
     pub run: String,
-}
-
-/// Flags of `list`.
-#[derive(Debug, Args)]
-pub(crate) struct ListArgs {
-    /// Kind to list: systems, workloads, nemeses, models, bugs, clusters or runs [default: all]
-    #[arg(value_enum, hide_possible_values = true)]
-    pub what: Option<Listing>,
-}
-
-/// Kinds of items that `list` can print.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Listing {
-    /// Systems to test.
-    Systems,
-    /// Clusters that run nodes.
-    Clusters,
-    /// Operations of clients.
-    Workloads,
-    /// Kinds of faults.
-    Nemeses,
-    /// Models of correct behaviour.
-    Models,
-    /// Bugs that can be planted in nodes.
-    Bugs,
-    /// Recorded runs.
-    Runs,
 }
 
 /// Flags of `clean`.

@@ -2,11 +2,15 @@
 //! live runs one after the other.
 
 pub(crate) mod checkpoint;
+mod flags;
 pub(crate) mod folder;
 pub(crate) mod kept_folders;
 mod series;
+mod shrinking;
 mod simulated;
 mod tallies;
+
+pub(crate) use flags::refuse_flags;
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -24,8 +28,8 @@ use crate::exit::{Exit, Failure};
 use crate::interrupts::InterruptCounter;
 use crate::plan::Settled;
 use crate::progress::BatchPosition;
-use crate::run::{FinishedRun, after_fail_on, attempt, dry_run};
-use crate::{ci, environment, output, record, run};
+use crate::run::{FinishedRun, after_fail_on, attempt, counted_exit, dry_run};
+use crate::{ci, environment, output, record, run, threshold};
 
 use folder::Document;
 use kept_folders::KeptFolders;
@@ -50,7 +54,7 @@ pub(crate) fn command(cli: &Cli, args: &RunArgs) -> Result<Exit, Failure> {
     let interrupt_counter = InterruptCounter::begin()?;
     let mut batch = planned.begin()?;
     let fatal = batch.perform(&interrupt_counter, jobs);
-    batch.conclude(fatal.as_ref(), interrupt_counter.is_interrupted());
+    batch.conclude(fatal.as_ref(), &interrupt_counter);
     Ok(batch.report(fatal.as_ref()))
 }
 
@@ -100,7 +104,7 @@ pub(crate) fn perform(
         batch.mark_evaluated(0);
     }
     let fatal = batch.perform(interrupt_counter, jobs);
-    let exit = batch.conclude(fatal.as_ref(), interrupt_counter.is_interrupted());
+    let exit = batch.conclude(fatal.as_ref(), interrupt_counter);
     Ok(EndedBatch {
         is_complete: fatal.is_none() && batch.is_over,
         exit,
@@ -130,6 +134,7 @@ impl<'a> PlannedBatch<'a> {
         let series = Series::new(args, &cli.store)?;
         let kept_folders = KeptFolders::new(&args.batch)?;
         let first = series.settle(0, &cli.store)?;
+        flags::require_simulations(args, &first)?;
         let runs_in_parallel = runs_in_parallel(args, &first);
         if !runs_in_parallel {
             series.require_sequential()?;
@@ -143,7 +148,8 @@ impl<'a> PlannedBatch<'a> {
     /// If `--jobs` is out of range or has no effect.
     fn jobs(&self) -> Result<u64, Failure> {
         let jobs = jobs(&self.args.batch)?;
-        if self.args.batch.jobs.is_some() && !self.runs_in_parallel {
+        let is_flag = self.args.batch.jobs.is_some() && !self.args.origins.has("jobs");
+        if is_flag && !self.runs_in_parallel {
             return Err(Failure::new(
                 Exit::Usage,
                 "--jobs works only for simulations without --keep-all and --verify",
@@ -191,7 +197,9 @@ impl<'a> PlannedBatch<'a> {
         };
         let title = format!("{subject}, {}", series.describe(&first));
         output::progress(format!("batch {id}   {title}   {}", first.plan.cluster));
+        let (plan, bugs) = (&first.plan, first.plan.bugs.names());
         RunningBatch {
+            tested: serde_json::json!({"system": plan.system, "cluster": plan.cluster, "bugs": bugs}),
             cli,
             args,
             series,
@@ -199,7 +207,7 @@ impl<'a> PlannedBatch<'a> {
             id,
             folder,
             _lock: lock,
-            batch: Batch { title, ..Batch::default() },
+            batch: Batch { title, notes: flags::thresholds_note(&first), ..Batch::default() },
             exit: None,
             failed: 0,
             next: None,
@@ -224,6 +232,8 @@ struct RunningBatch<'a> {
     args: &'a RunArgs,
     series: Series,
     kept_folders: KeptFolders,
+    /// System, cluster and planted bugs, for `batch.json`.
+    tested: serde_json::Value,
     id: String,
     /// Folder of the batch.
     folder: PathBuf,
@@ -324,8 +334,9 @@ impl RunningBatch<'_> {
     /// after applying `--fail-on`.
     fn perform_one(&mut self, number: u64) -> Result<Exit, Failure> {
         if let Some(line) = self.recorded.remove(&number) {
+            let is_missed = !line.missed_thresholds.is_empty();
             let exit = self.adopt(line);
-            return Ok(self.count_if_failed(exit));
+            return Ok(self.count_if_failed(exit, is_missed));
         }
         let settled = self.series.settle(number, &self.cli.store)?;
         let position =
@@ -340,13 +351,13 @@ impl RunningBatch<'_> {
         if let Some(failure) = done.failure.filter(|it| it.exit == Exit::Environment) {
             return Err(failure);
         }
-        Ok(self.count_if_failed(exit))
+        Ok(self.count_if_failed(exit, threshold::is_missed(&done.trial)))
     }
 
     /// Applies `--fail-on` to the exit of a run and returns the result. Counts the run as failed if
     /// the result is not [`Exit::Valid`].
-    fn count_if_failed(&mut self, exit: Exit) -> Exit {
-        let exit = after_fail_on(exit, &self.args.fail_on);
+    fn count_if_failed(&mut self, exit: Exit, is_missed: bool) -> Exit {
+        let exit = counted_exit(exit, is_missed, &self.args.fail_on);
         if exit != Exit::Valid {
             self.failed += 1;
             // Write the page now, so that the results survive if the batch is killed. With many
@@ -367,10 +378,10 @@ impl RunningBatch<'_> {
     /// that the log contains every removed run.
     fn store_run(&mut self, number: u64, done: &FinishedRun) {
         let (store, run_id) = (&self.cli.store, &done.trial.run_id);
-        let removed_id = self.kept_folders.add(run_id, done.exit());
+        let mut line = record::line(&self.series.args(number), done, Some(&self.id), true);
+        let removed_id = self.kept_folders.add_line(&line);
         let is_kept = removed_id.as_ref() != Some(run_id);
-        let args = self.series.args(number);
-        let mut line = record::line(&args, done, Some(&self.id), is_kept);
+        let own_report = line.report.take_if(|_| !is_kept);
         let is_stored = record::append(store, &line);
         if !is_stored {
             self.unsaved = Some(Unsaved::Lines);
@@ -379,7 +390,7 @@ impl RunningBatch<'_> {
         if let Some(removed_id) = removed_id {
             let is_gone = is_stored && kept_folders::discard(store, &removed_id);
             if !is_gone && !is_kept {
-                line = record::line(&args, done, Some(&self.id), true);
+                line.report = own_report;
             }
             let others = self.batch.runs.iter_mut();
             for other in others.filter(|other| is_gone && other.line.run_id == removed_id) {
@@ -409,7 +420,8 @@ impl RunningBatch<'_> {
             None => true,
         };
         // Skip runs without a folder, because most suggested commands read the run's folder.
-        if exit != Exit::Valid && is_kept && is_worse {
+        // A missed threshold needs no further command: its report has the figures.
+        if ![Exit::Valid, Exit::Threshold].contains(&exit) && is_kept && is_worse {
             let step = run::next_step(&done.trial, &done.trial.run_id, &self.cli.store);
             self.next = Some((exit, step));
         }
@@ -442,12 +454,13 @@ impl RunningBatch<'_> {
 
     fn document(&self, exit: Exit) -> Document<'_> {
         let page = self.folder.join("index.html");
-        Document::new(&self.batch, &self.id, (self.series.count, exit), page)
+        let document = Document::new(&self.batch, &self.id, (self.series.count, exit), page);
+        Document { tested: Some(&self.tested), ..document }
     }
 
     /// Writes the results, after all runs or a premature end. Returns the exit.
-    fn conclude(&mut self, fatal: Option<&Failure>, is_interrupted: bool) -> Exit {
-        let ran = self.ran();
+    fn conclude(&mut self, fatal: Option<&Failure>, interrupt_counter: &InterruptCounter) -> Exit {
+        let (ran, is_interrupted) = (self.ran(), interrupt_counter.is_interrupted());
         self.batch.gap = self.gap(fatal, is_interrupted);
         self.add_notes();
         let mut exits: Vec<Exit> = self.exit.into_iter().collect();
@@ -457,6 +470,10 @@ impl RunningBatch<'_> {
         let exit = exits.into_iter().reduce(Exit::merge).unwrap_or(Exit::NothingRan);
         self.exit = Some(exit);
         self.write();
+        if self.args.batch.shrink && fatal.is_none() {
+            self.shrink_examples(interrupt_counter);
+            self.write();
+        }
         if self.unsaved.is_some() { exit.merge(Exit::Harness) } else { exit }
     }
 

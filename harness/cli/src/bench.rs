@@ -1,11 +1,19 @@
 //! `tribunal bench`: measures the speed of the checkers on this machine.
 
 mod args;
+mod comparison;
+mod files;
+mod peer;
+mod peer_command;
 mod row;
 mod suite;
 mod table;
+mod timed;
 
 pub(crate) use args::{BenchArgs, BenchCommand};
+
+use std::path::PathBuf;
+use std::time::Duration;
 
 use tribunal_history::Verdict;
 use tribunal_reports::growth_svg;
@@ -19,16 +27,31 @@ use row::Measured;
 /// Runs `tribunal bench`.
 pub(crate) fn command(cli: &Cli, args: &BenchArgs) -> Result<Exit, Failure> {
     match &args.what {
-        BenchCommand::Check(args) => check(cli, args),
-        BenchCommand::Row(args) => row::run_row(&args.row),
+        BenchCommand::Check(args) => match (&args.peer, &args.write) {
+            (Some(peer), _) => peer::compare(cli, args, peer),
+            (None, Some(folder)) => files::write_suite(cli, &suite::rows(args)?, folder),
+            (None, None) => check(cli, args),
+        },
+        BenchCommand::Row(args) => row::run_row(&args.row, args.write.as_deref()),
     }
+}
+
+fn time_limit(args: &BenchCheckArgs) -> Result<Duration, Failure> {
+    let limit = parse_time(&args.time_limit)
+        .map_err(|reason| Failure::new(Exit::Usage, format!("--time-limit: {reason}"), ""))?;
+    Ok(limit.to_duration())
+}
+
+fn this_program() -> Result<PathBuf, Failure> {
+    std::env::current_exe().map_err(|error| {
+        Failure::new(Exit::Harness, format!("cannot find this executable: {error}"), "")
+    })
 }
 
 /// Checks each history in a separate process, because peak memory is counted for a process, and
 /// because a process can be killed at the time limit.
 fn check(cli: &Cli, args: &BenchCheckArgs) -> Result<Exit, Failure> {
-    let limit = parse_time(&args.time_limit)
-        .map_err(|reason| Failure::new(Exit::Usage, format!("--time-limit: {reason}"), ""))?;
+    let limit = time_limit(args)?;
     let rows = suite::rows(args)?;
     let is_text = cli.format == Format::Text;
     if is_text {
@@ -36,7 +59,7 @@ fn check(cli: &Cli, args: &BenchCheckArgs) -> Result<Exit, Failure> {
     }
     let (mut measured, mut exit): (Vec<Measured>, _) = (Vec::new(), Exit::Valid);
     for row in rows {
-        let result = row::measure(&row, limit.to_duration())?;
+        let result = row::measure(&row, limit)?;
         if is_text {
             output::line(table::line(&result, measured.last()));
         }

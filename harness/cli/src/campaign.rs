@@ -13,6 +13,7 @@ pub(crate) use merge::command as merge;
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::Arc;
 
 use clap::ValueEnum;
 use tribunal_reports::Gap;
@@ -20,9 +21,11 @@ use tribunal_reports::Gap;
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
 use crate::interrupts::InterruptCounter;
+use crate::project::{self, Origins};
+use crate::threshold::Threshold;
 use crate::{batch, ci, environment, output};
 
-use combination::{Combination, Combinations};
+use combination::{Combination, Combinations, Given};
 use file::CampaignFile;
 use outcome::{Outcome, output_folder, summary};
 use record::{Record, Shard, StoredResult, lock};
@@ -36,7 +39,10 @@ pub(crate) fn command(cli: &Cli, args: &CampaignArgs) -> Result<Exit, Failure> {
     let seed = first_seed(args, &file, shard, earlier.as_ref())?;
     let fail_on = args.fail_on.iter().filter_map(ValueEnum::to_possible_value);
     let fail_on: Vec<String> = fail_on.map(|value| value.get_name().to_owned()).collect();
-    let Combinations { all, left_out } = file.combinations(seed, &fail_on)?;
+    let (of_project, origins) = project::thresholds(&args.project)?;
+    let thresholds = Threshold::parse_all(&args.threshold)?;
+    let Combinations { all, left_out } =
+        file.combinations(&Given { seed, fail_on, thresholds, of_project })?;
     let record = Record::new(&file.name, shard, seed, all, left_out);
     if args.dry_run {
         dry_run(cli, &campaign_folder, &record);
@@ -59,7 +65,7 @@ pub(crate) fn command(cli: &Cli, args: &CampaignArgs) -> Result<Exit, Failure> {
         return Ok(Exit::Valid);
     }
     let interrupt_counter = InterruptCounter::begin()?;
-    let failures = run_all(&campaign_folder, &in_shard, &interrupt_counter)?;
+    let failures = run_all(&campaign_folder, &in_shard, &origins, &interrupt_counter)?;
     report(
         cli,
         args,
@@ -142,6 +148,7 @@ fn report_changes(campaign_folder: &Path, earlier: &Record, record: &Record) {
 fn run_all(
     campaign_folder: &Path,
     in_shard: &[&Combination],
+    origins: &Arc<Origins>,
     interrupt_counter: &InterruptCounter,
 ) -> Result<Vec<Failure>, Failure> {
     let mut remaining = Vec::new();
@@ -165,7 +172,8 @@ fn run_all(
             break;
         }
         output::progress(format!("\n[{}/{count}]  {}", done + number + 1, combination.name));
-        let (cli, args) = combination.parse(campaign_folder)?;
+        let (cli, mut args) = combination.parse(campaign_folder)?;
+        args.origins = Arc::clone(origins);
         let ended = batch::perform(&cli, &args, interrupt_counter).and_then(|ended| {
             StoredResult::new(&ended).write(campaign_folder, &combination.id)?;
             Ok(ended.failure)

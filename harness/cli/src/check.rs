@@ -16,7 +16,7 @@ mod warnings;
 
 use tribunal_checkers::{CHECKERS, Named, find_checker};
 use tribunal_history::reading::ReadOptions;
-use tribunal_reports::{Style, render_html, terminal};
+use tribunal_reports::render_html;
 
 use crate::args::{CheckArgs, Cli, Format, parse_time};
 use crate::exit::{Exit, Failure};
@@ -79,8 +79,7 @@ fn check_one(judge: &Judge<'_>, target: &Target, args: &CheckArgs) -> Result<Exi
         output::progress(format!("note: {note}"));
     }
     if !is_json {
-        let style = Style { color: output::coloured() };
-        output::line(terminal(&trial, &record, style).trim_end());
+        output::result(judge.cli, &trial, &record);
     }
     // Write the report after the result, so that a write error cannot hide a violation.
     let Some(file) = &args.report else { return Ok(exit) };

@@ -1,9 +1,11 @@
 //! `tribunal completions`: prints a shell script that completes commands, flags and their values.
 
+use std::collections::BTreeMap;
+
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Arg, Command, CommandFactory};
 use clap_complete::Shell;
-use tribunal_checkers::CHECKERS;
+use tribunal_checkers::{CHECKERS, IsolationLevel};
 use tribunal_nemesis::NEMESES;
 use tribunal_systems::SYSTEMS;
 use tribunal_workloads::WORKLOADS;
@@ -11,7 +13,7 @@ use tribunal_workloads::WORKLOADS;
 use crate::args::{Cli, CompletionsArgs};
 use crate::clusters::CLUSTERS;
 use crate::exit::{Exit, Failure};
-use crate::output;
+use crate::{manual, output};
 
 /// Placeholder for the nemeses in the generated script, because no generator supports
 /// comma-separated lists.
@@ -20,19 +22,35 @@ const NEMESIS_LIST: &str = "NEMESIS-LIST";
 /// Name that stands for the last run.
 const LATEST: &str = "latest";
 
-/// Completes the last name of a comma-separated list. Bash passes the whole list as one word.
+/// Completes the value of a flag, and the last name of a comma-separated list. Bash splits words at
+/// `:` and `=`, as in `--nemesis=kill:leader`, and replaces only the last part, which is `$2`. So
+/// the value comes from the line, and the part that stays is removed from each completion.
 const BASH_LISTS: &str = r#"
 _tribunal_lists() {
-    local before= i
-    if [[ $3 == --nemesis && $2 == *,* ]]; then
-        before="${2%,*},"
+    local flag=$3 value=$2 before= i
+    local pattern=' (--nemesis +|--[a-z-]+=)([^ ]*)$'
+    if [[ ${COMP_LINE:0:COMP_POINT} =~ $pattern ]]; then
+        flag=${BASH_REMATCH[1]%%[ =]*} value=${BASH_REMATCH[2]}
     fi
-    _tribunal "$1" "${2#"$before"}" "$3"
+    if [[ $flag == --nemesis && $value == *,* ]]; then
+        before="${value%,*},"
+    fi
+    local stays=${value%"$2"}
+    _tribunal "$1" "${value#"$before"}" "$flag"
     for i in "${!COMPREPLY[@]}"; do
         COMPREPLY[i]="$before${COMPREPLY[i]}"
+        COMPREPLY[i]=${COMPREPLY[i]#"$stays"}
     done
 }
 "#;
+
+/// Completes a system that begins like a path as a folder.
+const ZSH_FOLDERS: &str = "
+    if [[ $words[CURRENT-1] == --system && $PREFIX == [./]* ]]; then
+        _files -/
+        return
+    fi
+";
 
 /// Runs `tribunal completions`.
 pub(crate) fn command(args: &CompletionsArgs) -> Result<Exit, Failure> {
@@ -41,7 +59,7 @@ pub(crate) fn command(args: &CompletionsArgs) -> Result<Exit, Failure> {
 }
 
 fn script(shell: Shell) -> String {
-    let mut command = with_names(Cli::command());
+    let mut command = with_names(<Cli>::command());
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, "tribunal", &mut script);
     let script = String::from_utf8_lossy(&script).into_owned();
@@ -74,8 +92,18 @@ fn names(arg: &Arg) -> Option<Vec<PossibleValue>> {
         "cluster" => CLUSTERS.iter().map(|known| value(known.name, known.about)).collect(),
         "nemesis" => vec![PossibleValue::new(NEMESIS_LIST)],
         "bug" => {
+            // Several systems can have the same bug.
             let bugs = SYSTEMS.iter().flat_map(|system| system.bugs());
-            bugs.map(|bug| value(bug.name, bug.about)).collect()
+            let bugs: BTreeMap<_, _> = bugs.map(|bug| (bug.name, bug.about)).collect();
+            bugs.into_iter().map(|(name, about)| value(name, about)).collect()
+        }
+        "consistency_model" => {
+            IsolationLevel::ALL.iter().map(|level| PossibleValue::new(level.name())).collect()
+        }
+        // The parser's names must be static. The process ends after one script.
+        "topic" => {
+            let topics = manual::topics().into_iter();
+            topics.map(|(name, about)| value(name.leak(), about.leak())).collect()
         }
         "plan" if !arg.is_positional() => vec![PossibleValue::new(LATEST)],
         "run" | "runs" | "targets" if arg.is_positional() => vec![PossibleValue::new(LATEST)],
@@ -98,22 +126,23 @@ fn for_bash(script: &str) -> String {
     format!("{BASH_LISTS}\n{script}")
 }
 
-/// Adds completion of files for run arguments, and of comma-separated lists for nemeses.
+/// Adds completion of files for run arguments, of folders for systems, and of comma-separated lists
+/// for nemeses.
 fn for_zsh(script: &str) -> String {
-    let escaped = |text: &str| {
-        let text = text.replace('\'', "'\\''").replace(':', "\\:");
-        text.replace('[', "\\[").replace(']', "\\]")
-    };
+    let quoted = |text: &str| text.replace('\'', "'\\''").replace(':', "\\:");
     let values: String = nemeses()
-        .map(|(name, about)| format!(" \\\n        '{}[{}]'", escaped(name), escaped(about)))
+        .map(|(name, about)| format!("\n        '{}:{}'", quoted(name), quoted(about)))
         .collect();
+    // `_values -s ,` would offer nothing after a name with a colon.
     let functions = format!(
-        "\n_tribunal_nemeses() {{\n    _values -s , nemesis{values}\n}}\n\n_tribunal_runs() {{\n    \
+        "\n_tribunal_nemeses() {{\n    local names=({values}\n    )\n    compset -P '*,'\n    \
+         _describe nemesis names -qS ,\n}}\n\n_tribunal_runs() {{\n    \
          _alternative 'runs:run:({LATEST})' 'files:file:_files'\n}}\n"
     );
     let script = script
         .replace(&format!("({NEMESIS_LIST})"), "_tribunal_nemeses")
-        .replace(&format!("({LATEST})"), "_tribunal_runs");
+        .replace(&format!("({LATEST})"), "_tribunal_runs")
+        .replace("\n_tribunal() {\n", &format!("\n_tribunal() {{{ZSH_FOLDERS}"));
     // The first line marks the script as a completion, so it must stay first.
     let (first, rest) = script.split_once('\n').unwrap_or((&script, ""));
     format!("{first}\n{functions}{rest}")
@@ -129,6 +158,8 @@ fn for_fish(script: &str, command: &Command) -> String {
     let mut script = script
         .replace(&format!("{NEMESIS_LIST}\\t''"), "(__fish_complete_list , __tribunal_nemeses)")
         .replace(&format!("-r -f -a \"{LATEST}"), &format!("-r -F -a \"{LATEST}"));
+    script += "complete -c tribunal -n '__fish_prev_arg_in --system; and string match -qr \"^[./]\" \
+               -- (commandline -ct)' -l system -r -F\n";
     for subcommand in command.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()) {
         for value in subcommand.get_positionals().flat_map(Arg::get_possible_values) {
             let (of, name) = (subcommand.get_name(), value.get_name());
@@ -158,8 +189,12 @@ mod tests {
             for name in all.chain(CLUSTERS.iter().map(|cluster| cluster.name)).chain([LATEST]) {
                 assert!(script.contains(name), "{shell}: {name}");
             }
+            for (topic, _) in manual::topics() {
+                assert!(script.contains(&topic), "{shell}: {topic}");
+            }
             assert!(!script.contains(NEMESIS_LIST), "{shell}");
         }
+        assert!(script(Shell::Zsh).contains(ZSH_FOLDERS));
     }
 
     /// Completions that bash offers for the last argument.
@@ -168,8 +203,10 @@ mod tests {
             words=("$@")
             complete() { :; }
             eval "$SCRIPT"
-            COMP_WORDS=("${words[@]}") COMP_CWORD=$((${#words[@]} - 1))
-            _tribunal_lists tribunal "${words[-1]}" "${words[-2]}"
+            COMP_LINE="${words[*]}"
+            COMP_WORDS=(${COMP_LINE//[:=]/ : })
+            COMP_POINT=${#COMP_LINE} COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+            _tribunal_lists tribunal "${COMP_WORDS[-1]}" "${COMP_WORDS[-2]}"
             printf '%s\n' "${COMPREPLY[@]}"
         "#;
         let output = std::process::Command::new("bash")
@@ -192,11 +229,23 @@ mod tests {
         assert_eq!(offered(&["run", "--nemesis", "isolate-l"]), ["isolate-leader"]);
         let second = offered(&["run", "--nemesis", "kill,isolate-l"]);
         assert_eq!(second, ["kill,isolate-leader"]);
+        assert_eq!(offered(&["run", "--bug", "session.n"]), ["session.none"]);
+        assert_eq!(offered(&["check", "--consistency-model", "sn"]), ["snapshot-isolation"]);
+        assert_eq!(offered(&["help", "own"]), ["own-system"]);
+        assert_eq!(offered(&["help", "doc"]), ["docker", "doctor"]);
+    }
+
+    #[test]
+    fn bash_completes_after_colons_and_equals_signs() {
+        assert_eq!(offered(&["run", "--nemesis", "kill:le"]), ["leader"]);
+        assert_eq!(offered(&["run", "--nemesis", "kill:one,isolate-l"]), ["one,isolate-leader"]);
+        assert_eq!(offered(&["run", "--nemesis=pause,clock:j"]), ["jump"]);
+        assert_eq!(offered(&["run", "--system=ra"]), ["raft"]);
     }
 
     #[test]
     fn names_do_not_change_how_flags_are_parsed() {
-        let command = Cli::command();
+        let command = <Cli>::command();
         let parsed = command.try_get_matches_from(["tribunal", "run", "--system", "rafd"]);
         assert!(parsed.is_ok(), "the parser accepts unknown names, so that suggestions can follow");
     }

@@ -15,6 +15,8 @@ pub(crate) enum Exit {
     Harness,
     /// There was nothing to run.
     NothingRan,
+    /// A run missed a threshold.
+    Threshold,
     /// A flag or a name is invalid.
     Usage,
     /// A history is unreadable.
@@ -29,7 +31,7 @@ pub(crate) enum Exit {
 
 impl Exit {
     /// All exits, the most severe first. If several apply, the first wins.
-    pub(crate) const PRECEDENCE: [Exit; 10] = [
+    pub(crate) const PRECEDENCE: [Exit; 11] = [
         Exit::Invalid,
         Exit::Bug,
         Exit::Harness,
@@ -37,6 +39,7 @@ impl Exit {
         Exit::Environment,
         Exit::Interrupted,
         Exit::Unknown,
+        Exit::Threshold,
         Exit::NothingRan,
         Exit::Usage,
         Exit::Valid,
@@ -50,6 +53,7 @@ impl Exit {
             Exit::Unknown => 2,
             Exit::Harness => 3,
             Exit::NothingRan => 4,
+            Exit::Threshold => 5,
             Exit::Usage => 64,
             Exit::History => 65,
             Exit::Environment => 69,
@@ -70,7 +74,7 @@ impl Exit {
         if rank(other) < rank(self) { other } else { self }
     }
 
-    /// Exit for a run, from its verdict, findings and state.
+    /// Exit for a run, from its verdict, findings, thresholds and state.
     pub(crate) fn of_trial(trial: &Trial) -> Exit {
         let verdict = match trial.verdict {
             Verdict::Valid => Exit::Valid,
@@ -79,6 +83,8 @@ impl Exit {
         };
         let defect = trial.findings.iter().any(Finding::is_defect);
         let verdict = if defect { verdict.merge(Exit::Bug) } else { verdict };
+        let is_missed = crate::threshold::is_missed(trial);
+        let verdict = if is_missed { verdict.merge(Exit::Threshold) } else { verdict };
         match trial.state {
             RunState::HarnessError => verdict.merge(Exit::Harness),
             RunState::Interrupted => verdict.merge(Exit::Interrupted),

@@ -1,10 +1,24 @@
-//! `tribunal index`: one page for all runs of some stores, from the stores' logs.
+//! `tribunal index`: a summary of all runs of some stores, and the pages of `serve` as files.
+
+mod file_cache;
+mod liveness;
+mod open_folder;
+mod store_reader;
+mod stored_files;
+
+pub(crate) use file_cache::FILE_BYTES_MAX;
+pub(crate) use open_folder::{Links, OpenFolder};
+pub(crate) use store_reader::{StoreReader, is_campaign_result};
+pub(crate) use stored_files::parse_trial;
 
 use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoredItem, run_remains};
 use tribunal_history::{Check, RunLine};
+use tribunal_reports::store_pages::{
+    Catalog, Query, Site, render_batches, render_runs, render_trends,
+};
 use tribunal_reports::{Batch, BatchRun, Gap, Style, batch_markdown, batch_table};
 
 use crate::args::{Cli, Format, IndexArgs};
@@ -28,13 +42,15 @@ pub(crate) fn command(cli: &Cli, args: &IndexArgs) -> Result<Exit, Failure> {
     let mut batch = Batch { title: title(args, &stores), ..Batch::default() };
     let mut missing = Vec::new();
     for store in &stores {
-        if RunLog::of(store).exists() {
+        let parts = with_logs(store);
+        let mut reason =
+            parts.is_empty().then(|| format!("there is no {RUN_LOG} in {}", store.display()));
+        for part in parts {
             // Relative paths are computed between existing folders.
             std::fs::create_dir_all(&folder).map_err(unwritable)?;
-            missing.extend(add_store(&mut batch, store, &folder)?);
-        } else {
-            missing.push(format!("there is no {RUN_LOG} in {}", store.display()));
+            reason = reason.or(add_store(&mut batch, &part, &folder)?);
         }
+        missing.extend(reason);
     }
     omit_oldest(&mut batch);
     batch.gap = gap(&missing, stores.len());
@@ -45,10 +61,13 @@ pub(crate) fn command(cli: &Cli, args: &IndexArgs) -> Result<Exit, Failure> {
         return Err(Failure::new(Exit::NothingRan, message, "see `tribunal run --runs`"));
     }
     folder::write(&folder, &batch).map_err(unwritable)?;
-    let page = folder.join("index.html");
+    write_pages(&folder, &catalog(&batch, &stores, &folder)?).map_err(unwritable)?;
+    let [page, runs, batches, trends] =
+        ["index", "runs", "batches", "trends"].map(|name| folder.join(format!("{name}.html")));
     match cli.format {
         Format::Json => output::json(&serde_json::json!({
             "page": page,
+            "pages": { "runs": runs, "batches": batches, "trends": trends },
             "missing": batch.gap.as_ref().map(|gap| &gap.words),
             "notes": batch.notes,
             "passed": batch.passed.runs,
@@ -58,11 +77,47 @@ pub(crate) fn command(cli: &Cli, args: &IndexArgs) -> Result<Exit, Failure> {
             let style = Style { color: output::coloured() };
             output::line(batch_table(&batch, style).trim_end());
             output::line(format!("\n  page     {}", output::file_url(&page)));
+            output::line(format!("  runs     {}", output::file_url(&runs)));
+            output::line(format!("  trends   {}", output::file_url(&trends)));
         }
     }
     // The CI step of each run has already reported its failure, so only add the summary.
     ci::summarise(&batch_markdown(&batch));
     Ok(Exit::Valid)
+}
+
+/// The store and the stores of its campaigns' combinations, as far as they have a log.
+fn with_logs(store: &Path) -> Vec<PathBuf> {
+    let entries = |path: &Path| -> Vec<PathBuf> {
+        let names = OpenFolder::open(path, Links::Follow).map(|folder| folder.names());
+        names.unwrap_or_default().into_iter().map(|name| path.join(name)).collect()
+    };
+    let combinations = entries(&store.join("campaigns")).into_iter().flat_map(|it| entries(&it));
+    let all = std::iter::once(store.to_path_buf()).chain(combinations);
+    all.filter(|store| RunLog::of(store).exists()).collect()
+}
+
+/// Contents of the stores for pages in `folder`, with the title and the gap of their summary.
+fn catalog(summary: &Batch, stores: &[PathBuf], folder: &Path) -> Result<Catalog, Failure> {
+    let mut places = Vec::new();
+    for store in stores {
+        let path = relative_path(folder, store)?;
+        // Joining an empty name adds the slash, unless the path is empty.
+        places.push(path.join("").to_string_lossy().into_owned());
+    }
+    let stores: Vec<(&Path, &str)> =
+        stores.iter().zip(&places).map(|(path, place)| (path.as_path(), place.as_str())).collect();
+    let mut catalog = StoreReader::new(Links::Follow).read(&summary.title, &stores);
+    catalog.notes.splice(..0, summary.gap.iter().map(|gap| gap.words.clone()));
+    Ok(catalog)
+}
+
+/// Writes the list of runs, the list of batches and the trends.
+fn write_pages(folder: &Path, catalog: &Catalog) -> std::io::Result<()> {
+    let (query, site) = (Query::default(), Site::Files);
+    folder::replace(folder, "runs.html", render_runs(catalog, &query, site).as_bytes())?;
+    folder::replace(folder, "batches.html", render_batches(catalog, &query, site).as_bytes())?;
+    folder::replace(folder, "trends.html", render_trends(catalog, &query, site).as_bytes())
 }
 
 fn title(args: &IndexArgs, stores: &[PathBuf]) -> String {
@@ -118,6 +173,8 @@ fn add_passed(batch: &mut Batch, passed: &[PassedLine], runs: &[RunLine]) {
         sum.operations = sum.operations.saturating_add(line.operations);
         sum.faults = sum.faults.saturating_add(line.faults);
         sum.took = sum.took + line.took;
+        let of_batch = batch.passed_by_batch.entry(line.batch.clone()).or_default();
+        *of_batch = of_batch.saturating_add(line.runs);
         let name = |row: &Check| format!("{} in batch {}", row.name, line.batch);
         let missed = line.missed.iter().map(|row| Check { name: name(row), ..row.clone() });
         batch.coverage.extend(missed);

@@ -7,6 +7,7 @@ mod batch;
 mod bench;
 mod bundle;
 mod campaign;
+mod causes;
 mod chatter;
 mod check;
 mod ci;
@@ -23,35 +24,38 @@ mod index;
 mod input;
 mod interrupts;
 mod list;
+mod manual;
 mod new;
 mod node;
 mod output;
 mod plan;
 mod progress;
+mod project;
 mod prune;
 mod record;
 mod replay;
 mod report;
 mod run;
+mod serve;
 mod show;
 mod shrink;
 mod sim;
 mod stored;
 mod suggest;
 mod swarm;
+mod threshold;
 
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use clap::Parser;
 use clap::error::ErrorKind;
 
 use args::{Cli, Command};
 use exit::{Exit, Failure};
 
 fn main() -> ExitCode {
-    let cli = match Cli::try_parse() {
+    let cli = match Cli::of_process() {
         Ok(cli) => cli,
         Err(error) => {
             let is_requested =
@@ -157,6 +161,9 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         Command::Doctor => doctor::command(cli),
         Command::Clean(args) => clean::command(cli, args),
         Command::Index(args) => index::command(cli, args),
+        Command::Serve(args) => serve::command(cli, args),
+        Command::Help(args) => manual::help(args),
+        Command::Man(args) => manual::man(args),
         Command::Bench(args) => bench::command(cli, args),
         Command::Completions(args) => completions::command(args),
         Command::Node(args) => node::command(args),
@@ -172,12 +179,15 @@ fn starts_threads(command: &Command) -> bool {
         Command::Run(_)
         | Command::Campaign(_)
         | Command::Demo(_)
-        | Command::Check(_)
         | Command::Explore(_)
         | Command::Shrink(_)
         | Command::Replay(_)
+        | Command::Serve(_)
         | Command::Bench(_) => true,
-        Command::Report(_)
+        // `check` starts threads only for a large history, and trying them takes longer than a
+        // small one. It reports a missing thread when it needs it.
+        Command::Check(_)
+        | Command::Report(_)
         | Command::Show(_)
         | Command::List(_)
         | Command::Doctor
@@ -185,6 +195,8 @@ fn starts_threads(command: &Command) -> bool {
         | Command::Index(_)
         | Command::Merge(_)
         | Command::New(_)
+        | Command::Help(_)
+        | Command::Man(_)
         | Command::Completions(_)
         | Command::Node(_)
         | Command::Agent(_)

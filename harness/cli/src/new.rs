@@ -56,7 +56,7 @@ pub(crate) fn command(args: &NewArgs) -> Result<Exit, Failure> {
     output::line(format!(
         "  {program} run --system ./{name} --option local-reads=1    finds a stale read"
     ));
-    output::line("Replace server.py and client.py by your own; docs/own-system.md shows how.");
+    output::line("Replace server.py and client.py by your own; see `tribunal help own-system`.");
     Ok(Exit::Valid)
 }
 

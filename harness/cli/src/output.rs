@@ -8,12 +8,21 @@ use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::sync::OnceLock;
 
 use serde::Serialize;
+use tribunal_history::{Record, Trial};
+use tribunal_reports::{Style, brief_terminal, terminal};
 
+use crate::args::Cli;
 use crate::exit::{Exit, Failure};
 
 /// Reason why a part of the result was not written. Static, because the process has one standard
 /// output.
 static WRITE_ERROR: OnceLock<String> = OnceLock::new();
+
+/// Prints the verdict of a run and its cause; with `--verbose` also the checks that passed.
+pub(crate) fn result(cli: &Cli, trial: &Trial, record: &Record) {
+    let render = if cli.verbose { terminal } else { brief_terminal };
+    line(render(trial, record, Style { color: coloured() }).trim_end());
+}
 
 /// Prints a line of the result.
 pub(crate) fn line(text: impl AsRef<str>) {

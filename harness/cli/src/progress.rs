@@ -1,10 +1,12 @@
-//! Progress of a run: a bar on a terminal, otherwise a line every ten seconds.
+//! Progress of a run: a bar on a terminal, otherwise a line every ten seconds. Both say what is
+//! already known about the verdict.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
 
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tokio::sync::watch;
+use tribunal_cluster::quantity;
 use tribunal_engine::{OnlineViolation, Progress};
 use tribunal_history::{Nanos, Phase, Plan};
 use tribunal_reports::length as batch_length;
@@ -13,6 +15,9 @@ use crate::output;
 
 /// Interval between progress lines if standard error is not a terminal.
 const PROGRESS_INTERVAL: Nanos = Nanos::from_secs(10);
+
+/// Times of the load at which the first lines are printed, before the interval applies.
+const EARLY_LINES: [Nanos; 2] = [Nanos::from_secs(2), Nanos::from_secs(5)];
 
 /// Position of a run in its batch.
 #[derive(Clone, Copy, Debug)]
@@ -64,7 +69,8 @@ async fn follow_with_bar(progress: &mut watch::Receiver<Progress>, plan: &Plan) 
         {
             bar.suspend(|| output::progress(violation_line(violation)));
         }
-        bar.set_message(describe(&now, plan, rate.of(&now)));
+        let known = known_so_far(&now).map(|known| format!("\n  {:11} {known}", "so far"));
+        bar.set_message(describe(&now, plan, rate.of(&now)) + &known.unwrap_or_default());
     }
     bar.finish_and_clear();
 }
@@ -113,15 +119,56 @@ async fn follow_with_lines(progress: &mut watch::Receiver<Progress>, plan: &Plan
             output::progress(violation_line(violation));
         }
         let Some(phase) = now.phase else { continue };
-        if last_phase == Some(phase) && now.now < next {
+        let is_due = now.now >= next;
+        if last_phase == Some(phase) && !is_due {
             continue;
         }
-        if now.now >= next {
-            next = now.now + PROGRESS_INTERVAL;
-        }
-        last_phase = Some(phase);
+        (last_phase, next) = (Some(phase), next_line(&now));
         output::progress(format!("  {:11} {}", phase.as_str(), describe(&now, plan, per_second)));
+        if let Some(known) = known_so_far(&now).filter(|_| is_due) {
+            output::progress(format!("  {:11} {known}", "so far"));
+        }
     }
+}
+
+/// Time of the next progress line, unless the phase changes before.
+fn next_line(now: &Progress) -> Nanos {
+    let began = now.load_began.unwrap_or_default();
+    let passed = now.now.since(began);
+    let early = EARLY_LINES.into_iter().find(|at| *at > passed && now.phase == Some(Phase::Load));
+    began + early.unwrap_or(PROGRESS_INTERVAL.times(passed.0 / PROGRESS_INTERVAL.0 + 1))
+}
+
+/// Describes what the run has shown so far; `None` before the first completed operation. Only the
+/// checkers give a verdict, so the words never say *valid*.
+fn known_so_far(now: &Progress) -> Option<String> {
+    if let Some(violation) = &now.violation {
+        return Some(format!("a violation at {}", violation.time));
+    }
+    if let Some(node) = now.crashed {
+        return Some(format!("{node} ended by itself"));
+    }
+    let completed = Some(now.ok + now.fail + now.info).filter(|count| *count > 0)?;
+    let operations = quantity(completed, "operation");
+    let faults = (now.recoveries > 0).then(|| quantity(now.recoveries as u64, "fault"));
+    let parts = match now.watched {
+        _ if now.ok == 0 => vec![Some(format!("no ok in {operations}"))],
+        Some(watched) if watched.keys_given_up == 0 => vec![
+            Some(format!("no violation found in {operations}")),
+            faults.map(|faults| format!("{faults} survived")),
+        ],
+        watched => vec![
+            Some(match watched {
+                Some(watched) => {
+                    let keys = watched.keys_given_up;
+                    format!("no violation found in {operations}; keys not watched: {keys}")
+                }
+                None => format!("{operations}, to be judged after the run"),
+            }),
+            faults.map(|faults| format!("served again after {faults}")),
+        ],
+    };
+    Some(parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
 }
 
 /// Line for a violation at the time of its detection.
@@ -220,5 +267,51 @@ impl SimBar {
 impl Drop for SimBar {
     fn drop(&mut self) {
         self.bar.finish_and_clear();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_engine::Watched;
+    use tribunal_history::NodeId;
+
+    use super::*;
+
+    #[test]
+    fn progress_claims_only_what_monitors_have_followed() {
+        let watched = Some(Watched::default());
+        let good = Progress { ok: 7, fail: 2, recoveries: 2, watched, ..Progress::default() };
+        let time = Nanos::from_secs(2);
+        let violation = OnlineViolation { checker: "c", time, event: 1, words: String::new() };
+        let in_part = Some(Watched { keys_given_up: 1 });
+        for (progress, words) in [
+            (good.clone(), "no violation found in 9 operations; 2 faults survived"),
+            (Progress { recoveries: 0, ..good.clone() }, "no violation found in 9 operations"),
+            (
+                Progress { watched: in_part, recoveries: 0, ..good.clone() },
+                "no violation found in 9 operations; keys not watched: 1",
+            ),
+            (
+                Progress { watched: None, ..good.clone() },
+                "9 operations, to be judged after the run; served again after 2 faults",
+            ),
+            (Progress { ok: 0, ..good.clone() }, "no ok in 2 operations"),
+            (Progress { crashed: Some(NodeId(2)), ..good.clone() }, "n2 ended by itself"),
+            (Progress { violation: Some(violation), ..good }, &format!("a violation at {time}")),
+        ] {
+            assert_eq!(known_so_far(&progress).as_deref(), Some(words));
+        }
+        assert_eq!(known_so_far(&Progress { watched, ..Progress::default() }), None);
+    }
+
+    #[test]
+    fn lines_come_early_in_the_load_and_then_every_ten_seconds() {
+        let (phase, load_began) = (Some(Phase::Load), Some(Nanos::from_secs(1)));
+        let mut progress = Progress { phase, load_began, ..Progress::default() };
+        progress.now = Nanos::from_secs(1);
+        for seconds in [3, 6, 11, 21, 31] {
+            progress.now = next_line(&progress);
+            assert_eq!(progress.now, Nanos::from_secs(seconds));
+        }
     }
 }

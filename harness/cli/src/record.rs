@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoreError};
-use tribunal_history::{RunLine, Trial};
+use tribunal_history::{RunLine, Setting, Trial};
 use tribunal_reports::{Ending, clean, run_line};
 
 use crate::args::RunArgs;
 use crate::exit::Exit;
-use crate::output;
 use crate::run::FinishedRun;
+use crate::{output, project};
 
 /// Log line of a run.
 pub(crate) fn line(
@@ -78,7 +78,8 @@ fn report_append(appended: Result<usize, StoreError>) -> bool {
     }
 }
 
-/// Command that repeats a run, with all flags that the user gave, and the seed.
+/// Command that repeats a run, with all flags that the user or the project file gave, and the
+/// seed. The command reads no project file, so it stays right when that file changes.
 fn repeat(args: &RunArgs, trial: &Trial) -> String {
     let mut words = vec![output::program(), "run".into()];
     let mut flag = |name: &str, value: &str| {
@@ -91,7 +92,11 @@ fn repeat(args: &RunArgs, trial: &Trial) -> String {
     if let Some(schedule) = &args.schedule {
         flag("schedule", &schedule.display().to_string());
     }
-    for setting in trial.settings.iter().filter(|setting| setting.origin == "flag") {
+    let is_given = |setting: &&Setting| {
+        setting.origin == "flag"
+            || args.origins.gave(setting) && project::is_repeated(&setting.name)
+    };
+    for setting in trial.settings.iter().filter(is_given) {
         match setting.name.split_once(' ') {
             Some(("option", name)) => flag("option", &format!("{name}={}", setting.value)),
             _ if setting.name == "bug" => {
@@ -108,12 +113,14 @@ fn repeat(args: &RunArgs, trial: &Trial) -> String {
     if !is_of_plan {
         flag("seed", &trial.plan.seed.to_string());
     }
+    let has_project = || !args.origins.is_empty() || project::is_found();
     for (is_given, name) in [
         (args.strict_claim, "--strict-claim"),
         (args.overlap, "--overlap"),
         (args.swarm, "--swarm"),
         (args.stop_on_violation, "--stop-on-violation"),
         (args.verify, "--verify"),
+        (args.plan.is_none() && has_project(), "--no-project"),
     ] {
         if is_given {
             words.push(name.into());

@@ -1,6 +1,8 @@
 //! `tribunal report`: renders the report of a recorded run again.
 
-use tribunal_reports::render_html;
+use tribunal_engine::{RunFolder, timed_log_lines};
+use tribunal_history::{Nanos, Record, Trial};
+use tribunal_reports::render_html_with_logs;
 
 use crate::args::{Cli, Format, ReportArgs};
 use crate::check::find_run;
@@ -17,7 +19,7 @@ pub(crate) fn command(cli: &Cli, args: &ReportArgs) -> Result<Exit, Failure> {
         output::progress(format!("warning: {warning}"));
     }
     let path = args.output.clone().unwrap_or_else(|| folder.path().join(report_name(&trial)));
-    std::fs::write(&path, render_html(&trial, &record)).map_err(|error| {
+    std::fs::write(&path, page(&folder, &trial, &record)).map_err(|error| {
         let message = format!("cannot write {}: {error}", path.display());
         Failure::new(Exit::Environment, message, "choose another file with --output")
     })?;
@@ -30,4 +32,10 @@ pub(crate) fn command(cli: &Cli, args: &ReportArgs) -> Result<Exit, Failure> {
         output::open(&path);
     }
     Ok(Exit::Valid)
+}
+
+/// Page of a run, with the log lines around its first violation, or around its end.
+pub(crate) fn page(folder: &RunFolder, trial: &Trial, record: &Record) -> String {
+    let around = trial.violations().find_map(|it| it.at).unwrap_or(Nanos::MAX);
+    render_html_with_logs(trial, record, &timed_log_lines(folder, trial.plan.nodes, around))
 }

@@ -7,7 +7,7 @@
 mod ddmin;
 mod oracle;
 mod passes;
-mod recorded_plan;
+pub(crate) mod recorded_plan;
 mod size;
 mod step;
 #[cfg(test)]
@@ -21,7 +21,7 @@ use crate::args::{Cli, RunArgs, ShrinkArgs, parse_time};
 use crate::bundle::BUNDLE_FILE;
 use crate::check::find_run;
 use crate::exit::{Exit, Failure};
-use crate::plan::{Settled, settle_with};
+use crate::plan::{Settled, settle_with, with_absolute_paths};
 use crate::run::{FailureKind, attempt, expected_failure_kinds, failure_kinds, finish};
 use crate::stored::StoredRun;
 use crate::{clusters, output, record};
@@ -63,6 +63,7 @@ pub(crate) fn command(cli: &Cli, args: &ShrinkArgs) -> Result<Exit, Failure> {
     let done = attempt(&cli.store, settled, None)?;
     // Log a command with `--plan`, because the seed alone would give a different run.
     let repeat_args = RunArgs { plan: Some(done.trial.run_id.clone()), ..RunArgs::default() };
+    let repeat_args = with_absolute_paths(&repeat_args, &cli.store).unwrap_or(repeat_args);
     record::append_run(&cli.store, &repeat_args, &done, None, true);
     let exit = finish(cli, done, args.open)?;
     // The claim allows this failure, so the run has no violation. Its verdict may be *unknown* only

@@ -1,7 +1,10 @@
 //! Rules for source files that the compiler does not check: line length, open tasks, ignored tests,
-//! and one title for each page.
+//! one title for each page, and the links between pages.
 
 mod sources;
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
 /// Largest number of characters of a line.
 const LINE_CHARS_MAX: usize = 100;
@@ -48,5 +51,95 @@ fn pages_have_one_title() {
             !code && line.starts_with("# ")
         });
         assert_eq!(titles.count(), 1, "{name}");
+    }
+}
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../..")
+}
+
+/// Lines of a page outside fenced code.
+fn prose(page: &str) -> impl Iterator<Item = &str> {
+    let mut code = false;
+    page.lines().filter(move |line| {
+        let is_fence = line.trim_start().starts_with("```");
+        code ^= is_fence;
+        !code && !is_fence
+    })
+}
+
+/// Targets of the links and pictures of a page, except those in code and on other hosts.
+fn links(page: &str) -> Vec<String> {
+    let text = prose(page).collect::<Vec<_>>().join(" ");
+    let text: String = text.split('`').step_by(2).collect();
+    let targets = text.split("](").skip(1).filter_map(|rest| rest.split(')').next());
+    targets.filter(|target| !target.contains("://")).map(str::to_owned).collect()
+}
+
+/// Anchors of the headings of a page, by the rule of GitHub and GitLab.
+fn anchors(page: &str) -> BTreeSet<String> {
+    let mut anchors = BTreeSet::new();
+    for line in prose(page).filter(|line| line.starts_with('#')) {
+        let mut name = line.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+        name.retain(|it| it.is_alphanumeric() || matches!(it, '-' | '_'));
+        let numbered = (1..=anchors.len()).map(|number| format!("{name}-{number}"));
+        let free = [name.clone()].into_iter().chain(numbered).find(|it| !anchors.contains(it));
+        anchors.extend(free);
+    }
+    anchors
+}
+
+/// Whether a link of the page `name` leads to a file, and to a heading if it names one.
+fn resolves(name: &str, link: &str) -> bool {
+    let (file, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let page = root().join(name);
+    let target = if file.is_empty() { page } else { page.parent().expect("a folder").join(file) };
+    match anchor {
+        "" => target.exists(),
+        _ => std::fs::read_to_string(target).is_ok_and(|text| anchors(&text).contains(anchor)),
+    }
+}
+
+#[test]
+fn links_lead_to_files_and_headings() {
+    let mut broken = Vec::new();
+    for (name, text) in sources::read(".md") {
+        let links = links(&text).into_iter().filter(|link| !resolves(&name, link));
+        broken.extend(links.map(|link| format!("{name}: {link}")));
+    }
+    assert!(broken.is_empty(), "{}", broken.join("\n"));
+}
+
+#[test]
+fn broken_links_are_noticed() {
+    let page = "[a\nb](x.md#y) `[c](d)` [`e`](f) [g](https://h)\n```\n[i](j)\n```";
+    assert_eq!(links(page), ["x.md#y", "f"]);
+    assert!(anchors("# `A.b`, c\n## D\n## D").iter().eq(["ab-c", "d", "d-1"]));
+    assert!(resolves("README.md", "docs/faults.md#clocks") && resolves("README.md", "#limits"));
+    assert!(!resolves("README.md", "docs/faults.md#clock") && !resolves("README.md", "faults.md"));
+}
+
+#[test]
+fn every_page_of_the_manual_is_in_its_index() {
+    for (name, _) in sources::read(".md").iter().filter(|(name, _)| name.starts_with("docs/")) {
+        let (index, link) = match name.strip_prefix("docs/checkers/") {
+            Some(file) if file != "README.md" => ("docs/checkers/README.md", file),
+            _ => ("README.md", name.as_str()),
+        };
+        let text = std::fs::read_to_string(root().join(index)).expect("the index");
+        assert!(links(&text).iter().any(|it| it == link), "{index} has no link to {link}");
+    }
+}
+
+#[test]
+fn pages_that_sources_name_exist() {
+    let is_path = |it: char| it.is_ascii_alphanumeric() || "/-_.".contains(it);
+    for (name, text) in sources::read(".rs") {
+        // Tests may name pages that do not exist.
+        let text = text.split("#[cfg(test)]\nmod tests").next().unwrap_or_default();
+        let words = text.split(|it| !is_path(it)).map(|word| word.trim_end_matches('.'));
+        for page in words.filter(|word| word.starts_with("docs/") && word.ends_with(".md")) {
+            assert!(root().join(page).is_file(), "{name} names {page}");
+        }
     }
 }

@@ -56,8 +56,14 @@ pub trait Cluster: Send {
     /// follows as a [`DriverEvent`]. Ignores all other commands.
     fn start(&mut self, command: Command);
 
-    /// Address at which clients reach `node`: a proxy in front of its client port.
+    /// Address at which clients reach `node`: its client port, or a proxy in front of it.
     fn endpoint(&self, node: NodeId) -> SocketAddr;
+
+    /// Whether a running node has a [`crate::RoleSource`], so that [`Command::Observe`] can tell
+    /// the roles of a system of another project.
+    fn has_role_source(&self) -> bool {
+        false
+    }
 
     /// Facts about the host for reports, as pairs of name and value.
     fn facts(&self) -> Vec<(String, String)> {

@@ -49,7 +49,7 @@ pub use node_spec::{
     NodeContext, NodeSpec, PortAddress, Probe, ReadyQuestion, RoleFn, RoleSource, SystemImage,
     SystemPorts,
 };
-pub use process::{ProcessCluster, ProcessHost, ProcessOptions};
+pub use process::{ProcessCluster, ProcessHost, ProcessOptions, ProxiedLinks};
 pub use process_limit::{ProcessLimit, process_limit};
 pub use procfs::Identity;
 pub use proxy::{LinkCounters, LinkGate, Proxy, ProxyOptions};

@@ -17,7 +17,7 @@ use tribunal_history::{
     FaultRecord, History, HistoryError, Messages, NodeEvent, Record, Trial, jsonl,
 };
 
-pub use logs::{log_excerpts, log_matches};
+pub use logs::{log_excerpts, log_matches, timed_log_lines};
 pub use removal::{
     BATCH_LOCK, StoredItem, batch_remains, bytes_in, remove, remove_run, run_remains,
 };

@@ -30,6 +30,14 @@ macro_rules! functions {
                     Function::Other(_) => None,
                 }
             }
+
+            /// Returns the function with this name in UTF-8.
+            pub(crate) fn from_bytes(name: &[u8]) -> Option<Function> {
+                $(if name == $text.as_bytes() {
+                    return Some(Function::$name);
+                })*
+                None
+            }
         }
     };
 }
@@ -89,7 +97,7 @@ functions! {
 impl Function {
     /// Returns the function with this name; `None` for names of other tools' functions.
     pub fn from_name(name: &str) -> Option<Function> {
-        Function::ALL.iter().copied().find(|function| function.name() == Some(name))
+        Function::from_bytes(name.as_bytes())
     }
 
     /// Returns true for [`Function::Read`] and [`Function::Get`].

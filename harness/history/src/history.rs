@@ -1,6 +1,6 @@
 //! History of the clients' operations: events in order, and the same events paired into calls.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 
@@ -8,6 +8,9 @@ use crate::{
     Event, EventKind, Function, Nanos, NodeId, Operation, Outcome, ProcessId, TimeBase, Value,
     ValueId, Values,
 };
+
+/// Table with an entry for each process. No result may depend on its order.
+pub(crate) type ByProcess<T> = HashMap<ProcessId, T, FixedState>;
 
 /// A history: events in the order in which one recorder received them.
 ///
@@ -20,7 +23,7 @@ pub struct History {
     values: Values,
     clock: TimeBase,
     /// State of each process that has invoked an operation.
-    processes: BTreeMap<ProcessId, ProcessState>,
+    processes: ByProcess<ProcessState>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -294,14 +297,18 @@ impl History {
     /// If a process has a number from `to` to `from` - 1.
     pub(crate) fn renumber(&mut self, from: ProcessId, to: ProcessId) {
         assert!(
-            to <= from && self.processes.range(to..from).next().is_none(),
+            to <= from && !self.processes.keys().any(|process| (to..from).contains(process)),
             "process numbers overlap"
         );
         let moved = |process: ProcessId| ProcessId(process.0 - from.0 + to.0);
+        let high: Vec<_> = self.processes.extract_if(|process, _| *process >= from).collect();
+        if high.is_empty() {
+            return;
+        }
         for event in self.events.iter_mut().filter(|event| event.process >= from) {
             event.process = moved(event.process);
         }
-        for (process, state) in self.processes.split_off(&from) {
+        for (process, state) in high {
             self.processes.insert(moved(process), state);
         }
     }
@@ -309,16 +316,16 @@ impl History {
     /// Pairs the events into calls, in order of invocation. O(events).
     pub fn calls(&self) -> Vec<Call> {
         let mut calls: Vec<Call> = Vec::with_capacity(self.events.len() / 2 + 1);
-        let mut outstanding: HashMap<ProcessId, usize, FixedState> =
-            HashMap::with_hasher(FixedState::with_seed(0x6361_6c6c));
+        let mut outstanding: ByProcess<usize> = ByProcess::default();
         for (position, event) in self.events.iter().enumerate() {
             if event.kind == EventKind::Invoke {
                 outstanding.insert(event.process, calls.len());
                 calls.push(Call::begun(position as u32, event));
                 continue;
             }
-            let index = outstanding
-                .remove(&event.process)
+            // The entry stays until the next invocation replaces it, which is cheaper than removal.
+            let index = *outstanding
+                .get(&event.process)
                 .expect("invariant: push refuses completions without invocation");
             let call = &mut calls[index];
             call.completed_at = Some(event.time);

@@ -70,6 +70,35 @@ pub struct RunLine {
     /// Path of the report, relative to the store; `None` if the run's folder was deleted.
     #[serde(default)]
     pub report: Option<String>,
+    /// Measured figures; `None` in lines of earlier versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub figures: Option<RunFigures>,
+    /// Thresholds that the run missed, each with its measured figure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missed_thresholds: Vec<String>,
+    /// Name of the run that this one was shrunk from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shrunk_from: Option<String>,
+    /// Number of operations in the counterexample of the worst finding, if it has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counterexample_operations: Option<u64>,
+}
+
+/// Figures of a run that trends and thresholds use. A figure is `None` if the run has no data for
+/// it.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RunFigures {
+    /// Operations per second that ended `ok` during the load.
+    pub throughput: Option<u64>,
+    /// Median latency of the `ok` operations of the load outside faults.
+    pub p50: Option<Nanos>,
+    /// 99th percentile of these latencies.
+    pub p99: Option<Nanos>,
+    /// Share of the load's operations outside faults that ended `ok`, in parts per million.
+    pub ok_ppm: Option<u32>,
+    /// Time from the last heal until every node had answered `ok`.
+    pub recovery: Option<Nanos>,
 }
 
 impl RunLine {

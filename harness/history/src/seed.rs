@@ -40,6 +40,7 @@ impl Seed {
     }
 
     /// Creates a random number generator from this seed.
+    #[inline]
     pub fn random(self) -> Random {
         let mut state = self.0;
         Random { state: std::array::from_fn(|_| split_mix(&mut state)) }
@@ -68,6 +69,7 @@ pub struct Random {
 
 impl Random {
     /// Returns the next 64 random bits.
+    #[inline]
     pub fn bits(&mut self) -> u64 {
         let state = &mut self.state;
         let result = state[0].wrapping_add(state[3]).rotate_left(23).wrapping_add(state[0]);
@@ -85,12 +87,13 @@ impl Random {
     ///
     /// # Panics
     /// If `bound` is 0.
+    #[inline]
     pub fn below(&mut self, bound: u64) -> u64 {
         assert!(bound > 0, "a range needs at least one number");
-        let threshold = bound.wrapping_neg() % bound;
         loop {
             let product = u128::from(self.bits()) * u128::from(bound);
-            if product as u64 >= threshold {
+            // The remainder is below `bound`, so the division is rarely needed.
+            if product as u64 >= bound || product as u64 >= bound.wrapping_neg() % bound {
                 return (product >> 64) as u64;
             }
         }
@@ -100,6 +103,7 @@ impl Random {
     ///
     /// # Panics
     /// If `low > high`.
+    #[inline]
     pub fn between(&mut self, low: u64, high: u64) -> u64 {
         assert!(low <= high, "a range needs at least one number");
         match (high - low).checked_add(1) {
@@ -112,6 +116,7 @@ impl Random {
     ///
     /// # Panics
     /// If `denominator` is 0.
+    #[inline]
     pub fn chance(&mut self, numerator: u64, denominator: u64) -> bool {
         self.below(denominator) < numerator
     }

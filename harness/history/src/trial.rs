@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Claim, Finding, Nanos, NodeId, Plan, Verdict};
+use crate::{Claim, Finding, Nanos, NodeId, Plan, Removal, Verdict};
 
 /// Progress of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,6 +52,13 @@ pub struct Trial {
     /// and do not affect the verdict.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expected: Vec<ExpectedViolation>,
+    /// Thresholds of the project file, each with the measured figure. They do not affect the
+    /// verdict.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub thresholds: Vec<Check>,
+    /// Results of simulating the run again without one of its faults or messages.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub removals: Vec<Removal>,
     /// Verdict of the run, merged from findings and gates.
     pub verdict: Verdict,
     /// Error of the harness, if there was one.

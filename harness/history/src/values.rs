@@ -93,7 +93,7 @@ impl BorrowedValue<'_> {
 pub struct Values {
     stored: Vec<Stored>,
     /// Hash table with open addressing. Each slot contains an index into `stored` plus 1; 0 is an
-    /// empty slot.
+    /// empty slot. The bits above the index contain a [`tag`].
     slots: Vec<u32>,
 }
 
@@ -123,9 +123,15 @@ impl Values {
     ///
     /// # Panics
     /// If the table contains 2³¹ values.
+    #[inline]
     pub fn intern_int(&mut self, number: i64) -> ValueId {
         let small = u32::try_from(number).ok().and_then(ValueId::small);
-        small.unwrap_or_else(|| self.insert(BorrowedValue::Int(number)))
+        small.unwrap_or_else(|| self.intern_large(number))
+    }
+
+    #[inline(never)]
+    fn intern_large(&mut self, number: i64) -> ValueId {
+        self.insert(BorrowedValue::Int(number))
     }
 
     /// Returns the id of the list with these members and adds it if it is new.
@@ -234,50 +240,59 @@ impl Values {
         heap + self.stored.capacity() * size_of::<Stored>() + self.slots.capacity() * 4
     }
 
+    // Inlined, so that hashing and comparing are compiled for each kind of value.
+    #[inline(always)]
     fn insert(&mut self, value: BorrowedValue<'_>) -> ValueId {
         if self.slots.len() < (self.stored.len() + 1) * 2 {
             self.grow();
         }
         match self.lookup(value) {
             Ok(id) => id,
-            Err(slot) => {
+            Err((slot, tag)) => {
                 let index = self.stored.len() as u32;
                 assert!(index < ValueId::INLINE, "a history holds at most 2^31 distinct values");
-                self.slots[slot] = index + 1;
+                self.slots[slot] = tag | (index + 1);
                 self.stored.push(value.to_stored());
                 ValueId(index)
             }
         }
     }
 
-    /// Returns the id of the value, or the empty slot in which to insert it.
-    fn lookup(&self, value: BorrowedValue<'_>) -> Result<ValueId, usize> {
+    /// Returns the id of the value, or the empty slot in which to insert it and its tag.
+    #[inline(always)]
+    fn lookup(&self, value: BorrowedValue<'_>) -> Result<ValueId, (usize, u32)> {
         if self.slots.is_empty() {
-            return Err(0);
+            return Err((0, 0));
         }
         let mask = self.slots.len() - 1;
-        let mut slot = hash(value) as usize & mask;
+        let hash = hash(value);
+        let (mut slot, tag) = (hash as usize & mask, tag(hash, mask));
         loop {
-            match self.slots[slot] {
-                0 => return Err(slot),
-                filled if self.stored[filled as usize - 1].as_borrowed() == value => {
-                    return Ok(ValueId(filled - 1));
-                }
-                _ => slot = (slot + 1) & mask,
+            let filled = self.slots[slot];
+            if filled == 0 {
+                return Err((slot, tag));
             }
+            let index = (filled & mask as u32) - 1;
+            if filled & !(mask as u32) == tag && self.stored[index as usize].as_borrowed() == value
+            {
+                return Ok(ValueId(index));
+            }
+            slot = (slot + 1) & mask;
         }
     }
 
+    #[cold]
     fn grow(&mut self) {
         let size = (self.slots.len() * 2).max(64);
         let mask = size - 1;
         let mut slots = vec![0; size];
         for (index, stored) in self.stored.iter().enumerate() {
-            let mut slot = hash(stored.as_borrowed()) as usize & mask;
+            let hash = hash(stored.as_borrowed());
+            let mut slot = hash as usize & mask;
             while slots[slot] != 0 {
                 slot = (slot + 1) & mask;
             }
-            slots[slot] = index as u32 + 1;
+            slots[slot] = tag(hash, mask) | (index as u32 + 1);
         }
         self.slots = slots;
     }
@@ -289,8 +304,15 @@ impl fmt::Debug for Values {
     }
 }
 
+#[inline(always)]
 fn hash(value: BorrowedValue<'_>) -> u64 {
     FixedState::with_seed(0x7472_6962).hash_one(value)
+}
+
+/// Part of a hash that fits above the index in a slot, in a table of `mask` + 1 slots. It spares
+/// most comparisons with other values, each of which would miss the cache twice.
+const fn tag(hash: u64, mask: usize) -> u32 {
+    (hash >> 32) as u32 & !(mask as u32)
 }
 
 #[cfg(test)]

@@ -27,9 +27,8 @@ impl<C: Core> World<'_, C> {
             Some(client) => *client,
             None => self.new_client(process, node),
         };
-        self.owners.insert(id, client);
         if let Some(sim_client) = &mut self.clients[client as usize] {
-            sim_client.operation = Some(id);
+            (sim_client.operation, sim_client.abandonable) = (Some(id), Some(id));
         }
         self.deliver(client, ClientEvent::Invoke { operation, by });
     }
@@ -45,7 +44,10 @@ impl<C: Core> World<'_, C> {
     /// Retires the client of an abandoned operation. If the operation has no outcome yet, the
     /// client still waits `LATE_REPLY_TIMEOUT` for a reply.
     pub(crate) fn abandon(&mut self, id: OpId) {
-        let Some(client) = self.owners.remove(&id) else { return };
+        let has_it = |client: &u32| {
+            self.clients[*client as usize].as_ref().is_some_and(|it| it.abandonable == Some(id))
+        };
+        let Some(client) = self.client_of.values().copied().find(has_it) else { return };
         let Some(sim_client) = &mut self.clients[client as usize] else { return };
         sim_client.is_retired = true;
         self.client_of.remove(&sim_client.process);
@@ -89,9 +91,9 @@ impl<C: Core> World<'_, C> {
             let Some(event) = pending.take() else { return };
             let now = self.now;
             let Some(sim_client) = &mut self.clients[client as usize] else { return };
-            let mut effects = Vec::new();
+            let mut effects = std::mem::take(&mut self.client_effects);
             sim_client.client.handle(now, event, &mut effects);
-            for effect in effects {
+            for effect in effects.drain(..) {
                 match effect {
                     ClientEffect::Connect => self.connect(client),
                     ClientEffect::Send(frame) => {
@@ -104,6 +106,7 @@ impl<C: Core> World<'_, C> {
                     ClientEffect::Complete(outcome) => self.complete(client, outcome),
                 }
             }
+            self.client_effects = effects;
         }
     }
 
@@ -162,10 +165,8 @@ impl<C: Core> World<'_, C> {
         if is_retired {
             self.report(DriverEvent::Late(id));
         } else {
-            // The run will still abandon an operation that ended with `Info`, so the operation
-            // stays in `owners`.
             if !matches!(outcome, Outcome::Info(_)) {
-                self.owners.remove(&id);
+                sim_client.abandonable = None;
             }
             self.report(DriverEvent::Completed { id, outcome });
         }

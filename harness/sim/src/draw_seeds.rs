@@ -54,14 +54,14 @@ impl DrawSeeds {
         }
     }
 
-    /// Randomness for the delay or loss of a packet.
-    pub(crate) fn fate(&self, key: DrawKey) -> Random {
-        derive_seed(self.fate, key).random()
+    /// Seeds for the delay or loss of a link's packets.
+    pub(crate) fn fates(&self, link: usize) -> PlaceSeeds {
+        PlaceSeeds::new(self.fate, link as u64, 0)
     }
 
-    /// Random number that a protocol core receives with one event.
-    pub(crate) fn entropy(&self, key: DrawKey) -> u64 {
-        derive_seed(self.entropy, key).0
+    /// Random numbers that a protocol core receives with its events.
+    pub(crate) fn entropy(&self, slot: usize, incarnation: u32) -> PlaceSeeds {
+        PlaceSeeds::new(self.entropy, slot as u64, incarnation.into())
     }
 
     /// Randomness for the duration of a sync.
@@ -111,16 +111,33 @@ impl DrawSeeds {
     }
 }
 
-/// Derives the seed of one random choice: mixes each of the key's four numbers into `seed` with the
-/// finalizer of MurmurHash3 (Appleby).
-fn derive_seed(seed: Seed, key: DrawKey) -> Seed {
-    let parts = [key.place, key.incarnation, key.at.0, key.ordinal];
-    Seed(parts.iter().fold(seed.0, |state, part| {
-        let mut mixed = (state ^ part).wrapping_add(0x9e37_79b9_7f4a_7c15);
-        mixed = (mixed ^ (mixed >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);
-        mixed = (mixed ^ (mixed >> 33)).wrapping_mul(0xc4ce_b9fe_1a85_ec53);
-        mixed ^ (mixed >> 33)
-    }))
+/// Seeds of one purpose, place and incarnation. Links and nodes keep them, because they draw for
+/// every event.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct PlaceSeeds(u64);
+
+impl PlaceSeeds {
+    const fn new(seed: Seed, place: u64, incarnation: u64) -> PlaceSeeds {
+        PlaceSeeds(mix(mix(seed.0, place), incarnation))
+    }
+
+    /// Seed of the choice with this time and ordinal.
+    pub(crate) const fn at(self, at: Nanos, ordinal: u64) -> Seed {
+        Seed(mix(mix(self.0, at.0), ordinal))
+    }
+}
+
+/// Derives the seed of one random choice.
+const fn derive_seed(seed: Seed, key: DrawKey) -> Seed {
+    PlaceSeeds::new(seed, key.place, key.incarnation).at(key.at, key.ordinal)
+}
+
+/// Mixes one number of a key into `state` with the finalizer of MurmurHash3 (Appleby).
+const fn mix(state: u64, part: u64) -> u64 {
+    let mut mixed = (state ^ part).wrapping_add(0x9e37_79b9_7f4a_7c15);
+    mixed = (mixed ^ (mixed >> 33)).wrapping_mul(0xff51_afd7_ed55_8ccd);
+    mixed = (mixed ^ (mixed >> 33)).wrapping_mul(0xc4ce_b9fe_1a85_ec53);
+    mixed ^ (mixed >> 33)
 }
 
 /// Counter of events that restarts at every instant.
@@ -160,12 +177,12 @@ mod tests {
             DrawKey { at: Nanos(4), ..key },
             DrawKey { ordinal: 3, ..key },
         ];
-        assert_eq!(keys.entropy(key), DrawSeeds::new(Seed(7)).entropy(key));
+        assert_eq!(keys.disk(key), DrawSeeds::new(Seed(7)).disk(key));
         for other in others {
-            assert_ne!(keys.entropy(key), keys.entropy(other), "{other:?}");
+            assert_ne!(keys.disk(key), keys.disk(other), "{other:?}");
         }
-        assert_ne!(keys.entropy(key), DrawSeeds::new(Seed(8)).entropy(key));
-        assert_ne!(keys.fate(key), keys.sync(key));
+        assert_ne!(keys.disk(key), DrawSeeds::new(Seed(8)).disk(key));
+        assert_ne!(keys.crash(key), keys.sync(key));
     }
 
     #[test]

@@ -2,7 +2,9 @@
 
 use bytes::Bytes;
 use tribunal_history::{Digest, FaultId};
-use tribunal_nodes::ReplicatedLog;
+use tribunal_nodes::LogFigures;
+
+use crate::sim_link::SimLink;
 
 /// Event of a node, a client or the run.
 #[derive(Debug)]
@@ -81,13 +83,13 @@ impl<M> Packet<M> {
 impl<M> SimEvent<M> {
     /// Slot of the node that handles the event; `None` if a pause of the node does not delay the
     /// event.
-    pub(crate) fn pausable_slot(&self, nodes: usize) -> Option<usize> {
+    pub(crate) fn pausable_slot(&self, links: &[SimLink<M>]) -> Option<usize> {
         match self {
             SimEvent::Arrive {
                 link,
                 packet: Packet::Peer(_) | Packet::Damaged(_) | Packet::Up { .. },
                 ..
-            } => Some(*link as usize % (nodes + 1) - 1),
+            } => Some(usize::from(links[*link as usize].ends.1) - 1),
             SimEvent::Timer { slot } | SimEvent::Synced { slot, .. } => Some(usize::from(*slot)),
             _ => None,
         }
@@ -168,6 +170,6 @@ const fn connection_digest(client: u32, connection: u64) -> u64 {
 }
 
 /// Digest of a replicated log; the trace includes it after every event of the node.
-pub(crate) fn log_digest(log: &dyn ReplicatedLog) -> u64 {
-    log.term().rotate_left(40) ^ log.last_index().rotate_left(20) ^ log.committed()
+pub(crate) const fn log_digest(log: &LogFigures) -> u64 {
+    log.term.rotate_left(40) ^ log.last_index.rotate_left(20) ^ log.committed
 }

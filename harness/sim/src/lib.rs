@@ -32,6 +32,7 @@ mod network;
 mod nodes;
 mod packet_faults;
 mod queue;
+mod reached_marks;
 mod running_node;
 mod send_queue;
 mod sim_client;

@@ -236,7 +236,7 @@ impl<C: Core> World<'_, C> {
 
     fn of_client(&self, client: u32, content: &str) -> String {
         match &self.clients[client as usize] {
-            Some(sim_client) => format!("{content} of process {}", sim_client.process),
+            Some(sim_client) => format!("{content} of client {}", sim_client.process),
             None => format!("{content} of a client that is gone"),
         }
     }

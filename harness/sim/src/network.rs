@@ -1,6 +1,7 @@
 //! Messages in transit: delay, loss, cuts and delivery.
 
 use bytes::Bytes;
+use postcard::ser_flavors::Size;
 use tribunal_cluster::LinkState;
 use tribunal_history::{LinkHeal, MessageFate, Nanos, NodeId};
 use tribunal_nodes::{
@@ -9,7 +10,6 @@ use tribunal_nodes::{
 use tribunal_systems::ClientEvent;
 
 use crate::conditions::{Conditions, Transport};
-use crate::draw_seeds::DrawKey;
 use crate::event::{Down, Packet, SimEvent, Up};
 use crate::sim_link::Fate;
 use crate::world::World;
@@ -19,14 +19,50 @@ const HEADER_BYTES: u64 = 60;
 
 impl<C: Core> World<'_, C> {
     /// Sends a message between nodes.
+    #[inline]
     pub(crate) fn send(&mut self, link: usize, message: C::Message) {
+        let is_inspected = self.links[link].inspects_packets()
+            || self.message_log.is_some()
+            || self.options.withheld.is_some()
+            || self.options.conditions.payload_loss_ppm > 0;
+        if is_inspected {
+            return self.send_inspected(link, message);
+        }
+        // The fate does not depend on the message, which therefore moves straight into the queue.
+        if !self.is_down(link) {
+            let fate = self.draw_fate(link, &self.link_conditions(link));
+            let due = self.peer_arrivals(link, fate);
+            self.schedule_copies(link, Packet::Peer(message), due);
+        }
+    }
+
+    /// Sends a message that a fault, the message log or the conditions must look at.
+    #[inline(never)]
+    fn send_inspected(&mut self, link: usize, message: C::Message) {
+        if self.withholds(link, &message) {
+            return;
+        }
         let packet = self.apply_packet_faults(link, message);
         self.send_packet(link, packet);
     }
 
+    /// Whether this is the message that the options withhold. Only its first copy is withheld.
+    fn withholds(&mut self, link: usize, message: &C::Message) -> bool {
+        let Some(withheld) = &self.options.withheld else { return false };
+        let is_it = withheld.sent == self.now
+            && self.link_between(withheld.from, withheld.to) == link
+            && C::describe_message(message).0 == withheld.label;
+        self.options.withheld.take_if(|_| is_it).is_some()
+    }
+
+    /// Returns true if a stream between nodes has no connection, so that its packets are lost.
+    fn is_down(&self, link: usize) -> bool {
+        self.now < self.links[link].down_until
+            && self.options.conditions.transport == Transport::Stream
+    }
+
     fn send_packet(&mut self, link: usize, packet: Packet<C::Message>) {
-        let stream = self.options.conditions.transport == Transport::Stream;
-        if stream && self.now < self.links[link].down_until {
+        if self.is_down(link) {
             return self.note_sent(link, &packet, [None, None]);
         }
         self.dispatch(link, packet, &self.link_conditions(link));
@@ -35,8 +71,9 @@ impl<C: Core> World<'_, C> {
     /// Sends a packet on a client's connection, in either direction. Such a connection is always an
     /// ordered stream.
     fn send_on_connection(&mut self, link: usize, packet: Packet<C::Message>) {
-        let packet = self.damaged_on_connection(link, packet);
-        if self.last_arrival(link, &packet).is_some() {
+        let is_inspected = self.links[link].inspects_packets();
+        let packet = if is_inspected { self.damaged_on_connection(link, packet) } else { packet };
+        if self.last_on_connection(&packet).is_some() {
             self.dispatch(
                 link,
                 packet,
@@ -48,14 +85,6 @@ impl<C: Core> World<'_, C> {
     /// Draws the delay or loss of a packet, then schedules its arrival or adds it to the link's
     /// send queue.
     fn dispatch(&mut self, link: usize, packet: Packet<C::Message>, conditions: &Conditions) {
-        let now = self.now;
-        let sim_link = &mut self.links[link];
-        let key = DrawKey {
-            place: link as u64,
-            incarnation: 0,
-            at: now,
-            ordinal: sim_link.ordinal.take(now),
-        };
         let mut conditions = *conditions;
         if conditions.payload_loss_ppm > 0
             && conditions.transport == Transport::Datagram
@@ -63,11 +92,11 @@ impl<C: Core> World<'_, C> {
         {
             conditions.loss_ppm = conditions.loss_ppm.max(conditions.payload_loss_ppm);
         }
-        let fate = sim_link.fate(now, &conditions, &mut self.seeds.fate(key));
+        let fate = self.draw_fate(link, &conditions);
         if fate.wait.is_none() {
             return self.note_sent(link, &packet, [None, None]);
         }
-        if sim_link.is_throttled() {
+        if self.links[link].is_throttled() {
             let bytes = wire_bytes(&packet);
             let message = self.describe_packet(link, &packet, MessageFate::UnderWay);
             let has_room = self.enqueue(link, packet, (bytes, fate));
@@ -82,6 +111,13 @@ impl<C: Core> World<'_, C> {
         self.note_sent(link, &copy, due);
     }
 
+    /// Draws the delay or loss of the link's next packet.
+    fn draw_fate(&mut self, link: usize, conditions: &Conditions) -> Fate {
+        let (now, sim_link) = (self.now, &mut self.links[link]);
+        let seed = sim_link.seeds.at(now, sim_link.ordinal.take(now));
+        sim_link.fate(now, conditions, &mut seed.random())
+    }
+
     /// Schedules the arrival of a packet and of its duplicate, if there is one; returns both times.
     /// On a stream, the packet arrives after all earlier ones.
     pub(crate) fn schedule_arrival(
@@ -91,36 +127,51 @@ impl<C: Core> World<'_, C> {
         fate: Fate,
     ) -> [Option<Nanos>; 2] {
         let now = self.now;
-        let mut at = fate.wait.map(|wait| now + wait);
-        let is_peer = matches!(packet, Packet::Peer(_) | Packet::Damaged(_));
-        if !is_peer || self.options.conditions.transport == Transport::Stream {
-            let Some(last) = self.last_arrival(link, &packet) else { return [None, None] };
-            at = at.map(|at| at.max(*last + Nanos(1)));
-            *last = at.unwrap_or(*last);
-        }
-        let again = fate.duplicate_wait.map(|wait| now + wait);
-        let (epoch, number) = (self.links[link].epoch, link as u32);
-        if let Some(again) = again {
-            self.schedule_at(
-                again,
-                SimEvent::Arrive { link: number, epoch, packet: packet.clone() },
-            );
-        }
-        if let Some(at) = at {
-            self.schedule_at(at, SimEvent::Arrive { link: number, epoch, packet });
-        }
-        [at, again]
+        let due = if matches!(packet, Packet::Peer(_) | Packet::Damaged(_)) {
+            self.peer_arrivals(link, fate)
+        } else {
+            let Some(last) = self.last_on_connection(&packet) else { return [None, None] };
+            fate.arrivals(now, Some(last))
+        };
+        self.schedule_copies(link, packet, due);
+        due
     }
 
-    /// Arrival time of the last packet on the same stream; `None` if the client's connection is
-    /// closed.
-    fn last_arrival(&mut self, link: usize, packet: &Packet<C::Message>) -> Option<&mut Nanos> {
+    /// Arrival times of the next packet between nodes and of its duplicate.
+    fn peer_arrivals(&mut self, link: usize, fate: Fate) -> [Option<Nanos>; 2] {
+        let is_stream = self.options.conditions.transport == Transport::Stream;
+        fate.arrivals(self.now, is_stream.then_some(&mut self.links[link].last_arrival))
+    }
+
+    #[inline(always)]
+    fn schedule_copies(
+        &mut self,
+        link: usize,
+        packet: Packet<C::Message>,
+        [at, again]: [Option<Nanos>; 2],
+    ) {
+        if let Some(again) = again {
+            self.schedule_duplicate(link, &packet, again);
+        }
+        if let Some(at) = at {
+            let epoch = self.links[link].epoch;
+            self.schedule_at(at, SimEvent::Arrive { link: link as u32, epoch, packet });
+        }
+    }
+
+    #[cold]
+    fn schedule_duplicate(&mut self, link: usize, packet: &Packet<C::Message>, at: Nanos) {
+        let (epoch, packet) = (self.links[link].epoch, packet.clone());
+        self.schedule_at(at, SimEvent::Arrive { link: link as u32, epoch, packet });
+    }
+
+    /// Arrival time of the last packet in the same direction of a client's connection; `None` if
+    /// the packet has no open connection.
+    fn last_on_connection(&mut self, packet: &Packet<C::Message>) -> Option<&mut Nanos> {
         let (client, connection, is_up) = match packet {
             Packet::Up { client, connection, .. } => (*client, *connection, true),
             Packet::Down { client, connection, .. } => (*client, *connection, false),
-            Packet::Peer(_) | Packet::Damaged(_) => {
-                return Some(&mut self.links[link].last_arrival);
-            }
+            Packet::Peer(_) | Packet::Damaged(_) => return None,
         };
         let known = self.clients[client as usize].as_mut()?.connection.as_mut();
         let known = known.filter(|known| known.id == connection)?;
@@ -175,12 +226,12 @@ impl<C: Core> World<'_, C> {
         {
             self.check_damaged_frame(link, frame);
         }
-        let endpoints = self.nodes.len() + 1;
         match packet {
             Packet::Peer(message) => self.deliver_peer(link, message),
             Packet::Damaged(frame) => self.receive_damaged(link, &frame),
             Packet::Up { client, connection, content } => {
-                self.deliver_to_node(link % endpoints - 1, (client, connection), content);
+                let slot = usize::from(self.links[link].ends.1) - 1;
+                self.deliver_to_node(slot, (client, connection), content);
             }
             Packet::Down { client, connection, content } => {
                 self.deliver_to_client(client, connection, content)
@@ -189,9 +240,8 @@ impl<C: Core> World<'_, C> {
     }
 
     pub(crate) fn deliver_peer(&mut self, link: usize, message: C::Message) {
-        let endpoints = self.nodes.len() + 1;
-        let (from, slot) = (NodeId((link / endpoints) as u16), link % endpoints - 1);
-        self.event(slot, Event::Message { from, message });
+        let (from, to) = self.links[link].ends;
+        self.event(usize::from(to) - 1, Event::Message { from: NodeId(from), message });
     }
 
     /// Returns true for a reply to an outstanding request.
@@ -337,7 +387,9 @@ impl<C: Core> World<'_, C> {
 /// Size of a packet on the wire, in bytes.
 fn wire_bytes<M: serde::Serialize>(packet: &Packet<M>) -> u64 {
     let content = match packet {
-        Packet::Peer(message) => postcard::to_stdvec(message).map_or(0, |bytes| bytes.len()),
+        Packet::Peer(message) => {
+            postcard::serialize_with_flavor(message, Size::default()).unwrap_or(0)
+        }
         Packet::Damaged(frame)
         | Packet::Up { content: Up::Frame(frame) | Up::Damaged(frame), .. }
         | Packet::Down { content: Down::Frame(frame) | Down::Damaged(frame), .. } => frame.len(),

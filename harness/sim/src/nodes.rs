@@ -1,10 +1,11 @@
 //! Starts, stops, pauses and events of nodes.
 
+use bytes::Bytes;
 use postcard::ser_flavors::Size;
 use tribunal_cluster::{Cause, DriverEvent, NodeAction, NodeOutage};
-use tribunal_history::{CoverageMark, Nanos, NodeId, NodeState, Note, Role, Suspicion};
+use tribunal_history::{Nanos, NodeId, NodeState, Note, Role};
 use tribunal_nodes::{
-    Answer, ClientId, Core, Event, Invariant, Response, encode_frame, guarded, words_of,
+    Answer, ClientId, Core, Event, Invariant, Response, encode_frame_into, guarded, words_of,
 };
 
 use crate::conditions::Transport;
@@ -41,6 +42,7 @@ impl<C: Core> World<'_, C> {
         sim_node.is_starting = true;
         sim_node.incarnation += 1;
         let incarnation = sim_node.incarnation;
+        sim_node.entropy = self.seeds.entropy(slot, incarnation);
         let key = DrawKey {
             place: slot as u64,
             incarnation: incarnation.into(),
@@ -135,7 +137,7 @@ impl<C: Core> World<'_, C> {
         sim_node.timer_at = None;
         let connections = std::mem::take(&mut sim_node.connections);
         let node = sim_node.node;
-        for (connection, client) in connections {
+        for (&connection, &client) in connections.iter() {
             self.send_down(node, client, connection, Down::Closed);
         }
         if self.options.conditions.transport == Transport::Stream {
@@ -165,17 +167,18 @@ impl<C: Core> World<'_, C> {
         self.report(DriverEvent::Node { node, state, cause, detail });
     }
 
-    /// Returns the event if its node is not paused. Otherwise the event waits until the node
-    /// resumes; beyond `BACKLOG_MAX`, waiting messages and requests are lost.
-    pub(crate) fn keep_if_paused(
-        &mut self,
-        event: SimEvent<C::Message>,
-    ) -> Option<SimEvent<C::Message>> {
-        let Some(slot) = event.pausable_slot(self.nodes.len()) else { return Some(event) };
-        let Some(sim_node) = self.nodes.get_mut(slot).filter(|sim_node| sim_node.is_paused())
-        else {
-            return Some(event);
-        };
+    /// Slot of the paused node for which the event must wait; `None` if it need not wait.
+    pub(crate) fn paused_slot(&self, event: &SimEvent<C::Message>) -> Option<usize> {
+        if self.pauses == 0 {
+            return None;
+        }
+        let slot = event.pausable_slot(&self.links)?;
+        self.nodes.get(slot)?.is_paused().then_some(slot)
+    }
+
+    /// Keeps an event until its node resumes. Beyond `BACKLOG_MAX`, messages and requests are lost.
+    pub(crate) fn keep_for_resume(&mut self, slot: usize, event: SimEvent<C::Message>) {
+        let sim_node = &mut self.nodes[slot];
         match &event {
             // `resume` checks the timers again.
             SimEvent::Timer { .. } => {}
@@ -183,7 +186,6 @@ impl<C: Core> World<'_, C> {
             _ if sim_node.backlog.len() < BACKLOG_MAX => sim_node.backlog.push(event),
             _ => {}
         }
-        None
     }
 
     /// Handles the events that waited for a paused node. Events of one source keep their order; in
@@ -232,7 +234,7 @@ impl<C: Core> World<'_, C> {
     /// Schedules a check of the node's timers for the earliest deadline.
     pub(crate) fn arm(&mut self, slot: usize) {
         let sim_node = &mut self.nodes[slot];
-        let Some(due) = sim_node.running.as_ref().and_then(RunningNode::next_timer) else { return };
+        let Some(due) = sim_node.running.as_mut().and_then(RunningNode::next_timer) else { return };
         let due = due.max(self.now);
         if sim_node.timer_at.is_none_or(|at| at > due) {
             sim_node.timer_at = Some(due);
@@ -266,14 +268,8 @@ impl<C: Core> World<'_, C> {
         let sim_node = &mut self.nodes[slot];
         let ordinal = sim_node.ordinal.take(now);
         let Some(running) = &mut sim_node.running else { return };
-        let key = DrawKey {
-            place: slot as u64,
-            incarnation: sim_node.incarnation.into(),
-            at: now,
-            ordinal,
-        };
-        let entropy = self.seeds.entropy(key);
-        let mut output = std::mem::replace(&mut self.output, NodeOutput::new());
+        let entropy = sim_node.entropy.at(now, ordinal).0;
+        let mut output = self.output.take().unwrap_or_else(|| Box::new(NodeOutput::new()));
         match guarded(|| act(running, now, entropy, &mut output)) {
             Ok(Ok(())) => {}
             Ok(Err(reason)) => return self.handle_stop(slot, reason),
@@ -284,36 +280,46 @@ impl<C: Core> World<'_, C> {
             }
         }
         self.check_invariants(slot, &output);
-        self.apply_notes(slot, &output.notes);
+        if !output.notes.is_empty() {
+            self.apply_notes(slot, &output.notes);
+        }
         output.notes.clear();
         output.ended.clear();
+        let may_crash = !self.nodes[slot].crashes.is_empty();
         for (number, effect) in output.effects.drain(..).enumerate() {
-            let is_last = matches!(effect, NodeEffect::Send(..)) && self.dies_at_send(slot);
-            self.perform(slot, DrawKey { ordinal: ordinal << 16 | number as u64, ..key }, effect);
+            let is_last =
+                may_crash && matches!(effect, NodeEffect::Send(..)) && self.dies_at_send(slot);
+            self.perform(slot, ordinal << 16 | number as u64, effect);
             if is_last {
                 return self.handle_crash(slot);
             }
         }
-        self.output = output;
-        self.arm(slot);
+        self.output = Some(output);
+        let sim_node = &self.nodes[slot];
+        if sim_node.timer_at.is_none()
+            || sim_node.running.as_ref().is_some_and(RunningNode::may_be_due_sooner)
+        {
+            self.arm(slot);
+        }
     }
 
     fn check_invariants(&mut self, slot: usize, output: &NodeOutput<C::Message>) {
         let sim_node = &self.nodes[slot];
         let log = sim_node.running.as_ref().and_then(|running| running.core.as_log());
+        let (node, mut checked) = (sim_node.node, Ok(()));
         if let Some(log) = log {
-            self.trace.mix(log_digest(log));
+            let figures = log.figures();
+            self.trace.mix(log_digest(&figures));
+            if self.violation.is_none() {
+                let process = (node, sim_node.incarnation);
+                checked = self.invariants.after_event_with(process, (log, &figures), &output.notes);
+            }
         }
-        if self.violation.is_some() {
-            return;
+        if !output.ended.is_empty() && checked.is_ok() && self.violation.is_none() {
+            checked = self.invariants.after_transactions(node, &output.ended);
         }
-        let process = (sim_node.node, sim_node.incarnation);
-        let checked =
-            log.map_or(Ok(()), |it| self.invariants.after_event(process, it, &output.notes));
-        if let Err((invariant, text)) =
-            checked.and_then(|()| self.invariants.after_transactions(sim_node.node, &output.ended))
-        {
-            let (node, time, event) = (sim_node.node, self.now, self.events);
+        if let Err((invariant, text)) = checked {
+            let (time, event) = (self.now, self.events);
             self.violation = Some(Violation { invariant, node, time, event, text });
             self.report(DriverEvent::Enough);
         }
@@ -335,7 +341,7 @@ impl<C: Core> World<'_, C> {
 
     fn apply_notes(&mut self, slot: usize, notes: &[Note]) {
         for note in notes {
-            self.trace.note(slot, note);
+            self.trace.note(slot, note, &mut self.marks);
             match *note {
                 Note::Role { role, term } => {
                     let sim_node = &mut self.nodes[slot];
@@ -348,7 +354,6 @@ impl<C: Core> World<'_, C> {
                         self.check_leases(slot, term);
                     }
                 }
-                Note::Mark(mark) if Suspicion::read(note).is_none() => self.add_mark(mark),
                 Note::Mark(_) => {}
                 Note::Appended { .. } | Note::Committed { .. } | Note::Applied { .. } => continue,
             }
@@ -357,11 +362,8 @@ impl<C: Core> World<'_, C> {
         }
     }
 
-    fn add_mark(&mut self, mark: CoverageMark) {
-        self.marks.insert(mark);
-    }
-
-    fn perform(&mut self, slot: usize, key: DrawKey, effect: NodeEffect<C::Message>) {
+    /// Performs an effect; `ordinal` numbers the effects of the node at this instant.
+    fn perform(&mut self, slot: usize, ordinal: u64, effect: NodeEffect<C::Message>) {
         let node = self.nodes[slot].node;
         match effect {
             NodeEffect::Send(to, message) => {
@@ -382,6 +384,8 @@ impl<C: Core> World<'_, C> {
             }
             NodeEffect::Sync(lazy) => {
                 let incarnation = self.nodes[slot].incarnation;
+                let (place, at) = (slot as u64, self.now);
+                let key = DrawKey { place, incarnation: incarnation.into(), at, ordinal };
                 let wait = lazy.unwrap_or_else(|| {
                     self.options.conditions.sync.draw(&mut self.seeds.sync(key))
                 });
@@ -392,21 +396,21 @@ impl<C: Core> World<'_, C> {
     }
 
     fn answer(&mut self, node: NodeId, (client, connection): (u32, u64), answer: Answer) {
-        let encode = |answer: &Answer| {
-            let bytes = encode_frame(answer);
-            (bytes.len() <= tribunal_nodes::FRAME_BYTES_MAX).then_some(bytes)
-        };
+        encode_frame_into(&answer, &mut self.frame);
         // As the live runtime does: replace an answer that exceeds the frame limit with `Unknown`.
-        let unknown = Answer { id: answer.id, response: Response::Unknown };
-        if let Some(bytes) = encode(&answer).or_else(|| encode(&unknown)) {
-            self.send_down(node, client, connection, Down::Frame(bytes.into()));
+        if self.frame.len() > tribunal_nodes::FRAME_BYTES_MAX {
+            let unknown = Answer { id: answer.id, response: Response::Unknown };
+            encode_frame_into(&unknown, &mut self.frame);
         }
+        self.send_down(node, client, connection, Down::Frame(Bytes::copy_from_slice(&self.frame)));
     }
 
     /// Changes the outage of a node. Returns a description and whether the change had an effect.
     pub(crate) fn set_outage(&mut self, slot: usize, to: NodeOutage) -> (String, bool) {
         let sim_node = &mut self.nodes[slot];
         let (node, from) = (sim_node.node, std::mem::replace(&mut sim_node.outage, to));
+        self.pauses += usize::from(to == NodeOutage::Paused);
+        self.pauses -= usize::from(from == NodeOutage::Paused);
         let is_running = sim_node.running.is_some();
         match to {
             NodeOutage::Killed | NodeOutage::PowerCut if is_running || sim_node.is_starting => {

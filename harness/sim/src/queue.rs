@@ -5,19 +5,39 @@ use std::collections::BinaryHeap;
 
 use tribunal_history::Nanos;
 
-/// Heap entry of 16 bytes, which keeps moves in the heap cheap. The slab stores the item itself.
+/// Limit of entries in the sorted list; it bounds the entries that an insertion moves.
+const SORTED_MAX: usize = 64;
+
+/// Entry of 16 bytes, which keeps moves cheap. The slab stores the item itself.
+///
+/// From the highest bits down: the time, the number of the insertion, which orders entries of equal
+/// time, and the slot in the slab. As one number, entries are compared without a branch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct HeapEntry {
-    at: Nanos,
-    /// Number of the insertion; orders entries of equal time.
-    order: u32,
-    slot: u32,
+struct Entry(u128);
+
+impl Entry {
+    fn new(at: Nanos, order: u32, slot: u32) -> Entry {
+        Entry(u128::from(at.0) << 64 | u128::from(order) << 32 | u128::from(slot))
+    }
+
+    const fn at(self) -> Nanos {
+        Nanos((self.0 >> 64) as u64)
+    }
+
+    const fn slot(self) -> u32 {
+        self.0 as u32
+    }
 }
 
 /// Priority queue by time. Entries of equal time leave in the order of their insertion.
+///
+/// A run usually has few entries, and most new ones are due soon. A sorted list is then faster than
+/// a heap, which takes only the entries for which the list has no room.
 #[derive(Debug)]
 pub(crate) struct Queue<T> {
-    heap: BinaryHeap<Reverse<HeapEntry>>,
+    /// Entries with the earliest one last.
+    sorted: Vec<Entry>,
+    heap: BinaryHeap<Reverse<Entry>>,
     slab: Vec<Option<T>>,
     free: Vec<u32>,
     order: u32,
@@ -25,40 +45,65 @@ pub(crate) struct Queue<T> {
 
 impl<T> Queue<T> {
     pub(crate) fn new() -> Queue<T> {
-        Queue { heap: BinaryHeap::new(), slab: Vec::new(), free: Vec::new(), order: 0 }
+        Queue {
+            sorted: Vec::with_capacity(SORTED_MAX),
+            heap: BinaryHeap::new(),
+            slab: Vec::new(),
+            free: Vec::new(),
+            order: 0,
+        }
     }
 
     /// Adds an entry. Returns false and adds nothing after `u32::MAX` insertions.
     #[must_use]
+    #[inline]
     pub(crate) fn push(&mut self, at: Nanos, item: T) -> bool {
         let Some(order) = self.order.checked_add(1) else { return false };
         self.order = order;
-        let slot = match self.free.pop() {
-            Some(slot) => {
-                self.slab[slot as usize] = Some(item);
-                slot
-            }
-            None => {
-                self.slab.push(Some(item));
-                self.slab.len() as u32 - 1
-            }
-        };
-        self.heap.push(Reverse(HeapEntry { at, order, slot }));
+        let slot = self.free.pop().unwrap_or_else(|| {
+            self.slab.push(None);
+            self.slab.len() as u32 - 1
+        });
+        // The slot is empty, so there is nothing to drop.
+        std::mem::forget(self.slab[slot as usize].replace(item));
+        self.insert(Entry::new(at, order, slot));
         true
+    }
+
+    fn insert(&mut self, entry: Entry) {
+        let mut place = self.sorted.len();
+        if place == SORTED_MAX {
+            return self.heap.push(Reverse(entry));
+        }
+        self.sorted.push(entry);
+        let sorted = &mut self.sorted[..];
+        while place > 0 && sorted[place - 1] < entry {
+            sorted[place] = sorted[place - 1];
+            place -= 1;
+        }
+        sorted[place] = entry;
+    }
+
+    /// Returns true if the next entry is in the heap.
+    fn is_heap_next(&self) -> bool {
+        let Some(Reverse(first)) = self.heap.peek() else { return false };
+        self.sorted.last().is_none_or(|last| first < last)
     }
 
     /// Time of the next entry.
     pub(crate) fn next(&self) -> Option<Nanos> {
-        self.heap.peek().map(|Reverse(entry)| entry.at)
+        let entry = if self.is_heap_next() { &self.heap.peek()?.0 } else { self.sorted.last()? };
+        Some(entry.at())
     }
 
     /// Removes the next entry and returns it with its time.
+    #[inline]
     pub(crate) fn pop(&mut self) -> Option<(Nanos, T)> {
-        let Reverse(entry) = self.heap.pop()?;
-        let item = self.slab[entry.slot as usize].take();
-        self.free.push(entry.slot);
+        let entry = if self.is_heap_next() { self.heap.pop()?.0 } else { self.sorted.pop()? };
+        self.free.push(entry.slot());
+        let item = self.slab[entry.slot() as usize].take();
         Some((
-            entry.at,
+            entry.at(),
             item.expect("invariant: an entry's slot is filled until the entry is popped"),
         ))
     }
@@ -81,12 +126,28 @@ mod tests {
     }
 
     #[test]
+    fn the_order_holds_across_the_list_and_the_heap() {
+        let mut random = tribunal_history::Seed(1).random();
+        let (mut queue, mut expected) = (Queue::new(), std::collections::BTreeSet::new());
+        for number in 0..4_000 {
+            let at = Nanos(random.below(50));
+            assert!(queue.push(at, number) && expected.insert((at, number)));
+            // The queue grows for 200 rounds, then shrinks for as many.
+            for _ in 0..random.below(if number % 400 < 200 { 2 } else { 4 }) {
+                assert_eq!(queue.next(), expected.first().map(|(at, _)| *at));
+                assert_eq!(queue.pop(), expected.pop_first());
+            }
+        }
+        assert!(queue.heap.capacity() > 0);
+    }
+
+    #[test]
     fn free_slots_are_reused() {
         let mut queue = Queue::new();
         for round in 0..1_000 {
             assert!(queue.push(Nanos(round), round));
             assert_eq!(queue.pop(), Some((Nanos(round), round)));
         }
-        assert_eq!((queue.slab.len(), size_of::<HeapEntry>()), (1, 16));
+        assert_eq!((queue.slab.len(), size_of::<Entry>()), (1, 16));
     }
 }

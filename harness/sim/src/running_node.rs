@@ -6,7 +6,7 @@ use tribunal_nodes::commit::TransactionId;
 use tribunal_nodes::store::RecordStore;
 use tribunal_nodes::{
     ClientId, ClockFault, ClockModel, ClockOffsets, Config, Core, DRIFT_PPM_MAX, DRIFT_PPM_MIN,
-    DurabilityGate, Effect, Effects, Event, EventContext, Response, TimerId, WriteId,
+    DurabilityGate, Effect, Effects, Event, EventContext, Response, TimerId, WriteId, WriteOp,
 };
 
 use crate::disk::SimDisk;
@@ -54,6 +54,9 @@ pub(crate) struct RunningNode<C: Core> {
     /// Virtual time of the start.
     started: Nanos,
     timers: Vec<(TimerId, Nanos)>,
+    /// Deadline from which [`RunningNode::next_timer`] was last computed; `None` if an earlier
+    /// timer was set or a clock has changed since.
+    known_deadline: Option<Nanos>,
     /// Last write that the sync in progress covers.
     syncing: Option<WriteId>,
     /// True with the planted bug `wal.ack_before_fsync`.
@@ -68,21 +71,11 @@ impl<C: Core> RunningNode<C> {
         disk: SimDisk,
         (now, wall): (Nanos, Nanos),
     ) -> Result<RunningNode<C>, Box<(SimDisk, String)>> {
-        let mut kept = disk.clone();
-        let opened =
-            RecordStore::open_with(disk, config.segment_bytes).map_err(|error| error.to_string());
-        let started = opened.and_then(|(store, opened)| {
-            let core = C::recover(config, me, opened.recovered);
-            Ok((store, core.map_err(|refused| refused.to_string())?))
-        });
-        let (store, core) = match started {
-            Ok(started) => started,
-            Err(reason) => {
-                // The failed start may have changed the disk, for instance truncated a file. Repeat
-                // this on the copy that is returned, so that the next start fails in the same way.
-                let _ = RecordStore::<_, C::Record>::open(&mut kept);
-                return Err(Box::new((kept, reason)));
-            }
+        let (store, opened) = RecordStore::open_or_return(disk, config.segment_bytes)
+            .map_err(|unopened| Box::new((unopened.0, unopened.1.to_string())))?;
+        let core = match C::recover(config, me, opened.recovered) {
+            Ok(core) => core,
+            Err(refused) => return Err(Box::new((store.into_disk(), refused.to_string()))),
         };
         Ok(RunningNode {
             core,
@@ -93,6 +86,7 @@ impl<C: Core> RunningNode<C> {
             clock: ClockModel::new(wall),
             started: now,
             timers: Vec::new(),
+            known_deadline: None,
             syncing: None,
             is_lazy: config.bugs.has(ACK_BEFORE_FSYNC),
         })
@@ -126,10 +120,16 @@ impl<C: Core> RunningNode<C> {
         let uptime = self.uptime(now);
         let (monotonic, wall) = (self.clock.monotonic(uptime), self.clock.wall(uptime));
         self.core.handle(EventContext { monotonic, wall, entropy }, event, &mut self.out);
-        output.notes.append(&mut self.out.notes);
-        output.ended.append(&mut self.out.ended);
-        self.gate.admit(self.out.effects.drain(..), &mut self.ready);
-        self.execute(output)?;
+        move_all(&mut self.out.notes, &mut output.notes);
+        move_all(&mut self.out.ended, &mut output.ended);
+        let mut effects = std::mem::take(&mut self.out.effects);
+        for effect in effects.drain(..) {
+            match self.gate.must_wait(&effect) {
+                true => self.gate.hold(effect),
+                false => self.execute(effect, output)?,
+            }
+        }
+        self.out.effects = effects;
         if self.is_lazy && self.gate.durable_up_to() < self.out.last_write() {
             return self.durable(now, entropy, self.out.last_write(), output);
         }
@@ -172,8 +172,10 @@ impl<C: Core> RunningNode<C> {
         write: WriteId,
         output: &mut NodeOutput<C::Message>,
     ) -> Result<(), String> {
-        self.gate.durable(write, &mut self.ready);
-        self.execute(output)?;
+        let mut ready = std::mem::take(&mut self.ready);
+        self.gate.durable(write, &mut ready);
+        ready.drain(..).try_for_each(|effect| self.execute(effect, output))?;
+        self.ready = ready;
         self.handle(now, entropy, Event::Durable(write), output)
     }
 
@@ -184,28 +186,36 @@ impl<C: Core> RunningNode<C> {
         }
     }
 
-    fn execute(&mut self, output: &mut NodeOutput<C::Message>) -> Result<(), String> {
-        let mut ready = std::mem::take(&mut self.ready);
-        for effect in ready.drain(..) {
-            match effect {
-                Effect::Write { ops, .. } => {
-                    self.store.write(&ops).map_err(|error| error.to_string())?;
-                    self.begin_sync(output);
-                }
-                Effect::Send { to, message, .. } => {
-                    output.effects.push(NodeEffect::Send(to, message))
-                }
-                Effect::Reply { client, request, response, .. } => {
-                    output.effects.push(NodeEffect::Reply(client, request, response));
-                }
-                Effect::Timer { id, at } => self.set_timer(id, at),
+    #[inline(always)]
+    fn execute(
+        &mut self,
+        effect: Effect<C>,
+        output: &mut NodeOutput<C::Message>,
+    ) -> Result<(), String> {
+        match effect {
+            Effect::Write { ops, .. } => self.write(ops, output)?,
+            Effect::Send { to, message, .. } => output.effects.push(NodeEffect::Send(to, message)),
+            Effect::Reply { client, request, response, .. } => {
+                output.effects.push(NodeEffect::Reply(client, request, response));
             }
+            Effect::Timer { id, at } => self.set_timer(id, at),
         }
-        self.ready = ready;
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn write(
+        &mut self,
+        ops: Vec<WriteOp<C::Record>>,
+        output: &mut NodeOutput<C::Message>,
+    ) -> Result<(), String> {
+        self.store.write(&ops).map_err(|error| error.to_string())?;
+        self.begin_sync(output);
         Ok(())
     }
 
     fn set_timer(&mut self, id: TimerId, at: Option<Nanos>) {
+        self.known_deadline.take_if(|known| at.is_some_and(|at| at < *known));
         let known = self.timers.iter().position(|(timer, _)| *timer == id);
         match (known, at) {
             (Some(known), Some(at)) => self.timers[known].1 = at,
@@ -216,9 +226,14 @@ impl<C: Core> RunningNode<C> {
     }
 
     /// Virtual time at which the next timer is due.
-    pub(crate) fn next_timer(&self) -> Option<Nanos> {
-        let deadline = self.timers.iter().map(|(_, at)| *at).min()?;
-        Some(self.started + self.clock.when(deadline))
+    pub(crate) fn next_timer(&mut self) -> Option<Nanos> {
+        self.known_deadline = self.timers.iter().map(|(_, at)| *at).min();
+        Some(self.started + self.clock.when(self.known_deadline?))
+    }
+
+    /// Returns true if a timer may be due before the last result of [`RunningNode::next_timer`].
+    pub(crate) const fn may_be_due_sooner(&self) -> bool {
+        self.known_deadline.is_none()
     }
 
     /// Removes and returns the earliest timer that is due.
@@ -237,11 +252,13 @@ impl<C: Core> RunningNode<C> {
 
     /// Applies a clock fault. Returns the reason if the clock cannot apply it.
     pub(crate) fn change_clock(&mut self, now: Nanos, fault: ClockFault) -> Result<(), String> {
+        self.known_deadline = None;
         self.clock.apply(self.uptime(now), fault).map_err(|refused| refused.to_string())
     }
 
     /// Ends all clock faults, then applies the given offsets of the faults that remain in force.
     pub(crate) fn heal_clocks(&mut self, now: Nanos, remaining: &[ClockOffset]) {
+        self.known_deadline = None;
         self.clock.heal(self.uptime(now));
         for off in remaining {
             let clock = off.clock;
@@ -263,5 +280,14 @@ impl<C: Core> RunningNode<C> {
     /// Virtual time since the start of the process.
     fn uptime(&self, now: Nanos) -> Nanos {
         now.since(self.started)
+    }
+}
+
+/// Appends the items of `from` to `to`, without a copy if one of them is empty.
+fn move_all<T>(from: &mut Vec<T>, to: &mut Vec<T>) {
+    match (from.is_empty(), to.is_empty()) {
+        (true, _) => {}
+        (false, true) => std::mem::swap(from, to),
+        (false, false) => to.append(from),
     }
 }

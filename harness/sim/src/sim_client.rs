@@ -9,6 +9,8 @@ pub(crate) struct SimClient {
     pub(crate) node: NodeId,
     /// Operation in progress.
     pub(crate) operation: Option<OpId>,
+    /// Operation that the run can abandon: the one in progress, or the last one if it ended `info`.
+    pub(crate) abandonable: Option<OpId>,
     /// True after the run has abandoned the operation; its outcome is then reported as late.
     pub(crate) is_retired: bool,
     /// Time for which the client requested its next wake-up.
@@ -40,6 +42,7 @@ impl SimClient {
             process,
             node,
             operation: None,
+            abandonable: None,
             is_retired: false,
             wake: None,
             wake_at: None,

@@ -7,7 +7,7 @@ use tribunal_history::{Nanos, PPM, PacketFault, Random};
 
 use crate::bursts::Bursts;
 use crate::conditions::{Conditions, Delay, Transport};
-use crate::draw_seeds::Ordinal;
+use crate::draw_seeds::{Ordinal, PlaceSeeds};
 use crate::event::Packet;
 use crate::send_queue::SendQueue;
 
@@ -75,10 +75,25 @@ impl Fate {
     pub(crate) const fn lost(is_affected: bool) -> Fate {
         Fate { wait: None, duplicate_wait: None, is_affected }
     }
+
+    /// Arrival times of a packet that is sent now and of its duplicate. On a stream, `last` is the
+    /// arrival of the previous packet; this one follows it and takes its place.
+    pub(crate) fn arrivals(self, now: Nanos, last: Option<&mut Nanos>) -> [Option<Nanos>; 2] {
+        let mut at = self.wait.map(|wait| now + wait);
+        if let Some((last, at)) = last.zip(at.as_mut()) {
+            *at = (*at).max(*last + Nanos(1));
+            *last = *at;
+        }
+        [at, self.duplicate_wait.map(|wait| now + wait)]
+    }
 }
 
 #[derive(Debug)]
 pub(crate) struct SimLink<M> {
+    /// Numbers of the sending and the receiving endpoint: a node's id, or 0 for the clients.
+    pub(crate) ends: (u16, u16),
+    /// Seeds for the delay or loss of the packets.
+    pub(crate) seeds: PlaceSeeds,
     pub(crate) state: LinkState,
     /// Number of connections that broke so far. A stream drops packets that were sent before the
     /// last break.
@@ -105,6 +120,8 @@ pub(crate) struct SimLink<M> {
 impl<M> SimLink<M> {
     pub(crate) fn new() -> SimLink<M> {
         SimLink {
+            ends: (0, 0),
+            seeds: PlaceSeeds::default(),
             state: LinkState::default(),
             epoch: 0,
             held: VecDeque::new(),
@@ -124,6 +141,12 @@ impl<M> SimLink<M> {
         self.state.packet.bandwidth > 0
     }
 
+    /// Returns true if a fault of the link looks at the content or the size of packets.
+    pub(crate) const fn inspects_packets(&self) -> bool {
+        let fault = &self.state.packet;
+        fault.replay_ppm > 0 || fault.corrupt_ppm > 0 || fault.bandwidth > 0
+    }
+
     /// Draws the outcome of sending a packet now, without its time in the send queue.
     pub(crate) fn fate(
         &mut self,
@@ -137,12 +160,12 @@ impl<M> SimLink<M> {
     }
 
     fn draw_fate(&mut self, now: Nanos, conditions: &Conditions, random: &mut Random) -> Fate {
-        let fault = self.state.packet;
+        let fault = &self.state.packet;
         let natural = conditions.delay.draw(random);
         let mut wait = natural + extra_delay(fault, random);
         let overtakes = fault.reorder_ppm > 0 && chance(random, fault.reorder_ppm);
         let steady = fault.loss_ppm.max(conditions.loss_ppm);
-        let mut bursts = self.bursts.take();
+        let bursts = &mut self.bursts;
         let mut loss_at = |at: Nanos| {
             let is_burst = bursts.as_mut().is_some_and(|bursts| bursts.in_burst_at(now, at));
             if is_burst { steady.max(fault.burst_loss_ppm) } else { steady }
@@ -169,7 +192,6 @@ impl<M> SimLink<M> {
             }
             let loss = loss_at(now);
             if loss > 0 && chance(random, loss) {
-                self.bursts = bursts;
                 return Fate::lost(loss > conditions.loss_ppm);
             }
             let twice = fault.duplicate_ppm.max(conditions.duplicate_ppm);
@@ -178,7 +200,6 @@ impl<M> SimLink<M> {
                 affected |= twice > conditions.duplicate_ppm;
             }
         }
-        self.bursts = bursts;
         Fate { wait: Some(wait), duplicate_wait, is_affected: affected }
     }
 
@@ -213,7 +234,7 @@ impl<M> SimLink<M> {
     }
 }
 
-fn extra_delay(fault: PacketFault, random: &mut Random) -> Nanos {
+fn extra_delay(fault: &PacketFault, random: &mut Random) -> Nanos {
     if fault.jitter == Nanos::ZERO {
         return fault.delay;
     }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 
 use tribunal_cluster::NodeOutage;
 use tribunal_history::{FaultId, Nanos, NodeId, Role};
-use tribunal_nodes::Core;
+use tribunal_nodes::{Core, VecMap};
 
 use crate::crash_faults::PlannedCrash;
 use crate::disk::SimDisk;
 use crate::disk_fault_state::DiskFaultState;
-use crate::draw_seeds::Ordinal;
+use crate::draw_seeds::{Ordinal, PlaceSeeds};
 use crate::event::SimEvent;
 use crate::running_node::RunningNode;
 
@@ -25,6 +25,8 @@ pub(crate) struct SimNode<C: Core> {
     pub(crate) disk_faults: DiskFaultState,
     /// Number of starts so far.
     pub(crate) incarnation: u32,
+    /// Random numbers for the events of this incarnation.
+    pub(crate) entropy: PlaceSeeds,
     pub(crate) outage: NodeOutage,
     /// Whether the node was last told to join (true) or to leave (false). Every start resets it.
     pub(crate) is_to_join: bool,
@@ -35,7 +37,7 @@ pub(crate) struct SimNode<C: Core> {
     /// Time of the node's next `Timer` event in the queue.
     pub(crate) timer_at: Option<Nanos>,
     /// Client of each connection that the node accepted.
-    pub(crate) connections: BTreeMap<u64, u32>,
+    pub(crate) connections: VecMap<u64, u32>,
     /// Numbers the node's events at one instant.
     pub(crate) ordinal: Ordinal,
     /// Role that the node reported last.
@@ -52,12 +54,13 @@ impl<C: Core> SimNode<C> {
             crashes: BTreeMap::new(),
             disk_faults: DiskFaultState::default(),
             incarnation: 0,
+            entropy: PlaceSeeds::default(),
             outage: NodeOutage::Free,
             is_to_join: true,
             is_starting: false,
             backlog: Vec::new(),
             timer_at: None,
-            connections: BTreeMap::new(),
+            connections: VecMap::default(),
             ordinal: Ordinal::default(),
             role: None,
             term: 0,

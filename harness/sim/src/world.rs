@@ -1,13 +1,12 @@
 //! Event loop: executes the interpreter's commands and the events of nodes, clients and links in
 //! virtual time.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, VecDeque};
 
 use tribunal_cluster::{ActiveFaults, Command, DriverEvent, Entry, Interpreter};
-use tribunal_history::{
-    CoverageMark, FaultId, FaultRecord, Nanos, NodeId, NodeRole, OpId, ProcessId, Record, Roles,
-};
-use tribunal_nodes::{Core, Invariants};
+use tribunal_history::{FaultId, FaultRecord, Nanos, NodeId, NodeRole, ProcessId, Record, Roles};
+use tribunal_nodes::{Core, Invariants, VecMap};
+use tribunal_systems::ClientEffect;
 
 use crate::clock_faults::Strobe;
 use crate::conditions::Conditions;
@@ -17,6 +16,7 @@ use crate::event::SimEvent;
 use crate::faults::Healing;
 use crate::message_log::MessageLog;
 use crate::queue::Queue;
+use crate::reached_marks::ReachedMarks;
 use crate::running_node::NodeOutput;
 use crate::sim_client::SimClient;
 use crate::sim_link::{SimLink, Traffic};
@@ -40,17 +40,21 @@ pub(crate) struct World<'a, C: Core> {
     pub(crate) now: Nanos,
     pub(crate) queue: Queue<SimEvent<C::Message>>,
     pub(crate) nodes: Vec<SimNode<C>>,
+    /// Number of nodes that a fault pauses, running or not.
+    pub(crate) pauses: usize,
     /// Links between all pairs of endpoints. Endpoint 0 stands for the clients: the index is `from
     /// * (nodes + 1) + to`.
     pub(crate) links: Vec<SimLink<C::Message>>,
     pub(crate) clients: Vec<Option<SimClient>>,
     /// Client of each process.
-    pub(crate) client_of: BTreeMap<ProcessId, u32>,
-    /// Client that executes each operation.
-    pub(crate) owners: BTreeMap<OpId, u32>,
+    pub(crate) client_of: VecMap<ProcessId, u32>,
     pub(crate) connections: u64,
-    /// Memory for the output of the next event of a node; empty between events.
-    pub(crate) output: NodeOutput<C::Message>,
+    /// Memory for the output of the next event of a node: empty, or `None` during an event.
+    pub(crate) output: Option<Box<NodeOutput<C::Message>>>,
+    /// Memory for the effects of the next event of a client; empty between events.
+    pub(crate) client_effects: Vec<ClientEffect>,
+    /// Memory for encoding an answer.
+    pub(crate) frame: Vec<u8>,
     pub(crate) active_faults: ActiveFaults,
     /// Traffic of a fault's links before the fault was installed.
     pub(crate) traffic_before: BTreeMap<FaultId, Traffic>,
@@ -77,7 +81,7 @@ pub(crate) struct World<'a, C: Core> {
     /// First election during a lease. The run goes on, to show whether clients notice, and because
     /// a claim that allows this must not hide other violations.
     pub(crate) lease_violation: Option<Violation>,
-    pub(crate) marks: BTreeSet<CoverageMark>,
+    pub(crate) marks: ReachedMarks,
     pub(crate) trace: Trace,
     lines: Vec<String>,
     pub(crate) message_log: Option<MessageLog>,
@@ -100,6 +104,8 @@ impl<'a, C: Core> World<'a, C> {
         let seeds = DrawSeeds::new(options.seed);
         let is_uneven = options.conditions.is_uneven;
         let link = |number: usize| SimLink {
+            ends: ((number / endpoints) as u16, (number % endpoints) as u16),
+            seeds: seeds.fates(number),
             delay: is_uneven.then(|| seeds.delay(number)),
             ..SimLink::new()
         };
@@ -108,12 +114,14 @@ impl<'a, C: Core> World<'a, C> {
             now: Nanos::ZERO,
             queue: Queue::new(),
             nodes: nodes.into_iter().map(SimNode::new).collect(),
+            pauses: 0,
             links: (0..endpoints * endpoints).map(link).collect(),
             clients: Vec::new(),
-            client_of: BTreeMap::new(),
-            owners: BTreeMap::new(),
+            client_of: VecMap::default(),
             connections: 0,
-            output: NodeOutput::new(),
+            output: None,
+            client_effects: Vec::new(),
+            frame: Vec::new(),
             active_faults: ActiveFaults::new(),
             traffic_before: BTreeMap::new(),
             healing: BTreeMap::new(),
@@ -132,7 +140,7 @@ impl<'a, C: Core> World<'a, C> {
             invariants: Invariants::default(),
             violation: None,
             lease_violation: None,
-            marks: BTreeSet::new(),
+            marks: ReachedMarks::default(),
             trace: Trace::default(),
             lines: Vec::new(),
             message_log: options.message_log_options.map(MessageLog::new),
@@ -149,7 +157,9 @@ impl<'a, C: Core> World<'a, C> {
     pub(crate) fn run(mut self) -> Simulated {
         self.update_conditions();
         loop {
-            self.handle_reports();
+            if !self.reports.is_empty() {
+                self.handle_reports();
+            }
             if self.is_finished || self.problem.is_some() {
                 break;
             }
@@ -171,7 +181,7 @@ impl<'a, C: Core> World<'a, C> {
         Simulated {
             record: self.record,
             violation: self.violation.or(self.lease_violation),
-            marks: self.marks,
+            marks: self.marks.into_set(),
             trace: self.trace,
             lines: self.lines,
             events: self.events,
@@ -182,6 +192,7 @@ impl<'a, C: Core> World<'a, C> {
         }
     }
 
+    #[cold]
     fn give_up(&mut self, why: &str) {
         self.problem.get_or_insert_with(|| why.to_owned());
     }
@@ -196,6 +207,7 @@ impl<'a, C: Core> World<'a, C> {
         self.schedule_at(self.now + wait, event);
     }
 
+    #[inline]
     pub(crate) fn schedule_at(&mut self, time: Nanos, event: SimEvent<C::Message>) {
         if !self.queue.push(time.max(self.now), event) {
             self.give_up("the run exceeded the maximum number of events");
@@ -210,7 +222,9 @@ impl<'a, C: Core> World<'a, C> {
     fn step(&mut self) {
         let Some((at, event)) = self.queue.pop() else { return };
         self.advance_to(at);
-        let Some(event) = self.keep_if_paused(event) else { return };
+        if let Some(slot) = self.paused_slot(&event) {
+            return self.keep_for_resume(slot, event);
+        }
         self.events += 1;
         self.trace.event(self.events, at, &event);
         if self.options.window.is_some_and(|(from, to)| (from..=to).contains(&self.events)) {
@@ -232,6 +246,7 @@ impl<'a, C: Core> World<'a, C> {
         }
     }
 
+    #[cold]
     fn print_event(&mut self, event: &SimEvent<C::Message>) {
         let text: String = format!("{event:?}").chars().take(LINE_CHARS_MAX).collect();
         self.lines.push(format!("{} {} ns {text}", self.events, self.now.0));
@@ -250,13 +265,13 @@ impl<'a, C: Core> World<'a, C> {
     }
 
     /// Conditions of one link.
+    #[inline]
     pub(crate) fn link_conditions(&self, link: usize) -> Conditions {
-        let conditions = self.options.conditions;
-        match self.links[link].delay {
-            Some(delay) if self.is_constant => Conditions { delay: delay.usual(), ..conditions },
-            Some(delay) => Conditions { delay, ..conditions },
-            None => conditions,
+        let mut conditions = self.options.conditions;
+        if let Some(delay) = self.links[link].delay {
+            conditions.delay = if self.is_constant { delay.usual() } else { delay };
         }
+        conditions
     }
 
     /// Advances the clock to `at`. Ends the run if too many steps occur at one instant.
@@ -275,14 +290,14 @@ impl<'a, C: Core> World<'a, C> {
 
     /// Passes the queued events to the interpreter and executes its commands.
     fn handle_reports(&mut self) {
+        let mut commands = std::mem::take(&mut self.commands);
         while let Some(report) = self.reports.pop_front() {
-            let mut commands = std::mem::take(&mut self.commands);
             self.interpreter.handle(self.now, report, &mut commands);
             for command in commands.drain(..) {
                 self.execute(command);
             }
-            self.commands = commands;
         }
+        self.commands = commands;
     }
 
     fn execute(&mut self, command: Command) {

@@ -44,7 +44,7 @@ fn the_message_log_does_not_change_the_run() {
         let in_time = messages.messages.iter().all(|it| it.ended.is_none_or(|end| end > it.sent));
         assert!(in_time, "a message comes after it is sent");
         let last = messages.messages.last().expect("a message");
-        assert!(last.term.is_some() || last.label.contains("of process"), "{last:?}");
+        assert!(last.term.is_some() || last.label.contains("of client"), "{last:?}");
 
         // A limited log contains the last messages of the full log.
         let few = simulated(&trial, Some(MessageLogOptions { until: Nanos::MAX, max_count: 50 }));

@@ -4,6 +4,7 @@
 //! never a clock, so that every replica has the same table at the same position.
 
 use std::collections::BTreeMap;
+use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
@@ -32,15 +33,31 @@ pub(super) enum Admission {
 }
 
 /// Table of open sessions.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Sessions {
     open: BTreeMap<u64, Session>,
-    /// Sessions by their last use, to find the least recently used one in O(log n). Not stored in
-    /// snapshots; rebuilt from `open`.
+    /// Each session by one of its uses, to find the least recently used one. A command leaves its
+    /// session's entry unchanged; only [`Sessions::drop_oldest`] moves it to the last use. Not
+    /// stored in snapshots; rebuilt from `open`.
     #[serde(skip)]
     by_use: BTreeMap<u64, u64>,
     #[serde(skip)]
     limit: usize,
+}
+
+// Tables that differ only in `by_use` behave equally, so they are one state of a model checker.
+impl PartialEq for Sessions {
+    fn eq(&self, other: &Sessions) -> bool {
+        (&self.open, self.limit) == (&other.open, other.limit)
+    }
+}
+
+impl Eq for Sessions {}
+
+impl Hash for Sessions {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (&self.open, self.limit).hash(state);
+    }
 }
 
 impl Sessions {
@@ -64,12 +81,23 @@ impl Sessions {
     /// dropped to make room.
     pub(super) fn open(&mut self, index: u64) -> bool {
         let full = self.open.len() >= self.limit;
-        if full && let Some((_, oldest)) = self.by_use.pop_first() {
-            self.open.remove(&oldest);
+        if full {
+            self.drop_oldest();
         }
         self.open.insert(index, Session { used: index, sequence: 0, reply: None });
         self.by_use.insert(index, index);
         full
+    }
+
+    /// Drops the least recently used session. Takes O(log n) time for each session that was used
+    /// since its entry in `by_use` was made.
+    fn drop_oldest(&mut self) {
+        while let Some((noted, id)) = self.by_use.pop_first() {
+            match self.open.get(&id) {
+                Some(session) if session.used != noted => self.by_use.insert(session.used, id),
+                _ => return drop(self.open.remove(&id)),
+            };
+        }
     }
 
     /// Decides whether a command is applied, and marks its session as used at `index`.
@@ -77,8 +105,6 @@ impl Sessions {
         let Some(found) = self.open.get_mut(&session) else {
             return Admission::Refused(Refusal::UnknownSession);
         };
-        self.by_use.remove(&found.used);
-        self.by_use.insert(index, session);
         found.used = index;
         match (sequence.cmp(&found.sequence), &found.reply) {
             (std::cmp::Ordering::Greater, _) => Admission::New,

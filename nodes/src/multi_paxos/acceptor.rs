@@ -29,8 +29,9 @@ impl MultiPaxos {
                 return;
             }
             self.follow(at, ballot, out);
-            self.reset_election_timer(at, out);
         }
+        // Also for each further part of the promise, which may take longer than the timeout.
+        self.reset_election_timer(at, out);
         let count = self.batch_len(self.votes.range(first..).map(|(_slot, vote)| &vote.value));
         let mut votes = self.votes.range(first..).map(|(slot, vote)| (*slot, vote.clone()));
         let listed: Vec<(u64, Vote)> = votes.by_ref().take(count).collect();

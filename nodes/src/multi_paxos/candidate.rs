@@ -145,6 +145,8 @@ impl MultiPaxos {
             Some(next) => {
                 candidacy.next.insert(from, next);
                 out.send(from, Message::Prepare { ballot, from: next });
+                // A promise in many parts may take longer than the timeout, at every attempt.
+                self.reset_election_timer(at, out);
             }
             None => self.count_promise(at, from, out),
         }

@@ -231,7 +231,7 @@ impl MultiPaxos {
                 self.on_answer_to_leader(at, from, ballot, message, out);
             }
             Message::Relayed(Relayed::Ask { epoch, incarnation, token, body }) => {
-                self.on_relayed_request(from, (epoch, incarnation, token), body, out);
+                self.on_relayed_request(from, (epoch, incarnation, token), *body, out);
             }
             Message::Relayed(Relayed::Answer { incarnation, token, response }) => {
                 self.relay.answered((incarnation, token), response, out);

@@ -144,7 +144,7 @@ impl MultiPaxos {
     pub(super) fn send_heartbeats(&self, out: &mut Effects<MultiPaxos>) {
         let RoleState::Leader(leadership) = &self.role else { return };
         let (ballot, round) = (leadership.ballot, leadership.round);
-        for to in leadership.peers.keys() {
+        for (to, _peer) in leadership.peers.iter() {
             let message = Message::Heartbeat { ballot, round, chosen: self.machine.applied() };
             // Waits for no write: the ballot is durable, and chosen values are durable on a
             // majority.

@@ -1,10 +1,11 @@
 //! State that a multi-Paxos node has only while it leads.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Operation};
 
 use super::{Ballot, MultiPaxos};
+use crate::VecMap;
 use crate::durability::Durability;
 use crate::quorum::reached_by_majority;
 use crate::relay::{Origin, SeenRequests, respond};
@@ -68,7 +69,7 @@ pub(super) struct Leadership {
     pub(super) proposed_before: u64,
     /// Durable part of this node's own votes.
     pub(super) durability: Durability,
-    pub(super) peers: BTreeMap<NodeId, Peer>,
+    pub(super) peers: VecMap<NodeId, Peer>,
     /// Newest round of heartbeats.
     pub(super) round: u64,
     /// Waiting reads, in order of arrival.

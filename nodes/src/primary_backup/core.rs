@@ -210,7 +210,7 @@ impl<F: Form> PrimaryBackup<F> {
                 self.handle_election_event(at, Event::Message { from, message }, out);
             }
             Message::Relayed(Relayed::Ask { epoch, incarnation, token, body }) => {
-                self.on_relayed_request(at, from, (epoch, incarnation, token), body, out);
+                self.on_relayed_request(at, from, (epoch, incarnation, token), *body, out);
             }
             Message::Relayed(Relayed::Answer { incarnation, token, response }) => {
                 self.relay.answered((incarnation, token), response, out);

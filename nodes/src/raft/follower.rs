@@ -114,7 +114,7 @@ impl Raft {
     /// from other nodes.
     fn append_entries(&mut self, previous: u64, entries: Vec<Entry>, out: &mut Effects<Raft>) {
         let base = self.log.base().index;
-        let mut ops = Vec::new();
+        let mut ops = Vec::with_capacity(entries.len());
         for (index, entry) in (previous + 1..).zip(entries) {
             let known = self.log.term(index);
             if index <= base || known == Some(entry.term) {

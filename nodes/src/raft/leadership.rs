@@ -1,12 +1,13 @@
 //! State that a node has only while it leads.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use tribunal_history::{Nanos, NodeId, Operation};
 
 use super::handover::Handover;
 use super::lease::Lease;
 use super::progress::Progress;
+use crate::VecMap;
 use crate::relay::{Origin, SeenRequests};
 
 /// Read that waits for a round of heartbeats.
@@ -24,12 +25,12 @@ pub(super) struct WaitingRead {
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Leadership {
     /// Replication progress of each follower.
-    pub(super) peers: BTreeMap<NodeId, Progress>,
+    pub(super) peers: VecMap<NodeId, Progress>,
     /// Index of the term's first entry.
     pub(super) first: u64,
     /// Sources of the commands that are not yet committed, by index of their entry. All entries are
     /// of this term.
-    pub(super) commands: BTreeMap<u64, Origin>,
+    pub(super) commands: VecMap<u64, Origin>,
     /// Newest round of heartbeats that confirms reads.
     pub(super) round: u64,
     /// Waiting reads, in order of arrival.
@@ -53,7 +54,7 @@ impl Leadership {
         Leadership {
             peers: peers.map(|peer| (peer, Progress::new(first, now))).collect(),
             first,
-            commands: BTreeMap::new(),
+            commands: VecMap::default(),
             round: 0,
             reads: VecDeque::new(),
             lease: Lease::default(),
@@ -67,10 +68,12 @@ impl Leadership {
     /// Starts to send the log to new members, from entry `next` on, and ends this for nodes that
     /// have left.
     pub(super) fn set_peers(&mut self, peers: &[NodeId], next: u64) {
-        self.peers.retain(|peer, _| peers.contains(peer));
+        self.peers.retain(|peer| peers.contains(peer));
         for peer in peers {
             // A new member is a learner, so it does not matter that it has not answered yet.
-            self.peers.entry(*peer).or_insert_with(|| Progress::new(next, Nanos::ZERO));
+            if !self.peers.contains_key(peer) {
+                self.peers.insert(*peer, Progress::new(next, Nanos::ZERO));
+            }
         }
     }
 }

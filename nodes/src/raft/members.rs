@@ -108,7 +108,9 @@ impl MemberLog {
     /// Records that all entries up to `index` are committed.
     pub(super) fn commit(&mut self, index: u64) {
         let count = self.pending.iter().take_while(|(changed, _)| *changed <= index).count();
-        if let Some((_, members)) = self.pending.drain(..count).next_back() {
+        if count > 0
+            && let Some((_, members)) = self.pending.drain(..count).next_back()
+        {
             self.committed = members;
         }
     }

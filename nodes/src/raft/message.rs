@@ -114,7 +114,7 @@ pub enum Message {
         /// Number of the request within the sender's incarnation.
         token: u64,
         /// Body of the request.
-        body: RequestBody,
+        body: Box<RequestBody>,
     },
     /// Answer to a forwarded request.
     Forwarded {

@@ -183,7 +183,7 @@ impl Raft {
     pub(super) fn send_heartbeats(&mut self, at: EventContext, out: &mut Effects<Raft>) {
         self.ask_for_lease(at);
         let RoleState::Leader(leadership) = &self.role_state else { return };
-        for (to, progress) in &leadership.peers {
+        for (to, progress) in leadership.peers.iter() {
             let commit = progress.matched.min(self.committed());
             let message = Message::Heartbeat { term: self.term, commit, round: leadership.round };
             // Waits for no write: the term is durable, and committed entries are durable on a

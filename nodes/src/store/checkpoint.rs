@@ -16,22 +16,22 @@ pub(super) struct Checkpoint {
     pub(super) tail: Vec<Vec<u8>>,
 }
 
-/// Encodes the complete file of a checkpoint.
-pub(super) fn encode(
-    generation: u64,
-    next: u64,
-    snapshot: &[u8],
-    tail: &[Vec<u8>],
-) -> Result<Vec<u8>, StoreError> {
+/// Appends the complete file of a checkpoint to `file`. `payload` appends the bytes of a record.
+pub(super) fn encode<R>(
+    (generation, next): (u64, u64),
+    (snapshot, tail): (&[u8], &[R]),
+    payload: impl Fn(&R, &mut Vec<u8>),
+    file: &mut Vec<u8>,
+) -> Result<(), StoreError> {
     let header = Header { kind: Kind::Checkpoint, generation, number: 0, first: next };
     let salt = header.salt();
-    let mut file = header.encode().to_vec();
+    file.extend_from_slice(&header.encode());
     let count = tail.len() as u64;
-    Frame { sequence: 0, synced: count, payload: snapshot }.encode(salt, &mut file)?;
+    Frame::encode(salt, (0, count), file, |out| out.extend_from_slice(snapshot))?;
     for (position, record) in (1..).zip(tail) {
-        Frame { sequence: position, synced: count, payload: record }.encode(salt, &mut file)?;
+        Frame::encode(salt, (position, count), file, |out| payload(record, out))?;
     }
-    Ok(file)
+    Ok(())
 }
 
 /// Decodes a checkpoint. Its file was synced before it got its name, so any error in it is damage

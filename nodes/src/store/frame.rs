@@ -112,21 +112,21 @@ pub(super) struct Frame<'a> {
 }
 
 impl<'a> Frame<'a> {
-    /// Appends the encoded frame to `out`.
-    pub(super) fn encode(&self, salt: u32, out: &mut Vec<u8>) -> Result<(), StoreError> {
-        let bytes = self.payload.len();
-        if bytes > PAYLOAD_BYTES_MAX {
-            return Err(StoreError::TooLong { bytes, max: PAYLOAD_BYTES_MAX });
-        }
+    /// Appends a frame with these values of `sequence` and `synced` to `out`. `payload` appends the
+    /// payload, which is therefore never copied.
+    pub(super) fn encode(
+        salt: u32,
+        (sequence, synced): (u64, u64),
+        out: &mut Vec<u8>,
+        payload: impl FnOnce(&mut Vec<u8>),
+    ) -> Result<(), StoreError> {
         let start = out.len();
-        out.extend_from_slice(&(bytes as u32).to_le_bytes());
-        out.extend_from_slice(&[0; 4]);
-        out.extend_from_slice(&self.sequence.to_le_bytes());
-        out.extend_from_slice(&self.synced.to_le_bytes());
-        out.extend_from_slice(self.payload);
-        let crc = checksum(salt, &out[start..]);
-        out[start + 4..start + 8].copy_from_slice(&crc.to_le_bytes());
-        Ok(())
+        let mut prefix = [0; PREFIX_BYTES];
+        prefix[8..16].copy_from_slice(&sequence.to_le_bytes());
+        prefix[16..].copy_from_slice(&synced.to_le_bytes());
+        out.extend_from_slice(&prefix);
+        payload(out);
+        seal(salt, &mut out[start..])
     }
 
     /// Decodes the frame at the start of `bytes`; `None` if there is no complete and intact frame.
@@ -156,6 +156,22 @@ impl<'a> Frame<'a> {
 /// Sequence number in the possible frame at the start of `bytes`, without a check of the frame.
 pub(super) fn peek_sequence(bytes: &[u8]) -> Option<u64> {
     bytes.get(8..16).map(read_u64)
+}
+
+/// Sets length and checksum of a frame whose other bytes are complete.
+fn seal(salt: u32, frame: &mut [u8]) -> Result<(), StoreError> {
+    let bytes = frame.len() - PREFIX_BYTES;
+    if bytes > PAYLOAD_BYTES_MAX {
+        return Err(StoreError::TooLong { bytes, max: PAYLOAD_BYTES_MAX });
+    }
+    // The length first takes the place of the checksum, so that one pass gives `checksum`.
+    let length = (bytes as u32).to_le_bytes();
+    frame[4..8].copy_from_slice(&length);
+    let mut hasher = crc32fast::Hasher::new_with_initial(salt);
+    hasher.update(&frame[4..]);
+    frame[..4].copy_from_slice(&length);
+    frame[4..8].copy_from_slice(&hasher.finalize().to_le_bytes());
+    Ok(())
 }
 
 /// Checksum of a frame without the bytes of the checksum itself.

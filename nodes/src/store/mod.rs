@@ -50,7 +50,7 @@ mod store;
 pub use error::StoreError;
 pub use record_store::RecordStore;
 pub use recovery::{Opened, Repair, store_exists};
-pub use store::{SEGMENT_BYTES, Store};
+pub use store::{SEGMENT_BYTES, Store, Unopened};
 
 #[cfg(test)]
 mod tests;

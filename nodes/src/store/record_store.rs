@@ -3,15 +3,13 @@ use std::marker::PhantomData;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::encode_into::encode_into;
 use crate::{Disk, Recovered, WriteOp};
 
-use super::{Opened, SEGMENT_BYTES, Store, StoreError};
+use super::{Opened, SEGMENT_BYTES, Store, StoreError, Unopened};
 
 /// Version of the record encoding, stored as the first byte of every record.
 const RECORD_VERSION: u8 = 1;
-
-/// Usual length of a record in bytes, for which memory is reserved.
-const USUAL_BYTES: usize = 128;
 
 /// Store for the records of a protocol. A record is encoded as a version byte followed by postcard.
 #[derive(Debug)]
@@ -34,14 +32,26 @@ impl<D: Disk, R: Serialize + DeserializeOwned> RecordStore<D, R> {
     /// # Errors
     /// As [`RecordStore::open`].
     pub fn open_with(disk: D, segment_bytes: u64) -> Result<(Self, Opened<R>), StoreError> {
-        let (store, opened) = Store::open_with(disk, segment_bytes)?;
+        Self::open_or_return(disk, segment_bytes).map_err(|unopened| unopened.1)
+    }
+
+    /// As [`RecordStore::open_with`], for a caller that needs the disk after an error.
+    ///
+    /// # Errors
+    /// As [`RecordStore::open`], with the disk.
+    pub fn open_or_return(disk: D, segment_bytes: u64) -> Result<(Self, Opened<R>), Unopened<D>> {
+        let (store, opened) = Store::open_or_return(disk, segment_bytes)?;
         let records = opened
             .recovered
             .records
             .iter()
             .enumerate()
             .map(|(position, bytes)| decode(bytes, position))
-            .collect::<Result<_, _>>()?;
+            .collect();
+        let records = match records {
+            Ok(records) => records,
+            Err(error) => return Err(Box::new((store.into_disk(), error))),
+        };
         let recovered = Recovered {
             snapshot: opened.recovered.snapshot,
             records,
@@ -56,8 +66,7 @@ impl<D: Disk, R: Serialize + DeserializeOwned> RecordStore<D, R> {
     /// # Errors
     /// As [`Store::write`].
     pub fn write(&mut self, ops: &[WriteOp<R>]) -> Result<(), StoreError> {
-        let encoded: Vec<WriteOp<Vec<u8>>> = ops.iter().map(encode_op).collect();
-        self.store.write(&encoded)
+        self.store.write_with(ops, encode)
     }
 
     /// Makes everything written so far durable, as [`Store::sync`].
@@ -84,21 +93,9 @@ impl<D: Disk, R: Serialize + DeserializeOwned> RecordStore<D, R> {
     }
 }
 
-fn encode_op<R: Serialize>(op: &WriteOp<R>) -> WriteOp<Vec<u8>> {
-    match op {
-        WriteOp::Record(record) => WriteOp::Record(encode(record)),
-        WriteOp::Checkpoint { snapshot, tail } => WriteOp::Checkpoint {
-            snapshot: snapshot.clone(),
-            tail: tail.iter().map(encode).collect(),
-        },
-    }
-}
-
-fn encode<R: Serialize>(record: &R) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(USUAL_BYTES);
-    bytes.push(RECORD_VERSION);
-    postcard::to_extend(record, bytes)
-        .expect("invariant: a record's types are plain data, which postcard encodes into a vector")
+fn encode<R: Serialize>(record: &R, out: &mut Vec<u8>) {
+    out.push(RECORD_VERSION);
+    encode_into(record, out);
 }
 
 fn decode<R: DeserializeOwned>(bytes: &[u8], position: usize) -> Result<R, StoreError> {

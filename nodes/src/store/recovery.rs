@@ -231,7 +231,8 @@ impl Log {
         disk.sync(name)?;
         records.extend(scan.records);
         let next = first + records.len() as u64;
-        let segment = Segment { name: name.to_owned(), header, len: scan.valid_len as u64 };
+        let (name, len) = (name.to_owned(), scan.valid_len as u64);
+        let segment = Segment { name, header, salt: header.salt(), len };
         Ok(Log { segment, records, next, repair, fresh: false })
     }
 

@@ -1,11 +1,17 @@
 use crate::{Disk, WriteOp};
 
-use super::frame::{Frame, Header, Kind, PREFIX_BYTES};
+use super::frame::{Frame, Header, Kind};
 use super::recovery::{self, Opened};
 use super::{StoreError, checkpoint, names};
 
 /// Default size in bytes at which the next segment is started.
 pub const SEGMENT_BYTES: u64 = 4 << 20;
+
+/// Largest buffer that is kept for the next write, in bytes.
+const KEPT_BUFFER_BYTES_MAX: usize = 1 << 20;
+
+/// Disk on which no store could be opened, as the attempt left it, and the reason.
+pub type Unopened<D> = Box<(D, StoreError)>;
 
 /// Log and checkpoints of one node, as bytes.
 ///
@@ -23,6 +29,8 @@ pub struct Store<D: Disk> {
     pub(super) synced: u64,
     pub(super) segment_bytes: u64,
     stopped: bool,
+    /// Memory for the bytes of the next write; empty between writes.
+    buffer: Vec<u8>,
 }
 
 /// Segment to which records are appended.
@@ -30,6 +38,8 @@ pub struct Store<D: Disk> {
 pub(super) struct Segment {
     pub(super) name: String,
     pub(super) header: Header,
+    /// [`Header::salt`] of `header`.
+    pub(super) salt: u32,
     pub(super) len: u64,
 }
 
@@ -48,10 +58,22 @@ impl<D: Disk> Store<D> {
     /// # Errors
     /// As [`Store::open`].
     pub fn open_with(
-        mut disk: D,
+        disk: D,
         segment_bytes: u64,
     ) -> Result<(Store<D>, Opened<Vec<u8>>), StoreError> {
-        let found = recovery::recover(&mut disk)?;
+        Store::open_or_return(disk, segment_bytes).map_err(|unopened| unopened.1)
+    }
+
+    /// As [`Store::open_with`], but returns the disk with an error.
+    #[expect(clippy::type_complexity, reason = "the result of `open_with`, with another error")]
+    pub(super) fn open_or_return(
+        mut disk: D,
+        segment_bytes: u64,
+    ) -> Result<(Store<D>, Opened<Vec<u8>>), Unopened<D>> {
+        let found = match recovery::recover(&mut disk) {
+            Ok(found) => found,
+            Err(error) => return Err(Box::new((disk, error))),
+        };
         let next = found.next;
         let store = Store {
             disk,
@@ -61,6 +83,7 @@ impl<D: Disk> Store<D> {
             synced: next - 1,
             segment_bytes,
             stopped: false,
+            buffer: Vec::new(),
         };
         Ok((store, found.opened))
     }
@@ -73,7 +96,21 @@ impl<D: Disk> Store<D> {
     /// If the disk fails or a record is too long. The store then stops. Opening the disk again
     /// shows which operations were written.
     pub fn write(&mut self, ops: &[WriteOp<Vec<u8>>]) -> Result<(), StoreError> {
-        self.guarded(|store| store.write_all(ops))
+        self.write_with(ops, |bytes, out| out.extend_from_slice(bytes))
+    }
+
+    /// As [`Store::write`], for records whose bytes `payload` appends to a buffer.
+    pub(super) fn write_with<R>(
+        &mut self,
+        ops: &[WriteOp<R>],
+        payload: impl Fn(&R, &mut Vec<u8>),
+    ) -> Result<(), StoreError> {
+        let mut buffer = std::mem::take(&mut self.buffer);
+        self.guarded(|store| store.write_all(ops, payload, &mut buffer))?;
+        if buffer.capacity() <= KEPT_BUFFER_BYTES_MAX {
+            self.buffer = buffer;
+        }
+        Ok(())
     }
 
     /// Makes everything written so far durable.
@@ -122,29 +159,33 @@ impl<D: Disk> Store<D> {
         done
     }
 
-    fn write_all(&mut self, ops: &[WriteOp<Vec<u8>>]) -> Result<(), StoreError> {
-        let bytes = ops.iter().map(|op| match op {
-            WriteOp::Record(payload) => PREFIX_BYTES + payload.len(),
-            WriteOp::Checkpoint { .. } => 0,
-        });
-        let mut batch = Vec::with_capacity(bytes.sum());
+    /// Writes the operations through `batch`, which is empty before and after a success.
+    fn write_all<R>(
+        &mut self,
+        ops: &[WriteOp<R>],
+        payload: impl Fn(&R, &mut Vec<u8>),
+        batch: &mut Vec<u8>,
+    ) -> Result<(), StoreError> {
         for op in ops {
             match op {
-                WriteOp::Record(payload) => {
+                WriteOp::Record(record) => {
                     if batch.is_empty() && self.segment.len >= self.segment_bytes {
                         self.start_next_segment()?;
                     }
-                    let frame = Frame { sequence: self.next, synced: self.synced, payload };
-                    frame.encode(self.segment.header.salt(), &mut batch)?;
+                    let numbers = (self.next, self.synced);
+                    Frame::encode(self.segment.salt, numbers, batch, |out| payload(record, out))?;
                     self.next += 1;
                 }
                 WriteOp::Checkpoint { snapshot, tail } => {
-                    self.append(&mut batch)?;
-                    self.checkpoint(snapshot, tail)?;
+                    self.append(batch)?;
+                    let numbers = (self.generation + 1, self.next);
+                    checkpoint::encode(numbers, (snapshot, tail), &payload, batch)?;
+                    self.checkpoint(batch)?;
+                    batch.clear();
                 }
             }
         }
-        self.append(&mut batch)
+        self.append(batch)
     }
 
     fn append(&mut self, batch: &mut Vec<u8>) -> Result<(), StoreError> {
@@ -174,14 +215,13 @@ impl<D: Disk> Store<D> {
         Ok(())
     }
 
-    /// Writes a checkpoint. The new log is durable before the checkpoint gets its name, so a
-    /// checkpoint without a log is always damage. The replaced files are removed only after the
-    /// checkpoint's name is durable.
-    fn checkpoint(&mut self, snapshot: &[u8], tail: &[Vec<u8>]) -> Result<(), StoreError> {
+    /// Writes the checkpoint `file` of the next generation. The new log is durable before the
+    /// checkpoint gets its name, so a checkpoint without a log is always damage. The replaced files
+    /// are removed only after the checkpoint's name is durable.
+    fn checkpoint(&mut self, file: &[u8]) -> Result<(), StoreError> {
         let generation = self.generation + 1;
-        let file = checkpoint::encode(generation, self.next, snapshot, tail)?;
         let segment = Segment::create(&mut self.disk, generation, 0, self.next)?;
-        self.disk.append(names::CHECKPOINT_TMP, &file)?;
+        self.disk.append(names::CHECKPOINT_TMP, file)?;
         self.disk.sync(names::CHECKPOINT_TMP)?;
         self.disk.sync_dir()?;
         self.disk.rename(names::CHECKPOINT_TMP, &names::checkpoint(generation))?;
@@ -213,6 +253,6 @@ impl Segment {
         let bytes = header.encode();
         disk.append(&name, &bytes)?;
         disk.sync(&name)?;
-        Ok(Segment { name, header, len: bytes.len() as u64 })
+        Ok(Segment { name, header, salt: header.salt(), len: bytes.len() as u64 })
     }
 }

@@ -30,6 +30,10 @@
       const isSeen = box && box.top >= frame.top - 1 && box.bottom <= frame.bottom + 1;
       if (!isSeen) complaints.push(`the message diagram opens without the ${what} in view`);
     }
+    const arrows = Array.from(diagram.querySelectorAll("path.message"), (it) => it.getBoundingClientRect().right);
+    for (const text of diagram.querySelectorAll(".message-label, .reason, .finding-label")) {
+      if (text.getBoundingClientRect().left < Math.max(...arrows)) complaints.push(`arrows may cross ${place(text)}`);
+    }
   }
 
   for (const folded of document.querySelectorAll("details")) folded.open = true;

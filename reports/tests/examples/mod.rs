@@ -147,7 +147,7 @@ pub(crate) fn line(run: &(Trial, Record), seed: u64, nemesis: &str) -> RunLine {
     run_line(&trial, &record, ending)
 }
 
-fn kept(line: RunLine) -> BatchRun {
+pub(crate) fn kept(line: RunLine) -> BatchRun {
     let report = line.report.as_ref().map(|report| format!("../../{report}"));
     BatchRun { line, report }
 }
@@ -178,7 +178,6 @@ pub(crate) fn swarm() -> Batch {
         shared: false,
     };
     Batch {
-        partitions: Default::default(),
         title: "register × drawn from each seed (sim), planted: read.local_leader, seeds 1–400"
             .into(),
         runs,
@@ -199,8 +198,7 @@ pub(crate) fn swarm() -> Batch {
         ],
         gap: None,
         notes: vec!["the folders of 10 runs were removed: --keep-failures 12".into()],
-        expected: Vec::new(),
-        parts: Vec::new(),
+        ..Batch::default()
     }
 }
 

@@ -4,8 +4,9 @@
 use tribunal_history::Seed;
 
 use super::small_models::{Counter, Queue, SmallModel, first_impossible, longest, random_history};
+use crate::engine::nearby::stretch;
 use crate::engine::race::Entrant;
-use crate::engine::{Answer, Engine, Stuck, just_in_time};
+use crate::engine::{Aim, Answer, Engine, Stuck, just_in_time, search};
 use crate::oracle_report::report_counts;
 use crate::{Budget, Cell, Interval, is_linearization};
 
@@ -32,15 +33,29 @@ fn judge<T: SmallModel>(model: &T, operations: &[Interval<T>], context: &str) ->
         }
         Answer::Exhausted(..) => panic!("{who}: {}", context()),
     };
-    let race = Engine::JustInTime.search(model, operations, &budget);
-    assert_eq!(race, Engine::JustInTime.search(model, operations, &budget), "{}", context());
+    let race = search(model, operations, &budget);
+    assert_eq!(race, search(model, operations, &budget), "{}", context());
     check(&race.answer, "race");
     for entrant in Entrant::ALL {
-        let alone = just_in_time(model, operations, &budget, &[entrant]);
+        let alone = just_in_time(model, operations, &budget, &[entrant], Aim::Order);
         check(&alone.answer, &format!("{entrant:?}"));
     }
     for engine in [Engine::WingGongLowe, Engine::PlainWingGongLowe] {
-        check(&engine.search(model, operations, &budget).answer, &format!("{engine:?}"));
+        check(
+            &engine.search(model, operations, &budget, Aim::Order).answer,
+            &format!("{engine:?}"),
+        );
+    }
+    let verdict = Engine::JustInTime.search(model, operations, &budget, Aim::Verdict).answer;
+    assert_eq!(matches!(verdict, Answer::Legal(_)), blocking_end.is_none(), "{}", context());
+    // J8: no stretch lacks an order unless the history up to its end does.
+    let completed = || operations.iter().filter(|operation| !operation.is_pending());
+    for first in completed().filter(|operation| model.is_blind(&operation.input)) {
+        let ends = completed().map(|operation| operation.end);
+        for until in ends.filter(|end| blocking_end.is_none_or(|blocking| *end < blocking)) {
+            let stretch = stretch(model, operations, first, until);
+            assert_eq!(first_impossible(model, &stretch), None, "{stretch:#?} of {}", context());
+        }
     }
     blocking_end.is_none()
 }

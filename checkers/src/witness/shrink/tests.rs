@@ -5,6 +5,7 @@ use tribunal_history::{Completion, History, Random, Seed, Verdict};
 use std::collections::BTreeSet;
 
 use super::*;
+use crate::engine::search;
 use crate::interval::moment;
 use crate::models::cell::anomaly::{Anomaly, classify, first_from_nowhere};
 use crate::models::cell::normal::normalise;
@@ -131,7 +132,7 @@ fn a_shrunk_conflict_is_impossible_and_small() {
             return;
         };
         let until = normal[stuck.blocked.unwrap()].end;
-        let conflict = shrink(&Cell::kv(), operations.clone(), until, &Budget::DEFAULT);
+        let conflict = shrink(&Cell::kv(), &operations, (until, 0), &Budget::DEFAULT);
         assert!(conflict.minimal);
         assert!(!is_possible(&conflict.operations), "{}", show(history));
         assert!(conflict.operations.len() <= operations.len());

@@ -125,8 +125,7 @@ impl RunningBatch<'_> {
             kept_folders::discard(store, &line.run_id);
         }
         line.report = line.report.filter(|report| store.join(report).is_file());
-        let is_kept = kept_folders::is_kept(&line);
-        if let Some(removed_id) = self.kept_folders.restore(&line.run_id, exit, is_kept) {
+        if let Some(removed_id) = self.kept_folders.restore(&line) {
             // A folder that cannot be removed stays, as in a batch without interruption.
             if remove_run(store, &removed_id).is_ok() && removed_id == line.run_id {
                 line.report = None;

@@ -17,11 +17,15 @@ const VERSION: u32 = 1;
 /// Content of `batch.json`, which `--format json` also prints.
 #[derive(Debug, Serialize)]
 pub(crate) struct Document<'a> {
-    tribunal_batch: u32,
+    /// Version of this format.
+    pub tribunal_batch: u32,
     /// Id of the batch.
     pub batch: &'a str,
     /// Title of the batch.
     pub title: &'a str,
+    /// System, cluster and planted bugs, which the simulations that passed do not record.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub tested: Option<&'a serde_json::Value>,
     /// Number of runs requested.
     pub asked: u64,
     /// The exit code.
@@ -51,6 +55,7 @@ impl<'a> Document<'a> {
             tribunal_batch: VERSION,
             batch: id,
             title: &batch.title,
+            tested: None,
             asked,
             exit: exit.code(),
             missing: batch.gap.as_ref().map(|gap| gap.words.as_str()),

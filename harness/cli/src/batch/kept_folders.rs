@@ -1,5 +1,6 @@
 //! Choice of the run folders that a batch keeps.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use tribunal_engine::remove_run;
@@ -19,10 +20,13 @@ const KEEP_FAILURES_MAX: i64 = 10_000;
 struct KeptRun {
     run_id: String,
     exit: Exit,
+    /// Kind of failure.
+    kind: String,
 }
 
 /// Run folders that a batch keeps. Without `--keep-all`, these are a limited number of failed runs,
-/// the most severe first, and the earliest first among equally severe ones.
+/// the most severe first. Among equally severe ones, the first of each kind of failure comes
+/// first, so that a rare kind has a report, and then the earliest.
 #[derive(Debug)]
 pub(crate) struct KeptFolders {
     all: bool,
@@ -50,30 +54,43 @@ impl KeptFolders {
     /// Adds a run with this exit. Returns the id of the run whose folder must be removed, if any:
     /// this run if it passed, or, above the limit, the latest of the least severe failures.
     pub(crate) fn add(&mut self, run_id: &str, exit: Exit) -> Option<String> {
+        self.add_of_kind(run_id, exit, String::new())
+    }
+
+    /// Like [`KeptFolders::add`], for the run with this log line, which has its kind of failure.
+    pub(crate) fn add_line(&mut self, line: &RunLine) -> Option<String> {
+        let kind = line.points.first().map(|point| point.kind.clone());
+        self.add_of_kind(&line.run_id, Exit::of_code(line.exit), kind.unwrap_or_default())
+    }
+
+    fn add_of_kind(&mut self, run_id: &str, exit: Exit, kind: String) -> Option<String> {
         if self.all {
             return None;
         }
         if exit == Exit::Valid {
             return Some(run_id.to_owned());
         }
-        self.kept.push(KeptRun { run_id: run_id.to_owned(), exit });
+        self.kept.push(KeptRun { run_id: run_id.to_owned(), exit, kind });
         if self.kept.len() <= self.limit {
             return None;
         }
         let rank = |exit| Exit::PRECEDENCE.iter().position(|known| *known == exit);
-        // `max_by_key` returns the last maximum: the latest of the least severe failures.
-        let (position, _) = self.kept.iter().enumerate().max_by_key(|(_, kept)| rank(kept.exit))?;
+        let mut kinds = BTreeSet::new();
+        let runs = self.kept.iter().enumerate();
+        let (_, _, position) = runs
+            .map(|(position, kept)| (rank(kept.exit), !kinds.insert(&kept.kind), position))
+            .max()?;
         self.removed += 1;
         Some(self.kept.remove(position).run_id)
     }
 
-    /// Like [`KeptFolders::add`], for a run of an earlier process. `is_kept` tells whether that
-    /// process kept the run's folder.
-    pub(crate) fn restore(&mut self, run_id: &str, exit: Exit, is_kept: bool) -> Option<String> {
-        if is_kept {
-            return self.add(run_id, exit);
+    /// Like [`KeptFolders::add_line`], for a run of an earlier process, which may have removed the
+    /// run's folder.
+    pub(crate) fn restore(&mut self, line: &RunLine) -> Option<String> {
+        if is_kept(line) {
+            return self.add_line(line);
         }
-        self.removed += u64::from(!self.all && exit != Exit::Valid);
+        self.removed += u64::from(!self.all && line.exit != Exit::Valid.code());
         None
     }
 }
@@ -122,6 +139,16 @@ mod tests {
         assert_eq!(kept_folders.add("f", Exit::Harness), Some("f".into()));
         assert_eq!(kept_folders.add("g", Exit::Invalid), Some("g".into()));
         assert_eq!(kept_folders.removed, 4);
+    }
+
+    #[test]
+    fn a_rare_kind_of_failure_replaces_a_repeated_one() {
+        let mut kept_folders = kept_folders(2);
+        let mut add = |id, kind: &str| kept_folders.add_of_kind(id, Exit::Invalid, kind.into());
+        assert_eq!((add("a", "stale"), add("b", "stale")), (None, None));
+        assert_eq!(add("c", "lost"), Some("b".into()));
+        assert_eq!(add("d", "stale"), Some("d".into()));
+        assert_eq!(add("e", "twice"), Some("e".into()));
     }
 
     #[test]

@@ -14,12 +14,12 @@ use tribunal_reports::Passed;
 use super::series::Series;
 use super::tallies::Tallies;
 use super::{RunningBatch, Unsaved};
-use crate::args::BatchArgs;
+use crate::args::{BatchArgs, FailOn};
 use crate::exit::{Exit, Failure};
 use crate::interrupts::InterruptCounter;
 use crate::progress::{BatchPosition, SimBar};
 use crate::record;
-use crate::run::{SimSummary, after_fail_on, attempt, sim_summary};
+use crate::run::{SimSummary, after_fail_on, attempt, counted_exit, sim_summary};
 
 /// Largest value of `--jobs`.
 const JOBS_MAX: i64 = 1_024;
@@ -86,7 +86,8 @@ struct Worker<'a> {
     store: &'a std::path::Path,
     interrupt_counter: &'a InterruptCounter,
     measures_partitions: bool,
-    /// Whether a run with this exit ends the batch.
+    fail_on: &'a [FailOn],
+    /// Whether a run with this exit, after applying `--fail-on`, ends the batch.
     ends_batch: &'a (dyn Fn(Exit) -> bool + Sync),
 }
 
@@ -100,7 +101,8 @@ impl Worker<'_> {
             let summary = settled.map(|settled| {
                 sim_summary(&settled, self.measures_partitions, self.interrupt_counter.interrupts())
             });
-            if summary.as_ref().map_or(true, |sim_summary| (self.ends_batch)(sim_summary.exit)) {
+            let exit = summary.as_ref().map(|it| counted_exit(it.exit, it.is_missed, self.fail_on));
+            if exit.map_or(true, self.ends_batch) {
                 self.queue.end_at(number + 1);
             }
             if results.send((number, summary)).is_err() {
@@ -125,10 +127,7 @@ impl RunningBatch<'_> {
             changed: Condvar::new(),
         };
         let (keep_going, fail_on) = (self.args.batch.keep_going, &self.args.fail_on);
-        let ends_batch = |exit| {
-            let exit = after_fail_on(exit, fail_on);
-            exit == Exit::Interrupted || exit != Exit::Valid && !keep_going
-        };
+        let ends_batch = |exit| exit == Exit::Interrupted || exit != Exit::Valid && !keep_going;
         let series = self.series.clone();
         let (sender, results) = channel();
         let store = &self.cli.store;
@@ -142,6 +141,7 @@ impl RunningBatch<'_> {
                     interrupt_counter,
                     // Only the page of a campaign shows them, and they take time.
                     measures_partitions: self.is_continuable,
+                    fail_on,
                     ends_batch: &ends_batch,
                 };
                 scope.spawn(move || worker.work(&sender));
@@ -204,11 +204,12 @@ impl RunningBatch<'_> {
         }
         if let Some(line) = self.recorded.remove(&number) {
             let exit = self.adopt(line).merge(summary.exit);
-            let exit = self.count_if_failed(exit);
+            let exit = self.count_if_failed(exit, summary.is_missed);
             self.exit = Some(self.exit.map_or(exit, |worst| worst.merge(exit)));
             return Ok(exit);
         }
-        let settled = self.series.settle(number, &self.cli.store)?;
+        let mut settled = self.series.settle(number, &self.cli.store)?;
+        settled.shares_gates = summary.exit == Exit::Threshold;
         let position =
             BatchPosition { number: number + 1, of: self.series.count, failed: self.failed };
         let done = attempt(&self.cli.store, settled, Some(position))?;
@@ -222,7 +223,7 @@ impl RunningBatch<'_> {
             Exit::Interrupted => Exit::Interrupted,
             exit => exit.merge(summary.exit),
         };
-        let exit = self.count_if_failed(exit);
+        let exit = self.count_if_failed(exit, summary.is_missed);
         self.exit = Some(self.exit.map_or(exit, |worst| worst.merge(exit)));
         Ok(exit)
     }

@@ -14,6 +14,7 @@ pub(crate) struct BenchArgs {
 
 /// Benchmarks.
 #[derive(Debug, Subcommand)]
+#[expect(clippy::large_enum_variant, reason = "a process has one value of it")]
 pub(crate) enum BenchCommand {
     /// Check generated histories and measure time, memory and states.
     Check(BenchCheckArgs),
@@ -29,9 +30,15 @@ pub(crate) enum BenchCommand {
   tribunal bench check --suite million
   tribunal bench check --suite hard --twin
   tribunal bench check --suite growth --plot growth.svg
-  tribunal bench check --operations 1000000 --clients 100 --keys 1,10 --crashed 0,1 --stale")]
+  tribunal bench check --operations 1000000 --clients 100 --keys 1,10 --crashed 0,1 --stale
+  tribunal bench check --suite everyday --peer 'other-checker {}'
+  tribunal bench check --peer 'other-checker --file={}' --model register --repeat 200 logs/*.log
+  tribunal bench check --suite everyday --write histories")]
 pub(crate) struct BenchCheckArgs {
-    /// Set of histories: quick, million, hard or growth; the flags below change it
+    /// Histories to check with --peer [default: those of the suite]
+    #[arg(value_name = "FILE", requires = "peer", conflicts_with_all = GENERATING)]
+    pub files: Vec<PathBuf>,
+    /// Set of histories: quick, everyday, million, hard or growth; the flags below change it
     #[arg(long, value_enum, hide_possible_values = true, default_value_t)]
     pub suite: Suite,
     /// Operations in each history, comma-separated
@@ -70,13 +77,39 @@ pub(crate) struct BenchCheckArgs {
     /// Plot time against the number of operations into an SVG file
     #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
+    /// Time `tribunal check` and this command on the same files; {} stands for the file, and exit
+    /// code 0 means valid, 1 invalid
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = IN_PROCESS)]
+    pub peer: Option<String>,
+    /// Model that `tribunal check` uses for the files [default: inferred from the operations]
+    #[arg(long, value_name = "NAME", requires = "files")]
+    pub model: Option<String>,
+    /// Timed runs of each checker on each file, with --peer [default: 5]
+    #[arg(long, value_name = "N", requires = "peer")]
+    pub repeat: Option<u32>,
+    /// Largest memory of a checker's processes in MiB, with --peer [default: 4096]
+    #[arg(long, value_name = "MIB", requires = "peer")]
+    pub memory_limit: Option<u32>,
+    /// Only write the histories into this folder, as JSON lines
+    #[arg(long, value_name = "DIR", conflicts_with = "peer", conflicts_with_all = IN_PROCESS)]
+    pub write: Option<PathBuf>,
 }
+
+/// Flags that describe generated histories.
+const GENERATING: [&str; 9] =
+    ["suite", "operations", "clients", "keys", "functions", "values", "crashed", "stale", "seed"];
+
+/// Flags that apply only if the checker is measured without reading a file.
+const IN_PROCESS: [&str; 3] = ["reference", "threads", "plot"];
 
 /// Flags of the hidden `bench row`.
 #[derive(Debug, Args)]
 pub(crate) struct RowArgs {
     /// Row to measure, as JSON.
     pub row: String,
+    /// Write the history into this file instead of checking it.
+    #[arg(long, value_name = "FILE")]
+    pub write: Option<PathBuf>,
 }
 
 /// Sets of histories.
@@ -85,6 +118,8 @@ pub(crate) enum Suite {
     /// Some histories of each kind, in 15 seconds.
     #[default]
     Quick,
+    /// Short histories of few clients and few values.
+    Everyday,
     /// A million operations of 100 clients.
     Million,
     /// Repeated values and many clients.
@@ -103,4 +138,15 @@ pub(crate) enum FunctionSet {
     Cas,
     /// Puts, appends and gets.
     KvAppend,
+}
+
+impl FunctionSet {
+    /// Name as in `--functions`.
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            FunctionSet::Register => "register",
+            FunctionSet::Cas => "cas",
+            FunctionSet::KvAppend => "kv-append",
+        }
+    }
 }

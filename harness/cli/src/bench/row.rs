@@ -1,6 +1,7 @@
 //! Generates and checks one history in a separate process.
 
 use std::io::Read;
+use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
@@ -82,18 +83,24 @@ impl Measured {
     }
 }
 
+/// Command that generates a row in a separate process.
+///
+/// # Errors
+/// If this executable cannot be found.
+pub(super) fn command(row: &Row) -> Result<Command, Failure> {
+    let spec = serde_json::to_string(row).expect("invariant: a row is plain data");
+    let mut command = Command::new(super::this_program()?);
+    command.args(["bench", "row", &spec]).stdin(Stdio::null());
+    Ok(command)
+}
+
 /// Measures a row in a separate process.
 ///
 /// # Errors
 /// If the process cannot be started, or ends without a result.
 pub(crate) fn measure(row: &Row, limit: Duration) -> Result<Measured, Failure> {
     let broken = |what: String| Failure::new(Exit::Harness, what, "");
-    let program = std::env::current_exe()
-        .map_err(|error| broken(format!("cannot find this executable: {error}")))?;
-    let spec = serde_json::to_string(row).expect("invariant: a row is plain data");
-    let mut child = Command::new(program)
-        .args(["bench", "row", &spec])
-        .stdin(Stdio::null())
+    let mut child = command(row)?
         .stdout(Stdio::piped())
         .spawn()
         .map_err(|error| broken(format!("cannot start a process for a history: {error}")))?;
@@ -126,16 +133,20 @@ pub(crate) fn measure(row: &Row, limit: Duration) -> Result<Measured, Failure> {
     Ok(Measured { row: row.clone(), cost })
 }
 
-/// Generates and checks the row given as JSON, and prints the cost.
+/// Generates the row given as JSON. Writes it into the file, if one is given; otherwise checks it
+/// and prints the cost.
 ///
 /// # Errors
-/// If `spec` is not a valid row.
-pub(crate) fn run_row(spec: &str) -> Result<Exit, Failure> {
+/// If `spec` is not a valid row, or the file cannot be written.
+pub(crate) fn run_row(spec: &str, file: Option<&Path>) -> Result<Exit, Failure> {
     let unusable =
         |error: String| Failure::new(Exit::Usage, format!("not a valid row: {error}"), "");
     let row: Row = serde_json::from_str(spec).map_err(|error| unusable(error.to_string()))?;
     let generator = generator(&row);
     let history = generator.record(Seed(row.seed)).map_err(|error| unusable(error.to_string()))?;
+    if let Some(file) = file {
+        return super::files::store(&history, file).map(|()| Exit::Valid);
+    }
     let history_bytes = history.bytes() as u64;
     let record = Record { history, ..Record::default() };
     let pool = rayon::ThreadPoolBuilder::new().num_threads(row.threads.max(1)).build();

@@ -13,6 +13,7 @@ const OPERATIONS_MAX: u32 = 50_000_000;
 const CLIENTS_MAX: u32 = 10_000;
 /// Largest number of rows of a benchmark.
 const ROWS_MAX: usize = 10_000;
+const TOO_MANY: &str = "the flags select more than 10,000 histories; give fewer values";
 
 /// Values of each dimension; the rows are all their combinations.
 struct Dimensions {
@@ -32,9 +33,27 @@ struct Dimensions {
 /// # Errors
 /// If a number is out of range, or there are too many rows.
 pub(super) fn rows(args: &BenchCheckArgs) -> Result<Vec<Row>, Failure> {
-    let dimensions = dimensions(args);
-    let bad =
-        |what: &str| Err(Failure::new(Exit::Usage, what, "see `tribunal bench check --help`"));
+    let mut rows = Vec::new();
+    for part in parts(args.suite) {
+        for row in rows_of(&changed(part, args), args)? {
+            // The flags can make two parts of a suite equal.
+            if !rows.contains(&row) {
+                rows.push(row);
+            }
+        }
+    }
+    if rows.len() > ROWS_MAX {
+        return bad(TOO_MANY);
+    }
+    Ok(rows)
+}
+
+fn bad(what: &str) -> Result<Vec<Row>, Failure> {
+    Err(Failure::new(Exit::Usage, what, "see `tribunal bench check --help`"))
+}
+
+/// All combinations of the dimensions.
+fn rows_of(dimensions: &Dimensions, args: &BenchCheckArgs) -> Result<Vec<Row>, Failure> {
     if dimensions.operations.iter().any(|count| !(1..=OPERATIONS_MAX).contains(count)) {
         return bad("--operations is out of range; give 1 to 50,000,000");
     }
@@ -48,7 +67,7 @@ pub(super) fn rows(args: &BenchCheckArgs) -> Result<Vec<Row>, Failure> {
         return bad("--crashed is out of range; give 0 to 50 percent");
     }
     let mut rows = Vec::new();
-    for (functions, operations, clients) in cross(&dimensions) {
+    for (functions, operations, clients) in cross(dimensions) {
         for &keys in &dimensions.keys {
             for &values in &dimensions.values {
                 for &crashed in &dimensions.crashed {
@@ -75,7 +94,7 @@ pub(super) fn rows(args: &BenchCheckArgs) -> Result<Vec<Row>, Failure> {
         }
     }
     if rows.len() > ROWS_MAX {
-        return bad("the flags select more than 10,000 histories; give fewer values");
+        return bad(TOO_MANY);
     }
     Ok(rows)
 }
@@ -92,12 +111,13 @@ fn cross(dimensions: &Dimensions) -> Vec<(FunctionSet, u32, u32)> {
     all
 }
 
-/// Dimensions of the suite, with the changes of the flags.
-fn dimensions(args: &BenchCheckArgs) -> Dimensions {
+/// Dimensions of each part of a suite.
+fn parts(suite: Suite) -> Vec<Dimensions> {
     let every = vec![FunctionSet::Register, FunctionSet::Cas, FunctionSet::KvAppend];
     let both = vec![false, true];
     let unique = vec![0];
-    let suite = match args.suite {
+    let only = match suite {
+        Suite::Everyday => return everyday(),
         Suite::Quick => Dimensions {
             functions: every,
             operations: vec![1_000, 100_000],
@@ -135,6 +155,33 @@ fn dimensions(args: &BenchCheckArgs) -> Dimensions {
             stale: vec![false],
         },
     };
+    vec![only]
+}
+
+fn everyday() -> Vec<Dimensions> {
+    let registers = Dimensions {
+        functions: vec![FunctionSet::Register],
+        operations: vec![300, 1_000, 3_000, 10_000],
+        clients: vec![5],
+        keys: vec![1],
+        values: vec![5, 10, 20],
+        crashed: vec![0.0],
+        stale: vec![true],
+    };
+    let cas = Dimensions {
+        functions: vec![FunctionSet::Cas],
+        operations: vec![10_000],
+        clients: vec![5, 10],
+        keys: vec![10],
+        values: vec![0, 5],
+        crashed: vec![0.0],
+        stale: vec![false, true],
+    };
+    vec![registers, cas]
+}
+
+/// Dimensions of a suite's part, with the changes of the flags.
+fn changed(suite: Dimensions, args: &BenchCheckArgs) -> Dimensions {
     let or = |given: &[u32], suite: Vec<u32>| if given.is_empty() { suite } else { given.to_vec() };
     let given = |any: bool, yes: Vec<f64>, no: Vec<f64>| if any { yes } else { no };
     Dimensions {

@@ -2,7 +2,6 @@
 
 use tribunal_history::with_thousands;
 
-use super::args::FunctionSet;
 use super::row::{Measured, Row};
 
 /// Column titles.
@@ -45,11 +44,7 @@ pub(super) fn line(measured: &Measured, before: Option<&Measured>) -> String {
 
 /// Description of a history without its length.
 pub(super) fn label(row: &Row) -> String {
-    let kind = match row.functions {
-        FunctionSet::Register => "register",
-        FunctionSet::Cas => "cas",
-        FunctionSet::KvAppend => "kv-append",
-    };
+    let kind = row.functions.name();
     let mut parts = vec![format!("{kind} {}c {}k", row.clients, row.keys)];
     parts.extend(row.values.map(|count| format!("{count} values")));
     if row.crashed > 0 {
@@ -61,7 +56,8 @@ pub(super) fn label(row: &Row) -> String {
     parts.join(", ")
 }
 
-fn time(nanoseconds: u64) -> String {
+/// Duration in the unit that suits it.
+pub(super) fn time(nanoseconds: u64) -> String {
     match nanoseconds {
         0..1_000_000 => format!("{} µs", nanoseconds / 1_000),
         1_000_000..1_000_000_000 => format!("{:.1} ms", nanoseconds as f64 / 1e6),
@@ -69,12 +65,14 @@ fn time(nanoseconds: u64) -> String {
     }
 }
 
-fn bytes(bytes: u64) -> String {
+/// Size in megabytes, rounded up.
+pub(super) fn bytes(bytes: u64) -> String {
     format!("{} MB", bytes.div_ceil(1_000_000))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::super::args::FunctionSet;
     use super::super::row::Cost;
     use super::*;
 

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::args::FailOn;
+use crate::project::ProjectArgs;
 
 /// Flags of `campaign`.
 #[derive(Debug, Args)]
@@ -25,7 +26,8 @@ use crate::args::FailOn;
   nemeses = [\"none\", \"partition,kill\"]
   clusters = [\"sim\"]
 
-Other keys are named like the flags of `run`. See docs/ci.md."
+Other keys are named like the flags of `run`. Of tribunal.toml, only the thresholds apply.
+See docs/campaigns.md."
 )]
 pub(crate) struct CampaignArgs {
     /// TOML file with the combinations.
@@ -48,9 +50,15 @@ pub(crate) struct CampaignArgs {
         hide_possible_values = true
     )]
     pub fail_on: Vec<FailOn>,
+    /// Exit with 5 unless every run meets this limit, as 'p99 < 200ms'; can be repeated
+    #[arg(long, value_name = "LIMIT")]
+    pub threshold: Vec<String>,
     /// Open the page in the browser
     #[arg(long)]
     pub open: bool,
+    /// Flags for the project file, from which a campaign takes only thresholds.
+    #[command(flatten)]
+    pub project: ProjectArgs,
 }
 
 /// Flags of `merge`.

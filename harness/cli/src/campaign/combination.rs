@@ -9,11 +9,12 @@ use tribunal_history::{BugInfo, Digest, FaultFamily, Plan};
 use tribunal_nemesis::SupportedOn;
 use tribunal_systems::{SYSTEMS, System};
 
-use super::file::{CampaignFile, DIMENSIONS, Entry, rank};
+use super::file::{CampaignFile, DIMENSIONS, Entry, THRESHOLDS, rank};
 use crate::args::{Cli, Command, RunArgs};
 use crate::exit::{Exit, Failure};
 use crate::plan::{Settled, spec};
-use crate::{batch, clusters, list, output};
+use crate::threshold::{Threshold, overlaid};
+use crate::{batch, clusters, list, output, project};
 
 /// Largest number of combinations in a campaign.
 const COMBINATIONS_MAX: usize = 10_000;
@@ -40,6 +41,19 @@ pub(super) struct Combinations {
     pub(super) left_out: Vec<String>,
 }
 
+/// Settings of all combinations that are not from the campaign's file.
+#[derive(Debug, Default)]
+pub(super) struct Given {
+    /// Replaces the seed of the defaults.
+    pub(super) seed: Option<u64>,
+    /// Unless it is empty, replaces `--fail-on`.
+    pub(super) fail_on: Vec<String>,
+    /// Thresholds of the flags, which replace those of the file for the same figure.
+    pub(super) thresholds: Vec<Threshold>,
+    /// Thresholds of the project file, which those of the file replace.
+    pub(super) of_project: Vec<Threshold>,
+}
+
 /// Flags of a combination by their position in the command.
 type Draft = BTreeMap<usize, Vec<String>>;
 
@@ -48,7 +62,8 @@ impl Combination {
     pub(super) fn command(&self, campaign_folder: &Path) -> String {
         let words = self.words.iter().map(|word| output::quoted(word)).collect::<Vec<_>>();
         let store = output::quoted(&campaign_folder.join(&self.id).display().to_string());
-        format!("{} {} --store {store}", output::program(), words.join(" "))
+        let alone = if project::is_found() { " --no-project" } else { "" };
+        format!("{} {}{alone} --store {store}", output::program(), words.join(" "))
     }
 
     /// Parses the command of the combination.
@@ -85,16 +100,12 @@ impl CampaignFile {
         !has_seed(&self.defaults) && !self.matrix.iter().all(has_seed)
     }
 
-    /// All combinations in the order of the file. `seed` replaces the seed of the defaults. Unless
-    /// `fail_on` is empty, it replaces `--fail-on` of all combinations.
+    /// All combinations in the order of the file.
     ///
     /// # Errors
     /// If no combination of a matrix can run, or there are too many.
-    pub(super) fn combinations(
-        &self,
-        seed: Option<u64>,
-        fail_on: &[String],
-    ) -> Result<Combinations, Failure> {
+    pub(super) fn combinations(&self, given: &Given) -> Result<Combinations, Failure> {
+        let Given { seed, fail_on, .. } = given;
         let mut found = Combinations::default();
         let mut seen = BTreeSet::new();
         for entry in &self.matrix {
@@ -107,6 +118,7 @@ impl CampaignFile {
                     let words = vec!["--fail-on".into(), fail_on.join(",")];
                     draft.insert(rank("fail-on"), words);
                 }
+                draft.insert(rank(THRESHOLDS), self.threshold_flags(entry, given));
                 let words = words(&draft);
                 match check(&words) {
                     Ok(settled) => {
@@ -138,6 +150,21 @@ impl CampaignFile {
         }
         distinguish(&mut found.all);
         Ok(found)
+    }
+
+    /// Flags for the thresholds of a matrix. One with bugs has only its own and those of the flags.
+    fn threshold_flags(&self, entry: &Entry, given: &Given) -> Vec<String> {
+        let (of_project, defaults) = match entry.bugs {
+            Some(_) => (&[][..], None),
+            None => (given.of_project.as_slice(), self.defaults.thresholds.as_ref()),
+        };
+        let of_files = match entry.thresholds.as_ref().or(defaults) {
+            Some(own) if own.is_empty() => Vec::new(),
+            Some(own) => overlaid(of_project, own),
+            None => of_project.to_vec(),
+        };
+        let all = overlaid(&of_files, &given.thresholds);
+        all.iter().flat_map(|it| ["--threshold".to_owned(), it.to_string()]).collect()
     }
 
     /// Line of the setting that an error is about; otherwise that of the matrix.
@@ -176,8 +203,9 @@ impl CampaignFile {
             draft.entry(rank("runs")).or_insert_with(|| vec!["--runs".into(), "1".into()]);
             let is_simulated = draft.get(&rank("cluster")).is_some_and(|it| it[1] == clusters::SIM);
             if !is_simulated {
-                // `--jobs` works only for simulations.
+                // These work only for simulations.
                 draft.remove(&rank("jobs"));
+                draft.remove(&rank("shrink"));
             }
         }
         Ok(drafts)
@@ -320,8 +348,12 @@ mod tests {
     use super::*;
     use crate::campaign::file::parsed;
 
+    fn with_seed() -> Given {
+        Given { seed: Some(7), ..Given::default() }
+    }
+
     fn found(text: &str) -> Combinations {
-        parsed(text).unwrap().combinations(Some(7), &[]).unwrap()
+        parsed(text).unwrap().combinations(&with_seed()).unwrap()
     }
 
     #[test]
@@ -358,7 +390,7 @@ mod tests {
 
     #[test]
     fn a_matrix_without_a_valid_combination_is_refused() {
-        let refused = |text: &str| parsed(text).unwrap().combinations(Some(7), &[]).unwrap_err();
+        let refused = |text: &str| parsed(text).unwrap().combinations(&with_seed()).unwrap_err();
         let failure = refused("[defaults]\ntime-limit = \"10x\"\n[[matrix]]\nclusters = [\"sim\"]");
         assert!(failure.message.starts_with("a.toml:2: --time-limit:"), "{}", failure.message);
         let failure = refused("[[matrix]]\nsystems = [\"memory\"]\nclusters = [\"sim\"]");

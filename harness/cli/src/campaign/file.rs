@@ -13,6 +13,7 @@ use tribunal_workloads::WORKLOADS;
 
 use crate::exit::{Exit, Failure};
 use crate::plan::spec;
+use crate::threshold::Threshold;
 use crate::{clusters, input, suggest};
 
 /// Largest size of a campaign file in bytes.
@@ -58,6 +59,7 @@ const SETTINGS: &[(&str, ValueKind)] = &[
     ("keep-all", ValueKind::Switch),
     ("keep-failures", ValueKind::Number),
     ("fail-on", ValueKind::List),
+    ("shrink", ValueKind::Switch),
 ];
 
 /// Keys that list the dimensions of the matrix, and the flag of `run` for each.
@@ -70,6 +72,9 @@ pub(super) const DIMENSIONS: [(&str, &str); 4] = [
 
 /// Key that lists planted bugs.
 const BUGS: &str = "bugs";
+
+/// Key that lists thresholds. Their flags come last in the printed command.
+pub(super) const THRESHOLDS: &str = "thresholds";
 
 /// Value that selects all known names.
 const ALL: &str = "all";
@@ -91,6 +96,8 @@ pub(super) struct Entry {
     pub(super) dimensions: BTreeMap<&'static str, Vec<String>>,
     /// Names of planted bugs; `None` if the table lists none.
     pub(super) bugs: Option<Vec<String>>,
+    /// Thresholds; `None` if the table lists none.
+    pub(super) thresholds: Option<Vec<Threshold>>,
     /// Settings by key.
     pub(super) settings: BTreeMap<&'static str, Flags>,
 }
@@ -130,7 +137,7 @@ impl CampaignFile {
         let source = Source { path, text };
         let table = DeTable::parse(text).map_err(|error| {
             let span = error.span().unwrap_or(0..0);
-            source.failure(&span, error.message(), "write the file in TOML; see docs/ci.md")
+            source.failure(&span, error.message(), "write the file in TOML; see docs/campaigns.md")
         })?;
         let table = table.get_ref();
         source.require_known(table, &["name", "defaults", "matrix"])?;
@@ -218,6 +225,7 @@ impl Source<'_> {
         let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect();
         known.extend(is_matrix.then_some(BUGS));
         known.extend(SETTINGS.iter().map(|(key, _)| *key));
+        known.push(THRESHOLDS);
         self.require_known(table, &known)?;
         let mut entry = Entry { line: self.line(&value.span()), ..Entry::default() };
         for (key, _) in DIMENSIONS {
@@ -226,6 +234,7 @@ impl Source<'_> {
             }
         }
         entry.bugs = table.get(BUGS).map(|value| self.names(value, BUGS)).transpose()?;
+        entry.thresholds = table.get(THRESHOLDS).map(|it| self.thresholds(it)).transpose()?;
         for (key, kind) in SETTINGS {
             if let Some(value) = table.get(*key) {
                 let words = self.words(value, key, *kind)?;
@@ -233,6 +242,15 @@ impl Source<'_> {
             }
         }
         Ok(entry)
+    }
+
+    fn thresholds(&self, value: &Value<'_>) -> Result<Vec<Threshold>, Failure> {
+        let expected = || self.wrong_kind(value, THRESHOLDS, "a list such as [\"p99 < 200ms\"]");
+        let threshold = |it: &Value<'_>| {
+            let parsed = Threshold::parse(it.get_ref().as_str().ok_or_else(expected)?);
+            parsed.map_err(|failure| self.with_position(&it.span(), &failure))
+        };
+        value.get_ref().as_array().ok_or_else(expected)?.iter().map(threshold).collect()
     }
 
     /// Names that a key lists. An error gives the line of the unknown name.

@@ -9,8 +9,9 @@ use tribunal_reports::{Batch, Gap, Part, Style, batch_markdown, batch_table};
 use super::combination::Combination;
 use super::record::{StoredResult, write};
 use crate::args::{Cli, Format};
-use crate::batch::folder;
+use crate::batch::{checkpoint, folder};
 use crate::exit::{Exit, Failure};
+use crate::index::relative_path;
 use crate::output;
 
 /// Content of `campaign.json`, which `--format json` also prints.
@@ -129,12 +130,22 @@ impl Outcome<'_> {
             .filter_map(|(_, campaign_folder, result)| Some((campaign_folder, result.as_ref()?)));
         let worst = results.find(|(_, result)| exit != Exit::Valid && result.exit == exit.code());
         let Some((_, result)) = worst else { return };
-        if let Some(run) = result.runs.iter().find(|run| run.exit == exit.code()) {
+        let is_cause = |run: &&RunLine| {
+            run.exit == exit.code() || exit == Exit::Threshold && !run.missed_thresholds.is_empty()
+        };
+        if let Some(run) = result.runs.iter().find(is_cause) {
             output::line(format!("  repeat   {}", run.repeat));
         }
         if let Some(next) = &result.next {
             output::line(format!("  next     {next}"));
         }
+    }
+
+    /// Path from the outputs to the page of the batch in a combination's store, if it has one.
+    fn page_of(&self, store: &Path) -> Result<Option<String>, Failure> {
+        let page = checkpoint::begun(store).map(|id| format!("batches/{id}/index.html"));
+        let Some(page) = page.filter(|page| store.join(page).is_file()) else { return Ok(None) };
+        Ok(Some(relative_path(&self.output, store)?.join(page).to_string_lossy().into_owned()))
     }
 
     /// All runs together, with a part for each combination.
@@ -152,7 +163,8 @@ impl Outcome<'_> {
                     Batch { gap: Some(gap), ..Batch::default() }
                 }
             };
-            all.parts.push(Part::of(name, &batch));
+            let (command, page) = (combination.command(campaign_folder), self.page_of(&store)?);
+            all.parts.push(Part::of(name, &batch).with_source(&command, page));
             took = match batch.passed.runs {
                 0 => batch.runs.iter().fold(took, |took, run| took + run.line.duration),
                 _ => took + batch.passed.took,

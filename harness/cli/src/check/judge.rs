@@ -17,6 +17,7 @@ use super::transactions::{isolation_model, with_unique_writes};
 use super::verdict::conclude;
 use super::warnings::Warnings;
 use crate::args::Cli;
+use crate::causes::record_of_key;
 use crate::clusters::report_delay;
 use crate::exit::{Exit, Failure};
 use crate::failure_detectors::detector_checker;
@@ -211,7 +212,7 @@ impl Judge<'_> {
         if !is_violated || !subject.is_foreign || self.flags.has_initial() {
             return found;
         }
-        let Some(doubt) = doubt_of_start(named, subject, budget) else { return found };
+        let Some(doubt) = doubt_of_start(named, subject, &found, budget) else { return found };
         let doubted = |finding: Finding| match finding.verdict {
             Verdict::Invalid => Finding {
                 verdict: Verdict::Unknown,
@@ -228,13 +229,25 @@ impl Judge<'_> {
 
 /// Initial values that would make the history legal, with advice for `--initial`. `None` if no
 /// initial values would.
-fn doubt_of_start(named: &Named, subject: &Subject, budget: &Budget<'_>) -> Option<String> {
+fn doubt_of_start(
+    named: &Named,
+    subject: &Subject,
+    found: &[Finding],
+    budget: &Budget<'_>,
+) -> Option<String> {
     if let Some(start) = named.other_start(&subject.record, budget) {
         let start = initial_argument(&start);
         return Some(format!(
             "legal if every key began with {start}: give `--initial {start}`, or `--initial nil` if \
              not"
         ));
+    }
+    let events = subject.record.history.events();
+    // With one key, its own value is that of every key.
+    events.windows(2).find(|pair| pair[0].key != pair[1].key)?;
+    // If no value helps the key of the counterexample, the other keys need not be searched again.
+    if let Some(key) = found.iter().find_map(|it| record_of_key(it, &subject.record.history)) {
+        named.other_start(&key, budget)?;
     }
     let starts = named.own_starts(&subject.record, budget)?;
     let shown = starts.iter().take(STARTS_SHOWN_MAX);

@@ -297,6 +297,8 @@ pub(super) fn bare_trial(name: &str) -> Trial {
         exits: Vec::new(),
         findings: Vec::new(),
         expected: Vec::new(),
+        thresholds: Vec::new(),
+        removals: Vec::new(),
         verdict: Verdict::Unknown,
         harness_error: None,
         logs: Vec::new(),

@@ -1,9 +1,7 @@
 //! Estimates a failure rate from a few runs.
 
 use serde::Serialize;
-
-/// The 97.5th percentile of the normal distribution, for a two-sided 95 % interval.
-const Z: f64 = 1.959_963_984_540_054;
+use tribunal_reports::{rate_interval, rate_words};
 
 /// Number of events in a number of runs, with the 95 % confidence interval of the true rate.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -19,45 +17,18 @@ pub(super) struct Rate {
 }
 
 impl Rate {
-    /// Computes the score interval of Wilson (1927). Unlike the normal approximation, it is valid
-    /// for few runs and for rates of 0 and 1. `count` is at most `of`. Without runs the interval is
-    /// 0 to 1.
+    /// Rate with the interval of [`rate_interval`]. `count` is at most `of`.
     pub(super) fn of(count: u64, of: u64) -> Rate {
-        if of == 0 {
-            return Rate { count, of, from: 0.0, to: 1.0 };
-        }
-        let (n, p) = (of as f64, count as f64 / of as f64);
-        let square = Z * Z;
-        let centre = p + square / (2.0 * n);
-        let spread = Z * (p * (1.0 - p) / n + square / (4.0 * n * n)).sqrt();
-        let scale = 1.0 + square / n;
-        // For a rate of 0 or 1, one end of the interval is exactly 0 or 1. Set it directly to avoid
-        // rounding errors.
-        let from = if count == 0 { 0.0 } else { ((centre - spread) / scale).max(0.0) };
-        let to = if count == of { 1.0 } else { ((centre + spread) / scale).min(1.0) };
+        let (from, to) = rate_interval(count, of);
         Rate { count, of, from, to }
     }
 
     /// Formats the rate as `7 of 20 runs: 35 % (95 %: 18 to 57 %)`.
     pub(super) fn describe(&self) -> String {
-        let Rate { count, of, from, to } = self;
-        let noun = if *of == 1 { "run" } else { "runs" };
-        let share = match of {
-            0 => return "0 of 0 runs: no rate".to_owned(),
-            of => percent(*count as f64 / *of as f64),
-        };
-        format!(
-            "{count} of {of} {noun}: {share} % (95 %: {} to {} %)",
-            percent(*from),
-            percent(*to)
-        )
+        let Rate { count, of, .. } = *self;
+        let noun = if of == 1 { "run" } else { "runs" };
+        format!("{count} of {of} {noun}: {}", rate_words(count, of))
     }
-}
-
-fn percent(share: f64) -> String {
-    let percent = share * 100.0;
-    let is_fine = percent > 0.0 && percent < 9.95 || percent > 90.05 && percent < 100.0;
-    if is_fine { format!("{percent:.1}") } else { format!("{percent:.0}") }
 }
 
 #[cfg(test)]

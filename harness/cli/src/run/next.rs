@@ -43,6 +43,9 @@ pub(crate) fn next_step(trial: &Trial, name: &str, store: &Path) -> String {
         (Verdict::Valid, _) if is_simulated(trial) && !trial.expected.is_empty() => {
             command(if trial.plan.script.is_some() { "replay" } else { "shrink" }, "")
         }
+        (Verdict::Valid, _) if trial.thresholds.iter().any(|it| it.passed == Some(false)) => {
+            command("report", " --open")
+        }
         (Verdict::Valid, _) => command("check", ""),
     }
 }

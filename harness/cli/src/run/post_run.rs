@@ -2,7 +2,6 @@
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
@@ -15,13 +14,12 @@ use tribunal_history::{
     At, Cost, FaultFamily, FaultProfile, Finding, Nanos, Phase, PlannedFault, Record, RunState,
     Trial, Verdict,
 };
-use tribunal_reports::{Style, junit, render_html, summary_markdown, terminal};
+use tribunal_reports::{junit, summary_markdown};
 use tribunal_systems::RIGHTS;
 use tribunal_workloads::Workload;
 
 use super::FinishedRun;
 use super::message_diagram::routed_messages;
-use super::next::next_step;
 use crate::args::{Cli, Format};
 use crate::clusters::report_delay;
 use crate::exit::{Exit, Failure};
@@ -46,7 +44,8 @@ pub(super) fn conclude(
     interrupts: &AtomicU32,
 ) -> FinishedRun {
     run_output.record.log_matches = log_matches(folder, trial.fatal_texts.as_deref());
-    let (trial, mut record) = judged(trial, workload, run_output, interrupts);
+    let (mut trial, mut record) = judged(trial, workload, run_output, interrupts);
+    crate::causes::note_applied_twice(&mut trial, &record, workload);
     record.messages = routed_messages(folder, (&trial, &record));
     save(trial, record, folder)
 }
@@ -199,10 +198,11 @@ fn checker_defect<'a>(
     })
 }
 
-/// Writes the remaining files of a checked run, and renders the report.
-pub(super) fn save(trial: Trial, record: Record, folder: &RunFolder) -> FinishedRun {
+/// Measures the thresholds of a checked run, writes its remaining files, and renders the report.
+pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> FinishedRun {
+    crate::threshold::measure(&mut trial, &record);
     let name = report_name(&trial);
-    let page = render_html(&trial, &record);
+    let page = crate::report::page(folder, &trial, &record);
     let summary = summary_markdown(&trial, &record);
     // Write the verdict first. If the disk is full, the page can be rendered later from the other
     // files.
@@ -312,7 +312,7 @@ pub(super) fn panicked(
 pub(super) fn show(cli: &Cli, done: &FinishedRun, open: bool) -> Exit {
     match cli.format {
         Format::Json => output::json(&done.trial),
-        Format::Text => print(done, &cli.store),
+        Format::Text => super::ending::print(cli, done),
     }
     if open {
         output::open(&done.report);
@@ -329,17 +329,6 @@ pub(super) fn show(cli: &Cli, done: &FinishedRun, open: bool) -> Exit {
     done.exit()
 }
 
-/// Prints the result of a run, the URL of its report, and the suggested next command.
-fn print(done: &FinishedRun, store: &Path) {
-    let style = Style { color: output::coloured() };
-    output::line(terminal(&done.trial, &done.record, style).trim_end());
-    output::line("");
-    if done.unsaved.is_none() {
-        output::line(format!("  report   {}", output::file_url(&done.report)));
-    }
-    output::line(format!("  next     {}", next_step(&done.trial, "latest", store)));
-}
-
 /// Description of a planned fault.
 pub(super) fn planned_words(fault: &PlannedFault) -> String {
     let at = match fault.at {
@@ -353,6 +342,8 @@ pub(super) fn planned_words(fault: &PlannedFault) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
     use crate::args::RunArgs;
     use crate::plan::settle;

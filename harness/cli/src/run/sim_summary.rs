@@ -15,6 +15,7 @@ use super::{FinishedRun, post_run, run_options, trial};
 use crate::exit::Exit;
 use crate::plan::Settled;
 use crate::sim::{self, SimDetails};
+use crate::threshold;
 
 /// Summary of a simulation.
 #[derive(Clone, Debug)]
@@ -23,6 +24,8 @@ pub(crate) struct SimSummary {
     pub seed: Seed,
     /// Exit for the run, ignoring failed gates that only one run of a batch must pass.
     pub exit: Exit,
+    /// Whether the run missed a threshold, which a more severe exit hides.
+    pub is_missed: bool,
     /// Whether an interrupt cut the run short. A repetition then differs.
     pub is_cut: bool,
     /// Verdict; `None` if tribunal panicked.
@@ -58,6 +61,7 @@ pub(crate) fn sim_summary(
     summary.unwrap_or_else(|_| SimSummary {
         seed: settled.plan.seed,
         exit: Exit::Bug,
+        is_missed: false,
         is_cut: false,
         verdict: None,
         shared_gates: Vec::new(),
@@ -76,7 +80,8 @@ fn summarize(settled: &Settled, measures_partitions: bool, interrupts: &AtomicU3
     let begun = trial::begun(String::new(), "", settled, "".as_ref());
     let (run_output, details) =
         sim::simulate_in_memory(settled, run_options(settled, true), None, interrupts);
-    let (trial, record) = post_run::judged(begun, settled.workload, run_output, interrupts);
+    let (mut trial, record) = post_run::judged(begun, settled.workload, run_output, interrupts);
+    threshold::measure(&mut trial, &record);
     let is_end = |kind| matches!(kind, EventKind::Ok | EventKind::Fail | EventKind::Info);
     let events = record.history.events();
     let agreed =
@@ -90,6 +95,7 @@ fn summarize(settled: &Settled, measures_partitions: bool, interrupts: &AtomicU3
         },
         seed: settled.plan.seed,
         exit: exit_without_shared_gates(&trial),
+        is_missed: threshold::is_missed(&trial),
         is_cut: trial.state == RunState::Interrupted,
         verdict: Some(trial.verdict),
         expected: expected_failure_kinds(&trial).into_iter().collect(),
@@ -243,16 +249,33 @@ pub(crate) fn examine(settled: &Settled, interrupts: &AtomicU32) -> Examined {
 
 /// Exit for a run, ignoring failed gates that only one run of a batch must pass.
 fn exit_without_shared_gates(trial: &Trial) -> Exit {
-    let exit = Exit::of_trial(trial);
+    match lacks_only_shared_gates(trial) {
+        true if threshold::is_missed(trial) => Exit::Threshold,
+        true => Exit::Valid,
+        false => Exit::of_trial(trial),
+    }
+}
+
+/// Whether a run is *unknown* only because of gates that one run of a batch must pass.
+fn lacks_only_shared_gates(trial: &Trial) -> bool {
     let judged = trial.findings.iter().all(|finding| finding.verdict == Verdict::Valid);
     let only_shared_failed =
         trial.gates.iter().filter(|gate| gate.passed == Some(false)).all(|it| it.shared);
     let is_whole = trial.state == RunState::Finished && !trial.findings.is_empty();
-    if exit == Exit::Unknown && is_whole && judged && only_shared_failed {
-        Exit::Valid
-    } else {
-        exit
+    Exit::of_trial(trial) == Exit::Unknown && is_whole && judged && only_shared_failed
+}
+
+/// Gives a run the verdict that it has in its batch, which judges the shared gates of all runs
+/// together. Otherwise a valid run would become *unknown* when it is stored for a missed threshold.
+pub(super) fn excuse_shared_gates(trial: &mut Trial) {
+    if !lacks_only_shared_gates(trial) {
+        return;
     }
+    for gate in trial.gates.iter_mut().filter(|gate| gate.passed == Some(false)) {
+        gate.passed = None;
+        gate.figure.push_str("; judged for the whole batch");
+    }
+    trial.verdict = Verdict::Valid;
 }
 
 #[cfg(test)]
@@ -287,6 +310,7 @@ mod tests {
             is_cut: false,
             seed: Seed(3),
             exit: Exit::Invalid,
+            is_missed: false,
             verdict,
             shared_gates: Vec::new(),
             expected: BTreeSet::new(),

@@ -25,7 +25,7 @@ fn began(phases: &[PhaseSpan], phase: Phase) -> Option<Nanos> {
 /// Plan that repeats a run explicitly. It contains all invoked operations, including those of
 /// recovery and the final reads, and the actual targets, start times and heal times of all faults.
 /// It ends when the run ended. `None` if the load never started.
-pub(super) fn record_plan(plan: &Plan, record: &Record, phases: &[PhaseSpan]) -> Option<Plan> {
+pub(crate) fn record_plan(plan: &Plan, record: &Record, phases: &[PhaseSpan]) -> Option<Plan> {
     let load = began(phases, Phase::Load)?;
     let healed = began(phases, Phase::Heal).unwrap_or(Nanos::MAX);
     let ended = phases.last()?.ended?;
@@ -73,7 +73,7 @@ pub(super) fn length(plan: &Plan) -> Nanos {
 }
 
 /// The plan without the operations and faults that start after `end`. Faults end with the load.
-pub(super) fn until(plan: &Plan, end: Nanos) -> Plan {
+pub(crate) fn until(plan: &Plan, end: Nanos) -> Plan {
     let end = end.max(LOAD_MIN);
     let mut plan = Plan { time_limit: end, ..plan.clone() };
     if let Some(script) = &mut plan.script {

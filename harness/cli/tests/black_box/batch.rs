@@ -73,12 +73,12 @@ fn a_passed_run_leaves_a_log_line_and_no_folder() {
         assert!(batch.join(file).is_file(), "{file}");
     }
     tribunal.call(&["show"]).exits(64).prints("tribunal list runs");
-    tribunal.call(&["list", "runs"]).exits(0).prints("register × none, no folder");
+    tribunal.call(&["list", "runs"]).exits(0).prints("register").prints("no folder");
     // A manipulated line must not send control sequences to the terminal.
     let log = tribunal.store().join("runs.jsonl");
     let text = std::fs::read_to_string(&log).expect("a log");
     std::fs::write(&log, text.replace("\"register\"", r#""\u001b[31m\u202e""#)).expect("ours");
-    let listed = tribunal.call(&["list", "runs"]).exits(0).prints(r"\u{1b}[31m\u{202e} × none");
+    let listed = tribunal.call(&["list", "runs"]).exits(0).prints(r"\u{1b}[31m\u{202e}  none");
     assert!(!listed.stdout.contains(['\u{1b}', '\u{202e}']), "{}", listed.stdout);
     let both = ["--runs", "2", "--keep-all", "--keep-failures", "1"];
     tribunal.call(&[QUICK, &both].concat()).exits(64).prints("cannot be used with");

@@ -70,6 +70,11 @@ fn a_campaign_has_one_result_for_all_combinations() {
         std::fs::read_to_string(campaign_folder.join("result").join(name)).expect(name)
     };
     assert!(text("index.html").contains(rows[1]) && text("summary.md").contains("single: queue"));
+    let page = text("index.html");
+    assert_eq!(page.matches("class=\"tile is-valid\"").count(), 3);
+    let before = page.split("\">page of this batch").next().expect("a page");
+    let link = before.rsplit('"').next().expect("a link");
+    assert!(campaign_folder.join("result").join(link).is_file(), "{link}");
     let report = Report::deserialize_from_str(&text("junit.xml")).expect("well-formed JUnit");
     assert_eq!((report.failures, report.errors), (0, 0));
     assert!(report.tests >= 3, "a test case for each combination");

@@ -47,7 +47,7 @@ fn a_run_in_containers_is_valid_and_removes_them() {
     }
     let tribunal = Tribunal::new();
     let run = ["run", "--cluster", "docker", "--nodes", "3", "--seed", "5", "--time-limit", "24s"];
-    let run = [&run[..], &["--nemesis", "partition,packet,pause"]].concat();
+    let run = [&run[..], &["--nemesis", "partition,packet,pause", "-v"]].concat();
     tribunal.call(&run).exits(0).prints("VALID").prints("partition faults installed \u{2713}");
     assert_eq!(remaining(&tribunal), [""; 0]);
     let faults = std::fs::read_to_string(tribunal.store().join("latest/faults.jsonl")).unwrap();

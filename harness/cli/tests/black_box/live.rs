@@ -49,7 +49,8 @@ fn wait_for_load(tribunal: &Tribunal, events: usize) {
 fn a_correct_cluster_is_valid_and_leaves_nothing_running() {
     let _alone = alone();
     let tribunal = Tribunal::new();
-    tribunal.call(SHORT_RAFT).exits(0).prints("VALID").prints("kill faults installed");
+    let verbose = [SHORT_RAFT, &["-v"]].concat();
+    tribunal.call(&verbose).exits(0).prints("VALID").prints("kill faults installed");
     assert_eq!(nodes_of(&tribunal.store()), NO_NODES);
     let folder = latest(&tribunal);
     for file in ["run.json", "plan.json", "schedule.json", "history.jsonl", "faults.jsonl"] {
@@ -111,7 +112,7 @@ fn a_killed_run_leaves_its_history_but_no_nodes() {
     wait_until("the nodes are gone", || nodes_of(&tribunal.store()).is_empty());
     tribunal.call(&["clean"]).exits(0);
     tribunal.call(&["check", "latest"]).exits(2).prints("the run was killed");
-    tribunal.call(&["list", "runs"]).exits(0).prints("running or killed");
+    tribunal.call(&["list", "runs"]).exits(0).prints("KILLED");
     tribunal.call(&["report", "latest"]).exits(0);
 }
 
@@ -222,7 +223,7 @@ fn processes_support_packet_delay_but_not_loss() {
     let _alone = alone();
     let tribunal = Tribunal::new();
     let run = |nemesis| {
-        tribunal.call(&["run", "--nemesis", nemesis, "--time-limit", "6s", "--seed", "1"])
+        tribunal.call(&["run", "--nemesis", nemesis, "--time-limit", "6s", "--seed", "1", "-v"])
     };
     run("packet").exits(0).prints("VALID").prints("packet faults installed").prints("under packet");
     let faults = std::fs::read_to_string(latest(&tribunal).join("faults.jsonl")).expect("faults");
@@ -233,4 +234,27 @@ fn processes_support_packet_delay_but_not_loss() {
     assert_eq!(refused.stderr.matches("--cluster docker").count(), 1, "{}", refused.stderr);
     assert_eq!(refused.stderr.matches("error:").count(), 1, "{}", refused.stderr);
     tribunal.call(&["list", "nemeses"]).exits(0).prints("packet:bandwidth");
+}
+
+#[test]
+fn the_load_begins_when_the_cluster_serves() {
+    let _alone = alone();
+    let tribunal = Tribunal::new();
+    for system in ["raft", "multi-raft"] {
+        let run = ["run", "--system", system, "--nemesis", "none", "--time-limit", "1s", "-v"];
+        tribunal.call(&run).exits(0).prints("served before the load");
+        let history = std::fs::read_to_string(latest(&tribunal).join("history.jsonl"));
+        let history = history.expect("a history");
+        let early: Vec<_> = history.lines().take(40).collect();
+        assert!(early.iter().all(|line| !line.contains("no-leader")), "{early:#?}");
+        assert!(!history.contains("\"key\":-1"), "probes are not recorded");
+    }
+}
+
+#[test]
+fn a_run_says_early_what_it_knows() {
+    let _alone = alone();
+    let tribunal = Tribunal::new();
+    let ended = tribunal.call(&["run", "--system", "memory", "--time-limit", "3s"]).exits(0);
+    assert!(ended.stderr.contains("so far      no violation found in "), "{}", ended.stderr);
 }

@@ -51,7 +51,7 @@ fn transactions_are_judged_at_the_chosen_level() {
     let calm = ["--nemesis", "none"];
     run(&tribunal, "", "txn-list-append", &calm).exits(0).prints("VALID");
     run(&tribunal, "alone", "txn-rw-register", &calm).exits(1).prints("does not hold");
-    let weaker = [&calm[..], &["--option", "consistency-model=read-committed"]].concat();
+    let weaker = [&calm[..], &["--option", "consistency-model=read-committed", "-v"]].concat();
     run(&tribunal, "alone", "txn-rw-register", &weaker).exits(0).prints("read-committed");
 }
 

@@ -2,8 +2,10 @@
 
 mod as_printed;
 mod batch;
+mod bench_peer;
 mod campaign;
 mod cap;
+mod causes;
 mod check;
 mod docker;
 #[path = "../ended/mod.rs"]
@@ -11,15 +13,19 @@ mod ended;
 mod explore;
 mod github;
 mod lenient;
+mod list_runs;
 mod live;
 mod maelstrom;
+mod manual;
 mod members;
 mod models;
 mod own_system;
+mod project_file;
 mod prune;
 mod recheck;
 mod redis_cluster;
 mod replay;
+mod serve;
 mod services;
 mod shrink;
 mod sim;

@@ -67,7 +67,7 @@ fn a_killed_server_restarts_with_its_data() {
     }
     let tribunal = Tribunal::new();
     let folder = new_system(&tribunal);
-    run(&tribunal, &folder, &["--nemesis", "kill,pause", "--fail-on", "invalid,harness"])
+    run(&tribunal, &folder, &["--nemesis", "kill,pause", "--fail-on", "invalid,harness", "-v"])
         .exits(0)
         .prints("kill faults installed ✓");
 }

@@ -198,3 +198,11 @@ fn simulator_options_are_refused_on_other_clusters() {
     tribunal.call(&with(&["--option", "transport=pigeon"])).exits(64).prints("stream or datagram");
     tribunal.call(&["run", "--system", "memory", "--cluster", "sim"]).exits(64);
 }
+
+/// This seed draws a slow network and one vote for each message.
+#[test]
+fn multi_paxos_elects_a_leader_with_promises_in_many_parts() {
+    let flags = "run --cluster sim --system multi-paxos --swarm --seed 43 --time-limit 10s";
+    let flags = format!("{flags} --fail-on invalid,harness");
+    Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>()).exits(0);
+}

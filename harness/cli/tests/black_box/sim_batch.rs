@@ -157,3 +157,20 @@ fn a_shrunk_failure_is_a_run_that_can_be_repeated() {
     passed.call(&with(&["--seed", "1", "--nemesis", "kill"])).exits(0);
     passed.call(&["shrink"]).exits(64).prints("does not fail");
 }
+
+#[test]
+fn a_batch_with_shrink_shows_a_shrunk_example() {
+    let tribunal = Tribunal::new();
+    let run = "run --cluster sim --system single --bug session.none --workload kv-append \
+               --nemesis lose-reply --time-limit 3s --seed 1 --runs 4 --keep-going --shrink";
+    let ended = tribunal.call(&run.split(' ').collect::<Vec<_>>()).exits(1);
+    let ended = ended.prints("of 4 runs found a violation").prints("shrunk to ").prints(" replay ");
+    let page = ended.stdout.lines().find_map(|line| line.strip_prefix("  page     file://"));
+    let page = std::path::Path::new(page.expect("a page"));
+    let text = std::fs::read_to_string(page).expect("a page");
+    let (_, example) = text.split_once("Shrunk to ").expect("a shrunk example");
+    let link = example.split('"').nth(1).expect("a link");
+    assert!(page.with_file_name(link).is_file(), "{link}");
+    tribunal.call(&["index"]).exits(0).prints("of 4 runs found a violation").prints("shrunk to ");
+    tribunal.call(&["run", "--runs", "2", "--shrink"]).exits(64).prints("only for simulations");
+}

@@ -178,3 +178,13 @@ fn a_dry_run_only_prints_the_plan() {
     assert_eq!(a.stdout, b.stdout, "equal seeds give equal plans");
     assert!(!tribunal.store().join("runs").exists());
 }
+
+#[test]
+fn serve_refuses_invalid_ports_addresses_and_stores() {
+    let tribunal = Tribunal::new();
+    for bad in [["--port", "65536"], ["--port", "-1"], ["--host", "localhost"]] {
+        tribunal.call(&["serve", bad[0], bad[1]]).exits(64).prints(bad[0]);
+    }
+    tribunal.file("store", "not a folder");
+    tribunal.call(&["serve", "--port", "0"]).exits(69).prints("choose the folder with --store");
+}

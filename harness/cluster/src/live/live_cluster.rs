@@ -368,6 +368,11 @@ impl<H: Host> Cluster for LiveCluster<H> {
             .unwrap_or_else(|| SocketAddr::from((Ipv4Addr::LOCALHOST, 0)))
     }
 
+    fn has_role_source(&self) -> bool {
+        let mut all = self.running.iter().flat_map(|running| running.supervisors.values());
+        all.any(|it| it.status.lock().unwrap_or_else(PoisonError::into_inner).roles.is_some())
+    }
+
     fn facts(&self) -> Vec<(String, String)> {
         self.host.facts()
     }

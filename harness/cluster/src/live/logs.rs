@@ -5,8 +5,10 @@ use std::fs::{File, OpenOptions};
 use std::io::Write;
 use std::path::Path;
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::secrets::SecretFilter;
 use crate::ClusterError;
@@ -14,6 +16,11 @@ use crate::ledger::file_error;
 
 /// Maximum number of bytes stored for one output stream of a node, over all its starts.
 const LOG_BYTES_MAX: u64 = 16 * 1024 * 1024;
+
+/// Shortest time between two lines of [`ArrivalTimes`].
+const TIMES_INTERVAL: Duration = Duration::from_millis(1);
+/// Maximum number of lines of [`ArrivalTimes`]. A full log with lines of 32 bytes has as many.
+const TIMES_MAX: u32 = 1 << 19;
 
 const CUT_NOTICE: &[u8] = b"\n[tribunal: output is cut here, because the log is full]\n";
 
@@ -28,13 +35,37 @@ struct BoundedLog {
     file: File,
     /// Number of bytes that the file can still store.
     left: u64,
+    /// Number of bytes that the file has.
+    written: u64,
+    times: Option<ArrivalTimes>,
+}
+
+/// File that says when the parts of a log arrived. Each line has a position in the log, in bytes,
+/// and the nanoseconds since the run began. Nodes write no times that the run could rely on.
+struct ArrivalTimes {
+    file: File,
+    origin: Instant,
+    last: Option<Duration>,
+    /// Number of lines that the file can still store.
+    left: u32,
+}
+
+impl ArrivalTimes {
+    fn add(&mut self, position: u64) {
+        let now = self.origin.elapsed();
+        if self.left > 0 && self.last.is_none_or(|last| now >= last + TIMES_INTERVAL) {
+            (self.last, self.left) = (Some(now), self.left - 1);
+            let _ = self.file.write_all(format!("{position} {}\n", now.as_nanos()).as_bytes());
+        }
+    }
 }
 
 impl BoundedLog {
     /// Creates the file, or truncates an existing one.
     fn create(path: &Path, bytes_max: u64) -> Result<BoundedLog, ClusterError> {
         let file = OpenOptions::new().create(true).write(true).truncate(true).open(path);
-        Ok(BoundedLog { file: file.map_err(file_error("create", path))?, left: bytes_max })
+        let file = file.map_err(file_error("create", path))?;
+        Ok(BoundedLog { file, left: bytes_max, written: 0, times: None })
     }
 
     /// Appends `bytes`. Ignores errors, because a full disk then loses only log lines.
@@ -43,7 +74,11 @@ impl BoundedLog {
             return;
         }
         let kept = usize::try_from(self.left).unwrap_or(usize::MAX).min(bytes.len());
+        if let Some(times) = self.times.as_mut().filter(|_| kept > 0) {
+            times.add(self.written);
+        }
         self.left -= kept as u64;
+        self.written += kept as u64;
         let _ = self.file.write_all(&bytes[..kept]);
         if kept < bytes.len() {
             self.left = 0;
@@ -189,6 +224,22 @@ impl Logs {
             BoundedLog::create(&folder.join(name), LOG_BYTES_MAX).map(Mutex::new).map(Arc::new)
         };
         Ok(Logs { stdout: log("stdout.log")?, stderr: log("stderr.log")? })
+    }
+
+    /// As [`Logs::create`]. Also records in `stdout.times` and `stderr.times` when the output
+    /// arrives, counted from `origin`.
+    ///
+    /// # Errors
+    /// If the files cannot be created.
+    pub fn with_times(folder: &Path, origin: Instant) -> Result<Logs, ClusterError> {
+        let logs = Logs::create(folder)?;
+        for (log, name) in [(&logs.stdout, "stdout.times"), (&logs.stderr, "stderr.times")] {
+            let path = folder.join(name);
+            let file = File::create(&path).map_err(file_error("create", &path))?;
+            let times = ArrivalTimes { file, origin, last: None, left: TIMES_MAX };
+            log.lock().unwrap_or_else(PoisonError::into_inner).times = Some(times);
+        }
+        Ok(logs)
     }
 
     /// Capture for the standard output of one incarnation. It waits for a line that begins with

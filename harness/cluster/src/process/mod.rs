@@ -2,7 +2,8 @@
 //!
 //! Each node is a child of this process and has its own loopback address. A proxy forwards the
 //! connections of each pair of nodes, and a `LinkGate` applies the faults of each directed link.
-//! Changing a gate takes no time, so link requests complete immediately.
+//! Changing a gate takes no time, so link requests complete immediately. Links that no fault of the
+//! run can affect have no proxy.
 
 mod addresses;
 mod callers;
@@ -15,6 +16,7 @@ mod named_ports;
 mod network;
 mod node_processes;
 mod process_host;
+mod proxied_links;
 mod socket_diagnosis;
 mod sockets;
 mod spawner;
@@ -23,3 +25,4 @@ mod tests;
 mod trees;
 
 pub use process_host::{ProcessCluster, ProcessHost, ProcessOptions};
+pub use proxied_links::ProxiedLinks;

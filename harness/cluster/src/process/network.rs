@@ -10,6 +10,7 @@ use tribunal_history::{Link, LinkEnd, NodeId, Seed};
 use super::addresses::Block;
 use super::callers::Callers;
 use super::named_ports::OpenPort;
+use super::proxied_links::ProxiedLinks;
 use super::trees::ProcessTrees;
 use crate::{ClusterError, LinkCounters, LinkGate, LinkState, Proxy, ProxyOptions};
 
@@ -30,30 +31,49 @@ pub(super) struct Network {
     refused: Arc<AtomicU64>,
     /// Open proxies; empty after `close`.
     proxies: Mutex<Vec<Proxy>>,
+    /// Sockets that only reserve addresses, so that no other run uses their block.
+    _reserved: Vec<std::net::TcpListener>,
 }
 
 impl Network {
-    /// Opens the proxies for all links of `nodes` nodes. Random draws on the links depend on the
-    /// run's seed.
-    pub(super) async fn open(
-        block: &Block,
-        nodes: u16,
-        seed: Seed,
-    ) -> Result<Network, ClusterError> {
-        let mut network = Network {
+    fn new(seed: Seed) -> Network {
+        Network {
             gates: BTreeMap::new(),
             addresses: BTreeMap::new(),
             seed: seed.child("links"),
             refused: Arc::default(),
             proxies: Mutex::new(Vec::new()),
-        };
+            _reserved: Vec::new(),
+        }
+    }
+
+    /// Opens the proxies for the `proxied` links of `nodes` nodes; the other links lead directly to
+    /// the nodes' ports. Random draws on the links depend on the run's seed.
+    pub(super) async fn open(
+        block: &Block,
+        nodes: u16,
+        seed: Seed,
+        proxied: ProxiedLinks,
+    ) -> Result<Network, ClusterError> {
+        let mut network = Network::new(seed);
         for to in NodeId::all(nodes) {
-            network.open_proxy(block, LinkEnd::Harness, to).await?;
-            for from in NodeId::all(nodes).filter(|from| *from != to) {
-                network.open_proxy(block, LinkEnd::Node(from), to).await?;
+            let others = NodeId::all(nodes).filter(|from| *from != to).map(LinkEnd::Node);
+            for from in [LinkEnd::Harness].into_iter().chain(others) {
+                let port = if from == LinkEnd::Harness { block.client(to) } else { block.peer(to) };
+                let address = match proxied.contains(Link { from, to: LinkEnd::Node(to) }) {
+                    true => network.open_proxy(block, (from, to), port).await?,
+                    false => port,
+                };
+                network.addresses.insert((from, to), address);
             }
         }
         Ok(network)
+    }
+
+    /// Network without proxies, for a system that names its ports.
+    pub(super) fn direct(ports: Vec<OpenPort>, seed: Seed) -> Network {
+        let reserved = ports.into_iter().map(|port| port.listener).collect();
+        Network { _reserved: reserved, ..Network::new(seed) }
     }
 
     /// Opens the proxies for the ports of a system that names them. Clients and all nodes dial the
@@ -64,13 +84,7 @@ impl Network {
         seed: Seed,
         trees: &Arc<ProcessTrees>,
     ) -> Result<Network, ClusterError> {
-        let mut network = Network {
-            gates: BTreeMap::new(),
-            addresses: BTreeMap::new(),
-            seed: seed.child("links"),
-            refused: Arc::default(),
-            proxies: Mutex::new(Vec::new()),
-        };
+        let mut network = Network::new(seed);
         for to in NodeId::all(nodes) {
             let others = NodeId::all(nodes).filter(|from| *from != to).map(LinkEnd::Node);
             for from in others.chain([LinkEnd::Harness]) {
@@ -96,16 +110,17 @@ impl Network {
         Ok(network)
     }
 
+    /// Opens the proxy of a link; returns the address to dial.
     async fn open_proxy(
         &mut self,
         block: &Block,
-        from: LinkEnd,
-        to: NodeId,
-    ) -> Result<(), ClusterError> {
+        (from, to): (LinkEnd, NodeId),
+        upstream: SocketAddr,
+    ) -> Result<SocketAddr, ClusterError> {
         let is_client = from == LinkEnd::Harness;
         let options = ProxyOptions {
             listen: block.proxies(),
-            upstream: if is_client { block.client(to) } else { block.peer(to) },
+            upstream,
             ahead: self.make_gate(Link { from, to: LinkEnd::Node(to) }),
             back: self.make_gate(Link { from: LinkEnd::Node(to), to: from }),
             connections_max: if is_client { CLIENT_CONNECTIONS_MAX } else { PEER_CONNECTIONS_MAX },
@@ -114,9 +129,9 @@ impl Network {
             address: format!("{} for {from}→{to}", block.proxies()),
             source,
         })?;
-        self.addresses.insert((from, to), proxy.address());
+        let address = proxy.address();
         self.proxies.get_mut().unwrap_or_else(PoisonError::into_inner).push(proxy);
-        Ok(())
+        Ok(address)
     }
 
     fn make_gate(&mut self, link: Link) -> Arc<LinkGate> {
@@ -124,7 +139,7 @@ impl Network {
         Arc::clone(self.gates.entry(link).or_insert_with(gate))
     }
 
-    /// Gate of a link; `None` if the link does not exist.
+    /// Gate of a link; `None` if the link does not exist or has no proxy.
     pub(super) fn gate(&self, link: Link) -> Option<&LinkGate> {
         self.gates.get(&link).map(Arc::as_ref)
     }
@@ -148,7 +163,7 @@ impl Network {
         self.gates.values().for_each(|gate| gate.set(LinkState::default()));
     }
 
-    /// Address at which `from` dials `to`; `None` if there is no such proxy.
+    /// Address at which `from` dials `to`; `None` if there is no such link.
     pub(super) fn address(&self, from: LinkEnd, to: NodeId) -> Option<SocketAddr> {
         self.addresses.get(&(from, to)).copied()
     }

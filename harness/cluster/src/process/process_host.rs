@@ -13,6 +13,7 @@ use super::launch::ProcessLauncher;
 use super::links::ProxyLinks;
 use super::named_ports;
 use super::network::Network;
+use super::proxied_links::ProxiedLinks;
 use super::spawner::Spawner;
 use super::trees::ProcessTrees;
 use crate::ledger::file_error;
@@ -44,6 +45,8 @@ pub struct ProcessOptions {
     pub ports: Option<SystemPorts>,
     /// Network of a system whose nodes exchange messages on standard input and output.
     pub messages: Option<MessageNetwork>,
+    /// Links that must be able to have faults. The cluster refuses faults of links without a proxy.
+    pub proxied: ProxiedLinks,
 }
 
 /// Cluster of local processes, which needs neither root nor Docker.
@@ -62,7 +65,12 @@ impl ProcessCluster {
             seed,
             ports,
             messages,
+            proxied,
         } = options;
+        // Servers that name their ports tell each other and their clients one address, so either
+        // all their links have proxies or none.
+        let is_shared = ports.is_some() && proxied != ProxiedLinks::NONE;
+        let proxied = if is_shared { ProxiedLinks::ALL } else { proxied };
         let run_id = ledger.mark().run_id.clone();
         let host = ProcessHost {
             folder: folder.clone(),
@@ -71,6 +79,7 @@ impl ProcessCluster {
             origin,
             ports,
             messages,
+            proxied,
             network: None,
             trees: None,
         };
@@ -86,6 +95,7 @@ pub struct ProcessHost {
     origin: Instant,
     ports: Option<SystemPorts>,
     messages: Option<MessageNetwork>,
+    proxied: ProxiedLinks,
     network: Option<Arc<Network>>,
     /// Processes of the nodes; `None` before set-up.
     trees: Option<Arc<ProcessTrees>>,
@@ -120,13 +130,19 @@ impl ProcessHost {
         let (network, block, addresses) = match &self.ports {
             None => {
                 let block = Block::reserve(run_id, nodes)?;
-                let network = Network::open(&block, nodes, self.seed).await?;
+                let network = Network::open(&block, nodes, self.seed, self.proxied).await?;
                 let addresses = own_addresses(&block, &network, nodes);
                 (network, Some(block), addresses)
             }
             Some(ports) => {
-                let (named, open) = named_ports::reserve(run_id, nodes, ports)?;
-                let network = Network::open_named(open, nodes, self.seed, &trees)?;
+                let (mut named, open) = named_ports::reserve(run_id, nodes, ports)?;
+                let network = if self.proxied == ProxiedLinks::NONE {
+                    let all = named.iter_mut().flat_map(|port| &mut port.nodes);
+                    all.for_each(|port| port.address = port.listen);
+                    Network::direct(open, self.seed)
+                } else {
+                    Network::open_named(open, nodes, self.seed, &trees)?
+                };
                 (network, None, named_addresses(&named, &ports.client, nodes))
             }
         };
@@ -173,7 +189,7 @@ impl ProcessHost {
         let data = folder.join("data");
         std::fs::create_dir_all(&data).map_err(file_error("create", &data))?;
         let data = data.canonicalize().map_err(file_error("find", &data))?;
-        Ok((data, Logs::create(&folder)?))
+        Ok((data, Logs::with_times(&folder, self.origin)?))
     }
 }
 
@@ -237,9 +253,13 @@ impl Host for ProcessHost {
     }
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
-        match self.messages {
-            Some(_) => Ok(()),
-            None => check_stream(fault.kind),
+        if self.messages.is_some() {
+            return Ok(());
+        }
+        check_stream(fault.kind)?;
+        match fault.links.iter().find(|link| !self.proxied.contains(**link)) {
+            Some(link) => Err(Unsupported(format!("the link {link} has no proxy in this run"))),
+            None => Ok(()),
         }
     }
 

@@ -41,7 +41,7 @@ impl Connection {
         }
         let has_sent = AtomicBool::new(false);
         let mut ahead = Relay::new(&self.ahead, Way::Ahead(&has_sent));
-        let (near_in, mut near_out) = self.near.split();
+        let (mut near_in, mut near_out) = self.near.split();
         if state.hold.is_some() {
             self.ahead.cells.delayed_connections.add(1);
             if ahead.wait_for_heal(&near_in).await.is_err() {
@@ -57,10 +57,10 @@ impl Connection {
         // late.
         let _ = far.set_nodelay(true);
         let mut back = Relay::new(&self.back, Way::Back(&has_sent));
-        let (far_in, mut far_out) = far.split();
+        let (mut far_in, mut far_out) = far.split();
         let both = try_join(
-            ahead.forward(&near_in, &mut far_out), //
-            back.forward(&far_in, &mut near_out),
+            ahead.forward(&mut near_in, &mut far_out), //
+            back.forward(&mut far_in, &mut near_out),
         );
         match both.await {
             Ok(_) => {}

@@ -15,7 +15,7 @@ use super::LinkGate;
 pub(super) const HELD_MAX: usize = 64 * 1024;
 
 /// Maximum number of bytes per read.
-const READ_MAX: usize = 16 * 1024;
+pub(super) const READ_MAX: usize = 16 * 1024;
 
 /// Queue of chunks that were read and not forwarded yet.
 pub(super) struct Queue<'a> {
@@ -95,16 +95,42 @@ impl<'a> Queue<'a> {
         match from.try_read(&mut buffer[..room]) {
             Ok(0) => self.end = End::Closed,
             Ok(count) => {
-                let bytes = Bytes::copy_from_slice(&buffer[..count]);
-                self.chunks.push_back(Chunk { arrived: Instant::now(), late: false, bytes });
-                self.length += count;
-                self.gate.cells.waiting.add(count as u64);
+                self.push(&buffer[..count]);
                 return count;
             }
             Err(error) if would_block(&error) => {}
             Err(_) => self.end = End::Broken,
         }
         0
+    }
+
+    /// Appends the bytes of one read, which must not be empty.
+    pub(super) fn push(&mut self, bytes: &[u8]) {
+        let bytes = Bytes::copy_from_slice(bytes);
+        self.length += bytes.len();
+        self.gate.cells.waiting.add(bytes.len() as u64);
+        self.chunks.push_back(Chunk { arrived: Instant::now(), late: false, bytes });
+    }
+
+    /// Records that the sender has closed or broken the connection.
+    pub(super) fn set_end(&mut self, end: End) {
+        self.end = end;
+    }
+
+    /// Writes the bytes of one read without waiting, and appends those that the receiver does not
+    /// take. The queue must be empty.
+    pub(super) fn bypass(&mut self, bytes: &[u8], to: &WriteHalf<'_>) -> io::Result<()> {
+        let count = match to.try_write(bytes) {
+            Ok(count) => count,
+            Err(error) if would_block(&error) => 0,
+            Err(error) => return Err(error),
+        };
+        self.gate.cells.passed.add(count as u64);
+        match &bytes[count..] {
+            [] => self.forwarded += 1,
+            rest => self.push(rest),
+        }
+        Ok(())
     }
 
     /// Writes at most `most` bytes of the first chunk without waiting; returns the number of

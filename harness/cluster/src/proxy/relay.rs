@@ -1,9 +1,10 @@
 //! One direction of one connection.
 
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::tcp::{ReadHalf, WriteHalf};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
@@ -11,7 +12,7 @@ use tribunal_history::PacketFault;
 
 use super::LinkGate;
 use super::link_gate::GateState;
-use super::queue::{End, Queue};
+use super::queue::{End, Queue, READ_MAX};
 
 /// Time between the loss of a reply and the end of its connection. A request that was sent in
 /// several pieces reaches the node in this time.
@@ -70,12 +71,16 @@ impl<'a> Relay<'a> {
     /// Forwards bytes until the sender closes its side, then forwards the close.
     pub(super) async fn forward(
         &mut self,
-        from: &ReadHalf<'_>,
+        from: &mut ReadHalf<'_>,
         to: &mut WriteHalf<'_>,
     ) -> Result<(), Cut> {
         loop {
             let state = *self.changes.borrow_and_update();
             self.check(state)?;
+            if state.link.is_clear() && !self.queue.has_news() && self.lost.is_none() {
+                self.forward_while_clear(from, to).await?;
+                continue;
+            }
             let holds = state.link.hold.is_some();
             if self.queue.is_empty() && !holds && self.lost.is_none() {
                 match self.queue.end() {
@@ -99,6 +104,54 @@ impl<'a> Relay<'a> {
                 () = sleep_until(wake.unwrap_or_else(Instant::now)), if wake.is_some() => {}
             }
         }
+    }
+
+    /// Forwards bytes on a link without faults, with one read and one write for each chunk and
+    /// without timers or allocations. Returns when the gate changes, bytes have to wait, or the
+    /// sender's side ends.
+    ///
+    /// Messages are small, so the number of system calls counts, not the copy; `splice` would need
+    /// two calls too. Unlike `try_read`, `read_buf` concludes from a short read that the socket is
+    /// empty, which saves the call that would only report this.
+    async fn forward_while_clear(
+        &mut self,
+        from: &mut ReadHalf<'_>,
+        to: &WriteHalf<'_>,
+    ) -> Result<(), Cut> {
+        let mut changes = self.changes.clone();
+        let mut changed = pin!(changes.changed());
+        let mut buffer = Vec::with_capacity(READ_MAX);
+        while !self.queue.has_news() {
+            buffer.clear();
+            tokio::select! {
+                biased;
+                read = from.read_buf(&mut buffer) => match read {
+                    Ok(0) => self.queue.set_end(End::Closed),
+                    Ok(_) => self.pass_if_clear(&buffer, to)?,
+                    Err(_) => self.queue.set_end(End::Broken),
+                },
+                changed = &mut changed => return changed.map_err(|_| Cut::Reset),
+            }
+        }
+        Ok(())
+    }
+
+    /// Forwards the bytes of one read if the link still has no fault, and queues them otherwise.
+    /// The state is read under the gate's lock, as [`LinkGate::set`] requires.
+    fn pass_if_clear(&mut self, bytes: &[u8], to: &WriteHalf<'_>) -> Result<(), Cut> {
+        let state = self.changes.borrow();
+        if !state.link.is_clear() || state.epoch != self.epoch {
+            if state.link.hold.is_some() {
+                self.gate.cells.held.add(bytes.len() as u64);
+            }
+            self.queue.push(bytes);
+            return Ok(());
+        }
+        if let Way::Ahead(has_sent) = self.way {
+            // Set the flag before the bytes are sent, because the reply may arrive immediately.
+            has_sent.store(true, Ordering::Release);
+        }
+        self.queue.bypass(bytes, to).map_err(|_| Cut::Reset)
     }
 
     /// Time at which the bytes at the front may pass; `None` if no bytes are waiting.

@@ -294,3 +294,21 @@ async fn the_number_of_connections_is_bounded() {
     assert!(ends_by_reset(&mut rig.dial().await).await);
     assert_eq!(rig.ahead.counters().over_limit, 1);
 }
+
+#[tokio::test]
+async fn a_slow_receiver_gets_all_bytes_in_order() {
+    let rig = Rig::new().await;
+    let (mut near, mut far) = rig.pair().await;
+    // More bytes than the sockets' buffers take.
+    let block: Vec<u8> = (0..=250).collect();
+    let sent = Arc::new(block.repeat(128 * 1024));
+    let bytes = Arc::clone(&sent);
+    let sender = tokio::spawn(async move { near.write_all(&bytes).await.unwrap() });
+    wait_for_counters(&rig.ahead, "full", |now| now.waiting == HELD_MAX as u64).await;
+    let mut received = Vec::new();
+    timeout(TEST_TIMEOUT, far.read_to_end(&mut received)).await.unwrap().unwrap();
+    sender.await.unwrap();
+    assert!(received == *sent, "{} of {} bytes, or in another order", received.len(), sent.len());
+    let counters = rig.ahead.counters();
+    assert_eq!((counters.passed, counters.waiting, counters.held), (sent.len() as u64, 0, 0));
+}

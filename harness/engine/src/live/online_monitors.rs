@@ -28,6 +28,13 @@ pub struct OnlineViolation {
     pub words: String,
 }
 
+/// Extent to which monitors have followed a run so far.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Watched {
+    /// Number of keys that are checked only after the run.
+    pub keys_given_up: usize,
+}
+
 /// Number of calls between two measurements of the monitors' size.
 const MEASURE_INTERVAL: u64 = 256;
 
@@ -60,6 +67,12 @@ impl OnlineMonitors {
     /// First reported violation.
     pub const fn violation(&self) -> Option<&OnlineViolation> {
         self.violation.as_ref()
+    }
+
+    /// Extent to which the monitors have followed the run; `None` without monitors.
+    pub fn watched(&self) -> Option<Watched> {
+        let given_up = self.monitors.iter().map(|monitor| monitor.state().given_up);
+        given_up.reduce(|a, b| a + b).map(|keys_given_up| Watched { keys_given_up })
     }
 
     /// Row of the health table; `None` without monitors.

@@ -30,9 +30,15 @@ pub(super) struct FaultTracker {
     /// Time limit for healing a fault. The heal of a kill starts nodes, so this is the limit for a
     /// start.
     heal_timeout: Nanos,
-    marks: BTreeMap<CoverageMark, Nanos>,
+    /// Marks at which faults start, each with the time at which a node first reached it.
+    marks: BTreeMap<CoverageMark, Option<Nanos>>,
     /// End of the wait for the nodes' roles; `None` if no fault waits for them.
     observing_until: Option<Nanos>,
+    /// Result of [`FaultTracker::next_due`], or [`Nanos::MAX`] for none, if no fault has changed
+    /// since a pass that found nothing to start. It spares most events a pass over the schedule.
+    idle_until: Option<Nanos>,
+    /// Indices of the installed faults for which an operation can still count.
+    counting: Vec<usize>,
     /// Faults that the cluster does not support, with the reasons.
     pub(super) unsupported: BTreeMap<FaultId, String>,
 }
@@ -104,13 +110,19 @@ impl FaultTracker {
             invoked: 0,
             ok: 0,
         });
+        let marks = plan.schedule.faults.iter().filter_map(|planned| match planned.at {
+            At::Mark { mark } => Some((mark, None)),
+            At::Time(_) | At::After { .. } => None,
+        });
         FaultTracker {
             entries: entries.collect(),
             nodes: plan.nodes,
             seed: plan.seed,
             heal_timeout,
-            marks: BTreeMap::new(),
+            marks: marks.collect(),
             observing_until: None,
+            idle_until: None,
+            counting: Vec::new(),
             unsupported: BTreeMap::new(),
         }
     }
@@ -121,7 +133,15 @@ impl FaultTracker {
 
     /// Records the first time at which a node reached a coverage mark.
     pub(super) fn marked(&mut self, mark: CoverageMark, now: Nanos) {
-        self.marks.entry(mark).or_insert(now);
+        if let Some(reached @ None) = self.marks.get_mut(&mark) {
+            *reached = Some(now);
+            self.idle_until = None;
+        }
+    }
+
+    /// Returns true if no start, heal or timeout is due.
+    fn is_idle(&self, now: Nanos) -> bool {
+        self.idle_until.is_some_and(|until| now < until)
     }
 
     /// Start time of a waiting fault, if it is known.
@@ -132,7 +152,7 @@ impl FaultTracker {
                 let other = self.entries.iter().find(|other| other.record.planned.id == fault)?;
                 Some(other.record.installed? + delay)
             }
-            At::Mark { mark } => self.marks.get(&mark).copied(),
+            At::Mark { mark } => *self.marks.get(&mark)?,
         }
     }
 
@@ -145,7 +165,11 @@ impl FaultTracker {
         (roles, node_mapping): RoleContext<'_>,
         out: &mut Vec<Command>,
     ) {
-        let mut observe = false;
+        if self.is_idle(now) {
+            return;
+        }
+        self.idle_until = None;
+        let (mut observe, commands) = (false, out.len());
         self.skip_dependents(out);
         for index in 0..self.entries.len() {
             let entry = &self.entries[index];
@@ -178,6 +202,10 @@ impl FaultTracker {
             self.observing_until = Some(by + ROLES_TIMEOUT);
             out.push(Command::Observe { by });
         }
+        // A fault that was skipped now can be the reason to skip another one in the next pass.
+        if out.len() == commands {
+            self.idle_until = Some(self.next_due(load).unwrap_or(Nanos::MAX));
+        }
     }
 
     /// Skips faults that depend on a fault that was not installed.
@@ -200,7 +228,7 @@ impl FaultTracker {
 
     /// Resolves the targets of all faults that waited for the nodes' roles.
     fn resolve_all(&mut self, now: Nanos, known: RoleContext<'_>, out: &mut Vec<Command>) {
-        self.observing_until = None;
+        (self.observing_until, self.idle_until) = (None, None);
         for index in 0..self.entries.len() {
             if self.entries[index].stage == Stage::Observing {
                 self.resolve_one(index, now, known, out);
@@ -273,7 +301,8 @@ impl FaultTracker {
         installation: Installation,
         out: &mut Vec<Command>,
     ) {
-        let Some(entry) = self.find(id, Stage::Installing) else { return };
+        let Some(index) = self.find(id, Stage::Installing) else { return };
+        let entry = &mut self.entries[index];
         let Installation { injection, readings, effective } = installation;
         let skipped = matches!(injection, Injection::Skipped(_));
         let at_once = effective_at_once(&entry.record.planned.kind, &readings);
@@ -286,6 +315,7 @@ impl FaultTracker {
         let begun = if entry.is_absent() { entry.record.begun } else { None };
         let installed = begun.unwrap_or(now);
         entry.record.installed = Some(installed);
+        self.counting.push(index);
         let heal_at = entry.record.planned.lasts.map(|lasts| installed + lasts);
         entry.change(Stage::Active(heal_at), out);
     }
@@ -299,7 +329,8 @@ impl FaultTracker {
         effective: Option<bool>,
         out: &mut Vec<Command>,
     ) {
-        let Some(entry) = self.find(id, Stage::Healing) else { return };
+        let Some(index) = self.find(id, Stage::Healing) else { return };
+        let entry = &mut self.entries[index];
         entry.record.effective = effective.or(entry.record.effective);
         if injection.is_installed() {
             entry.record.healed = Some(now);
@@ -308,12 +339,18 @@ impl FaultTracker {
         entry.change(Stage::Done, out);
     }
 
-    fn find(&mut self, id: FaultId, stage: Stage) -> Option<&mut FaultEntry> {
-        self.entries.iter_mut().find(|entry| entry.record.planned.id == id && entry.stage == stage)
+    /// Index of a fault in this stage, for a change.
+    fn find(&mut self, id: FaultId, stage: Stage) -> Option<usize> {
+        self.idle_until = None;
+        self.entries.iter().position(|entry| entry.record.planned.id == id && entry.stage == stage)
     }
 
     /// Heals the faults whose duration has elapsed.
     pub(super) fn heal_due(&mut self, now: Nanos, out: &mut Vec<Command>) {
+        if self.is_idle(now) {
+            return;
+        }
+        self.idle_until = None;
         for entry in &mut self.entries {
             if let Stage::Active(Some(heal_at)) = entry.stage
                 && heal_at <= now
@@ -337,6 +374,7 @@ impl FaultTracker {
 
     /// Heals all faults in force. A fault that is still being installed is healed afterwards.
     pub(super) fn heal_all(&mut self, now: Nanos, out: &mut Vec<Command>) {
+        self.idle_until = None;
         for entry in &mut self.entries {
             if let Stage::Active(_) = entry.stage {
                 if entry.record.planned.is_departure() {
@@ -385,30 +423,36 @@ impl FaultTracker {
 
     /// Counts an invoked operation for the faults in force.
     pub(super) fn invoked(&mut self, now: Nanos) {
-        for entry in self.entries.iter_mut().filter(|entry| entry.counts_at(now)) {
-            entry.invoked += 1;
+        for index in &self.counting {
+            let entry = &mut self.entries[*index];
+            entry.invoked += u64::from(entry.counts_at(now));
         }
     }
 
     /// Counts a successful operation of this node, which was invoked at `invoked`.
     pub(super) fn succeeded(&mut self, node: NodeId, invoked: Nanos, now: Nanos) {
-        for entry in &mut self.entries {
+        self.counting.retain(|index| {
+            let entry = &mut self.entries[*index];
             if entry.counts_at(invoked) && entry.counts_at(now) {
                 entry.ok += 1;
             }
             let record = &mut entry.record;
-            let Some(healed) = record.healed else { continue };
+            let Some(healed) = record.healed else { return true };
             if record.first_ok.is_none() && invoked >= healed {
                 let nodes = record.resolved.as_ref().map_or(&[][..], |fault| &fault.nodes);
                 if nodes.is_empty() || nodes.contains(&node) {
                     record.first_ok = Some(now);
                 }
             }
-        }
+            record.first_ok.is_none() || record.planned.is_departure()
+        });
     }
 
     /// Time of the next start, heal or timeout in the schedule.
     pub(super) fn next_due(&self, load: Nanos) -> Option<Nanos> {
+        if let Some(until) = self.idle_until {
+            return (until < Nanos::MAX).then_some(until);
+        }
         let times = self.entries.iter().filter_map(|entry| match entry.stage {
             Stage::Waiting => self.begins(entry, load),
             Stage::Active(heal_at) => heal_at,

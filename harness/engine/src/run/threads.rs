@@ -111,6 +111,9 @@ impl Threads {
 
     /// Free working threads whose next operation is due, in the order of invocation.
     pub(super) fn due(&self, now: Nanos) -> Vec<u32> {
+        if self.next_due().is_none_or(|next| next > now) {
+            return Vec::new();
+        }
         let is_due = |index: &u32| {
             let thread = &self.all[*index as usize];
             !thread.busy && thread.due <= now && !self.must_wait_for_predecessor(thread, now)
@@ -137,7 +140,9 @@ impl Threads {
     /// Start time of the next operation of a free working thread.
     pub(super) fn next_due(&self) -> Option<Nanos> {
         let working = &self.all[..self.working as usize];
-        working.iter().filter(|thread| !thread.busy).map(|thread| thread.due).min()
+        // Without a branch for each thread, because a processor cannot predict which ones are busy.
+        let due = |thread: &Thread| thread.due.0 | u64::from(thread.busy).wrapping_neg();
+        working.iter().map(due).min().map(Nanos).filter(|due| *due < Nanos::MAX)
     }
 
     /// Earliest deadline of an operation in progress. Deadlines are in the order of invocation.
@@ -200,15 +205,11 @@ impl Threads {
 
     /// Removes and returns the operations whose deadline has passed.
     pub(super) fn overdue(&mut self, now: Nanos) -> Vec<(OpId, Outstanding)> {
-        let late: Vec<OpId> = self
-            .outstanding
-            .iter()
-            .take_while(|(_, operation)| operation.by <= now)
-            .map(|(id, _)| *id)
-            .collect();
-        late.into_iter()
-            .filter_map(|id| self.outstanding.remove(&id).map(|operation| (id, operation)))
-            .collect()
+        let mut late = Vec::new();
+        while let Some(oldest) = self.outstanding.first_entry().filter(|it| it.get().by <= now) {
+            late.push(oldest.remove_entry());
+        }
+        late
     }
 
     /// Frees a thread after its operation.

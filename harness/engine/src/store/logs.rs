@@ -1,15 +1,20 @@
 //! Logs of the nodes: excerpts for the report, and lines that indicate a crash.
 
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use tribunal_history::{LogExcerpt, LogMatch, NodeId};
+use tribunal_history::{LogExcerpt, LogMatch, Nanos, NodeId};
 
 use super::RunFolder;
 
 /// Lines per log in the report.
 const TAIL_LINES: usize = 200;
+/// Lines per log on the timeline of the report.
+const TIMED_LINES_MAX: usize = 1_000;
+/// Number of nodes whose logs are on the timeline.
+const TIMED_NODES_MAX: u16 = 15;
 /// Limit of characters per line.
 const LINE_CHARS_MAX: usize = 500;
 /// Limit of reported matches per file.
@@ -28,7 +33,7 @@ pub fn log_excerpts(folder: &RunFolder, nodes: u16) -> Vec<LogExcerpt> {
     for (node, file) in logs(nodes) {
         let path = folder.path().join(&file);
         let mut excerpt = LogExcerpt { node, file, lines: 0, bytes: 0, tail: Vec::new() };
-        let mut tail = std::collections::VecDeque::new();
+        let mut tail = VecDeque::new();
         each_line(&path, |line, bytes| {
             excerpt.lines += 1;
             excerpt.bytes += bytes;
@@ -69,6 +74,40 @@ pub fn log_matches(folder: &RunFolder, texts: Option<&[String]>) -> Vec<LogMatch
     matches
 }
 
+/// Lines of the nodes' logs with the times at which they arrived: of each log the
+/// 1,000 lines nearest to `around`. Omits logs without recorded times.
+pub fn timed_log_lines(
+    folder: &RunFolder,
+    nodes: u16,
+    around: Nanos,
+) -> Vec<(Nanos, NodeId, String)> {
+    let mut all = Vec::new();
+    for (node, file) in logs(nodes.min(TIMED_NODES_MAX)) {
+        let path = folder.path().join(file);
+        let mut times: Vec<(u64, Nanos)> = Vec::new();
+        each_line(&path.with_extension("times"), |line, _| {
+            let Some((position, time)) = line.split_once(' ') else { return };
+            times.extend(position.parse().ok().zip(time.parse().ok().map(Nanos)));
+        });
+        let (mut kept, mut position, mut later) = (VecDeque::new(), 0, 0);
+        each_line(&path, |line, bytes| {
+            let arrived = times[..times.partition_point(|it| it.0 <= position)].last();
+            position += bytes;
+            let Some((_, time)) = arrived.filter(|_| !line.is_empty()) else { return };
+            later += usize::from(*time > around);
+            if kept.len() == TIMED_LINES_MAX {
+                if later > TIMED_LINES_MAX / 2 {
+                    return;
+                }
+                kept.pop_front();
+            }
+            kept.push_back((*time, node, cut(line)));
+        });
+        all.extend(kept);
+    }
+    all
+}
+
 fn logs(nodes: u16) -> impl Iterator<Item = (NodeId, String)> {
     NodeId::all(nodes)
         .flat_map(|node| LOGS.iter().map(move |log| (node, format!("nodes/{node}/{log}"))))
@@ -86,4 +125,28 @@ fn each_line(path: &Path, mut take: impl FnMut(&str, u64)) {
 
 fn cut(line: &str) -> String {
     line.chars().take(LINE_CHARS_MAX).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn log_lines_around_a_time_have_their_arrival_times() {
+        let store = tempfile::tempdir().unwrap();
+        let folder = RunFolder::create(store.path(), "a").unwrap();
+        let node = folder.path().join("nodes/n1");
+        std::fs::create_dir_all(&node).unwrap();
+        let log: String = (0..5_000).map(|number| format!("{number:04}\n")).collect();
+        // Two lines arrive together.
+        let times = (0..2_500).map(|pair| format!("{} {}\n", pair * 10, pair * 2));
+        std::fs::write(node.join("stderr.log"), &log).unwrap();
+        std::fs::write(node.join("stderr.times"), times.collect::<String>() + "damaged").unwrap();
+        std::fs::write(node.join("stdout.log"), "no times\n").unwrap();
+        let lines = timed_log_lines(&folder, 1, Nanos(2_000));
+        assert_eq!(lines.len(), TIMED_LINES_MAX);
+        assert_eq!(lines[0], (Nanos(1_502), NodeId(1), "1502".to_owned()));
+        assert_eq!(lines[999], (Nanos(2_500), NodeId(1), "2501".to_owned()));
+        assert_eq!(timed_log_lines(&folder, 1, Nanos::MAX)[999].2, "4999");
+    }
 }

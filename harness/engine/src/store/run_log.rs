@@ -228,6 +228,10 @@ mod tests {
             words: Vec::new(),
             repeat: String::new(),
             report: None,
+            figures: None,
+            missed_thresholds: Vec::new(),
+            shrunk_from: None,
+            counterexample_operations: None,
         }
     }
 

@@ -1,6 +1,5 @@
 //! Builds a history from parsed entries: fills in missing fields and reports invalid entries.
 
-use std::collections::BTreeMap;
 use std::fmt::Display;
 
 use super::completion::repeats_its_argument;
@@ -11,6 +10,7 @@ use super::times::Times;
 use super::unnamed::{Clue, Unnamed};
 use super::whole::{correct_arguments, split_keys};
 use super::{Notes, Parsed, ReadError, ReadOptions};
+use crate::history::ByProcess;
 use crate::{
     Event, EventKind, FaultRecord, Function, History, HistoryError, Nanos, ProcessId, ValueId,
     Values, with_thousands,
@@ -56,10 +56,8 @@ pub(super) struct Assembler {
     /// value.
     has_other_results: bool,
     process_max: u32,
-    /// Lines of the outstanding invocations.
-    invocation_lines: BTreeMap<ProcessId, u64>,
     /// Processes that continued after an `info`, with their current numbers.
-    renamed: BTreeMap<ProcessId, ProcessId>,
+    renamed: ByProcess<ProcessId>,
     next_temporary: u32,
 }
 
@@ -83,8 +81,7 @@ impl Assembler {
             nemesis: Nemesis::default(),
             has_other_results: false,
             process_max: 0,
-            invocation_lines: BTreeMap::new(),
-            renamed: BTreeMap::new(),
+            renamed: ByProcess::default(),
             next_temporary: TEMPORARY_MIN,
         }
     }
@@ -142,20 +139,20 @@ impl Assembler {
 
     /// Adds a client's entry to the history. Of other processes, only the faults of the nemesis are
     /// kept.
-    pub(super) fn add(&mut self, entry: Entry) -> Result<(), ReadError> {
-        self.check_index(&entry)?;
-        let Some(process) = self.client(&entry)? else { return Ok(()) };
+    pub(super) fn add(&mut self, entry: &Entry) -> Result<(), ReadError> {
+        self.check_index(entry)?;
+        let Some(process) = self.client(entry)? else { return Ok(()) };
         self.notes.indexes_missing += u64::from(entry.index.is_none_or(|index| index < 0));
-        let time = self.time(&entry);
+        let time = self.time(entry);
         let current = self.renamed.get(&process).copied().unwrap_or(process);
         let client = Client { file: process, current };
         match entry.kind {
-            Kind::Known(EventKind::Invoke) => self.invoke(client, time, &entry),
-            Kind::Known(kind) => self.complete(client, time, kind, &entry),
-            Kind::Missing => self.without_kind(client, time, &entry, "the entry has no type"),
+            Kind::Known(EventKind::Invoke) => self.invoke(client, time, entry),
+            Kind::Known(kind) => self.complete(client, time, kind, entry),
+            Kind::Missing => self.without_kind(client, time, entry, "the entry has no type"),
             Kind::Unknown(ref name) => {
                 let reason = format!("type '{name}' is not invoke, ok, fail or info");
-                self.without_kind(client, time, &entry, &reason)
+                self.without_kind(client, time, entry, &reason)
             }
         }
     }
@@ -282,7 +279,6 @@ impl Assembler {
             Err(reason) => return self.reject(line, None, &reason),
         };
         let process = self.invoking_process(client, line)?;
-        self.invocation_lines.insert(process, line);
         self.push(
             line,
             Event {
@@ -301,11 +297,7 @@ impl Assembler {
     /// Returns the number under which a client may invoke an operation.
     fn invoking_process(&mut self, client: Client, line: u64) -> Result<ProcessId, ReadError> {
         if let Some(position) = self.history.outstanding(client.current) {
-            let began = self
-                .invocation_lines
-                .get(&client.current)
-                .copied()
-                .unwrap_or(u64::from(position) + 1);
+            let began = self.lines[position as usize];
             let process = client.file;
             let reason = format!(
                 "process {process} invokes while its operation of line {began} is outstanding"
@@ -339,7 +331,6 @@ impl Assembler {
         let Some(position) = self.history.outstanding(client.current) else {
             return self.reject(line, None, &HistoryError::NotInvoked(client.file));
         };
-        self.invocation_lines.remove(&client.current);
         let invocation = self.history.events()[position as usize];
         let function = entry.function.unwrap_or(invocation.function);
         let split = match self.split(entry) {

@@ -57,7 +57,8 @@ pub(super) fn detect(ahead: &[u8]) -> Result<Option<Format>, ReadError> {
             return Err(ReadError::Unknown(reason));
         }
     }
-    if ahead.iter().rev().skip_while(|byte| **byte == 0).any(|byte| *byte == 0) {
+    let last = ahead.iter().rposition(|byte| *byte != 0).unwrap_or(0);
+    if ahead[..last].contains(&0) {
         return Err(ReadError::Unknown(ZERO_BYTES));
     }
     let (first, rest) = match significant(ahead) {

@@ -56,7 +56,8 @@ const fn is_space(byte: u8) -> bool {
     matches!(byte, b' ' | b',' | b'\t' | b'\n' | b'\r' | 0x0b | 0x0c)
 }
 
-const fn ends_word(byte: u8) -> bool {
+/// Returns true for the delimiters of words.
+pub(super) const fn ends_word(byte: u8) -> bool {
     is_space(byte)
         || matches!(byte, b'(' | b')' | b'[' | b']' | b'{' | b'}' | b'"' | b';' | b'\\' | b'^')
 }

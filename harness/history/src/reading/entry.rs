@@ -64,6 +64,16 @@ pub(super) enum ProcessField {
     Invalid,
 }
 
+impl ProcessField {
+    /// Interprets a string, which may contain a client's number.
+    pub(super) fn of_string(text: &str) -> ProcessField {
+        match number::canonical(text) {
+            Some(number) => ProcessField::Number(number),
+            None => ProcessField::Text(short(text)),
+        }
+    }
+}
+
 /// Value of an entry's field `type`.
 #[derive(Debug)]
 pub(super) enum Kind {
@@ -195,10 +205,7 @@ fn field(
             entry.process = ProcessField::Keyword(short(&forms.text));
         }
         ("process", Token::Text(TextKind::String)) => {
-            entry.process = match number::canonical(&forms.text) {
-                Some(number) => ProcessField::Number(number),
-                None => ProcessField::Text(short(&forms.text)),
-            };
+            entry.process = ProcessField::of_string(&forms.text);
         }
         ("process", _) => {
             entry.process = ProcessField::Invalid;

@@ -39,13 +39,6 @@ struct Frame {
     began: usize,
 }
 
-impl Frame {
-    /// Returns true for a set, whose members have no order.
-    const fn is_set(self) -> bool {
-        self.closes == b'}' && !self.is_map
-    }
-}
-
 impl<'a> Forms<'a> {
     /// Creates a parser for a source.
     pub(super) const fn new(source: Source<'a>, lexer: Lexer) -> Forms<'a> {
@@ -214,24 +207,36 @@ impl<'a> Forms<'a> {
             return Err(self.mismatch(byte, Some(&frame.closes)));
         }
         self.frames.pop();
-        if frame.is_map {
-            if !(self.members.len() - frame.began).is_multiple_of(2) {
-                return Err(self.source.bad("the last key of this map has no value"));
-            }
-            self.members[frame.began..].as_chunks_mut::<2>().0.sort_unstable();
-            // The ids of the pairs replace the first half of the members, which were read already.
-            let pairs = (self.members.len() - frame.began) / 2;
-            for pair in 0..pairs {
-                let at = frame.began + 2 * pair;
-                let id = values.intern_list(&self.members[at..at + 2]);
-                self.members[frame.began + pair] = id;
-            }
-            self.members.truncate(frame.began + pairs);
-        } else if frame.is_set() {
-            self.members[frame.began..].sort_unstable();
-        }
-        let list = values.intern_list(&self.members[frame.began..]);
-        self.members.truncate(frame.began);
-        Ok(list)
+        intern_members(&mut self.members, frame.began, (frame.closes, frame.is_map), values)
+            .ok_or_else(|| self.source.bad("the last key of this map has no value"))
     }
+}
+
+/// Removes the members from `began` on, and interns them as the list, set or map with this closing
+/// bracket. `None` if the last key of a map has no value.
+pub(super) fn intern_members(
+    members: &mut Vec<ValueId>,
+    began: usize,
+    (closes, is_map): (u8, bool),
+    values: &mut Values,
+) -> Option<ValueId> {
+    if is_map {
+        if !(members.len() - began).is_multiple_of(2) {
+            return None;
+        }
+        members[began..].as_chunks_mut::<2>().0.sort_unstable();
+        // The ids of the pairs replace the first half of the members, which were read already.
+        let pairs = (members.len() - began) / 2;
+        for pair in 0..pairs {
+            let at = began + 2 * pair;
+            members[began + pair] = values.intern_list(&members[at..at + 2]);
+        }
+        members.truncate(began + pairs);
+    } else if closes == b'}' {
+        // The members of a set have no order.
+        members[began..].sort_unstable();
+    }
+    let list = values.intern_list(&members[began..]);
+    members.truncate(began);
+    Some(list)
 }

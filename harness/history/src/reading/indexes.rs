@@ -5,13 +5,30 @@ use std::collections::BTreeMap;
 /// A set of indexes, stored as ranges, so that consecutive indexes need little memory.
 #[derive(Debug, Default)]
 pub(super) struct Indexes {
-    /// Last index of each range, by its first index.
+    /// First and last index of the highest range, which ascending indexes extend.
+    highest: Option<(i64, i64)>,
+    /// Last index of each other range, by its first index.
     ranges: BTreeMap<i64, i64>,
 }
 
 impl Indexes {
-    /// Adds an index and returns true if it is new. O(log ranges).
+    /// Adds an index and returns true if it is new. O(1) for the next index, otherwise O(log
+    /// ranges).
+    #[inline]
     pub(super) fn add(&mut self, index: i64) -> bool {
+        if let Some((_, last)) = &mut self.highest
+            && last.checked_add(1) == Some(index)
+        {
+            *last = index;
+            return true;
+        }
+        self.ranges.extend(self.highest);
+        let is_new = self.add_to_ranges(index);
+        self.highest = self.ranges.pop_last();
+        is_new
+    }
+
+    fn add_to_ranges(&mut self, index: i64) -> bool {
         let before = self.ranges.range(..=index).next_back().map(|(first, last)| (*first, *last));
         let after = index.checked_add(1).and_then(|next| self.ranges.get(&next).copied());
         let first = match before {
@@ -44,7 +61,7 @@ mod tests {
                 assert_eq!(ranges.add(index), set.insert(index));
             }
             let runs = set.iter().filter(|index| !set.contains(&(**index - 1))).count();
-            assert_eq!(ranges.ranges.len(), runs);
+            assert_eq!(ranges.ranges.len() + 1, runs);
         }
     }
 }

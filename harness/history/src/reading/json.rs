@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::direct::Layout;
 use super::edn::short;
 use super::lexer::{TextKind, Token};
 use super::number::{self, Number};
@@ -41,6 +42,17 @@ impl JsonState {
     /// Returns true if each entry has its own line.
     pub(super) const fn has_lines(&self) -> bool {
         self.has_lines
+    }
+
+    /// Layout of the next entries, if the lexer is between entries and each of them would leave its
+    /// state unchanged.
+    pub(super) fn layout(&self) -> Option<Layout> {
+        match (&self.open[..], self.next, self.has_lines) {
+            ([], Next::Value { or_end: false }, true) => Some(Layout::JsonLines),
+            ([], Next::Value { or_end: false }, false) => Some(Layout::JsonObjects),
+            ([false], Next::Comma, false) => Some(Layout::JsonArray),
+            _ => None,
+        }
     }
 
     /// Forgets all open objects and arrays except the outermost array, if there is one.
@@ -156,9 +168,7 @@ impl JsonState {
     fn word(&mut self, source: &mut Source<'_>, text: &mut String) -> Result<Token, ReadFailure> {
         let mut bytes = std::mem::take(text).into_bytes();
         bytes.clear();
-        source.take_while(Some(&mut bytes), |byte| {
-            !byte.is_ascii_whitespace() && !matches!(byte, b',' | b':' | b'['..=b']' | b'{' | b'}')
-        })?;
+        source.take_while(Some(&mut bytes), |byte| !ends_word(byte))?;
         if text::utf8(bytes, text, TextKind::Other) == TextKind::Invalid {
             return Err(source.bad(text.clone()));
         }
@@ -183,4 +193,9 @@ impl JsonState {
         self.after_value();
         Ok(token)
     }
+}
+
+/// Returns true for the delimiters of numbers and other words.
+pub(super) const fn ends_word(byte: u8) -> bool {
+    byte.is_ascii_whitespace() || matches!(byte, b',' | b':' | b'['..=b']' | b'{' | b'}')
 }

@@ -1,5 +1,6 @@
 //! Tokens, the common output of the EDN and JSON lexers.
 
+use super::direct::Layout;
 use super::edn;
 use super::json::JsonState;
 use super::source::{ReadFailure, Source};
@@ -61,6 +62,14 @@ impl Lexer {
         };
         source.check_length("an entry")?;
         Ok(token)
+    }
+
+    /// Layout of the next entries for the direct reader; `None` if it cannot continue here.
+    pub(super) fn layout(&self) -> Option<Layout> {
+        match self {
+            Lexer::Edn => Some(Layout::Edn),
+            Lexer::Json(state) => state.layout(),
+        }
     }
 
     /// Forgets all open lists except the outermost one, if there is one.

@@ -4,6 +4,8 @@
 //! Jepsen prints them to `jepsen.log` and `history.txt`. Text before the process is ignored. Lines
 //! without an operation are counted and skipped.
 
+use std::cell::LazyCell;
+
 use super::assemble::Assembler;
 use super::entry::{Entry, Kind, ProcessField, function};
 use super::forms::Forms;
@@ -47,7 +49,7 @@ pub(super) fn read_log(
         };
         has_operations = true;
         let read = operation(&mut parts, &found, number, assembler.values())
-            .and_then(|entry| assembler.add(entry));
+            .and_then(|entry| assembler.add(&entry));
         match read {
             Err(ReadError::Line { line, .. }) if !is_finished && assembler.has_begun() => {
                 assembler.cut(format!("line {line} is unfinished and was cut"));
@@ -103,16 +105,16 @@ struct OperationLine<'a> {
 /// Searches a log line for an operation.
 fn find_operation(line: &[u8]) -> Option<OperationLine<'_>> {
     let is_logged = |logger: &[u8]| line.windows(logger.len()).any(|window| window == logger);
-    let is_from_jepsen = LOGGERS.into_iter().any(is_logged);
+    let is_from_jepsen = LazyCell::new(|| LOGGERS.into_iter().any(is_logged));
     let mut words = words(line).peekable();
     let mut before: Option<&[u8]> = None;
     while let Some((_, word)) = words.next() {
-        let is_known = matches!(word, b":invoke" | b":ok" | b":fail" | b":info") || is_from_jepsen;
+        let is_known = matches!(word, b":invoke" | b":ok" | b":fail" | b":info");
         if let (Some(process), Some((at, function))) = (before, words.peek())
-            && is_known
             && is_process(process)
             && is_keyword(word)
             && is_keyword(function)
+            && (is_known || *is_from_jepsen)
         {
             let end = at + function.len();
             let rest = &line[end..];

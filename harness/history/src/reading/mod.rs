@@ -7,18 +7,19 @@
 //! is a warning, and its operation gets an unknown outcome. See `docs/history-format.md`.
 //!
 //! ```text
-//! bytes ─ unpack ─ Source ─┬─ Lexer (EDN, JSON) ─ Forms ─ Entry ─┬─ Assembler ─ History, Notes
-//!                          └─ lines of a log ──────────── Entry ─┘
+//! bytes ─ unpack ─ Source ─┬─ Lexer (EDN, JSON) ─ Forms ── Entry ─┬─ Assembler ─ History, Notes
+//!                          ├─ Scanner (ordinary entries) ─ Entry ─┤
+//!                          └─ lines of a log ───────────── Entry ─┘
 //! ```
 //!
 //! Memory is bounded: besides the history, a reader stores one entry of at most [`FORM_BYTES_MAX`]
-//! bytes. The parser does not recurse over the input. Time is linear in the length of the input,
-//! with a factor log(processes).
+//! bytes. No parser recurses more than 16 lists deep. Time is linear in the length of the input.
 
 mod assemble;
 mod completion;
 mod decimal;
 mod detect;
+mod direct;
 mod edn;
 mod encoding;
 mod entry;
@@ -34,6 +35,7 @@ mod notes;
 mod number;
 mod options;
 mod read;
+mod scanner;
 mod source;
 mod stream;
 mod text;

@@ -9,7 +9,7 @@ use super::json::JsonState;
 use super::lexer::Lexer;
 use super::log::read_log;
 use super::source::{ReadFailure, Source};
-use super::stream::read_forms;
+use super::stream::{Readers, read_forms};
 use super::unpack::{explain, unpack};
 use super::{Format, Notes, ReadError, ReadOptions};
 use crate::{FaultRecord, History};
@@ -41,16 +41,18 @@ pub struct Parsed {
 /// If the file cannot be read, has no supported format, is damaged, or contains an invalid entry.
 /// The error names the line. With [`ReadOptions::lenient`] an invalid entry is a warning instead.
 pub fn read(from: impl Read, options: &ReadOptions) -> Result<Parsed, ReadError> {
-    read_as(None, from, options)
+    read_as(None, Readers::Both, from, options)
 }
 
 /// Reads a history that is known to be in JSON lines, as those of runs are.
 pub(crate) fn read_ours(from: impl Read) -> Result<Parsed, ReadError> {
-    read_as(Some(Format::JsonLines), from, &ReadOptions::default())
+    read_as(Some(Format::JsonLines), Readers::Both, from, &ReadOptions::default())
 }
 
-fn read_as(
+/// Reads a history in this format, or in the detected one.
+pub(super) fn read_as(
     format: Option<Format>,
+    readers: Readers,
     from: impl Read,
     options: &ReadOptions,
 ) -> Result<Parsed, ReadError> {
@@ -74,9 +76,9 @@ fn read_as(
     match format {
         Format::JsonLines | Format::JsonArray => {
             let lexer = Lexer::Json(JsonState::new(has_lines && format == Format::JsonLines));
-            read_forms(&mut source, lexer, &mut assembler)?;
+            read_forms(&mut source, lexer, readers, &mut assembler)?;
         }
-        Format::Edn => read_forms(&mut source, Lexer::Edn, &mut assembler)?,
+        Format::Edn => read_forms(&mut source, Lexer::Edn, readers, &mut assembler)?,
         Format::Log => read_log(&mut source, &mut assembler)?,
     }
     if source.zeros() > 0 {
@@ -91,7 +93,7 @@ fn read_as(
 /// Skips white space at the start of the file and returns the bytes that follow.
 fn begin<'s>(source: &'s mut Source<'_>) -> Result<&'s [u8], ReadFailure> {
     let ahead = source.lookahead()?;
-    if ahead.contains(&b'\r') && !ahead.contains(&b'\n') {
+    if !ahead.contains(&b'\n') && ahead.contains(&b'\r') {
         source.end_lines_at_returns();
     }
     source.take_while(None, |byte| byte.is_ascii_whitespace())?;

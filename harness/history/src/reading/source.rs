@@ -9,6 +9,10 @@ pub const FORM_BYTES_MAX: usize = 1 << 28;
 /// Size of the buffer, which is also the number of bytes for format detection.
 const BUFFER_BYTES: usize = 1 << 16;
 
+/// Size of the buffer until a file fills it. Clearing a whole buffer would take longer than reading
+/// a short history.
+const FIRST_BUFFER_BYTES: usize = 1 << 13;
+
 /// Position in the file, for error messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct FilePosition {
@@ -74,9 +78,13 @@ pub(super) struct Source<'a> {
 impl<'a> Source<'a> {
     /// Creates a stream from a reader.
     pub(super) fn new(from: Box<dyn Read + 'a>) -> Source<'a> {
+        Source::with_buffer(from, vec![0; FIRST_BUFFER_BYTES])
+    }
+
+    fn with_buffer(from: Box<dyn Read + 'a>, buffer: Vec<u8>) -> Source<'a> {
         Source {
             from,
-            buffer: vec![0; BUFFER_BYTES],
+            buffer,
             at: 0,
             end: 0,
             base: 0,
@@ -109,7 +117,7 @@ impl<'a> Source<'a> {
 
     /// Creates an empty stream. [`Source::begin`] sets its bytes.
     pub(super) fn empty() -> Source<'a> {
-        Source { buffer: Vec::new(), has_ended: true, ..Source::new(Box::new(io::empty())) }
+        Source { has_ended: true, ..Source::with_buffer(Box::new(io::empty()), Vec::new()) }
     }
 
     /// Replaces the content with these bytes, which have the given position in a file.
@@ -235,22 +243,52 @@ impl<'a> Source<'a> {
         Ok(&self.buffer[self.at..self.end])
     }
 
+    /// Returns the buffered bytes without reading. Returns no bytes if a form among them could
+    /// exceed the size limit.
+    #[inline]
+    pub(super) fn buffered(&self) -> &[u8] {
+        if self.end - self.at > self.form_max { &[] } else { &self.buffer[self.at..self.end] }
+    }
+
+    /// Consumes `length` of the [`Source::buffered`] bytes, and marks the last one, which closes an
+    /// entry. They contain `lines` line feeds, the last one before position `line_began`.
+    #[inline]
+    pub(super) const fn consume_entry(&mut self, length: usize, lines: u64, line_began: usize) {
+        if lines > 0 {
+            self.line += lines;
+            self.line_began = self.offset() + line_began as u64;
+        }
+        self.at += length - 1;
+        self.mark();
+        self.at += 1;
+    }
+
     /// Fills the buffer and returns its unread bytes.
     pub(super) fn lookahead(&mut self) -> Result<&[u8], ReadFailure> {
         self.buffer.copy_within(self.at..self.end, 0);
         self.base += self.at as u64;
         self.end -= self.at;
         self.at = 0;
-        self.fill(self.buffer.len())?;
+        self.fill(BUFFER_BYTES)?;
         Ok(&self.buffer[self.at..self.end])
     }
 
     /// Reads until the buffer contains at least `wanted` bytes, or the input ends.
     fn fill(&mut self, wanted: usize) -> Result<(), ReadFailure> {
+        // Bytes that filled the first buffer. They are accepted together with the next ones, so
+        // that format detection sees a binary file even if a zero byte lies at this boundary.
+        let mut held = 0;
         while self.end < wanted && !self.has_ended {
-            match self.from.read(&mut self.buffer[self.end..]) {
-                Ok(0) => self.has_ended = true,
-                Ok(count) => self.accept(count)?,
+            let (from, size) = (self.end + held, self.buffer.len());
+            match self.from.read(&mut self.buffer[from..]) {
+                Ok(count) if from + count == size && size < BUFFER_BYTES => {
+                    held = count;
+                    self.buffer.resize(BUFFER_BYTES, 0);
+                }
+                Ok(count) => {
+                    self.has_ended = count == 0;
+                    self.accept(std::mem::take(&mut held) + count)?;
+                }
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error.into()),
             }

@@ -2,6 +2,7 @@
 
 use super::ReadError;
 use super::assemble::Assembler;
+use super::direct;
 use super::entry::{entry, tuple};
 use super::forms::Forms;
 use super::lexer::{Lexer, Token};
@@ -34,15 +35,33 @@ struct Progress {
     is_first: bool,
 }
 
+/// Readers that may read an entry.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Readers {
+    /// The direct reader, and the general one for the entries that it leaves.
+    Both,
+    /// Only the general reader, which is the oracle of the direct one.
+    #[cfg(test)]
+    General,
+}
+
 /// Reads all entries of a source.
 pub(super) fn read_forms<'a>(
     source: &mut Source<'a>,
     lexer: Lexer,
+    readers: Readers,
     assembler: &mut Assembler,
 ) -> Result<(), ReadError> {
     let mut forms = Forms::new(std::mem::replace(source, Source::empty()), lexer);
     let mut progress = Progress { place: StreamPosition::Start, is_first: true };
+    let mut members = Vec::new();
     let result = loop {
+        let is_between = !progress.is_first && progress.place != StreamPosition::After;
+        if let Some(layout) =
+            forms.lexer.layout().filter(|_| is_between && readers == Readers::Both)
+        {
+            direct::read_entries(&mut forms.source, layout, &mut members, assembler)?;
+        }
         match step(&mut forms, &mut progress, assembler) {
             Ok(Ok(Step::Read)) => {}
             Ok(Ok(Step::Over)) => break Ok(()),
@@ -124,7 +143,7 @@ fn step(
     if forms.lexer.has_lines() {
         end_of_line(forms)?;
     }
-    Ok(assembler.add(entry).map(|()| Step::Read))
+    Ok(assembler.add(&entry).map(|()| Step::Read))
 }
 
 /// Returns an error if further data follows an object on its line.

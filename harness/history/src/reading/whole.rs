@@ -3,7 +3,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::{Call, Completion, EventKind, Function, History, ProcessId, Value, ValueId, Values};
+use crate::history::ByProcess;
+use crate::{Call, Completion, EventKind, Function, History, Value, ValueId, Values};
 
 /// Whether the values of a history contain the keys of its operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,7 +41,7 @@ const fn has_no_argument(function: Function) -> bool {
 /// O(events).
 fn key_style(history: &History) -> KeyStyle {
     let values = history.values();
-    let mut keys: BTreeMap<ProcessId, ValueId> = BTreeMap::new();
+    let mut keys: ByProcess<ValueId> = ByProcess::default();
     let (mut is_proven, mut is_possible) = (false, true);
     for event in history.events() {
         if !event.key.is_nil() {
@@ -77,7 +78,7 @@ fn key_style(history: &History) -> KeyStyle {
 }
 
 /// Splits the values of a history into keys and values, if [`key_style`] proves that they contain
-/// both. O(events · log processes).
+/// both. O(events).
 pub(super) fn split_keys(history: &mut History) -> KeyStyle {
     let found = key_style(history);
     if found != KeyStyle::Split {
@@ -85,7 +86,7 @@ pub(super) fn split_keys(history: &mut History) -> KeyStyle {
     }
     let pairs: Vec<_> =
         history.events().iter().map(|event| history.values().pair(event.value)).collect();
-    let mut keys: BTreeMap<ProcessId, ValueId> = BTreeMap::new();
+    let mut keys: ByProcess<ValueId> = ByProcess::default();
     for (event, pair) in history.events_mut().iter_mut().zip(pairs) {
         let known = keys.get(&event.process).copied();
         let (key, value) = match (event.kind, pair, known) {

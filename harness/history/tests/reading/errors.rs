@@ -166,6 +166,15 @@ fn the_keyed_option_requires_pairs() {
 }
 
 #[test]
+fn a_binary_file_gets_its_advice_wherever_zeros_lie() {
+    for zero in [(1 << 13) - 1, 1 << 13] {
+        let mut bytes = b"JEPSEN".repeat(2_000);
+        bytes[zero] = 0;
+        assert!(strictly(&bytes).unwrap_err().to_string().contains("test.jepsen"), "{zero}");
+    }
+}
+
+#[test]
 fn unsupported_files_are_refused_with_advice() {
     for (bytes, error) in [
         (&b""[..], "it holds no events"),

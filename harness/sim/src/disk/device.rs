@@ -1,7 +1,5 @@
 //! Durable content of a file: blocks, each with its previous version.
 
-use std::sync::Arc;
-
 /// Unit of transfer between page cache and device, in bytes.
 pub const BLOCK_BYTES: usize = 4096;
 /// Unit that a device writes atomically, in bytes.
@@ -16,8 +14,9 @@ pub(super) type Block = [u8; BLOCK_BYTES];
 #[derive(Clone, Debug, Default)]
 pub(super) struct DeviceFile {
     len: usize,
-    blocks: Vec<Arc<Block>>,
-    /// Previous version of each block.
+    /// Content from the first block on; zeros follow. Most files are far shorter than a block.
+    bytes: Vec<u8>,
+    /// Previous version of each block, up to the last written one.
     before: Vec<Before>,
 }
 
@@ -41,23 +40,22 @@ impl DeviceFile {
 
     /// Number of stored blocks, including unwritten ones before the last written block.
     pub(super) fn stored_blocks(&self) -> usize {
-        self.blocks.len()
+        self.before.len()
     }
 
     /// Whole content of the file.
     pub(super) fn load(&self) -> Vec<u8> {
-        let mut bytes = Vec::with_capacity(self.len);
-        for block in &self.blocks {
-            let take = BLOCK_BYTES.min(self.len - bytes.len());
-            bytes.extend_from_slice(&block[..take]);
-        }
+        let mut bytes = self.stored(0, self.len).to_vec();
         bytes.resize(self.len, 0);
         bytes
     }
 
     /// Content of a block; zeros if it was never written.
     pub(super) fn block(&self, index: usize) -> Block {
-        self.blocks.get(index).map_or([0; BLOCK_BYTES], |block| **block)
+        let stored = self.stored(index * BLOCK_BYTES, (index + 1) * BLOCK_BYTES);
+        let mut block = [0; BLOCK_BYTES];
+        block[..stored.len()].copy_from_slice(stored);
+        block
     }
 
     /// Content of a block before its last write; `None` if it was never written.
@@ -74,13 +72,17 @@ impl DeviceFile {
     /// Writes `bytes` into a block from offset `start` on and fills the rest with zeros. Does not
     /// change the length.
     pub(super) fn put(&mut self, index: usize, start: usize, bytes: &[u8]) {
-        let end = start + bytes.len();
-        let valid = self.valid_bytes(index);
-        let block = self.block_mut(index);
-        let old = block.get(start..valid).unwrap_or_default().into();
-        block[start..end].copy_from_slice(bytes);
-        if end < valid {
-            block[end..valid].fill(0);
+        let first = index * BLOCK_BYTES;
+        let (from, valid) = (first + start, first + self.valid_bytes(index));
+        let old = self.stored(from, valid).into();
+        self.store_block(index);
+        if from == self.bytes.len() {
+            extend(&mut self.bytes, bytes);
+        } else {
+            let end = from + bytes.len();
+            self.bytes.resize(self.bytes.len().max(end).max(valid), 0);
+            self.bytes[from..end].copy_from_slice(bytes);
+            self.bytes[end..valid.max(end)].fill(0);
         }
         self.before[index] = Before { from: start as u16, old };
     }
@@ -93,19 +95,20 @@ impl DeviceFile {
 
     /// Single byte; zero if it was never written.
     pub(super) fn byte(&self, offset: usize) -> u8 {
-        let block = self.blocks.get(offset / BLOCK_BYTES);
-        block.map_or(0, |block| block[offset % BLOCK_BYTES])
+        self.bytes.get(offset).copied().unwrap_or(0)
     }
 
     /// Inverts the bits of `mask` in one byte.
     pub(super) fn flip(&mut self, offset: usize, mask: u8) {
-        self.block_mut(offset / BLOCK_BYTES)[offset % BLOCK_BYTES] ^= mask;
+        self.store_block(offset / BLOCK_BYTES);
+        self.bytes.resize(self.bytes.len().max(offset + 1), 0);
+        self.bytes[offset] ^= mask;
     }
 
     /// Truncates or extends the content; added bytes are zero.
     pub(super) fn set_len(&mut self, len: usize) {
         let tail = len % BLOCK_BYTES;
-        if len < self.len && tail > 0 && len / BLOCK_BYTES < self.blocks.len() {
+        if len < self.len && tail > 0 && len / BLOCK_BYTES < self.stored_blocks() {
             self.put(len / BLOCK_BYTES, tail, &[]);
         }
         self.resize(len);
@@ -115,15 +118,15 @@ impl DeviceFile {
     /// block.
     pub(super) fn resize(&mut self, len: usize) {
         let kept = DeviceFile::blocks_of(len);
-        self.blocks.truncate(kept);
+        self.bytes.truncate(kept * BLOCK_BYTES);
         self.before.truncate(kept);
         self.len = len;
     }
 
     /// Copy without the previous versions.
     pub(super) fn without_history(&self) -> DeviceFile {
-        let before = vec![Before::default(); self.blocks.len()];
-        DeviceFile { len: self.len, blocks: self.blocks.clone(), before }
+        let before = vec![Before::default(); self.stored_blocks()];
+        DeviceFile { len: self.len, bytes: self.bytes.clone(), before }
     }
 
     /// Number of bytes of the block that belong to the file.
@@ -131,11 +134,22 @@ impl DeviceFile {
         self.len.saturating_sub(index * BLOCK_BYTES).min(BLOCK_BYTES)
     }
 
-    fn block_mut(&mut self, index: usize) -> &mut Block {
-        if index >= self.blocks.len() {
-            self.blocks.resize_with(index + 1, || Arc::new([0; BLOCK_BYTES]));
+    /// Content between two offsets, without the zeros that are not stored.
+    fn stored(&self, from: usize, to: usize) -> &[u8] {
+        self.bytes.get(from..to.min(self.bytes.len())).unwrap_or_default()
+    }
+
+    fn store_block(&mut self, index: usize) {
+        if index >= self.before.len() {
             self.before.resize_with(index + 1, Before::default);
         }
-        Arc::make_mut(&mut self.blocks[index])
     }
+}
+
+/// Appends to the content of a file. Reserves a sector at first, so a small file never moves.
+pub(super) fn extend(content: &mut Vec<u8>, bytes: &[u8]) {
+    if content.capacity() == 0 {
+        content.reserve(bytes.len().max(SECTOR_BYTES));
+    }
+    content.extend_from_slice(bytes);
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_history::Random;
 
-use super::device::{BLOCK_BYTES, Block, DeviceFile};
+use super::device::{BLOCK_BYTES, Block, DeviceFile, extend};
 use super::failpoint::SyncFailure;
 
 /// Simulated file.
@@ -84,7 +84,7 @@ impl SimFile {
     }
 
     pub(super) fn append(&mut self, bytes: &[u8]) {
-        self.cache.extend_from_slice(bytes);
+        extend(&mut self.cache, bytes);
     }
 
     pub(super) fn truncate(&mut self, len: usize) {
@@ -132,7 +132,9 @@ impl SimFile {
         }
         self.clean = len;
         self.claimed = 0;
-        self.flipped.split_off(&from);
+        if !self.flipped.is_empty() {
+            self.flipped.split_off(&from);
+        }
         len - from
     }
 

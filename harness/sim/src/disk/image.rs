@@ -3,16 +3,16 @@ use std::sync::Arc;
 
 use super::device::DeviceFile;
 use super::file::SimFile;
-use super::names::{FileId, Names};
+use super::names::{FileId, Name, Names};
 use super::{FaultKind, SimDisk};
 
-/// Durable content of a disk at one time. Shares its blocks with the disk and is cheap to clone.
+/// Durable content of a disk at one time. Cheap to clone.
 #[derive(Clone, Debug)]
 pub struct DiskImage(Arc<Content>);
 
 #[derive(Debug)]
 struct Content {
-    names: BTreeMap<String, FileId>,
+    names: BTreeMap<Name, FileId>,
     files: BTreeMap<FileId, DeviceFile>,
 }
 

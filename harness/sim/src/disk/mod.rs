@@ -16,7 +16,7 @@
 //! # Cost
 //!
 //! An append costs time in proportion to its bytes, a sync to the bytes since the last sync. An
-//! image shares its blocks with the disk: it costs one pointer per block of 4,096 bytes.
+//! image copies the durable bytes.
 //!
 //! # Limits
 //!

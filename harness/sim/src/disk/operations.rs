@@ -17,15 +17,18 @@ const EROFS: i32 = 30;
 
 const DIRECTORY: &str = "the directory";
 
+#[cold]
 fn disk_error(operation: DiskOperation, file: &str, number: i32) -> DiskError {
     DiskError { operation, file: file.to_owned(), source: io::Error::from_raw_os_error(number) }
 }
 
+#[cold]
 fn not_found(operation: DiskOperation, file: &str) -> DiskError {
     DiskError { operation, file: file.to_owned(), source: io::ErrorKind::NotFound.into() }
 }
 
 /// Error of every operation after the machine has crashed.
+#[cold]
 fn crash_error(operation: DiskOperation, file: &str) -> DiskError {
     let source = io::Error::other("the machine has crashed");
     DiskError { operation, file: file.to_owned(), source }
@@ -120,6 +123,7 @@ impl SimDisk {
                 let file = self.file_mut(file);
                 file.fail_sync(failure);
                 file.report_again = again;
+                self.must_count_used = true;
                 self.log(FaultKind::SyncError, blocks);
                 return Err(disk_error(DiskOperation::Sync, name, EIO));
             }
@@ -166,7 +170,7 @@ impl SimDisk {
 impl Disk for SimDisk {
     fn list(&mut self) -> Result<Vec<String>, DiskError> {
         self.begin_operation(DiskOperation::List, DIRECTORY)?;
-        Ok(self.names.shown().keys().cloned().collect())
+        Ok(self.names.shown().keys().map(ToString::to_string).collect())
     }
 
     fn len(&mut self, file: &str) -> Result<Option<u64>, DiskError> {
@@ -267,10 +271,7 @@ impl Disk for SimDisk {
                 self.names.claim();
                 self.log(FaultKind::LyingSync, changes);
             }
-            None if changes > 0 => {
-                self.names.sync();
-                self.forget_unnamed();
-            }
+            None if changes > 0 => self.sync_names(),
             None => {}
         }
         Ok(())

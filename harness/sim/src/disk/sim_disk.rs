@@ -24,6 +24,8 @@ pub struct SimDisk {
     pub(super) next_file: FileId,
     /// Total size of all files, for the capacity limit.
     pub(super) used: u64,
+    /// True after a failed sync, which can change the size of a file without a change of `used`.
+    pub(super) must_count_used: bool,
     pub(super) capacity: Option<u64>,
     pub(super) counts: DiskCounts,
     /// Number of operations so far.
@@ -228,23 +230,33 @@ impl SimDisk {
         self.files.entry(file).or_default()
     }
 
-    /// Deletes files that no name refers to and that no crash can bring back.
-    pub(super) fn forget_unnamed(&mut self) {
-        let reachable = self.names.reachable();
-        self.files.retain(|file, _| reachable.contains(file));
-        self.used = self.files.values().map(|file| file.cache.len() as u64).sum();
+    /// Makes the names durable, and deletes the files that no crash can then bring back.
+    pub(super) fn sync_names(&mut self) {
+        self.names.sync(|file| {
+            let freed = self.files.remove(&file).map_or(0, |file| file.cache.len() as u64);
+            self.used = self.used.saturating_sub(freed);
+        });
+        if std::mem::take(&mut self.must_count_used) {
+            self.used = self.files.values().map(|file| file.cache.len() as u64).sum();
+        }
     }
 
     /// Fault that a failpoint injects into this operation, with the source of its random choices.
     /// Counts the operation for every matching failpoint.
+    #[inline]
     pub(super) fn injected(
         &mut self,
         operation: DiskOperation,
         file: Option<&str>,
     ) -> Option<(InjectedFault, Random)> {
-        if self.failpoints.is_empty() {
-            return None;
-        }
+        if self.failpoints.is_empty() { None } else { self.trigger(operation, file) }
+    }
+
+    fn trigger(
+        &mut self,
+        operation: DiskOperation,
+        file: Option<&str>,
+    ) -> Option<(InjectedFault, Random)> {
         let has_block = file.is_some_and(|name| self.has_target(operation, name));
         let mut triggered = None;
         for failpoint in &mut self.failpoints {

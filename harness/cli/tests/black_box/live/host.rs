@@ -43,20 +43,23 @@ fn a_low_file_limit_is_reported_with_flags_that_fit() {
 #[test]
 fn missing_threads_are_reported_with_the_limit() {
     let tribunal = Tribunal::new();
-    let history = tribunal.file("a.jsonl", "{\"process\":0,\"type\":\"invoke\",\"f\":\"read\"}\n");
+    // `check` needs threads only for many keys.
+    let read =
+        |key| format!("{{\"process\":{key},\"type\":\"invoke\",\"f\":\"read\",\"key\":{key}}}\n");
+    let history = tribunal.file("a.jsonl", &(0..100).map(read).collect::<String>());
     // The limit of processes does not apply to root, so root starts the program as another user.
     // This user must be new, because the limit counts all processes of a user.
     let other = match geteuid().is_root() {
         true => "setpriv --reuid=54321 --regid=54321 --clear-groups",
         false => "",
     };
-    for command in ["run", "check /dev/stdin", "explore"] {
+    for command in ["run", "check /dev/stdin --model register", "explore"] {
         let limited = format!(
-            "exec 3<\"$1\"; exec prlimit --nproc=3:3 {other} /proc/self/fd/3 {command} --store \"$2\""
+            "exec 3<\"$1\"; exec prlimit --nproc=1:1 {other} /proc/self/fd/3 {command} --store \"$2\""
         );
         let mut limited = script(&tribunal, &limited);
         let ended = call(limited.stdin(File::open(&history).expect("it was written")));
-        let ended = ended.exits(69).prints("threads and processes are needed").prints("allows");
+        let ended = ended.exits(69).prints("threads").prints("allows");
         assert!(!ended.stderr.contains("panicked"), "{}", ended.stderr);
     }
 }

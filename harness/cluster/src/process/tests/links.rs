@@ -11,7 +11,7 @@ use tribunal_history::{
 };
 
 use super::rig::{READY_SCRIPT, Rig, TEST_TIMEOUT, eventually};
-use crate::{Cluster, Command};
+use crate::{Cluster, Command, ProcessOptions, ProxiedLinks, SystemPorts};
 
 async fn connect(listener: &TcpListener, through: SocketAddr) -> (TcpStream, TcpStream) {
     let near = TcpStream::connect(through).await.unwrap();
@@ -124,4 +124,43 @@ async fn requests_and_replies_of_clients_are_cut_separately() {
     let nowhere = TcpStream::connect(rig.cluster.endpoint(NodeId(2))).await;
     assert!(nowhere.is_err(), "there is no n2");
     rig.cluster.tear_down().await.unwrap();
+}
+
+#[tokio::test]
+async fn links_without_a_proxy_are_direct_and_refuse_faults() {
+    for (peers, clients) in [(false, false), (true, false), (false, true)] {
+        let proxied = ProxiedLinks { peers, clients };
+        let mut rig = Rig::with(2, READY_SCRIPT, |options| options.proxied = proxied).await;
+        rig.start(1).await;
+        let first = rig.newest_context().addresses;
+        rig.start(2).await;
+        let second = rig.newest_context().addresses;
+        assert_eq!(first.peers[0].1 != second.peer, peers);
+        assert_eq!(rig.cluster.endpoint(NodeId(1)) != first.client, clients);
+        let between = rig.cut(1, vec![Link::between(NodeId(1), NodeId(2))]).await;
+        assert_eq!(between.is_installed(), peers, "{between:?}");
+        let replies = rig.cut(2, vec![Link::replies(NodeId(1))]).await;
+        assert_eq!(replies.is_installed(), clients, "{replies:?}");
+        rig.cluster.tear_down().await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn named_ports_have_proxies_for_all_links_or_for_none() {
+    for peers in [false, true] {
+        // A port that was free a moment ago.
+        let number = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port();
+        let ports = SystemPorts { numbers: vec![("http".into(), number)], client: "http".into() };
+        let change = |options: &mut ProcessOptions| {
+            options.ports = Some(ports);
+            options.proxied = ProxiedLinks { peers, clients: false };
+        };
+        let mut rig = Rig::with(2, READY_SCRIPT, change).await;
+        rig.start(1).await;
+        let port = rig.newest_context().addresses.ports[0].nodes[0];
+        assert_eq!(port.address != port.listen, peers);
+        assert_eq!(rig.cluster.endpoint(NodeId(1)), port.address);
+        assert_eq!(rig.cut(1, vec![Link::replies(NodeId(1))]).await.is_installed(), peers);
+        rig.cluster.tear_down().await.unwrap();
+    }
 }

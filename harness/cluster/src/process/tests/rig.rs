@@ -35,21 +35,33 @@ pub(super) struct Rig {
 
 impl Rig {
     pub(super) async fn new(nodes: u16, script: &'static str, lossy: bool) -> Rig {
+        Rig::with(nodes, script, |options| options.lossy = lossy).await
+    }
+
+    /// Sets up a cluster whose options `change` adjusts.
+    pub(super) async fn with(
+        nodes: u16,
+        script: &'static str,
+        change: impl FnOnce(&mut ProcessOptions),
+    ) -> Rig {
         let folder = tempfile::tempdir().unwrap();
         let run_id = folder.path().file_name().unwrap().to_string_lossy().into_owned();
         let ledger = Arc::new(Ledger::create(folder.path(), &run_id).unwrap());
         let origin = Instant::now();
-        let mut cluster = ProcessCluster::new(ProcessOptions {
+        let mut options = ProcessOptions {
             folder: folder.path().to_owned(),
             ledger: Arc::clone(&ledger),
             token: "secret".into(),
-            lossy,
+            lossy: false,
             all_notes: false,
             origin,
             seed: tribunal_history::Seed(1),
             ports: None,
             messages: None,
-        });
+            proxied: crate::ProxiedLinks::ALL,
+        };
+        change(&mut options);
+        let mut cluster = ProcessCluster::new(options);
         let (sender, reports) = mpsc::unbounded_channel();
         let contexts = Arc::new(Mutex::new(Vec::new()));
         let keep = Arc::clone(&contexts);

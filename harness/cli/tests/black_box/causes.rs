@@ -1,0 +1,47 @@
+//! Causes of violations, as the terminal and the page state them.
+
+use crate::support::{Ended, Tribunal};
+
+fn simulate(tribunal: &Tribunal, flags: &str) -> Ended {
+    let command = format!("run --cluster sim --seed 3 {flags}");
+    tribunal.call(&command.split(' ').collect::<Vec<_>>())
+}
+
+#[test]
+fn a_stale_read_names_its_rule_its_node_and_its_fault() {
+    let tribunal = Tribunal::new();
+    let ended = simulate(
+        &tribunal,
+        "--bug read.local_leader --nemesis isolate-leader --time-limit 8s --rate 400",
+    )
+    .exits(1);
+    let ended = ended.prints("rule         linearizable: each operation takes effect once");
+    let ended = ended.prints("minority side of partition #").prints("the violation goes away");
+    assert!(!ended.stdout.contains("applied twice"), "{}", ended.stdout);
+    assert!(!ended.stdout.contains("every fault healed"), "{}", ended.stdout);
+    tribunal.call(&["check", "latest", "-v"]).exits(1).prints("every fault healed ✓");
+    tribunal.call(&["shrink", "--time-limit", "1s"]).exits(1).prints("INVALID  register: ");
+}
+
+#[test]
+fn a_resent_command_is_called_applied_twice() {
+    for workload in ["register", "counter"] {
+        let flags = format!(
+            "--bug session.none --nemesis lose-reply --workload {workload} --time-limit 3s"
+        );
+        let ended = simulate(&Tribunal::new(), &flags).exits(1);
+        ended.prints("as if an operation was applied twice").prints("took effect more than once");
+    }
+}
+
+#[test]
+fn a_bug_that_needs_no_fault_blames_none() {
+    let flags = "--bug txn.outside_snapshot --workload list-append --nemesis pause --time-limit 3s";
+    simulate(&Tribunal::new(), flags).exits(1).prints("none is needed");
+}
+
+#[test]
+fn a_violation_names_a_message_that_it_needs() {
+    let flags = "--system primary-backup --bug wal.ack_before_fsync --nemesis power-majority --time-limit 3s";
+    simulate(&Tribunal::new(), flags).exits(1).prints("message      the violation needs");
+}

@@ -1,0 +1,107 @@
+//! Division of a live run between threads: driver and clients on one, the cluster on others.
+//!
+//! Each operation goes from the driver to its client and back. On one thread these steps wake no
+//! other thread. Proxies and supervisors stay apart, so that a slow monitor delays no message
+//! between nodes.
+
+use std::future::poll_fn;
+use std::net::SocketAddr;
+use std::path::Path;
+
+use tokio::runtime::{Builder, Handle};
+use tribunal_cluster::{
+    BoxFuture, Cluster, ClusterError, Command, DriverEvents, HostState, SpecFn, Unsupported,
+};
+use tribunal_history::{Fault, Nanos, NodeId};
+
+use super::{LiveCluster, LiveOptions, RunOutput, drive};
+
+/// As [`drive`], but blocks: driver and clients run on this thread, and the tasks of the cluster
+/// on `background`, which must have threads of its own.
+///
+/// # Errors
+/// As [`drive`], and if this thread gets no runtime.
+pub fn drive_on_this_thread(
+    mut options: LiveOptions,
+    background: &Handle,
+) -> Result<RunOutput, ClusterError> {
+    let runtime = Builder::new_current_thread().enable_all().build().map_err(|error| {
+        let what = format!("cannot start the runtime: {error}");
+        ClusterError::Environment { what, remedy: "see `tribunal doctor`".into() }
+    })?;
+    options.cluster = options.cluster.map(|LiveCluster { cluster, spec }| {
+        let cluster = Box::new(Background { cluster, runtime: background.clone() });
+        LiveCluster { cluster, spec }
+    });
+    let output = runtime.block_on(drive(options));
+    // Do not wait for clients whose connections are still open.
+    runtime.shutdown_background();
+    output
+}
+
+/// Cluster whose tasks, sockets and timers belong to another runtime than its caller's.
+struct Background {
+    cluster: Box<dyn Cluster>,
+    runtime: Handle,
+}
+
+/// Makes and polls a future in the context of `runtime`.
+fn within<'a, T: 'a>(
+    runtime: &'a Handle,
+    make: impl FnOnce() -> BoxFuture<'a, T>,
+) -> BoxFuture<'a, T> {
+    let _entered = runtime.enter();
+    let mut future = make();
+    Box::pin(poll_fn(move |context| {
+        let _entered = runtime.enter();
+        future.as_mut().poll(context)
+    }))
+}
+
+impl Cluster for Background {
+    fn set_up<'a>(
+        &'a mut self,
+        nodes: u16,
+        spec: Box<SpecFn>,
+        reports: DriverEvents,
+    ) -> BoxFuture<'a, Result<(), ClusterError>> {
+        within(&self.runtime, || self.cluster.set_up(nodes, spec, reports))
+    }
+
+    fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
+        self.cluster.supports(fault)
+    }
+
+    fn start(&mut self, command: Command) {
+        let _entered = self.runtime.enter();
+        self.cluster.start(command);
+    }
+
+    fn endpoint(&self, node: NodeId) -> SocketAddr {
+        self.cluster.endpoint(node)
+    }
+
+    fn has_role_source(&self) -> bool {
+        self.cluster.has_role_source()
+    }
+
+    fn facts(&self) -> Vec<(String, String)> {
+        self.cluster.facts()
+    }
+
+    fn timings(&self) -> Vec<(String, Nanos)> {
+        self.cluster.timings()
+    }
+
+    fn heal_all(&mut self) -> BoxFuture<'_, Result<HostState, ClusterError>> {
+        within(&self.runtime, || self.cluster.heal_all())
+    }
+
+    fn collect<'a>(&'a mut self, into: &'a Path) -> BoxFuture<'a, Result<(), ClusterError>> {
+        within(&self.runtime, || self.cluster.collect(into))
+    }
+
+    fn tear_down(&mut self) -> BoxFuture<'_, Result<(), ClusterError>> {
+        within(&self.runtime, || self.cluster.tear_down())
+    }
+}

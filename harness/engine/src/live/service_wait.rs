@@ -1,0 +1,99 @@
+//! Wait between the start of the nodes and the load, until the cluster serves.
+//!
+//! For the run, the wait is a part of preparing the clients. It always ends with clients that are
+//! ready: a cluster that does not serve gets its load too, so that gates and checkers judge it.
+
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+use tribunal_history::{At, Check, Nanos, NodeId, Plan, Role, Roles};
+use tribunal_systems::{Security, node_serves};
+
+/// Time limit for the cluster to serve.
+const SERVICE_TIMEOUT: Nanos = Nanos::from_secs(5);
+/// Time between the end of the wait and the deadline for the clients, at which the run would fail.
+const DEADLINE_MARGIN: Nanos = Nanos::from_secs(1);
+/// Time limit for one probe of a node.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Delay after a probe that the node did not serve.
+const PROBE_INTERVAL: Duration = Duration::from_millis(20);
+
+/// State of the wait.
+#[derive(Debug)]
+pub(super) enum ServiceWait {
+    /// The run does not wait.
+    Skipped,
+    /// The nodes are starting.
+    Planned,
+    /// The system prepares its clients, with this deadline.
+    AfterClients { by: Nanos },
+    /// The driver waits. `probes` is `None` if it asks for roles instead; dropping it ends them.
+    Waiting { since: Nanos, until: Nanos, probes: Option<JoinSet<()>> },
+    /// The wait has ended, with this row for the health table.
+    Ended(Check),
+}
+
+/// Reason why the wait ends.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum WaitEnd {
+    Serves,
+    TimedOut,
+    /// This node no longer runs. During the load that is a finding, not a failed set-up.
+    Lost(NodeId),
+}
+
+impl ServiceWait {
+    /// Plans the wait of a run with nodes. A script and a fault at a coverage mark may aim at the
+    /// first election, so the load of such a plan begins at once.
+    pub(super) fn of(plan: &Plan) -> ServiceWait {
+        let has_mark = plan.schedule.faults.iter().any(|it| matches!(it.at, At::Mark { .. }));
+        if plan.script.is_some() || has_mark { ServiceWait::Skipped } else { ServiceWait::Planned }
+    }
+
+    /// End of a wait that begins `now`, if the clients must be ready at `by`.
+    pub(super) fn deadline(now: Nanos, by: Nanos) -> Nanos {
+        (now + SERVICE_TIMEOUT).min(by.since(DEADLINE_MARGIN))
+    }
+
+    /// Ends the wait and its probes.
+    pub(super) fn end(&mut self, now: Nanos, end: WaitEnd) {
+        let ServiceWait::Waiting { since, .. } = self else { return };
+        let waited = now.since(*since);
+        let figure = match end {
+            WaitEnd::Serves => format!("after {waited}"),
+            WaitEnd::TimedOut => format!("not within {waited}; the load began nevertheless"),
+            WaitEnd::Lost(node) => format!("no: {node} stopped after {waited}"),
+        };
+        *self = ServiceWait::Ended(Check {
+            name: "served before the load".into(),
+            passed: Some(matches!(end, WaitEnd::Serves)),
+            figure,
+            remedy: "see the logs of the nodes".into(),
+            shared: false,
+        });
+    }
+
+    /// Row of the health table; `None` unless a wait has ended.
+    pub(super) fn row(&self) -> Option<Check> {
+        if let ServiceWait::Ended(row) = self { Some(row.clone()) } else { None }
+    }
+}
+
+/// Returns when each node has served a probe. Asks one node after the other, so that probes do not
+/// compete for locks. The caller sets the time limit.
+pub(super) async fn until_all_serve(nodes: Vec<SocketAddr>, security: Security) {
+    for node in nodes {
+        while timeout(PROBE_TIMEOUT, node_serves(node, &security)).await != Ok(true) {
+            sleep(PROBE_INTERVAL).await;
+        }
+    }
+}
+
+/// Whether a node leads, and every running node is a leader or a follower.
+pub(super) fn is_settled(roles: &Roles) -> bool {
+    let mut running = roles.nodes.iter().filter(|node| node.up);
+    roles.leader().is_some()
+        && running.all(|node| matches!(node.role, Some(Role::Leader | Role::Follower)))
+}

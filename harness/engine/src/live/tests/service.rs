@@ -1,0 +1,166 @@
+//! Tests of the wait for the cluster to serve.
+
+use tribunal_cluster::{Cause, NodeAction};
+use tribunal_history::{
+    At, CoverageMark, FaultFamily, FaultId, NodeRole, Object, PlannedFault, PlannedKind, Role,
+    Targets,
+};
+use tribunal_systems::MemoryAdapter;
+
+use super::*;
+
+/// Answer of a cluster to the query for roles with this number, counted from 1.
+type Answers = fn(u32) -> DriverEvent;
+
+/// Cluster whose nodes start at once and tell roles.
+struct ElectingCluster {
+    answers: Answers,
+    queries: Arc<Mutex<u32>>,
+    reports: Option<DriverEvents>,
+}
+
+impl Cluster for ElectingCluster {
+    fn set_up<'a>(
+        &'a mut self,
+        _: u16,
+        _: Box<SpecFn>,
+        reports: DriverEvents,
+    ) -> BoxFuture<'a, Result<(), ClusterError>> {
+        self.reports = Some(reports);
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn supports(&self, _: &Fault) -> Result<(), Unsupported> {
+        Ok(())
+    }
+
+    fn start(&mut self, command: Command) {
+        let report = match command {
+            Command::Node { node, action: NodeAction::Start, .. } => {
+                let (state, cause) = (NodeState::Running, Cause::Asked);
+                DriverEvent::Node { node, state, cause, detail: String::new() }
+            }
+            Command::Observe { .. } => {
+                let mut queries = self.queries.lock().unwrap();
+                *queries += 1;
+                (self.answers)(*queries)
+            }
+            _ => return,
+        };
+        self.reports.as_ref().unwrap().send(report).unwrap();
+    }
+
+    fn endpoint(&self, _: NodeId) -> SocketAddr {
+        unreachable!("the clients call an adapter")
+    }
+
+    fn has_role_source(&self) -> bool {
+        true
+    }
+
+    fn heal_all(&mut self) -> BoxFuture<'_, Result<HostState, ClusterError>> {
+        Box::pin(std::future::ready(Ok(HostState::Healed)))
+    }
+
+    fn collect<'a>(&'a mut self, _: &'a Path) -> BoxFuture<'a, Result<(), ClusterError>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+
+    fn tear_down(&mut self) -> BoxFuture<'_, Result<(), ClusterError>> {
+        Box::pin(std::future::ready(Ok(())))
+    }
+}
+
+fn roles(roles: [Option<Role>; 3]) -> DriverEvent {
+    let node = |(node, role)| NodeRole { node, role, term: 1, up: true };
+    DriverEvent::Roles(Roles { nodes: NodeId::all(3).zip(roles).map(node).collect() })
+}
+
+/// Performs a short run. Returns its output, the row of the wait and the number of queries for
+/// roles. Asserts that the load began and the harness had no error.
+async fn run(answers: Answers, prepare_clients: bool) -> (RunOutput, Check, u32) {
+    let store = tempfile::tempdir().unwrap();
+    let mut run = run_options();
+    (run.plan.time_limit, run.plan.rate) = (Nanos::from_millis(20), 1_000);
+    run.set_up.prepare_clients = prepare_clients;
+    let queries = Arc::default();
+    let cluster = ElectingCluster { answers, queries: Arc::clone(&queries), reports: None };
+    let spec = Box::new(|_: &tribunal_cluster::NodeContext| unreachable!("no node is started"));
+    let (_interrupt, interrupts) = mpsc::unbounded_channel();
+    #[expect(clippy::disallowed_methods, reason = "the live driver runs by the host's clock")]
+    let origin = Instant::now();
+    let output = drive(LiveOptions {
+        run,
+        cluster: Some(LiveCluster { cluster: Box::new(cluster), spec }),
+        access: Access::Adapter(Arc::new(MemoryAdapter::new(Object::Register))),
+        folder: RunFolder::create(store.path(), "run").unwrap(),
+        origin,
+        progress: watch::Sender::default(),
+        interrupts,
+        monitors: Vec::new(),
+        stop_on_violation: false,
+    });
+    let output = output.await.unwrap();
+    assert_eq!((&output.summary.harness_error, &output.harness_errors), (&None, &Vec::new()));
+    assert!(output.summary.phases.iter().any(|span| span.phase == Phase::Load));
+    let row = output.health.iter().find(|row| row.name == "served before the load");
+    let (row, queries) = (row.unwrap().clone(), *queries.lock().unwrap());
+    (output, row, queries)
+}
+
+#[tokio::test]
+async fn the_load_waits_until_every_node_leads_or_follows() {
+    let (leader, follower) = (Some(Role::Leader), Some(Role::Follower));
+    assert!(!is_settled(&Roles::unknown(3)));
+    for last in [None, Some(Role::Candidate)] {
+        let DriverEvent::Roles(roles) = roles([leader, follower, last]) else { unreachable!() };
+        assert!(!is_settled(&roles));
+    }
+    let answers: Answers = |query| {
+        let first = if query < 3 { Role::Follower } else { Role::Leader };
+        roles([first, Role::Follower, Role::Follower].map(Some))
+    };
+    for prepare_clients in [false, true] {
+        let (_, row, queries) = run(answers, prepare_clients).await;
+        assert!(row.passed == Some(true) && queries >= 3, "{row:?} after {queries} queries");
+    }
+}
+
+#[tokio::test]
+async fn a_cluster_that_never_serves_gets_its_load_and_a_warning() {
+    let (_, row, _) = run(|_| roles([None; 3]), false).await;
+    assert!(row.passed == Some(false) && row.figure.starts_with("not within "), "{row:?}");
+}
+
+#[tokio::test]
+async fn a_crash_during_the_wait_is_recorded_as_a_crash() {
+    let crash: Answers = |_| {
+        let (node, state, cause) = (NodeId(2), NodeState::Down, Cause::Unasked);
+        DriverEvent::Node { node, state, cause, detail: "exit status 101".into() }
+    };
+    let (output, row, _) = run(crash, false).await;
+    assert!(row.passed == Some(false) && row.figure.contains("n2 stopped"), "{row:?}");
+    assert!(output.summary.exits.iter().any(|exit| exit.node == NodeId(2) && !exit.asked));
+    assert!(!output.record.node_events.is_empty());
+}
+
+#[test]
+fn the_wait_ends_before_the_deadline_of_the_clients() {
+    let deadline = |now, by| ServiceWait::deadline(Nanos::from_secs(now), Nanos::from_secs(by));
+    assert_eq!((deadline(1, 46), deadline(43, 46)), (Nanos::from_secs(6), Nanos::from_secs(45)));
+}
+
+#[test]
+fn a_plan_with_a_fault_at_a_mark_does_not_wait() {
+    let mut plan = run_options().plan;
+    assert!(matches!(ServiceWait::of(&plan), ServiceWait::Planned));
+    plan.schedule.faults.push(PlannedFault {
+        id: FaultId(1),
+        family: FaultFamily::Kill,
+        kind: PlannedKind::Kill,
+        targets: Targets::One,
+        at: At::Mark { mark: CoverageMark::new("elected") },
+        lasts: None,
+    });
+    assert!(matches!(ServiceWait::of(&plan), ServiceWait::Skipped));
+}

@@ -1,0 +1,197 @@
+//! Direct reader: reads ordinary entries of JSON and EDN straight from the buffer.
+//!
+//! It reports no errors. If an entry is wrong, has rare syntax or continues after the buffer, the
+//! direct reader consumes nothing of it, and the general reader reads it. Both intern values in the
+//! same order. So the values that an abandoned attempt has interned are the first ones that the
+//! general reader interns, and all ids are the same as without the attempt.
+
+use super::assemble::Assembler;
+use super::entry::{Entry, Kind, ProcessField, function};
+use super::scanner::{Lead, Scanner};
+use super::source::Source;
+use super::times::TimeField;
+use super::{ReadError, number, short};
+use crate::{EventKind, Function, NodeId, ValueId, Values};
+
+#[cfg(test)]
+mod tests;
+
+/// Syntax of the entries, and of the text between them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Layout {
+    /// EDN maps.
+    Edn,
+    /// JSON objects, each alone on its line.
+    JsonLines,
+    /// JSON objects with white space between them.
+    JsonObjects,
+    /// JSON objects, each after a comma.
+    JsonArray,
+}
+
+/// Adds entries until the next one needs the general reader. `members` is reused memory.
+///
+/// # Errors
+/// If the assembler refuses an entry.
+pub(super) fn read_entries(
+    source: &mut Source<'_>,
+    layout: Layout,
+    members: &mut Vec<ValueId>,
+    assembler: &mut Assembler,
+) -> Result<(), ReadError> {
+    match layout {
+        Layout::Edn => entries::<false>(source, layout, members, assembler),
+        _ => entries::<true>(source, layout, members, assembler),
+    }
+}
+
+fn entries<const JSON: bool>(
+    source: &mut Source<'_>,
+    layout: Layout,
+    members: &mut Vec<ValueId>,
+    assembler: &mut Assembler,
+) -> Result<(), ReadError> {
+    loop {
+        let mut scanner = Scanner::<JSON>::new(source.buffered(), members);
+        let mut entry = Entry::new(source.line());
+        if read_entry(&mut scanner, layout, &mut entry, assembler.values()).is_none() {
+            return Ok(());
+        }
+        let Scanner { at, lines, line_began, .. } = scanner;
+        source.consume_entry(at, lines, line_began);
+        assembler.add(&entry)?;
+    }
+}
+
+/// Fields that are read.
+#[derive(Clone, Copy)]
+enum Field {
+    Process,
+    Kind,
+    Function,
+    Value,
+    Key,
+    Time,
+    Index,
+    Node,
+    Error,
+    Ignored,
+}
+
+/// Reads the next entry into `entry`, whose line is that of the scanner's start.
+#[inline]
+fn read_entry<const JSON: bool>(
+    scanner: &mut Scanner<'_, JSON>,
+    layout: Layout,
+    entry: &mut Entry,
+    values: &mut Values,
+) -> Option<()> {
+    if layout == Layout::JsonArray {
+        scanner.expect(b',')?;
+    }
+    if JSON {
+        scanner.expect(b'{')?;
+    } else if scanner.token()? != Lead::Map {
+        return None;
+    }
+    entry.line += scanner.lines;
+    scanner.may_span_lines = layout != Layout::JsonLines;
+    let mut seen = 0_u16;
+    while scanner.has_member(b'}', seen == 0)? {
+        let field = read_name(scanner)?;
+        let bit = 1 << field as u16;
+        if seen & bit != 0 && !matches!(field, Field::Ignored) {
+            return None;
+        }
+        seen |= bit;
+        read_field(scanner, field, entry, values)?;
+    }
+    (scanner.may_span_lines || scanner.is_at_line_end()).then_some(())
+}
+
+/// Reads the name of a field.
+#[inline(always)]
+fn read_name<const JSON: bool>(scanner: &mut Scanner<'_, JSON>) -> Option<Field> {
+    // A macro, so that each comparison is one with a constant.
+    macro_rules! fields {
+        ($($name:literal => $field:ident),*) => {{
+            scanner.peek()?;
+            $(if scanner.takes_name($name) {
+                return Some(Field::$field);
+            })*
+            scanner.name()?;
+            match &*scanner.text {
+                $($name => Some(Field::$field),)*
+                b"tribunal_history" => None,
+                _ => Some(Field::Ignored),
+            }
+        }};
+    }
+    fields!(
+        b"process" => Process, b"type" => Kind, b"f" => Function, b"value" => Value,
+        b"time" => Time, b"index" => Index, b"key" => Key, b"node" => Node, b"error" => Error
+    )
+}
+
+/// Reads the value of a field, with the same meaning as in [`super::entry`].
+#[inline(always)]
+fn read_field<const JSON: bool>(
+    scanner: &mut Scanner<'_, JSON>,
+    field: Field,
+    entry: &mut Entry,
+    values: &mut Values,
+) -> Option<()> {
+    let first = scanner.token()?;
+    match (field, first) {
+        (Field::Value, _) => entry.value = Some(scanner.value(first, values, 0)?),
+        (Field::Key, _) => entry.key = Some(scanner.value(first, values, 0)?),
+        (Field::Process, Lead::Int(number)) => entry.process = ProcessField::Number(number),
+        (Field::Process, Lead::Keyword) => {
+            entry.process = ProcessField::Keyword(short(scanner.text()?));
+        }
+        (Field::Process, Lead::String) => {
+            entry.process = ProcessField::of_string(scanner.text()?);
+        }
+        (Field::Process, _) => return None,
+        (Field::Kind, Lead::String | Lead::Keyword | Lead::Word) => {
+            entry.kind = match &*scanner.text {
+                b"invoke" => Kind::Known(EventKind::Invoke),
+                b"ok" => Kind::Known(EventKind::Ok),
+                _ => Kind::of(scanner.text()?),
+            };
+        }
+        (Field::Function, Lead::String | Lead::Keyword | Lead::Word) => {
+            entry.function = Some(match Function::from_bytes(&scanner.text) {
+                Some(known) => known,
+                None => function(scanner.text()?, values),
+            });
+        }
+        (Field::Time, Lead::Int(number)) => entry.time = Some(TimeField::Whole(number)),
+        (Field::Time, Lead::String | Lead::Keyword | Lead::Word) => {
+            entry.time = TimeField::parse(scanner.text()?)
+        }
+        (Field::Index, Lead::Int(number)) => entry.index = Some(number),
+        (Field::Index, Lead::String | Lead::Keyword | Lead::Word) => {
+            entry.index = number::canonical(scanner.text()?)
+        }
+        (Field::Node, Lead::String | Lead::Keyword | Lead::Word) => {
+            entry.node = match *scanner.text {
+                [b'n', digit @ b'1'..=b'9'] => Some(NodeId(u16::from(digit - b'0'))),
+                [b'n', b'+' | b'0'..=b'9', ..] => scanner.text()?.parse().ok(),
+                // Parsing another name would format an error.
+                _ => None,
+            };
+        }
+        (Field::Error, Lead::Nil) => {}
+        (Field::Error, Lead::String | Lead::Keyword | Lead::Word) => {
+            entry.error = values.intern_text(scanner.text()?)
+        }
+        (Field::Error, _) => {
+            let mut parts = Values::new();
+            let error = scanner.value(first, &mut parts, 0)?;
+            entry.error = values.intern_text(&parts.show(error));
+        }
+        _ => scanner.skip(first, 0)?,
+    }
+    Some(())
+}

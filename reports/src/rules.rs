@@ -1,0 +1,73 @@
+//! The rule that each checker and each invariant guards, in one sentence.
+
+/// Names of checkers and invariants, with their rules.
+const RULES: &[(&str, &str)] = &[
+    ("agreement", "all nodes decide the same proposed value, and no decision changes"),
+    ("all-or-nothing", "transactions see each other whole or not at all"),
+    ("atomicity", "no shard commits a transaction that another shard aborts"),
+    ("balance", "requests are spread over the instances as the strategy says"),
+    ("bank", "transfers keep the total of all accounts"),
+    ("bounded-staleness", "a read returns a value that is at most as old as the bound"),
+    ("catalog", "a listing shows the registrations and removals that ended before it"),
+    ("causal-consistency", "a read sees every write that causally precedes it"),
+    ("causal-convergence", "reads respect causality, and agree on the order of writes"),
+    ("common-leader", "in the end all nodes name the same leader"),
+    ("converged-set", "in the end all nodes have the same elements"),
+    ("convergence", "in the end all clients read the same value"),
+    ("converges", "in the end all copies are equal, and contain every acknowledged change"),
+    ("counter", "a read lies within the bounds that the additions allow"),
+    ("dead-workers", "a dead worker holds no task for longer than the bound"),
+    ("echo", "a node answers with the text that it was sent"),
+    ("election safety", "each term has at most one leader"),
+    ("ends-within", "no client waits for longer than the bound while a majority is connected"),
+    ("exclusive", "no two clients hold a lock in conflicting modes while their leases last"),
+    ("failure-detector", "dead nodes are suspected in time, and live ones rarely"),
+    ("fenced", "fencing tokens only grow, and no update under a lock is lost"),
+    ("frame integrity", "a damaged frame is never accepted as a message"),
+    ("isolation", "transactions show no anomaly that the isolation level forbids"),
+    ("leader append-only", "a leader only appends to its log"),
+    ("leader completeness", "every later leader has each committed entry"),
+    ("lease safety", "no leader is elected while an earlier one reads by lease"),
+    (
+        "linearizable",
+        "each operation takes effect once, at one instant between its invocation and its end",
+    ),
+    ("listings", "live instances are listed, and dead ones for no longer than the bound"),
+    ("log", "the messages of a log are not lost, duplicated or reordered"),
+    ("log matching", "two logs with the same term at an index are equal up to that index"),
+    ("long-fork", "no two reads see two writes in opposite orders"),
+    ("monotonicity", "term, commit index and applied index never decrease while a node runs"),
+    ("no-crash", "a node ends only if the harness ends it, and logs no fatal error"),
+    (
+        "non-blocking",
+        "no node keeps locks for long because it does not know a transaction's outcome",
+    ),
+    ("non-disruption", "a removed node does not keep deposing the leaders of the members"),
+    ("nothing-invented", "every value that is read was written"),
+    ("one-at-a-time", "at most one node leads at any time"),
+    ("one-leader", "each term, ballot or view has at most one leader"),
+    ("pn-counter", "each final read is a possible sum of the additions"),
+    ("pram", "each client sees the writes of every other client in order"),
+    ("progress", "after the last heal every node serves requests again"),
+    ("regular", "a read returns the last write that ended, or a concurrent one"),
+    ("rights", "a client can do only what its certificate allows"),
+    ("sequential-consistency", "all operations have one order that keeps the order of each client"),
+    (
+        "sequential-per-key",
+        "the operations of a key have one order that keeps the order of each client",
+    ),
+    ("session-guarantees", "a client sees its own writes, and never an older state than before"),
+    ("set", "every acknowledged element is in the final read"),
+    ("set-full", "an element that was added or read does not disappear"),
+    ("state machine safety", "all nodes commit the same entry at an index"),
+    ("total-queue", "every enqueued element comes out"),
+    ("unique-ids", "no id is given twice"),
+    ("validity", "every decided value was proposed"),
+    ("versioned-store", "each write has one revision, and the revisions of the store only grow"),
+    ("word-count", "every input is counted exactly once"),
+];
+
+/// Rule that the checker or invariant of this name guards.
+pub fn rule(name: &str) -> Option<&'static str> {
+    RULES.iter().find(|(known, _)| *known == name).map(|(_, rule)| *rule)
+}
