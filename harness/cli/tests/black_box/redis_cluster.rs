@@ -34,6 +34,7 @@ fn a_killed_master_causes_no_unexpected_violation() {
     if !has_redis() {
         return;
     }
-    let flags = ["--workload", "set", "--nemesis", "kill:leader", "--fail-on", "invalid,harness"];
+    let flags =
+        ["--workload", "set", "--nemesis", "kill:leader", "--fail-on", "invalid,harness", "-v"];
     run(&Tribunal::new(), &flags).exits(0).prints("kill faults installed ✓");
 }
