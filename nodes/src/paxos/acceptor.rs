@@ -31,7 +31,11 @@ impl Paxos {
         if ballot > promised {
             self.instances
                 .insert(key.clone(), Instance::Open { promised: ballot, vote: vote.clone() });
-            self.persist(at, Record::Promise { key: key.clone(), ballot }, ballot, out);
+            // The planted bug `paxos.no_persist_promise` stores only the node's own ballots, so
+            // that it still never uses one twice.
+            if from == self.me || !self.planted.no_persist_promise {
+                self.persist(at, Record::Promise { key: key.clone(), ballot }, ballot, out);
+            }
         }
         // Leave out a vote in the same ballot: its proposer already has all promises that it needs,
         // and ignores this one.
@@ -50,7 +54,7 @@ impl Paxos {
     ) {
         let Some((promised, known)) = self.open_instance(at, from, &key, out) else { return };
         let ballot = vote.ballot;
-        if ballot < promised {
+        if ballot < promised && !self.planted.accept_lower {
             return self.answer(from, key, Body::Refuse { ballot, promised }, out);
         }
         if known.as_ref() != Some(&vote) {

@@ -46,12 +46,56 @@ const ANY_ACCEPTED: BugInfo = BugInfo {
     seen_in: "a trap of the textbooks: Paxos Made Simple, section 2.2, takes the highest-numbered proposal",
 };
 
+const NO_PERSIST_PROMISE: BugInfo = BugInfo {
+    name: "paxos.no_persist_promise",
+    about: "acceptors keep their promises to other nodes only in memory",
+    nemesis: "restart-storm",
+    workload: "consensus",
+    options: &["transport=datagram", "delay=jitter"],
+    flags: &[],
+    seen_in: "a trap of the textbooks: Paxos Made Simple, section 2.2, requires that promises survive a restart",
+};
+
+const ACCEPT_LOWER: BugInfo = BugInfo {
+    name: "paxos.accept_lower",
+    about: "an acceptor votes in a ballot below the one that it has promised",
+    nemesis: "packet",
+    workload: "consensus",
+    options: &["transport=datagram", "delay=jitter"],
+    flags: &[],
+    seen_in: "a trap of the textbooks: Paxos Made Simple, section 2.2, forbids it",
+};
+
+const IGNORES_VOTES: BugInfo = BugInfo {
+    name: "paxos.ignores_votes",
+    about: "a proposer proposes its own value although acceptors have voted for another",
+    nemesis: "partition",
+    workload: "consensus",
+    options: &[],
+    flags: &[],
+    seen_in: "a trap of the textbooks: Paxos Made Simple, section 2.2, takes the highest-numbered proposal",
+};
+
+const FEW_PROMISES: BugInfo = BugInfo {
+    name: "paxos.small_quorum",
+    about: "a proposer goes on with one promise less than a majority",
+    nemesis: "partition",
+    workload: "consensus",
+    options: &[],
+    flags: &[],
+    seen_in: "a risk of flexible quorums, which are safe only if those of both phases intersect",
+};
+
 /// Every bug that can be planted in this protocol.
 pub(super) const BUGS: &[BugInfo] = &[
     NO_PERSIST_VOTE,
     REUSE_BALLOT,
     FORGETS_STATE,
     ANY_ACCEPTED,
+    NO_PERSIST_PROMISE,
+    ACCEPT_LOWER,
+    IGNORES_VOTES,
+    FEW_PROMISES,
     BugInfo { workload: "consensus", ..ACK_BEFORE_FSYNC },
     BugInfo { workload: "consensus", ..WARM_RESTART },
 ];
@@ -63,6 +107,10 @@ pub(super) struct Planted {
     pub(super) reuse_ballot: bool,
     pub(super) forgets_state: bool,
     pub(super) any_accepted: bool,
+    pub(super) no_persist_promise: bool,
+    pub(super) accept_lower: bool,
+    pub(super) ignores_votes: bool,
+    pub(super) few_promises: bool,
 }
 
 impl Planted {
@@ -72,6 +120,10 @@ impl Planted {
             reuse_ballot: config.bugs.has(REUSE_BALLOT.name),
             forgets_state: config.bugs.has(FORGETS_STATE.name),
             any_accepted: config.bugs.has(ANY_ACCEPTED.name),
+            no_persist_promise: config.bugs.has(NO_PERSIST_PROMISE.name),
+            accept_lower: config.bugs.has(ACCEPT_LOWER.name),
+            ignores_votes: config.bugs.has(IGNORES_VOTES.name),
+            few_promises: config.bugs.has(FEW_PROMISES.name),
         }
     }
 }

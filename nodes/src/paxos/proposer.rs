@@ -104,7 +104,7 @@ impl Paxos {
         (ballot, vote): (Ballot, Option<Vote>),
         out: &mut Effects<Paxos>,
     ) {
-        let majority = self.config.majority();
+        let needed = self.config.majority() - usize::from(self.planted.few_promises);
         let Some(attempt) = self.attempts.get_mut(key).filter(|it| it.ballot == ballot) else {
             return;
         };
@@ -115,10 +115,10 @@ impl Paxos {
             true => newest.is_none(),
             false => of(&vote) > of(newest),
         };
-        if is_newer {
+        if is_newer && !self.planted.ignores_votes {
             *newest = vote;
         }
-        if promises.len() < majority {
+        if promises.len() < needed {
             return;
         }
         let proposal = match newest.take() {

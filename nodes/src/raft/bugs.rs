@@ -43,6 +43,127 @@ const NO_BACKOFF: BugInfo = BugInfo {
     seen_in: "section 5.3 of the Raft paper requires a leader to decrement nextIndex and retry",
 };
 
+/// A node votes for a candidate with any log.
+const NO_LOG_CHECK: BugInfo = BugInfo {
+    name: "vote.no_log_check",
+    about: "a node votes without comparing the candidate's log with its own",
+    nemesis: "partition",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "hydro #3082",
+};
+
+/// A long log of an old term wins against a shorter one of a newer term.
+const INDEX_BEFORE_TERM: BugInfo = BugInfo {
+    name: "vote.index_before_term",
+    about: "a node prefers the longer log to the one with the newer term",
+    nemesis: "leader-kill-cycle",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "hashicorp/raft #95, databendlabs/openraft a48a3282",
+};
+
+/// A late vote counts in the next election.
+const OLD_VOTES: BugInfo = BugInfo {
+    name: "vote.counts_old_terms",
+    about: "a candidate counts votes that were granted in an earlier term",
+    nemesis: "packet:replay,partition",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "Xraft #33, akka-raft #47",
+};
+
+/// Two copies count as a majority, also of five nodes.
+const ONE_FOLLOWER: BugInfo = BugInfo {
+    name: "commit.small_quorum",
+    about: "a leader commits an entry as soon as one follower has stored it",
+    nemesis: "partition",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "databendlabs/openraft d60f1e85: a quorum was one node too small",
+};
+
+/// A follower commits entries that the leader has not compared with its own.
+const UNMATCHED_TAIL: BugInfo = BugInfo {
+    name: "commit.unmatched_tail",
+    about: "a heartbeat commits a follower's entries although they may differ from the leader's",
+    nemesis: "isolate-leader",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "WRaft, found by SandTable",
+};
+
+/// A late append removes entries that the follower has confirmed.
+const ALWAYS_TRUNCATES: BugInfo = BugInfo {
+    name: "append.always_truncates",
+    about: "a follower removes all entries after those of an append, also without a conflict",
+    nemesis: "packet:reorder,kill:leader",
+    workload: "register",
+    options: &["transport=datagram"],
+    flags: &[],
+    seen_in: "RaftOS #26, databendlabs/openraft 9540c904",
+};
+
+/// A follower keeps a conflicting entry in front of new ones.
+const NO_TERM_CHECK: BugInfo = BugInfo {
+    name: "append.no_term_check",
+    about: "a follower checks that it has the entry before an append, but not its term",
+    nemesis: "isolate-leader",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "section 5.3 of the Raft paper requires both",
+};
+
+/// A power cut loses entries that a follower has confirmed.
+const EARLY_ANSWER: BugInfo = BugInfo {
+    name: "append.ack_before_durable",
+    about: "a follower confirms entries before they are durable",
+    nemesis: "crash-at-send,power",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "c5 #263",
+};
+
+/// A late answer counts for entries that its sender never had.
+const OLD_ANSWERS: BugInfo = BugInfo {
+    name: "append.counts_old_terms",
+    about: "a leader counts answers from an earlier term",
+    nemesis: "packet:replay,leader-kill-cycle",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "a risk of every leader that is elected twice",
+};
+
+/// A read relies on heartbeats from before its arrival.
+const OLD_ROUND: BugInfo = BugInfo {
+    name: "read.before_quorum",
+    about: "a leader answers a read after a round of heartbeats that began before the read",
+    nemesis: "isolate-leader",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "d-engine #381",
+};
+
+/// A new leader reads before it knows which entries are committed.
+const BEFORE_NOOP: BugInfo = BugInfo {
+    name: "read.before_noop",
+    about: "a new leader answers reads before it has committed an entry of its own term",
+    nemesis: "leader-kill-cycle",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "etcd #12762",
+};
+
 /// A lease lasts longer than the followers refuse to vote for another node.
 const LONG_LEASE: BugInfo = BugInfo {
     name: "lease.too_long",
@@ -206,6 +327,17 @@ pub(super) const BUGS: &[BugInfo] = &[
     NO_PERSIST,
     PRIOR_TERM_BY_COUNT,
     NO_BACKOFF,
+    NO_LOG_CHECK,
+    INDEX_BEFORE_TERM,
+    OLD_VOTES,
+    ONE_FOLLOWER,
+    UNMATCHED_TAIL,
+    ALWAYS_TRUNCATES,
+    NO_TERM_CHECK,
+    EARLY_ANSWER,
+    OLD_ANSWERS,
+    OLD_ROUND,
+    BEFORE_NOOP,
     LONG_LEASE,
     LEASE_FROM_ANSWER,
     LEASE_WALL_CLOCK,
@@ -230,6 +362,17 @@ pub(super) struct Planted {
     pub(super) no_persist: bool,
     pub(super) prior_term_by_count: bool,
     pub(super) no_backoff: bool,
+    pub(super) no_log_check: bool,
+    pub(super) index_before_term: bool,
+    pub(super) old_votes: bool,
+    pub(super) one_follower: bool,
+    pub(super) unmatched_tail: bool,
+    pub(super) always_truncates: bool,
+    pub(super) no_term_check: bool,
+    pub(super) early_answer: bool,
+    pub(super) old_answers: bool,
+    pub(super) old_round: bool,
+    pub(super) before_noop: bool,
     pub(super) long_lease: bool,
     pub(super) lease_from_answer: bool,
     pub(super) lease_wall_clock: bool,
@@ -252,6 +395,17 @@ impl Planted {
             no_persist: has(NO_PERSIST),
             prior_term_by_count: has(PRIOR_TERM_BY_COUNT),
             no_backoff: has(NO_BACKOFF),
+            no_log_check: has(NO_LOG_CHECK),
+            index_before_term: has(INDEX_BEFORE_TERM),
+            old_votes: has(OLD_VOTES),
+            one_follower: has(ONE_FOLLOWER),
+            unmatched_tail: has(UNMATCHED_TAIL),
+            always_truncates: has(ALWAYS_TRUNCATES),
+            no_term_check: has(NO_TERM_CHECK),
+            early_answer: has(EARLY_ANSWER),
+            old_answers: has(OLD_ANSWERS),
+            old_round: has(OLD_ROUND),
+            before_noop: has(BEFORE_NOOP),
             long_lease: has(LONG_LEASE),
             lease_from_answer: has(LEASE_FROM_ANSWER),
             lease_wall_clock: has(LEASE_WALL_CLOCK),

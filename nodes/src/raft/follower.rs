@@ -86,15 +86,28 @@ impl Raft {
     ) {
         let (term, base, last) = (self.term, self.log.base().index, self.log.last().index);
         let is_unknown = previous > last;
-        if is_unknown || (previous >= base && self.log.term(previous) != Some(previous_term)) {
+        let differs = previous >= base && self.log.term(previous) != Some(previous_term);
+        // The planted bug `append.no_term_check`: any entry at this index is enough.
+        if is_unknown || (differs && !self.planted.no_term_check) {
             let result = self.rejection(previous);
             return out.send(from, Message::AppendReply { term, result });
         }
         // Compacted entries are committed, so the leader's log contains the same entries.
         let matched = (previous + entries.len() as u64).max(base);
         self.append_entries(previous, entries, out);
-        let result = AppendResult::Accepted { matched };
-        out.send(from, Message::AppendReply { term, result });
+        // The planted bug `append.always_truncates`: a late append removes newer entries.
+        let kept = matched.max(self.committed());
+        if self.planted.always_truncates && kept < self.log.last().index {
+            let truncation = self.truncate(kept + 1, out);
+            let write = out.write(vec![truncation]);
+            self.durability.issued(write, kept);
+        }
+        let reply = Message::AppendReply { term, result: AppendResult::Accepted { matched } };
+        // The planted bug `append.ack_before_durable`: the reply does not wait for the entries.
+        match self.planted.early_answer {
+            true => out.send_after(from, reply, WriteId::NONE),
+            false => out.send(from, reply),
+        }
         self.commit_to(commit.min(matched), out);
     }
 
@@ -126,11 +139,7 @@ impl Raft {
                     "entry {index} is committed with term {known:?} and a leader has term {}",
                     entry.term
                 );
-                self.log.truncate(index);
-                self.durability.truncated(index - 1);
-                self.members.truncate(index);
-                ops.push(WriteOp::Record(Record::Truncate { from: index }));
-                out.note(Note::Mark(CoverageMark::LogTruncated));
+                ops.push(self.truncate(index, out));
             }
             let end = self.log.push(entry.clone());
             self.adopt_members(index, &entry);
@@ -141,6 +150,15 @@ impl Raft {
             let write = out.write(ops);
             self.durability.issued(write, self.log.last().index);
         }
+    }
+
+    /// Removes the entries from index `from` on. Returns the operation that stores this.
+    fn truncate(&mut self, from: u64, out: &mut Effects<Raft>) -> WriteOp<Record> {
+        self.log.truncate(from);
+        self.durability.truncated(from - 1);
+        self.members.truncate(from);
+        out.note(Note::Mark(CoverageMark::LogTruncated));
+        WriteOp::Record(Record::Truncate { from })
     }
 
     pub(super) fn is_leader(&self) -> bool {

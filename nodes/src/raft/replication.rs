@@ -136,7 +136,8 @@ impl Raft {
         }
         let RoleState::Leader(leadership) = &mut self.role_state else { return false };
         let Some(progress) = leadership.peers.get_mut(&from) else { return false };
-        if term < self.term {
+        // The planted bug `append.counts_old_terms`: the term of the answer is not checked.
+        if term < self.term && !self.planted.old_answers {
             return false;
         }
         progress.last_contact = at.monotonic;
@@ -184,7 +185,10 @@ impl Raft {
         self.ask_for_lease(at);
         let RoleState::Leader(leadership) = &self.role_state else { return };
         for (to, progress) in leadership.peers.iter() {
-            let commit = progress.matched.min(self.committed());
+            // Beyond `matched`, the follower may have other entries. The planted bug
+            // `commit.unmatched_tail` lets it commit them.
+            let known = if self.planted.unmatched_tail { u64::MAX } else { progress.matched };
+            let commit = known.min(self.committed());
             let message = Message::Heartbeat { term: self.term, commit, round: leadership.round };
             // Waits for no write: the term is durable, and committed entries are durable on a
             // majority.
