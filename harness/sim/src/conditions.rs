@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 
 use tribunal_history::{Nanos, Random};
 
+use crate::sim_link::FIRST_RETRANSMIT_DELAY;
+
 /// Distribution of a duration. Random draws use integers only, so that equal seeds give equal times
 /// on any machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -184,6 +186,12 @@ impl Conditions {
             sync: self.sync.usual(),
             start: self.start.usual(),
         }
+    }
+
+    /// Whether links stop again and again for longer than `timeout`: on a stream, each lost packet
+    /// holds back all later ones until it is sent again.
+    pub fn stalls_longer_than(&self, timeout: Nanos) -> bool {
+        self.transport == Transport::Stream && self.loss_ppm > 0 && FIRST_RETRANSMIT_DELAY > timeout
     }
 
     /// Same conditions with another transport.

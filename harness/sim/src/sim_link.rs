@@ -17,7 +17,7 @@ const HELD_MAX: usize = 1_024;
 const RECENT_MAX: usize = 64;
 /// Delay until a stream retransmits a lost packet for the first time. The delay doubles with each
 /// further retransmission.
-const FIRST_RETRANSMIT_DELAY: Nanos = Nanos::from_millis(200);
+pub(crate) const FIRST_RETRANSMIT_DELAY: Nanos = Nanos::from_millis(200);
 /// Limit of retransmissions per packet. The last one always succeeds, so a stream loses no packet.
 const RETRANSMITS_MAX: u32 = 5;
 
