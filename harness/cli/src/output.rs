@@ -7,6 +7,8 @@ use std::borrow::Cow;
 use std::io::{self, ErrorKind, IsTerminal, Write};
 use std::sync::OnceLock;
 
+use anstream::AutoStream;
+use anstream::stream::{AsLockedWrite, RawStream};
 use serde::Serialize;
 use tribunal_history::{Record, Trial};
 use tribunal_reports::{Style, brief_terminal, terminal};
@@ -26,7 +28,17 @@ pub(crate) fn result(cli: &Cli, trial: &Trial, record: &Record) {
 
 /// Prints a line of the result.
 pub(crate) fn line(text: impl AsRef<str>) {
-    keep_write_error(writeln!(anstream::stdout(), "{}", escape_for_github(text.as_ref())));
+    keep_write_error(write_line(io::stdout(), &escape_for_github(text.as_ref())));
+}
+
+/// Writes a line. Removes its escape sequences unless the stream shows colours.
+fn write_line<S: RawStream + AsLockedWrite>(mut stream: S, text: &str) -> io::Result<()> {
+    // Looking for sequences costs a thousand instructions a byte, because this crate is not
+    // optimised. Text without control characters has none.
+    if text.bytes().all(|byte| byte == b'\n' || !byte.is_ascii_control()) {
+        return stream.write_all(format!("{text}\n").as_bytes());
+    }
+    writeln!(AutoStream::auto(stream), "{text}")
 }
 
 /// Keeps the first error in writing to standard output.
@@ -52,12 +64,12 @@ pub(crate) fn write_failure() -> Option<Failure> {
 
 /// Prints a line of progress.
 pub(crate) fn progress(text: impl AsRef<str>) {
-    let _ = writeln!(anstream::stderr(), "{}", escape_for_github(text.as_ref()));
+    let _ = write_line(io::stderr(), &escape_for_github(text.as_ref()));
 }
 
 /// Prints a workflow command for GitHub's runner.
 pub(crate) fn workflow_command(text: impl AsRef<str>) {
-    let _ = writeln!(anstream::stderr(), "{}", text.as_ref());
+    let _ = write_line(io::stderr(), text.as_ref());
 }
 
 /// Prints a result as indented JSON.
@@ -69,7 +81,7 @@ pub(crate) fn json<T: Serialize>(value: &T) {
         // command.
         text = text.replace("##[", r"##\u005b");
     }
-    keep_write_error(writeln!(anstream::stdout(), "{text}"));
+    keep_write_error(write_line(io::stdout(), &text));
 }
 
 /// Whether GitHub's runner reads the output and executes commands in it.
@@ -108,7 +120,7 @@ pub(crate) fn failure(failure: &Failure) {
 
 /// Whether the result may contain colours.
 pub(crate) fn coloured() -> bool {
-    anstream::AutoStream::choice(&std::io::stdout()) != anstream::ColorChoice::Never
+    AutoStream::choice(&std::io::stdout()) != anstream::ColorChoice::Never
 }
 
 /// Whether standard error is a terminal.
