@@ -286,6 +286,11 @@ fn check(words: &[String]) -> Result<Settled, Failure> {
             return refuse(format!("nemesis '{}' needs links between nodes", nemesis.name));
         }
     }
+    // A nemesis of another family can cut links too, as `leader-kill-cycle` does.
+    let mut planned = plan.schedule.faults.iter();
+    if plan.nodes == 1 && planned.any(|fault| fault.family == FaultFamily::Partition) {
+        return refuse(format!("nemesis '{}' needs links between nodes", plan.nemesis));
+    }
     let programs = settled.system.programs();
     if let Some(program) = programs.and_then(|programs| programs.missing_program(plan)) {
         return refuse(format!("system '{}' needs the program '{program}'", plan.system));
