@@ -3,7 +3,7 @@
 //! If the second argument is a folder, writes the run itself there, in the format of fixtures.
 
 #[allow(dead_code)]
-#[path = "../tests/synthetic/mod.rs"]
+#[path = "../tests/outputs/synthetic/mod.rs"]
 mod synthetic;
 
 use std::error::Error;

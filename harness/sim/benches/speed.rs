@@ -2,7 +2,7 @@
 //! many kinds of faults, including invariants and checkers. For comparison, turmoil transports the
 //! same number of messages.
 
-#[path = "../tests/rig/mod.rs"]
+#[path = "../tests/simulations/rig/mod.rs"]
 mod rig;
 
 mod peer;

@@ -92,12 +92,13 @@ fn a_single_node_gets_no_faults_of_links() {
 name = "links"
 [[matrix]]
 systems = ["single"]
-nemeses = ["none", "partition"]
+nemeses = ["none", "partition", "leader-kill-cycle"]
 clusters = ["sim"]
 "#;
     campaign(&Tribunal::new(), FAULTS, &["--dry-run"])
         .exits(0)
-        .prints("nemesis 'partition' needs links between nodes");
+        .prints("nemesis 'partition' needs links between nodes")
+        .prints("nemesis 'leader-kill-cycle' needs links between nodes");
 }
 
 #[test]

@@ -1,0 +1,60 @@
+//! Which faults a report names for a violation.
+
+use tribunal_history::{FaultId, FaultRecord, Nanos, Record, Removal, Removed, Trial};
+use tribunal_reports::{Style, brief_terminal, first_violation};
+
+use crate::synthetic;
+
+/// The line about faults.
+fn fault_line((trial, record): &(Trial, Record)) -> String {
+    let text = brief_terminal(trial, record, Style::PLAIN);
+    text.lines().find(|line| line.starts_with("  fault ")).expect("a line").to_owned()
+}
+
+/// A stale read during partition #2, and a copy of that fault as #99, which `change` may alter.
+fn with_second_fault(change: impl FnOnce(&mut FaultRecord, Nanos)) -> (Trial, Record) {
+    let (trial, mut record) = synthetic::invalid(20, 200);
+    let at = first_violation(&trial).unwrap().at.unwrap();
+    let is_active =
+        |it: &&FaultRecord| it.installed.is_some_and(|from| from < at) && it.healed > Some(at);
+    let mut fault = record.faults.iter().find(is_active).unwrap().clone();
+    fault.planned.id = FaultId(99);
+    change(&mut fault, at);
+    record.faults.push(fault);
+    (trial, record)
+}
+
+#[test]
+fn a_fault_in_force_during_the_violation_is_named() {
+    assert!(fault_line(&with_second_fault(|_, _| {})).contains("#99"));
+}
+
+#[test]
+fn a_fault_that_has_only_just_begun_is_not_named() {
+    let run =
+        with_second_fault(|fault, at| fault.installed = Some(at.since(Nanos::from_millis(1))));
+    assert!(fault_line(&run).contains("partition #") && !fault_line(&run).contains("#99"));
+}
+
+#[test]
+fn a_fault_without_an_effect_is_not_named() {
+    assert!(
+        !fault_line(&with_second_fault(|fault, _| fault.effective = Some(false))).contains("#99")
+    );
+}
+
+#[test]
+fn simulated_experiments_count_more_than_times() {
+    let mut run = with_second_fault(|fault, _| {
+        (fault.installed, fault.healed) = (Some(Nanos(1)), Some(Nanos(2)));
+    });
+    assert!(!fault_line(&run).contains("#99"));
+    run.0.removals = vec![Removal { removed: Removed::Fault(FaultId(99)), violation_stays: false }];
+    let line = fault_line(&run);
+    assert!(
+        line.contains("#99") && line.ends_with("without it, the violation goes away"),
+        "{line}"
+    );
+    run.0.removals = vec![Removal { removed: Removed::AllFaults, violation_stays: true }];
+    assert!(fault_line(&run).contains("none is needed"));
+}

@@ -1,0 +1,22 @@
+//! Pages, text and files of runs, batches and stores. The first modules are shared by the others.
+
+mod chromium;
+mod example_store;
+mod examples;
+mod markup;
+mod synthetic;
+
+mod batch;
+mod browser;
+mod browser_batches;
+mod browser_store;
+mod causes;
+mod golden;
+mod hostile;
+mod messages;
+mod packets;
+mod page;
+mod palette;
+mod store_pages;
+mod stored;
+mod timeline;
