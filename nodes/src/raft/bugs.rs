@@ -8,6 +8,12 @@ use crate::bugs::{
     UNCHECKED_FORWARDS, WARM_RESTART,
 };
 
+/// Options under which leaders change quickly.
+const SHORT_TIMEOUTS: &[&str] = &["heartbeat-ms=20", "election-ms=100"];
+/// Options under which leaders change quickly, while followers lag behind by different amounts.
+const LAGGING_FOLLOWERS: &[&str] =
+    &["delay=slow", "transport=datagram", "heartbeat-ms=20", "election-ms=100", "batch-entries=1"];
+
 /// A crash loses the node's term and vote.
 const NO_PERSIST: BugInfo = BugInfo {
     name: "vote.no_persist",
@@ -47,10 +53,11 @@ const NO_BACKOFF: BugInfo = BugInfo {
 const NO_LOG_CHECK: BugInfo = BugInfo {
     name: "vote.no_log_check",
     about: "a node votes without comparing the candidate's log with its own",
-    nemesis: "partition",
+    nemesis: "restart-storm",
     workload: "register",
-    options: &[],
-    flags: &[],
+    // A node that lags must be the first to time out.
+    options: LAGGING_FOLLOWERS,
+    flags: &["--nodes 3", "--rate 100", "--time-limit 10s"],
     seen_in: "hydro #3082",
 };
 
@@ -58,10 +65,11 @@ const NO_LOG_CHECK: BugInfo = BugInfo {
 const INDEX_BEFORE_TERM: BugInfo = BugInfo {
     name: "vote.index_before_term",
     about: "a node prefers the longer log to the one with the newer term",
-    nemesis: "leader-kill-cycle",
+    nemesis: "isolate-leader,leader-kill-cycle",
     workload: "register",
-    options: &[],
-    flags: &[],
+    // An isolated leader must append more entries than its successor.
+    options: SHORT_TIMEOUTS,
+    flags: &["--nodes 3", "--rate 500", "--concurrency 40", "--overlap", "--time-limit 10s"],
     seen_in: "hashicorp/raft #95, databendlabs/openraft a48a3282",
 };
 
@@ -113,10 +121,11 @@ const ALWAYS_TRUNCATES: BugInfo = BugInfo {
 const NO_TERM_CHECK: BugInfo = BugInfo {
     name: "append.no_term_check",
     about: "a follower checks that it has the entry before an append, but not its term",
-    nemesis: "isolate-leader",
+    nemesis: "leader-kill-cycle",
     workload: "register",
-    options: &[],
-    flags: &[],
+    // Leaders must leave entries behind that the next one replaces.
+    options: LAGGING_FOLLOWERS,
+    flags: &["--nodes 3", "--rate 100", "--time-limit 10s"],
     seen_in: "section 5.3 of the Raft paper requires both",
 };
 
@@ -124,10 +133,11 @@ const NO_TERM_CHECK: BugInfo = BugInfo {
 const EARLY_ANSWER: BugInfo = BugInfo {
     name: "append.ack_before_durable",
     about: "a follower confirms entries before they are durable",
-    nemesis: "crash-at-send,power",
+    nemesis: "disk:slow,power-majority",
     workload: "register",
-    options: &[],
-    flags: &[],
+    // The power must fail during a long sync.
+    options: SHORT_TIMEOUTS,
+    flags: &["--nodes 3", "--rate 100", "--time-limit 10s", "--overlap"],
     seen_in: "c5 #263",
 };
 
@@ -146,10 +156,11 @@ const OLD_ANSWERS: BugInfo = BugInfo {
 const OLD_ROUND: BugInfo = BugInfo {
     name: "read.before_quorum",
     about: "a leader answers a read after a round of heartbeats that began before the read",
-    nemesis: "isolate-leader",
+    nemesis: "clock:freeze,isolate-leader",
     workload: "register",
-    options: &[],
-    flags: &[],
+    // An isolated leader steps down in time, unless its clock has stopped.
+    options: SHORT_TIMEOUTS,
+    flags: &["--nodes 3", "--rate 100", "--time-limit 10s", "--overlap"],
     seen_in: "d-engine #381",
 };
 
@@ -157,10 +168,11 @@ const OLD_ROUND: BugInfo = BugInfo {
 const BEFORE_NOOP: BugInfo = BugInfo {
     name: "read.before_noop",
     about: "a new leader answers reads before it has committed an entry of its own term",
-    nemesis: "leader-kill-cycle",
+    nemesis: "restart-storm",
     workload: "register",
-    options: &[],
-    flags: &[],
+    // A read must be confirmed before the first entry of the term is committed.
+    options: LAGGING_FOLLOWERS,
+    flags: &["--nodes 3", "--rate 100", "--time-limit 10s"],
     seen_in: "etcd #12762",
 };
 
