@@ -51,8 +51,15 @@ impl<F: Form> PrimaryBackup<F> {
         let write = out.write(vec![op]);
         self.durability.issued(write, index);
         for backup in self.view.backups.clone() {
-            self.send_updates(backup, out);
+            if !self.receives_state(backup) {
+                self.send_updates(backup, out);
+            }
         }
+    }
+
+    fn receives_state(&self, backup: NodeId) -> bool {
+        let RoleState::Primary(leadership) = &self.role else { return false };
+        leadership.backups.get(&backup).is_some_and(|peer| peer.receives_state)
     }
 
     /// Sends a backup the entries that were not sent to it yet; nothing before the backup has
@@ -99,7 +106,8 @@ impl<F: Form> PrimaryBackup<F> {
             peer.next = Some(applied.index + 1);
             self.send_updates(from, out);
         } else {
-            peer.next = None;
+            // `next` stays, so that heartbeats go on. The request may be a late copy from a backup
+            // that has joined since, which ignores the snapshot and never asks again by itself.
             self.send_state(from, received, out);
         }
     }
@@ -114,6 +122,7 @@ impl<F: Form> PrimaryBackup<F> {
         let last = self.log.last().index;
         let Some(peer) = self.peer(at, from) else { return };
         peer.matched = peer.matched.max(Some(index.min(last)));
+        peer.receives_state = false;
         if peer.next.is_some_and(|next| next <= last) {
             self.send_updates(from, out);
         }

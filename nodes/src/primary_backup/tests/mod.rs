@@ -40,6 +40,23 @@ fn a_change_is_acknowledged_once_all_backups_have_it() {
 }
 
 #[test]
+fn a_late_request_to_join_does_not_stop_a_backup() {
+    let mut cluster = Cluster::<AllCopies>::new(Config { compact_entries: 4, ..config() });
+    let session = cluster.open_session(N2);
+    for sequence in 1..=10 {
+        cluster.put(N2, session, sequence);
+    }
+    cluster.heartbeats(1);
+    // The primary has compacted this position, so it answers with a snapshot.
+    let empty = Position::default();
+    cluster.send(N4, N2, Message::Join { view: 1, applied: empty, received: None, last: empty });
+    assert!(cluster.marks.contains(&CoverageMark::SnapshotSent));
+    let put = cluster.put(N2, session, 11);
+    cluster.heartbeats(2);
+    assert_eq!(cluster.reply(N2, put), Some(&DONE));
+}
+
+#[test]
 fn only_the_manager_removes_a_silent_backup() {
     let mut cluster = Cluster::<AllCopies>::new(config());
     let session = cluster.open_session(N2);
