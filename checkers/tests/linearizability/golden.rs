@@ -1,7 +1,7 @@
 //! Golden histories: pictures of histories, with the expected verdicts and explanations.
 //!
-//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers --test linearizability golden` replaces the expected
-//! output by the actual one. Review the difference afterwards.
+//! `TRIBUNAL_GOLDEN=rewrite cargo test -p tribunal-checkers --test linearizability golden`
+//! replaces the expected output by the actual one. Review the difference afterwards.
 
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};

@@ -2,6 +2,7 @@
 //! many kinds of faults, including invariants and checkers. For comparison, turmoil transports the
 //! same number of messages.
 
+#[allow(dead_code, reason = "the tests use the other parts")]
 #[path = "../tests/simulations/rig/mod.rs"]
 mod rig;
 
