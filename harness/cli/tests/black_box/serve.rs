@@ -17,6 +17,8 @@ use crate::support::{Tribunal, alone, wait_until};
 const VALID: &str = "runs/2026-12-19T22-22-43Z-3";
 const INVALID: &str = "runs/2026-12-19T22-22-55Z-280";
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
+/// Limit that `docs/serve.md` states.
+const CONNECTIONS_MAX: usize = 64;
 
 /// Process that is killed when the test ends.
 struct Process(Child);
@@ -220,6 +222,34 @@ fn a_big_file_is_streamed_while_other_clients_stall() {
     slow.read_exact(&mut start).expect("the start of 64 GiB");
     assert!(String::from_utf8_lossy(&start).contains("content-length: 68719476736"));
     assert!(server.get(&format!("/{VALID}/history.jsonl"), 200).body == text);
+}
+
+#[test]
+fn a_connection_beyond_the_limit_waits_until_another_one_ends() {
+    let tribunal = with_old_store();
+    let huge = std::fs::File::create(tribunal.store().join(VALID).join("history.jsonl"));
+    huge.and_then(|file| file.set_len(1 << 36)).expect("a sparse file");
+    let server = Server::start(&tribunal);
+    let ask = |file: &str| {
+        let mut stream = server.connect();
+        write!(stream, "GET /{VALID}/{file} HTTP/1.1\r\nHost: localhost\r\n\r\n").expect("sent");
+        stream
+    };
+    // The first byte shows that the server has accepted the connection. It keeps it for 5 minutes.
+    let stalled = |_| {
+        let mut stream = ask("history.jsonl");
+        stream.read_exact(&mut [0]).expect("an answer within the limit");
+        stream
+    };
+    let mut open: Vec<TcpStream> = (0..CONNECTIONS_MAX).map(stalled).collect();
+    let mut waiting = ask("plan.json");
+    // A slow machine can only make this part pass without reason, never fail.
+    waiting.set_read_timeout(Some(Duration::from_millis(300))).expect("a timeout");
+    let error = waiting.read(&mut [0]).expect_err("no answer beyond the limit");
+    assert_eq!(error.kind(), std::io::ErrorKind::WouldBlock);
+    open.pop();
+    waiting.set_read_timeout(Some(ANSWER_TIMEOUT)).expect("a timeout");
+    assert!(std::io::read_to_string(waiting).expect("an answer").contains("tribunal_plan"));
 }
 
 #[test]
