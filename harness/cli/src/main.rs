@@ -25,6 +25,11 @@ mod input;
 mod interrupts;
 mod list;
 mod manual;
+#[cfg(test)]
+mod mutation_tests;
+#[cfg(test)]
+#[path = "../../../fuzz/mutator.rs"]
+mod mutator;
 mod new;
 mod node;
 mod output;

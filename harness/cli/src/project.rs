@@ -178,4 +178,13 @@ thresholds = []
         assert_eq!(args.options, ["heartbeat-ms=20", "keys=9"]);
         assert_eq!(args.threshold, ["recovery < 9s", "p99 < 1s"]);
     }
+
+    #[test]
+    fn mutated_files_give_flags_or_an_error_with_the_path() {
+        crate::mutator::mutate_text(&[FILE], 500, |text| {
+            let args = ProjectFile::parse(Path::new("t.toml"), text)
+                .and_then(|file| merged(&RunArgs::default(), &file, "nightly", &|_| true));
+            args.inspect_err(|it| assert!(it.message.starts_with("t.toml:"), "{it:?}")).is_ok()
+        });
+    }
 }

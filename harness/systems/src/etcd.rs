@@ -209,4 +209,20 @@ mod tests {
         assert!(matches!(of(&read, 14), Outcome::Fail(_)));
         assert!(matches!(outcome(&write, 200, b"no json"), Outcome::Info(_)));
     }
+
+    #[test]
+    fn mutated_answers_never_make_a_change_a_failure() {
+        let examples = [
+            r#"{"header":{"revision":"4"},"kvs":[{"value":"Nw==","mod_revision":"4"}]}"#,
+            r#"{"header":{"revision":"4"},"succeeded":true}"#,
+            r#"{"responses":[{"response_range":{"kvs":[{"value":"WzEsMl0="}]}}]}"#,
+            r#"{"code":14,"message":"no leader"}"#,
+        ];
+        let read = Operation::new(Function::Read, 5, Value::Nil);
+        crate::mutator::mutate(&examples, 2_000, |answer| {
+            assert!(!matches!(outcome(&cas(), 200, answer), Outcome::Fail(_)));
+            assert!(!matches!(outcome(&cas(), 503, answer), Outcome::Ok(_)));
+            matches!(outcome(&read, 200, answer), Outcome::Ok(_))
+        });
+    }
 }

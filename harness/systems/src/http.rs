@@ -173,4 +173,18 @@ mod tests {
         }
         assert!(answered("HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n").is_err());
     }
+
+    #[test]
+    fn mutated_answers_give_a_body_or_an_error() {
+        let examples = [
+            "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 3\r\n\r\nabc",
+            "HTTP/1.0 503 No\r\n\r\nabc",
+            "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\nab\r\n1;x\r\nc\r\n0\r\n\r\n",
+        ];
+        let server = crate::mock_server::MockServer::new();
+        crate::mutator::mutate(&examples, 500, |bytes| {
+            let ask = async |at| Connection::open(at).await?.request("GET", "/", b"").await;
+            server.sends(bytes, ask).inspect(|(_, body)| assert!(body.len() < bytes.len())).is_ok()
+        });
+    }
 }

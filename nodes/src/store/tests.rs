@@ -345,6 +345,32 @@ fn typed_records_round_trip_and_others_are_refused() {
     assert!(refused.ends_with("encoding version Some(7)"), "{refused}");
 }
 
+/// Random bytes fail at the header. Parts of real files, moved to other places, have valid
+/// checksums and reach the rest of the recovery.
+#[test]
+fn recovery_of_spliced_files_invents_nothing() {
+    let factor = std::env::var("TRIBUNAL_MUTATIONS").map_or(1, |it| it.parse().unwrap());
+    for round in 0..1_000 * factor {
+        let mut random = Seed(round).random();
+        let (steps, mut disk) = (workload(&mut random, 8), MemoryDisk::new());
+        drive(&mut disk, &steps);
+        let names = disk.list().unwrap();
+        let [target, source] = [(); 2].map(|()| random.pick(&names).unwrap());
+        let [mut bytes, donor] = [target, source].map(|name| disk.read(name).unwrap());
+        let mut part = |length: usize| {
+            let start = random.below(length as u64 + 1) as usize;
+            start..random.between(start as u64, length as u64) as usize
+        };
+        let (place, new) = (part(bytes.len()), part(donor.len()));
+        bytes.splice(place, donor[new].iter().copied());
+        disk.remove(target).unwrap();
+        disk.append(target, &bytes).unwrap();
+        if let Ok((_, model, _)) = open(&mut disk) {
+            assert!(Model::prefixes(&operations_of(&steps)).contains(&model), "round {round}");
+        }
+    }
+}
+
 proptest! {
     /// Recovery never panics, whatever bytes the files contain.
     #[test]

@@ -414,4 +414,16 @@ mod tests {
         assert!(found.all[1].name.ends_with("(sim), --nodes 5"), "{}", found.all[1].name);
         assert!(found.left_out[0].ends_with("it is in the file twice"));
     }
+
+    #[test]
+    fn mutated_files_give_combinations_or_an_error_with_the_path() {
+        let example = "name = \"night\"\n[defaults]\nruns = 2\ntime-limit = \"1s\"\nseed = 3\n\
+            fail-on = [\"invalid\"]\nthresholds = [\"p99 < 200ms\"]\n[[matrix]]\n\
+            systems = [\"raft\"]\nworkloads = [\"queue\"]\nnemeses = [\"partition,kill\"]\n\
+            clusters = [\"sim\"]\nnodes = 3\njobs = 1\noptions = { heartbeat-ms = 50 }\n";
+        crate::mutator::mutate_text(&[example], 300, |text| {
+            let found = parsed(text).and_then(|file| file.combinations(&Given::default()));
+            found.inspect_err(|it| assert!(it.message.starts_with("a.toml"), "{it:?}")).is_ok()
+        });
+    }
 }

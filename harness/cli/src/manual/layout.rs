@@ -172,4 +172,16 @@ mod tests {
         let numbers = "| Operations | Clients |\n|---|---|\n| 1 | 2 |";
         assert_eq!(shown(numbers, 16), "- Operations: 1;\n  Clients: 2\n");
     }
+
+    #[test]
+    fn mutated_pages_are_laid_out_in_any_width() {
+        let example = "# A `b`\n\n## C\n\n**d *e* f** \\* [g `]`](h.md#i) ![j](k) é\n70. l\n\n\
+            - m\n  n\n  1. o\n\n> p\n> q\n\n```sh\nr\n```\n\n\
+            | s | t |\n|---|--:|\n| u \\| v | a cell that is too long to fit |\n| 1 |\n";
+        crate::mutator::mutate_text(&[example], 300, |page| {
+            let blocks = parse(page);
+            let shown = |width| render(&blocks, width, &|target| Some(target.to_owned()));
+            [0, 7, 30, 200].into_iter().all(|width| !shown(width).is_empty())
+        });
+    }
 }

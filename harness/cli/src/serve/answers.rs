@@ -163,3 +163,35 @@ fn response(body: Body, media_type: &'static str, length: u64) -> Response<Body>
     response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
     response
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn mutated_addresses_get_a_page_or_a_refusal() {
+        let (a, b) = ("runs/2026-12-19T22-22-43Z-3", "runs/2026-12-19T22-22-50Z-7");
+        let examples = [
+            "/?search=raft+-kill&verdict=valid&page=1&night=2026-12-19".to_owned(),
+            "/?search=%3Chostile%3E%22&system=%3Chostile%3E&nemesis=partition%2Ckill".to_owned(),
+            "/batches?page=1&bug=none&batch=%3Chostile%3E".to_owned(),
+            "/trends?anomaly=linearizable%2Fstale-read&night=2026-12-19".to_owned(),
+            format!("/compare?run={a}&run={b}"),
+            format!("/{a}/plan.json"),
+        ];
+        let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+        let answers = Answers::new(&root.join("fixtures/first-release/store"));
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        crate::mutator::mutate(&examples, 300, |address| {
+            let Ok(address) = Uri::try_from(address) else { return false };
+            let response = answers.answer(&address).unwrap_or_else(Refusal::into_response);
+            let status = response.status();
+            assert!([200, 400, 404].contains(&status.as_u16()));
+            if let Either::Left(page) = response.into_body() {
+                let page = runtime.block_on(http_body_util::BodyExt::collect(page)).unwrap();
+                assert!(!String::from_utf8_lossy(&page.to_bytes()).contains("<hostile"));
+            }
+            status.is_success()
+        });
+    }
+}

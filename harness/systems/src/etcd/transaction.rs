@@ -112,4 +112,19 @@ mod tests {
         assert_eq!(commit["success"][0]["request_put"]["value"], list(json!([7, 8])));
         assert!(prepare(&operation, &all, &json!({ "responses": [] })).is_none());
     }
+
+    #[test]
+    fn mutated_snapshots_are_used_or_refused() {
+        let example = r#"{"responses":[
+            {"response_range":{"kvs":[{"value":"WzEsMl0=","mod_revision":"4"}]}},
+            {"response_range":{"kvs":[{"value":"Nw==","mod_revision":"2"}]}},
+            {"response_range":{}}]}"#;
+        let steps = json!([["append", 1, 8], ["r", 2, null], ["w", 3, 5]]);
+        let operation =
+            Operation::new(Function::Txn, Value::Nil, serde_json::from_value(steps).unwrap());
+        let all = keys(&operation, |_| true);
+        crate::mutator::mutate(&[example], 1_000, |answer| {
+            serde_json::from_slice(answer).is_ok_and(|it| prepare(&operation, &all, &it).is_some())
+        });
+    }
 }

@@ -510,4 +510,32 @@ promise = "nothing-invented"
         let error = super::super::description::parse("s.toml".as_ref(), &text).unwrap_err();
         assert!(error.message.contains("the option 'week'"), "{error}");
     }
+
+    #[test]
+    fn mutated_descriptions_give_commands_or_an_error_with_its_line() {
+        let existing = "name = \"a\"\nworkloads = [\"register\"]\n[client]\nspeaks = \"redis\"\n\
+            [[node]]\naddress = \"127.0.0.1:6379\"\nkill = [\"a\", \"b\"]\nstart = [\"c\"]\n\
+            [[workload]]\nname = \"w\"\nobject = \"register\"\noperations = 50\n\
+            functions = { read = 9, write = 1 }\n";
+        let read = |name| {
+            let systems = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../systems");
+            let text = std::fs::read_to_string(systems.join(name).join("system.toml")).unwrap();
+            text.lines().filter(|line| !line.starts_with('#')).flat_map(|it| [it, "\n"]).collect()
+        };
+        let examples: [String; 5] =
+            [SHOP.into(), existing.into(), read("zookeeper"), read("nats"), read("patroni")];
+        crate::mutator::mutate_text(&examples, 500, |text| {
+            let parsed = super::super::description::parse("s.toml".as_ref(), text);
+            let Ok(described) = parsed.inspect_err(|error| {
+                assert!(error.line <= Some(text.lines().count() + 1) && !error.help.is_empty());
+            }) else {
+                return false;
+            };
+            let plan = Plan { nodes: described.nodes.default, ..plan("process", &[]) };
+            let system = FolderSystem::new(described, "/nowhere".into(), None);
+            assert!(!system.commands(&plan).is_empty());
+            system.spec(&plan)(&example_context(&system.described.ports, plan.nodes));
+            true
+        });
+    }
 }

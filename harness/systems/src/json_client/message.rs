@@ -92,4 +92,20 @@ mod tests {
             r#"{"type":"invoke","id":2,"f":"cas","key":5,"value":[1,2],"timeout_ms":950}"#
         );
     }
+
+    #[test]
+    fn values_of_mutated_answers_can_be_stored() {
+        let examples = [
+            r#"{"id":2,"type":"ok","value":[["r",1,[7,8]],["w",2,null]]}"#,
+            r#"{"id":3,"type":"info","error":"no answer"}"#,
+            r#"{"id":7,"type":"ok","role":"leader","term":3}"#,
+        ];
+        crate::mutator::mutate(&examples, 2_000, |line| {
+            let Ok(answer) = serde_json::from_slice::<Answer>(line) else { return false };
+            let value = answer.value.unwrap_or(Value::Nil);
+            let stored = serde_json::to_string(&value).unwrap();
+            assert_eq!(serde_json::from_str::<Value>(&stored).unwrap(), value);
+            true
+        });
+    }
 }

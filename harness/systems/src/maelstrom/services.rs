@@ -257,4 +257,23 @@ mod tests {
             [0; 3].map(|_: u8| ask(source.as_mut(), "n0", json!({ "type": "ts" }))["ts"].clone());
         assert_eq!(stamps, [json!(0), json!(1), json!(2)]);
     }
+
+    #[test]
+    fn every_mutated_request_gets_an_answer() {
+        let examples = [
+            r#"{"type":"read","key":1}"#,
+            r#"{"type":"write","key":1,"value":[2]}"#,
+            r#"{"type":"cas","key":1,"from":[2],"to":3,"create_if_not_exists":true}"#,
+            r#"{"type":"ts"}"#,
+        ];
+        let mut services = all(Seed(1));
+        crate::mutator::mutate(&examples, 1_000, |line| {
+            let Ok(request) = serde_json::from_slice::<Body>(line) else { return false };
+            let sender = format!("n{}", line.len() % 3);
+            for service in &mut services {
+                assert!(service.answer(&sender, &request)["type"].is_string());
+            }
+            true
+        });
+    }
 }

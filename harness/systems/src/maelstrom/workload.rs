@@ -357,4 +357,29 @@ mod tests {
         let field = error(json!({ "type": "read_ok", "values": [] }));
         assert_eq!(field, "read_ok lacks its result; it has only: type, values");
     }
+
+    #[test]
+    fn mutated_answers_give_an_outcome_or_a_reason() {
+        let examples = [
+            r#"{"type":"read_ok","value":[1,2],"messages":[3]}"#,
+            r#"{"type":"poll_ok","msgs":{"k3":[[4,9],[6,5]]}}"#,
+            r#"{"type":"send_ok","offset":4}"#,
+            r#"{"type":"txn_ok","txn":[["r",1,[7]],["append",1,8]]}"#,
+            r#"{"type":"error","code":22,"text":"no"}"#,
+        ];
+        crate::mutator::mutate(&examples, 1_000, |line| {
+            let Ok(answer) = serde_json::from_slice::<Body>(line) else { return false };
+            for workload in WORKLOADS {
+                for (function, _) in workload.functions {
+                    let operation = Operation::new(*function, 3, Value::Int(1));
+                    match workload.outcome(&operation, &answer) {
+                        Ok(Outcome::Ok(result)) => drop(workload.follow_ups(&operation, &result)),
+                        Ok(_) => assert!(error_code(&answer).is_some()),
+                        Err(reason) => assert!(reason.contains("_ok")),
+                    }
+                }
+            }
+            true
+        });
+    }
 }

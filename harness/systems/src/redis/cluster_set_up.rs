@@ -253,4 +253,16 @@ mod tests {
         let known = Announced::from([(":6379".to_owned(), endpoint)]);
         assert!(!silent.is_foreign_master(&known) && !named.is_foreign_master(&known));
     }
+
+    #[test]
+    fn mutated_lines_of_cluster_nodes_are_parsed_or_skipped() {
+        let examples = [
+            "07c3 127.0.0.1:6379@16379,db7,shard-id=5f myself,master - 0 0 1 connected 0-5460",
+            "e7d1 :6379@16379 slave 07c3 0 1 4 connected",
+        ];
+        let endpoint = "127.0.0.1:6379".parse().unwrap();
+        crate::mutator::mutate_text(&examples, 1_000, |line| {
+            Entry::parse(line).inspect(|it| assert!(!it.dialled(endpoint)[0].is_empty())).is_some()
+        });
+    }
 }

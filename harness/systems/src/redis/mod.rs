@@ -288,4 +288,33 @@ mod tests {
         assert_eq!(primary_of(&Reply::List(role)), "127.1.2.129:6379".parse().ok());
         assert_eq!(primary_of(&Reply::List(vec![text("master"), Reply::Int(0)])), None);
     }
+
+    #[test]
+    fn mutated_replies_give_an_outcome_or_an_error() {
+        let examples = [
+            "+OK\r\n",
+            ":12\r\n",
+            "$-1\r\n",
+            "$5\r\n[1,2]\r\n",
+            "-READONLY it is a replica\r\n",
+            "*2\r\n$1\r\n7\r\n*1\r\n*1\r\n:3\r\n",
+            "*4\r\n$5\r\nslave\r\n$9\r\n127.0.0.1\r\n:6379\r\n$9\r\nconnected\r\n",
+        ];
+        let server = crate::mock_server::MockServer::new();
+        crate::mutator::mutate(&examples, 500, |bytes| {
+            let ask = async |address| Connection::open(address).await?.command(&["PING"]).await;
+            let Ok(reply) = server.sends(bytes, ask) else { return false };
+            primary_of(&reply);
+            for object in [Object::Register, Object::Set, Object::Counter, Object::Queue] {
+                for function in object.functions() {
+                    let value = Value::pair(Value::Int(1), Value::Int(2));
+                    let got = outcome(object, &Operation::new(*function, 5, value), reply.clone());
+                    let is_error = matches!(reply, Reply::Error(_));
+                    assert!(is_error || !matches!(got, Outcome::Fail(_)));
+                    assert!(!is_error || !matches!(got, Outcome::Ok(_)));
+                }
+            }
+            true
+        });
+    }
 }
