@@ -18,6 +18,8 @@ use crate::exit::{Exit, Failure};
 const EXTRA_THREADS: usize = 12;
 /// Threads of a node's process, including one in reserve.
 const NODE_THREADS: usize = 3;
+/// File descriptors that a command with a runtime needs for signals, locks and its results.
+const COMMAND_FILES: u64 = 32;
 /// File descriptors that tribunal needs for each client.
 const FILES_OF_CLIENT: u64 = 8;
 /// Panic messages of libraries that could not start a thread: tokio, rayon, stateright, and the
@@ -120,15 +122,31 @@ pub(crate) fn require_files(plan: &Plan) -> Result<(), Failure> {
     if clusters::find(&plan.cluster).is_some_and(|cluster| cluster.starts_processes) {
         try_threads(threads() + usize::from(plan.nodes) * NODE_THREADS)?;
     }
-    let needed = files_needed(plan);
+    require_descriptors("the run", files_needed(plan), &|hard| fitting_flags(plan, hard))
+}
+
+/// Checks that a command can open the files that it needs besides those of its runs.
+///
+/// # Errors
+/// If the hard limit is too low. Tokio would panic when it installs its signal handlers.
+pub(crate) fn require_command_files() -> Result<(), Failure> {
+    require_descriptors("the command", COMMAND_FILES, &|_| None)
+}
+
+/// Raises the soft limit of open files to `needed`. `fitting` gives flags that a hard limit allows.
+fn require_descriptors(
+    user: &str,
+    needed: u64,
+    fitting: &dyn Fn(u64) -> Option<String>,
+) -> Result<(), Failure> {
     let raised = match getrlimit(Resource::RLIMIT_NOFILE) {
         Ok((soft, _)) if soft >= needed => return Ok(()),
         Ok((_, hard)) if hard >= needed => setrlimit(Resource::RLIMIT_NOFILE, needed, hard),
         Ok((_, hard)) => {
-            let fits = fitting_flags(plan, hard).map(|flags| format!("{flags} fits; or "));
+            let fits = fitting(hard).map(|flags| format!("{flags} fits; or "));
             return Err(Failure::new(
                 Exit::Environment,
-                format!("the run may open {needed} files and sockets, but the limit is {hard}"),
+                format!("{user} may open {needed} files and sockets, but the limit is {hard}"),
                 format!(
                     "{}raise the hard limit of this shell as root: prlimit --pid $$ \
                      --nofile={needed}:{needed}",

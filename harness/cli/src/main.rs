@@ -148,6 +148,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         ));
     }
     if starts_threads(&cli.command) {
+        environment::require_command_files()?;
         environment::require_threads()?;
     }
     match &cli.command {

@@ -41,6 +41,18 @@ fn a_low_file_limit_is_reported_with_flags_that_fit() {
 }
 
 #[test]
+fn a_file_limit_too_low_for_a_runtime_is_reported() {
+    let tribunal = Tribunal::new();
+    let batch = "run --cluster sim --nemesis none --time-limit 1s --seed 1 --runs 1";
+    for (limit, command) in [(6, batch), (7, "shrink"), (8, "serve --port 0")] {
+        let text = format!("ulimit -n {limit}; exec \"$1\" {command} --store \"$2\"");
+        call(&mut script(&tribunal, &text)).exits(69).prints(&format!("the limit is {limit}"));
+    }
+    call(&mut script(&tribunal, &format!("ulimit -Sn 6; exec \"$1\" {batch} --store \"$2\"")))
+        .exits(0);
+}
+
+#[test]
 fn missing_threads_are_reported_with_the_limit() {
     let tribunal = Tribunal::new();
     // `check` needs threads only for many keys.
