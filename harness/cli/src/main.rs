@@ -32,6 +32,7 @@ mod mutation_tests;
 mod mutator;
 mod new;
 mod node;
+mod out_of_memory;
 mod output;
 mod plan;
 mod progress;
@@ -73,6 +74,10 @@ fn main() -> ExitCode {
             return ExitCode::from(with_write_failure(Exit::Valid).code());
         }
     };
+    // The abort of a node is evidence about the system, so it must stay visible.
+    if !matches!(cli.command, Command::Node(_)) {
+        out_of_memory::install_handler();
+    }
     let panics = count_panics();
     let result = std::panic::catch_unwind(|| dispatch(&cli));
     let exit = match result {

@@ -53,6 +53,18 @@ fn a_file_limit_too_low_for_a_runtime_is_reported() {
 }
 
 #[test]
+fn a_failed_allocation_is_an_error_of_the_environment() {
+    // The history has different values of 32 KiB each, 1 GiB in all.
+    let text = r#"ulimit -v 220000; awk 'BEGIN {
+        v = "x"; for (i = 0; i < 15; i++) v = v v
+        for (i = 0; i < 2 ^ 15; i++)
+            printf "{:process %d :type :invoke :f :write :value \"%d%s\"}\n", i, i, v
+    }' | "$1" check - --model register"#;
+    let ended = Ended::of(script(&Tribunal::new(), text).env("RUST_BACKTRACE", "0"));
+    ended.exits(69).prints("error: tribunal is out of memory");
+}
+
+#[test]
 fn missing_threads_are_reported_with_the_limit() {
     let tribunal = Tribunal::new();
     // `check` needs threads only for many keys.
