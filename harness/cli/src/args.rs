@@ -15,6 +15,7 @@ use crate::new::NewArgs;
 use crate::project::{Origins, ProjectArgs};
 use crate::replay::ReplayArgs;
 use crate::serve::ServeArgs;
+use crate::watchdog::WatchdogArgs;
 
 const EXAMPLES: &str = "\x1b[1mExamples:\x1b[0m
   tribunal run                                  test a Raft cluster with faults for 20 s
@@ -138,6 +139,9 @@ pub(crate) enum Command {
     /// Run a node that prints the messages it receives.
     #[command(hide = true)]
     Chatter(NodeArgs),
+    /// End the processes of a run when standard input ends.
+    #[command(hide = true)]
+    Watchdog(WatchdogArgs),
     /// Simulate a plan and print digests of its events.
     #[command(hide = true)]
     Trace(TraceArgs),

@@ -50,6 +50,7 @@ mod stored;
 mod suggest;
 mod swarm;
 mod threshold;
+mod watchdog;
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -180,6 +181,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         Command::Node(args) => node::command(args),
         Command::Agent(args) => agent::command(args),
         Command::Chatter(args) => chatter::command(args),
+        Command::Watchdog(args) => watchdog::command(args),
         Command::Trace(args) => sim::trace_command(cli, args),
     }
 }
@@ -212,6 +214,7 @@ fn starts_threads(command: &Command) -> bool {
         | Command::Node(_)
         | Command::Agent(_)
         | Command::Chatter(_)
+        | Command::Watchdog(_)
         | Command::Trace(_) => false,
     }
 }

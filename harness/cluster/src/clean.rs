@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::ledger::{LedgerContent, LedgerLock, file_error};
 use crate::pidfd::PidFd;
-use crate::procfs::{self, Variable};
+use crate::procfs::{self, Stat, Variable};
 use crate::{ClusterError, Identity, LEDGER_FILE, Ledger, Liveness, RUN_VARIABLE, RunOwner};
 
 /// Maximum number of scans of `/proc` when a run ends its own remaining processes.
@@ -205,6 +205,33 @@ pub(crate) fn sweep_own(ledger: &Ledger) -> Vec<String> {
         }
     }
     report.left
+}
+
+/// Ends the processes of a run whose controller has just died, including those that nodes started.
+/// A process belongs to the run if its environment names the run, or if it is in the process group
+/// of a node and works in the run's folder. [`clean`] reports the processes that remain.
+///
+/// # Errors
+/// If the ledger cannot be read.
+pub fn end_orphans(ledger: &Path) -> Result<(), ClusterError> {
+    let content = Ledger::read(ledger)?;
+    let LedgerContent { mark, .. } = &content;
+    let groups: Vec<u32> = content.processes().into_iter().map(|(_, node)| node.pid).collect();
+    // A process may start another one during a pass.
+    for _ in 0..PASSES_MAX {
+        let mut report = CleanReport::default();
+        sweep_marked(mark, &mut report);
+        for pid in procfs::every_pid() {
+            let Some(Stat { group, start_time, .. }) = Stat::read(pid) else { continue };
+            if groups.contains(&group) && works_inside(pid, &mark.ledger) {
+                report.add(format!("pid {pid}"), end(Identity { pid, start_time }, mark));
+            }
+        }
+        if report.removed.is_empty() {
+            break;
+        }
+    }
+    Ok(())
 }
 
 fn sweep_marked(mark: &RunOwner, report: &mut CleanReport) {

@@ -29,7 +29,7 @@ mod run_owner;
 mod this_program;
 
 pub use active_faults::{ActiveFaults, LinkState, NodeOutage, Transition};
-pub use clean::{CleanReport, clean, ledgers};
+pub use clean::{CleanReport, clean, end_orphans, ledgers};
 pub use cluster::{BoxFuture, Cluster, DriverEvents, HostState, SpecFn, Unsupported};
 pub use command::{Command, Entry, NodeAction};
 pub use driver_event::{Cause, DriverEvent};

@@ -33,6 +33,8 @@ pub(crate) struct Stat {
     /// State letter: `R`, `S`, `D`, `T`, `Z`, …
     pub(crate) state: char,
     pub(crate) parent: u32,
+    /// Id of the process group.
+    pub(crate) group: u32,
     pub(crate) start_time: u64,
 }
 
@@ -46,10 +48,11 @@ impl Stat {
     fn parse(text: &str) -> Option<Stat> {
         let mut fields = text.rsplit_once(')')?.1.split_ascii_whitespace();
         let state = fields.next()?.chars().next()?;
-        // proc_pid_stat(5): the state is field 3, the parent field 4, the start time field 22.
+        // proc_pid_stat(5): state, parent and group are fields 3 to 5, the start time is 22.
         let parent = fields.next()?.parse().ok()?;
-        let start_time = fields.nth(17)?.parse().ok()?;
-        Some(Stat { state, parent, start_time })
+        let group = fields.next()?.parse().ok()?;
+        let start_time = fields.nth(16)?.parse().ok()?;
+        Some(Stat { state, parent, group, start_time })
     }
 
     pub(crate) const fn has_ended(self) -> bool {
@@ -118,7 +121,10 @@ mod tests {
     #[test]
     fn a_process_name_may_contain_parentheses() {
         let text = "42 (a) b (c)) S 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15 16 17 18 4711 20";
-        assert_eq!(Stat::parse(text), Some(Stat { state: 'S', parent: 1, start_time: 4711 }));
+        assert_eq!(
+            Stat::parse(text),
+            Some(Stat { state: 'S', parent: 1, group: 2, start_time: 4711 })
+        );
         assert_eq!(Stat::parse("42 (a) S 1 2"), None);
         assert_eq!(Stat::parse(""), None);
     }

@@ -61,6 +61,36 @@ fn a_new_system_runs_and_its_weak_option_is_found() {
 }
 
 #[test]
+fn processes_that_nodes_started_end_with_a_killed_controller() {
+    let tribunal = Tribunal::new();
+    // The first child leaves the node's process group, and the second one loses its environment.
+    let text = r#"
+        name = "scripts"
+        nodes = { min = 1, max = 1, default = 1 }
+        workloads = ["register"]
+        ports = { client = 7000 }
+        client = { port = "client", speaks = "redis" }
+        [[process]]
+        program = "sh"
+        args = ["-c", "setsid sleep 100 & a=$!; env -i A=1 sleep 100 & echo $a $! >{here}/pids; wait"]
+        ready = { line = "never", within = "60s" }"#;
+    let file = tribunal.file("system.toml", text);
+    let folder = file.parent().and_then(Path::to_str).unwrap();
+    let mut run = tribunal.command(&["run", "--system", folder, "--nemesis", "none"]);
+    let mut controller = run.stderr(std::process::Stdio::null()).spawn().unwrap();
+    let pids = || fs::read_to_string(file.with_file_name("pids")).unwrap_or_default();
+    // The command line of a zombie is empty.
+    let sleeps = |pid: &&str| {
+        fs::read(format!("/proc/{pid}/cmdline")).is_ok_and(|line| line.starts_with(b"sleep"))
+    };
+    let sleeping = || pids().split_whitespace().filter(sleeps).count();
+    wait_until("both children run", || sleeping() == 2);
+    controller.kill().unwrap();
+    controller.wait().unwrap();
+    wait_until("both children end", || sleeping() == 0);
+}
+
+#[test]
 fn a_killed_server_restarts_with_its_data() {
     if !has_python() {
         return;
