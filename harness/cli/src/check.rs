@@ -76,7 +76,7 @@ fn check_one(judge: &Judge<'_>, target: &Target, args: &CheckArgs) -> Result<Exi
     }
     let Judged { subject: Subject { trial, record, notes, .. }, exit, .. } = outcome?;
     for note in notes {
-        output::progress(format!("note: {note}"));
+        output::progress(format!("note: {}", output::without_controls(&note, false)));
     }
     if !is_json {
         output::result(judge.cli, &trial, &record);

@@ -28,7 +28,7 @@ pub(crate) fn result(cli: &Cli, trial: &Trial, record: &Record) {
 
 /// Prints a line of the result.
 pub(crate) fn line(text: impl AsRef<str>) {
-    keep_write_error(write_line(io::stdout(), &escape_for_github(text.as_ref())));
+    keep_write_error(write_line(io::stdout(), &printable(text.as_ref())));
 }
 
 /// Writes a line. Removes its escape sequences unless the stream shows colours.
@@ -64,7 +64,7 @@ pub(crate) fn write_failure() -> Option<Failure> {
 
 /// Prints a line of progress.
 pub(crate) fn progress(text: impl AsRef<str>) {
-    let _ = write_line(io::stderr(), &escape_for_github(text.as_ref()));
+    let _ = write_line(io::stderr(), &printable(text.as_ref()));
 }
 
 /// Prints a workflow command for GitHub's runner.
@@ -87,6 +87,35 @@ pub(crate) fn json<T: Serialize>(value: &T) {
 /// Whether GitHub's runner reads the output and executes commands in it.
 pub(crate) fn is_github() -> bool {
     std::env::var_os("GITHUB_ACTIONS").is_some_and(|value| value == "true")
+}
+
+/// Text that neither a terminal nor GitHub's runner executes.
+fn printable(text: &str) -> Cow<'_, str> {
+    // Looking at bytes is much faster. The control characters beyond ASCII begin with 0xC2.
+    if text.bytes().all(|byte| byte == b'\n' || (byte >= b' ' && byte != 0x7f && byte != 0xc2)) {
+        return escape_for_github(text);
+    }
+    Cow::Owned(escape_for_github(&without_controls(text, true)).into_owned())
+}
+
+/// Writes control characters as `\u{…}`, except line breaks and tabs, because paths, files and logs
+/// may contain any. With `keeps_styles`, sequences that only set a colour or a style stay.
+pub(crate) fn without_controls(text: &str, keeps_styles: bool) -> String {
+    let is_style = |rest: &str| {
+        let is_parameter = |it: char| it.is_ascii_digit() || it == ';';
+        let parameters = rest.strip_prefix("\x1b[");
+        parameters.is_some_and(|it| it.trim_start_matches(is_parameter).starts_with('m'))
+    };
+    let is_escaped = |it: char| it.is_control() && it != '\n' && it != '\t';
+    let (mut out, mut copied) = (String::with_capacity(text.len()), 0);
+    for (at, control) in text.match_indices(is_escaped) {
+        if !(keeps_styles && is_style(&text[at..])) {
+            out.push_str(&text[copied..at]);
+            out.extend(control.escape_unicode());
+            copied = at + control.len();
+        }
+    }
+    out + &text[copied..]
 }
 
 /// Escapes workflow commands if GitHub's runner reads the output, because a node's log lines may
@@ -112,9 +141,9 @@ fn without_commands(text: &str) -> Cow<'_, str> {
 /// Prints an error and its advice.
 pub(crate) fn failure(failure: &Failure) {
     let red = anstyle::AnsiColor::Red.on_default().bold();
-    progress(format!("{red}error:{red:#} {}", failure.message));
+    progress(format!("{red}error:{red:#} {}", without_controls(&failure.message, false)));
     if !failure.help.is_empty() {
-        progress(format!("help: {}", failure.help));
+        progress(format!("help: {}", without_controls(&failure.help, false)));
     }
 }
 
@@ -201,5 +230,13 @@ mod tests {
         assert_eq!(quoted("/tmp/für alle"), "'/tmp/für alle'");
         assert_eq!(quoted("it's $HOME"), r"'it'\''s $HOME'");
         assert_eq!(quoted(""), "''");
+    }
+
+    #[test]
+    fn only_line_breaks_tabs_and_styles_reach_the_terminal() {
+        let text = "\x1b[1;31ma\x1b[0m\n\tb\x1b[2J\x1b]0;c\x07\r\u{9b}é\x1b[";
+        let escaped = "\n\tb\\u{1b}[2J\\u{1b}]0;c\\u{7}\\u{d}\\u{9b}é\\u{1b}[";
+        assert_eq!(without_controls(text, true), format!("\x1b[1;31ma\x1b[0m{escaped}"));
+        assert_eq!(without_controls("\x1b[8ma", false), "\\u{1b}[8ma");
     }
 }

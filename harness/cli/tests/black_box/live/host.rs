@@ -65,6 +65,18 @@ fn a_failed_allocation_is_an_error_of_the_environment() {
 }
 
 #[test]
+fn control_characters_of_a_file_do_not_reach_the_terminal() {
+    let tribunal = Tribunal::new();
+    let file =
+        tribunal.file("a\x1b[2J.toml", "[profile.default]\n\"\\u001b]0;title\\u0007\" = 1\n");
+    let mut command = tribunal.command(&["run", "--project", file.to_str().expect("UTF-8")]);
+    let output =
+        command.env_remove("NO_COLOR").env("CLICOLOR_FORCE", "1").output().expect("output");
+    let error = String::from_utf8(output.stderr).expect("UTF-8");
+    assert!(error.contains("a\\u{1b}[2J.toml:2") && !error.contains("\x1b]"), "{error:?}");
+}
+
+#[test]
 fn missing_threads_are_reported_with_the_limit() {
     let tribunal = Tribunal::new();
     // `check` needs threads only for many keys.
