@@ -66,8 +66,12 @@ pub(crate) fn command(cli: &Cli, args: &IndexArgs) -> Result<Exit, Failure> {
         ["index", "runs", "batches", "trends"].map(|name| folder.join(format!("{name}.html")));
     match cli.format {
         Format::Json => output::json(&serde_json::json!({
-            "page": page,
-            "pages": { "runs": runs, "batches": batches, "trends": trends },
+            "page": page.to_string_lossy(),
+            "pages": {
+                "runs": runs.to_string_lossy(),
+                "batches": batches.to_string_lossy(),
+                "trends": trends.to_string_lossy(),
+            },
             "missing": batch.gap.as_ref().map(|gap| &gap.words),
             "notes": batch.notes,
             "passed": batch.passed.runs,

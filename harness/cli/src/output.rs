@@ -9,7 +9,7 @@ use std::sync::OnceLock;
 
 use anstream::AutoStream;
 use anstream::stream::{AsLockedWrite, RawStream};
-use serde::Serialize;
+use serde::{Serialize, Serializer};
 use tribunal_history::{Record, Trial};
 use tribunal_reports::{Style, brief_terminal, terminal};
 
@@ -82,6 +82,11 @@ pub(crate) fn json<T: Serialize>(value: &T) {
         text = text.replace("##[", r"##\u005b");
     }
     keep_write_error(write_line(io::stdout(), &text));
+}
+
+/// Serializes a path as text, also if it is not UTF-8; serde itself would fail.
+pub(crate) fn lossy_path<S: Serializer>(path: &std::path::Path, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_str(&path.display())
 }
 
 /// Whether GitHub's runner reads the output and executes commands in it.

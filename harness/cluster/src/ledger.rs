@@ -93,10 +93,18 @@ impl Ledger {
     /// Creates and locks the ledger of a run. The folder must exist.
     ///
     /// # Errors
-    /// If the folder already contains a ledger, or the file cannot be written or locked.
+    /// If the folder already contains a ledger, its path is not UTF-8, or the file cannot be
+    /// written or locked.
     pub fn create(folder: &Path, run_id: &str) -> Result<Ledger, ClusterError> {
         let controller = Controller::this()?;
         let folder = folder.canonicalize().map_err(file_error("find", folder))?;
+        if folder.to_str().is_none() {
+            // Nodes and containers get the ledger's path as JSON.
+            return Err(ClusterError::Environment {
+                what: format!("the path {} is not UTF-8", folder.display()),
+                remedy: "choose another folder with --store".into(),
+            });
+        }
         let path = folder.join(LEDGER_FILE);
         let mark = RunOwner { run_id: run_id.to_owned(), ledger: path.clone(), controller };
         // The standard library opens files close-on-exec, so the lock ends with this process even

@@ -36,6 +36,7 @@ pub(crate) struct Document<'a> {
     /// Notes for the reader.
     pub notes: &'a [String],
     /// Path of the page.
+    #[serde(serialize_with = "crate::output::lossy_path")]
     pub page: PathBuf,
     /// Number of simulations that passed; `runs` does not contain them.
     pub passed: u64,

@@ -20,6 +20,7 @@ struct Document<'a> {
     tribunal_campaign: u32,
     campaign: &'a str,
     exit: u8,
+    #[serde(serialize_with = "crate::output::lossy_path")]
     page: PathBuf,
     #[serde(skip_serializing_if = "Option::is_none")]
     missing: Option<&'a str>,

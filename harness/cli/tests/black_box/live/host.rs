@@ -77,6 +77,21 @@ fn control_characters_of_a_file_do_not_reach_the_terminal() {
 }
 
 #[test]
+fn a_store_path_of_any_bytes_causes_no_panic() {
+    let tribunal = Tribunal::new();
+    let text = "[[matrix]]\nsystems = [\"single\"]\nnemeses = [\"none\"]\nclusters = [\"sim\"]\n\
+                time-limit = \"1s\"\nruns = 1\nseed = 1\n";
+    tribunal.file("store.toml", text);
+    let in_store = |command: &str| {
+        let text = format!("exec \"$1\" {command} --store \"$2$(printf '\\377')\" --format json");
+        call(&mut script(&tribunal, &text))
+    };
+    in_store("campaign \"$2.toml\"").exits(0);
+    in_store("index").exits(0);
+    in_store("run --system single --nemesis none").exits(69).prints("is not UTF-8");
+}
+
+#[test]
 fn missing_threads_are_reported_with_the_limit() {
     let tribunal = Tribunal::new();
     // `check` needs threads only for many keys.
