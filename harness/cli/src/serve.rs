@@ -57,6 +57,11 @@ pub(crate) fn command(cli: &Cli, args: &ServeArgs) -> Result<Exit, Failure> {
         let listener = tokio::net::TcpListener::from_std(listener)?;
         let mut interrupts = interrupts::count_into(&Arc::default());
         announce(cli, &url);
+        if output::write_failure().is_some() {
+            // Nobody knows the address. The program reports the failure when the command ends.
+            return Ok(());
+        }
+        output::progress(format!("serves {}, read-only; Ctrl-C ends it", cli.store.display()));
         if args.open {
             output::open(Path::new(&url));
         }
@@ -107,5 +112,4 @@ fn announce(cli: &Cli, url: &str) {
         Format::Json => output::json(&serde_json::json!({ "url": url })),
         Format::Text => output::line(url),
     }
-    output::progress(format!("serves {}, read-only; Ctrl-C ends it", cli.store.display()));
 }

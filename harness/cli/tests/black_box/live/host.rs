@@ -92,6 +92,12 @@ fn a_store_path_of_any_bytes_causes_no_panic() {
 }
 
 #[test]
+fn a_server_that_cannot_print_its_address_ends() {
+    let text = "exec \"$1\" serve --port 0 --store \"$2\" >/dev/full";
+    call(&mut script(&Tribunal::new(), text)).exits(3).prints("cannot be written");
+}
+
+#[test]
 fn missing_threads_are_reported_with_the_limit() {
     let tribunal = Tribunal::new();
     // `check` needs threads only for many keys.
