@@ -5,6 +5,7 @@ use tribunal_history::{Nanos, Record, Trial};
 use tribunal_reports::render_html_with_logs;
 
 use crate::args::{Cli, Format, ReportArgs};
+use crate::batch::folder::replace;
 use crate::check::find_run;
 use crate::exit::{Exit, Failure};
 use crate::output;
@@ -19,7 +20,13 @@ pub(crate) fn command(cli: &Cli, args: &ReportArgs) -> Result<Exit, Failure> {
         output::progress(format!("warning: {warning}"));
     }
     let path = args.output.clone().unwrap_or_else(|| folder.path().join(report_name(&trial)));
-    std::fs::write(&path, page(&folder, &trial, &record)).map_err(|error| {
+    let page = page(&folder, &trial, &record);
+    let written = match &args.output {
+        // The file may be a pipe or a device, which a rename would replace.
+        Some(path) => std::fs::write(path, page),
+        None => replace(folder.path(), &report_name(&trial), page.as_bytes()),
+    };
+    written.map_err(|error| {
         let message = format!("cannot write {}: {error}", path.display());
         Failure::new(Exit::Environment, message, "choose another file with --output")
     })?;

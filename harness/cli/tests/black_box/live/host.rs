@@ -98,6 +98,20 @@ fn a_server_that_cannot_print_its_address_ends() {
 }
 
 #[test]
+fn a_report_that_cannot_be_written_keeps_the_old_page() {
+    let tribunal = crate::list_runs::with_old_store();
+    let run = "2026-12-19T22-22-43Z-3";
+    let url = tribunal.call(&["report", run]).exits(0).stdout;
+    let name = &url.trim().rsplit('/').next().expect("a name").replace("%2C", ",");
+    let page =
+        || std::fs::read(tribunal.store().join("runs").join(run).join(name)).expect("a page");
+    let before = page();
+    let text = format!("trap '' XFSZ; ulimit -f 8; exec \"$1\" report {run} --store \"$2\"");
+    call(&mut script(&tribunal, &text)).exits(69).prints("cannot write");
+    assert!(page() == before);
+}
+
+#[test]
 fn missing_threads_are_reported_with_the_limit() {
     let tribunal = Tribunal::new();
     // `check` needs threads only for many keys.
