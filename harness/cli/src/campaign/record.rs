@@ -26,14 +26,35 @@ const SHARDS_MAX: usize = 10_000;
 
 /// Part of a campaign: every `of`-th combination, from the `number`-th on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(try_from = "StoredShard")]
 pub(super) struct Shard {
     /// Counted from 1.
     pub(super) number: usize,
     pub(super) of: usize,
 }
 
+/// Numbers of a shard in a file, before their check.
+#[derive(Deserialize)]
+struct StoredShard {
+    number: usize,
+    of: usize,
+}
+
+impl TryFrom<StoredShard> for Shard {
+    type Error = String;
+
+    fn try_from(StoredShard { number, of }: StoredShard) -> Result<Shard, String> {
+        let shard = Shard { number, of };
+        shard.is_valid().then_some(shard).ok_or_else(|| format!("there is no shard {shard}"))
+    }
+}
+
 impl Shard {
     pub(super) const WHOLE: Shard = Shard { number: 1, of: 1 };
+
+    fn is_valid(&self) -> bool {
+        (1..=SHARDS_MAX).contains(&self.of) && (1..=self.of).contains(&self.number)
+    }
 
     /// Whether the combination at this position belongs to the shard.
     pub(super) const fn has(self, position: usize) -> bool {
@@ -54,9 +75,7 @@ impl FromStr for Shard {
         let numbers = text.split_once('/').and_then(|(number, of)| {
             Some(Shard { number: number.parse().ok()?, of: of.parse().ok()? })
         });
-        let is_valid =
-            |it: &Shard| (1..=SHARDS_MAX).contains(&it.of) && (1..=it.of).contains(&it.number);
-        numbers.filter(is_valid).ok_or_else(|| {
+        numbers.filter(Shard::is_valid).ok_or_else(|| {
             let help = format!("write it as I/N, from 1/N to N/N, with N at most {SHARDS_MAX}");
             Failure::new(Exit::Usage, format!("--shard {text} is not a part of a campaign"), help)
         })
@@ -339,6 +358,17 @@ mod tests {
         for text in ["0/8", "9/8", "1/0", "2", "a/b", "1/10001", "-1/2"] {
             let failure = text.parse::<Shard>().unwrap_err();
             assert!(failure.message.contains(text) && failure.exit == Exit::Usage);
+        }
+    }
+
+    #[test]
+    fn a_stored_shard_is_checked_like_the_flag() {
+        let stored = |number: u64, of: u64| {
+            serde_json::from_value::<Shard>(serde_json::json!({ "number": number, "of": of }))
+        };
+        assert_eq!(stored(2, 8).unwrap(), Shard { number: 2, of: 8 });
+        for (number, of) in [(1, 0), (0, 2), (1, 1 << 62)] {
+            assert!(stored(number, of).unwrap_err().to_string().contains("there is no shard"));
         }
     }
 }
