@@ -26,6 +26,13 @@ impl Place {
         place
     }
 
+    /// Working folder with the files whose formats were added after the first release.
+    pub(crate) fn with_later_formats() -> Place {
+        let place = Place::empty();
+        copy(&fixtures().with_file_name("later-formats"), place.0.path());
+        place
+    }
+
     /// Path of a file in the folder.
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
