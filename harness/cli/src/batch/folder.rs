@@ -119,7 +119,8 @@ pub(crate) fn write(folder: &Path, batch: &Batch) -> std::io::Result<()> {
 /// # Errors
 /// If the file cannot be written.
 pub(crate) fn replace(folder: &Path, name: &str, content: &[u8]) -> std::io::Result<()> {
-    let temporary = folder.join(format!(".{name}.new"));
+    // Another process may replace the same file at the same time.
+    let temporary = folder.join(format!(".{name}.{}.new", std::process::id()));
     let written = File::create(&temporary)
         .and_then(|mut file| file.write_all(content))
         .and_then(|()| std::fs::rename(&temporary, folder.join(name)));

@@ -294,6 +294,18 @@ fn every_link_works_for_batches_and_campaigns() {
 }
 
 #[test]
+fn several_processes_can_write_the_index_of_one_store() {
+    let tribunal = with_old_store();
+    for _ in 0..5 {
+        std::thread::scope(|scope| {
+            for _ in 0..4 {
+                scope.spawn(|| tribunal.call(&["index"]).exits(0));
+            }
+        });
+    }
+}
+
+#[test]
 fn a_batch_and_its_run_are_running_until_they_are_killed() {
     let _alone = alone();
     let tribunal = Tribunal::new();
