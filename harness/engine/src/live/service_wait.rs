@@ -8,8 +8,11 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use tribunal_history::{At, Check, Nanos, NodeId, Plan, Role, Roles};
-use tribunal_systems::{Security, node_serves};
+use tribunal_cluster::{Command, DriverEvent};
+use tribunal_history::{At, Check, Nanos, NodeId, NodeState, Plan, Role, Roles};
+use tribunal_systems::{ClientSecurity, Security, node_serves};
+
+use super::{Access, Driver};
 
 /// Time limit for the cluster to serve.
 const SERVICE_TIMEOUT: Nanos = Nanos::from_secs(5);
@@ -37,7 +40,7 @@ pub(super) enum ServiceWait {
 
 /// Reason why the wait ends.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum WaitEnd {
+enum WaitEnd {
     Serves,
     TimedOut,
     /// This node no longer runs. During the load that is a finding, not a failed set-up.
@@ -58,7 +61,7 @@ impl ServiceWait {
     }
 
     /// Ends the wait and its probes.
-    pub(super) fn end(&mut self, now: Nanos, end: WaitEnd) {
+    fn end(&mut self, now: Nanos, end: WaitEnd) {
         let ServiceWait::Waiting { since, .. } = self else { return };
         let waited = now.since(*since);
         let figure = match end {
@@ -81,9 +84,81 @@ impl ServiceWait {
     }
 }
 
+impl Driver {
+    /// Passes an event of the cluster or of a client to the run, unless it concerns the wait for
+    /// the cluster to serve.
+    pub(super) fn receive(&mut self, report: DriverEvent) {
+        match (&self.service, &report) {
+            (&ServiceWait::AfterClients { by }, DriverEvent::ClientsReady(Ok(()))) => {
+                return self.await_service(by);
+            }
+            (ServiceWait::Waiting { .. }, DriverEvent::ClientsReady(Ok(()))) => {
+                return self.begin_load(WaitEnd::Serves);
+            }
+            (ServiceWait::Waiting { .. }, DriverEvent::Roles(roles)) if is_settled(roles) => {
+                self.handle_event(report);
+                return self.begin_load(WaitEnd::Serves);
+            }
+            (ServiceWait::Waiting { .. }, &DriverEvent::Node { node, state, .. })
+                if state != NodeState::Running =>
+            {
+                self.begin_load(WaitEnd::Lost(node));
+            }
+            _ => {}
+        }
+        self.handle_event(report);
+    }
+
+    /// Begins the wait for the cluster to serve. Tribunal's own nodes are probed. Clients of other
+    /// systems may change data with any call, so these systems are only asked for their roles.
+    pub(super) fn await_service(&mut self, by: Nanos) {
+        let probes = match &self.access {
+            Access::Client(_, ClientSecurity { security, .. }) => {
+                let running = self.run.roles().nodes.iter().filter(|node| node.up);
+                let nodes = running.map(|running| self.endpoint(running.node)).collect();
+                let served = until_all_serve(nodes, security.clone());
+                let reports = self.reports.clone();
+                let mut probes = JoinSet::new();
+                probes.spawn(async move {
+                    served.await;
+                    let _ = reports.send(DriverEvent::ClientsReady(Ok(())));
+                });
+                Some(probes)
+            }
+            _ if self.cluster.as_ref().is_some_and(|cluster| cluster.has_role_source()) => None,
+            _ => {
+                self.service = ServiceWait::Skipped;
+                return self.handle_event(DriverEvent::ClientsReady(Ok(())));
+            }
+        };
+        let since = self.now();
+        let until = ServiceWait::deadline(since, by);
+        self.service = ServiceWait::Waiting { since, until, probes };
+        self.check_service(since);
+    }
+
+    /// Ends a wait whose time is over, or asks for the roles again.
+    pub(super) fn check_service(&mut self, now: Nanos) {
+        match self.service {
+            ServiceWait::Waiting { until, .. } if now >= until => {
+                self.begin_load(WaitEnd::TimedOut);
+            }
+            ServiceWait::Waiting { until, probes: None, .. } => {
+                self.command_cluster(Command::Observe { by: until });
+            }
+            _ => {}
+        }
+    }
+
+    fn begin_load(&mut self, end: WaitEnd) {
+        self.service.end(self.now(), end);
+        self.handle_event(DriverEvent::ClientsReady(Ok(())));
+    }
+}
+
 /// Returns when each node has served a probe. Asks one node after the other, so that probes do not
 /// compete for locks. The caller sets the time limit.
-pub(super) async fn until_all_serve(nodes: Vec<SocketAddr>, security: Security) {
+async fn until_all_serve(nodes: Vec<SocketAddr>, security: Security) {
     for node in nodes {
         while timeout(PROBE_TIMEOUT, node_serves(node, &security)).await != Ok(true) {
             sleep(PROBE_INTERVAL).await;

@@ -2,12 +2,13 @@
 
 use tribunal_cluster::{Cause, NodeAction};
 use tribunal_history::{
-    At, CoverageMark, FaultFamily, FaultId, NodeRole, Object, PlannedFault, PlannedKind, Role,
-    Targets,
+    At, Check, CoverageMark, FaultFamily, FaultId, NodeRole, NodeState, Object, Phase,
+    PlannedFault, PlannedKind, Role, Targets,
 };
 use tribunal_systems::MemoryAdapter;
 
 use super::*;
+use crate::live::service_wait::is_settled;
 
 /// Answer of a cluster to the query for roles with this number, counted from 1.
 type Answers = fn(u32) -> DriverEvent;

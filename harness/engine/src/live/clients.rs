@@ -1,0 +1,99 @@
+//! Clients of the live driver: their preparation, their tasks, and the operations that they get.
+
+use std::net::SocketAddr;
+
+use tokio::sync::watch;
+use tokio::task::JoinHandle;
+use tribunal_cluster::DriverEvent;
+use tribunal_history::{Finding, Nanos, NodeId, OpId, Operation, ProcessId};
+use tribunal_systems::{ClientSecurity, ClientSetUp, UnauthorizedClient};
+
+use super::alarm_clock::instant;
+use super::client_task::{ClientHandle, ClientPort};
+use super::service_wait::ServiceWait;
+use super::{Access, Driver};
+
+impl Driver {
+    pub(super) fn prepare_clients(&mut self, by: Nanos) {
+        if let ServiceWait::Planned = self.service {
+            self.service = ServiceWait::AfterClients { by };
+        }
+        if !self.prepares_clients {
+            return;
+        }
+        let (reports, by) = (self.reports.clone(), instant(self.origin, by));
+        let Access::Callers(callers) = &self.access else {
+            let _ = reports.send(DriverEvent::ClientsReady(Ok(())));
+            return;
+        };
+        let nodes = NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect();
+        let preparing = callers.prepare(ClientSetUp { nodes, folder: self.folder.clone() });
+        tokio::spawn(async move {
+            let late = |_| Err("they did not get ready in time".to_owned());
+            let ready = tokio::time::timeout_at(by, preparing).await.unwrap_or_else(late);
+            let _ = reports.send(DriverEvent::ClientsReady(ready));
+        });
+    }
+
+    pub(super) fn invoke(
+        &mut self,
+        id: OpId,
+        process: ProcessId,
+        node: NodeId,
+        operation: Operation,
+        by: Nanos,
+    ) {
+        if let Access::Adapter(adapter) = &self.access {
+            let outcome = adapter.invoke(process, &operation);
+            let _ = self.reports.send(DriverEvent::Completed { id, outcome });
+            return;
+        }
+        self.owners.insert(id, process);
+        if !self.clients.contains_key(&process) {
+            self.open_client(process, node);
+        }
+        if let Some(client) = self.clients.get(&process) {
+            client.invoke(id, operation, by);
+        }
+        // Limit the map: a process has one operation at a time, so older entries are obsolete.
+        while self.owners.len() > 4 * self.clients.len() + 64 {
+            self.owners.pop_first();
+        }
+    }
+
+    fn open_client(&mut self, process: ProcessId, node: NodeId) {
+        let (endpoint, origin, reports) = (self.endpoint(node), self.origin, self.reports.clone());
+        let client = match &self.access {
+            Access::Client(make, security) => {
+                let security = security.security.clone();
+                ClientHandle::spawn(make(), ClientPort { endpoint, security, origin, reports })
+            }
+            Access::Callers(callers) => {
+                ClientHandle::spawn_caller(callers.caller(process, node, endpoint), origin, reports)
+            }
+            Access::Adapter(_) => return,
+        };
+        self.clients.insert(process, client);
+    }
+
+    /// Starts the clients that try what they have no right to. They end when `ended` is dropped.
+    pub(super) fn start_unauthorized_clients(
+        &self,
+        ended: &watch::Sender<()>,
+    ) -> Vec<JoinHandle<Finding>> {
+        let Access::Client(_, ClientSecurity { unauthorized, .. }) = &self.access else {
+            return Vec::new();
+        };
+        let nodes = || NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect();
+        let start = |client: &UnauthorizedClient| {
+            let mut ended = ended.subscribe();
+            tokio::spawn(client.clone().run(nodes(), async move { ended.changed().await }))
+        };
+        unauthorized.iter().map(start).collect()
+    }
+
+    pub(super) fn endpoint(&self, node: NodeId) -> SocketAddr {
+        let cluster = self.cluster.as_ref().expect("invariant: clients need a cluster");
+        cluster.endpoint(node)
+    }
+}
