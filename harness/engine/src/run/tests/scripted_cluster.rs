@@ -1,0 +1,85 @@
+//! Driver in virtual time, with a function as its cluster.
+
+use std::collections::BTreeMap;
+
+use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter, NodeAction};
+use tribunal_history::{Injection, Nanos, NodeState};
+
+use crate::Run;
+
+/// Reaction of a scripted cluster to a command: a delay and an event.
+type ScriptedCluster = fn(&Command) -> Option<(Nanos, DriverEvent)>;
+
+/// Executes a run in virtual time with a scripted cluster and one additional event.
+pub(super) fn drive(
+    mut run: Run,
+    cluster: ScriptedCluster,
+    inject: Option<(Nanos, DriverEvent)>,
+) -> (Run, Vec<Entry>, Nanos) {
+    let mut pending: BTreeMap<(Nanos, u64), DriverEvent> = BTreeMap::new();
+    let mut ordinal = 0;
+    if let Some((at, report)) = inject {
+        pending.insert((at, u64::MAX), report);
+    }
+    let mut wake = Some(Nanos::ZERO);
+    let mut entries = Vec::new();
+    for _ in 0..1_000_000 {
+        let due = pending.first_key_value().map(|((time, _), _)| *time);
+        let (now, report) = match (due, wake) {
+            (Some(due), at) if at.is_none_or(|at| due <= at) => {
+                (due, pending.pop_first().unwrap().1)
+            }
+            (_, Some(at)) => {
+                wake = None;
+                (at, DriverEvent::Woke)
+            }
+            (_, None) => panic!("the run has no event and no wake-up"),
+        };
+        let mut commands = Vec::new();
+        run.handle(now, report, &mut commands);
+        for command in commands {
+            if let Some((after, report)) = cluster(&command) {
+                ordinal += 1;
+                pending.insert((now + after, ordinal), report);
+            }
+            match command {
+                Command::Record(entry) => entries.push(entry),
+                Command::WakeAt(time) => {
+                    assert!(time > now, "the run requested a wake-up in the past");
+                    wake = Some(time);
+                }
+                Command::Finish => return (run, entries, now),
+                _ => {}
+            }
+        }
+    }
+    panic!("the run never ends");
+}
+
+/// Starts nodes, installs and heals faults, but answers no operation.
+pub(super) fn silent(command: &Command) -> Option<(Nanos, DriverEvent)> {
+    let soon = Nanos::from_millis(5);
+    Some(match command {
+        Command::Node { node, action: NodeAction::Start, .. } => {
+            let (state, cause) = (NodeState::Running, Cause::Asked);
+            (soon, DriverEvent::Node { node: *node, state, cause, detail: String::new() })
+        }
+        Command::Install { fault, .. } => {
+            let injection = Injection::Installed(String::new());
+            (
+                soon,
+                DriverEvent::Fault {
+                    id: fault.id,
+                    injection,
+                    readings: Vec::new(),
+                    effective: None,
+                },
+            )
+        }
+        Command::Heal { id, .. } => {
+            let injection = Injection::Installed(String::new());
+            (soon, DriverEvent::Healed { id: *id, injection, effective: None })
+        }
+        _ => return None,
+    })
+}
