@@ -1,15 +1,17 @@
 //! State of the fault schedule: waiting, active and completed faults.
 
+mod absence;
+mod counting;
+mod targets;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::{Command, Entry};
 use tribunal_history::{
-    At, CoverageMark, Fault, FaultId, FaultRecord, Injection, Link, Nanos, NodeId, NodeReading,
-    Plan, PlannedKind, Roles, Seed,
+    At, CoverageMark, FaultId, FaultRecord, Injection, Nanos, NodeId, NodeReading, Plan,
+    PlannedKind, Roles, Seed,
 };
-use tribunal_nemesis::{Resolved, resolve, survivable};
 
-use super::Run;
 use super::node_mapping::NodeMapping;
 
 /// Known roles, and the mapping of node names if the plan needs it.
@@ -17,10 +19,6 @@ type RoleContext<'a> = (&'a Roles, Option<&'a NodeMapping>);
 
 /// Time limit for the nodes to report their roles.
 const ROLES_TIMEOUT: Nanos = Nanos::from_millis(200);
-/// Time limit for installing a fault.
-const INSTALL_TIMEOUT: Nanos = Nanos::from_secs(5);
-/// Assumed duration of a fault whose plan gives none.
-const DEFAULT_DURATION: Nanos = Nanos::from_secs(1);
 
 /// All faults of the schedule with their states.
 pub(super) struct FaultTracker {
@@ -88,16 +86,6 @@ impl FaultEntry {
     /// Returns true if the fault is or may be in force.
     const fn is_in_force(&self) -> bool {
         matches!(self.stage, Stage::Installing | Stage::Active(_) | Stage::Healing)
-    }
-
-    /// Returns true if operations at this time count for the fault.
-    fn counts_at(&self, now: Nanos) -> bool {
-        let Some(installed) = self.record.installed else { return false };
-        if self.record.planned.is_departure() {
-            return now >= installed && !self.has_left();
-        }
-        let lasts = self.record.planned.lasts.unwrap_or(DEFAULT_DURATION);
-        now >= installed && now < self.record.healed.unwrap_or(installed + lasts)
     }
 }
 
@@ -224,73 +212,6 @@ impl FaultTracker {
                 entry.skip(format!("fault {fault} was not installed"), out);
             }
         }
-    }
-
-    /// Resolves the targets of all faults that waited for the nodes' roles.
-    fn resolve_all(&mut self, now: Nanos, known: RoleContext<'_>, out: &mut Vec<Command>) {
-        (self.observing_until, self.idle_until) = (None, None);
-        for index in 0..self.entries.len() {
-            if self.entries[index].stage == Stage::Observing {
-                self.resolve_one(index, now, known, out);
-            }
-        }
-    }
-
-    fn resolve_one(
-        &mut self,
-        index: usize,
-        now: Nanos,
-        known: RoleContext<'_>,
-        out: &mut Vec<Command>,
-    ) {
-        let (roles, node_mapping) = known;
-        let down = self.stopped_nodes();
-        let entry = &mut self.entries[index];
-        if let Some(fault) = entry.record.resolved.clone() {
-            entry.change(Stage::Installing, out);
-            out.push(Command::Install { fault, by: now + INSTALL_TIMEOUT });
-            return self.update_survivable();
-        }
-        entry.record.observed = Some(roles.clone());
-        let mapped = node_mapping.map(|node_mapping| node_mapping.of_fault(&entry.record.planned));
-        let planned = mapped.as_ref().unwrap_or(&entry.record.planned);
-        match resolve(planned, roles, self.nodes, &down, self.seed) {
-            Ok(Resolved { fault, survivable }) => {
-                entry.record.resolved = Some(fault.clone());
-                entry.record.survivable = survivable;
-                entry.change(Stage::Installing, out);
-                out.push(Command::Install { fault, by: now + INSTALL_TIMEOUT });
-                self.update_survivable();
-            }
-            Err(skip) => entry.skip(skip.to_string(), out),
-        }
-    }
-
-    /// Marks the faults in force as not survivable if they leave no majority together, even if each
-    /// fault alone leaves one. The gates then require no successful operation under these faults.
-    fn update_survivable(&mut self) {
-        let cut: BTreeSet<Link> = self
-            .entries
-            .iter()
-            .filter(|entry| entry.is_in_force())
-            .filter_map(|entry| entry.record.resolved.as_ref())
-            .flat_map(|fault| fault.severed().iter().copied())
-            .collect();
-        if !survivable(self.nodes, &self.stopped_nodes(), &cut) {
-            for entry in self.entries.iter_mut().filter(|entry| entry.is_in_force()) {
-                entry.record.survivable = false;
-            }
-        }
-    }
-
-    /// Nodes that a fault in force stops or pauses.
-    fn stopped_nodes(&self) -> BTreeSet<NodeId> {
-        let held = self.entries.iter().filter(|entry| {
-            let stops = |fault: &Fault| fault.kind.stops_nodes();
-            entry.is_in_force() && entry.record.resolved.as_ref().is_some_and(stops)
-        });
-        held.flat_map(|entry| entry.record.resolved.iter().flat_map(|fault| fault.nodes.clone()))
-            .collect()
     }
 
     /// Handles the cluster's result of installing a fault.
@@ -421,33 +342,6 @@ impl FaultTracker {
         }
     }
 
-    /// Counts an invoked operation for the faults in force.
-    pub(super) fn invoked(&mut self, now: Nanos) {
-        for index in &self.counting {
-            let entry = &mut self.entries[*index];
-            entry.invoked += u64::from(entry.counts_at(now));
-        }
-    }
-
-    /// Counts a successful operation of this node, which was invoked at `invoked`.
-    pub(super) fn succeeded(&mut self, node: NodeId, invoked: Nanos, now: Nanos) {
-        self.counting.retain(|index| {
-            let entry = &mut self.entries[*index];
-            if entry.counts_at(invoked) && entry.counts_at(now) {
-                entry.ok += 1;
-            }
-            let record = &mut entry.record;
-            let Some(healed) = record.healed else { return true };
-            if record.first_ok.is_none() && invoked >= healed {
-                let nodes = record.resolved.as_ref().map_or(&[][..], |fault| &fault.nodes);
-                if nodes.is_empty() || nodes.contains(&node) {
-                    record.first_ok = Some(now);
-                }
-            }
-            record.first_ok.is_none() || record.planned.is_departure()
-        });
-    }
-
     /// Time of the next start, heal or timeout in the schedule.
     pub(super) fn next_due(&self, load: Nanos) -> Option<Nanos> {
         if let Some(until) = self.idle_until {
@@ -465,11 +359,6 @@ impl FaultTracker {
     pub(super) fn next_begin(&self, load: Nanos) -> Option<Nanos> {
         let waiting = self.entries.iter().filter(|entry| entry.stage == Stage::Waiting);
         waiting.filter_map(|entry| self.begins(entry, load)).min()
-    }
-
-    /// Returns true if the nodes did not report their roles in time.
-    fn observation_overdue(&self, now: Nanos) -> bool {
-        self.observing_until.is_some_and(|until| until <= now)
     }
 
     /// Descriptions of the faults in force, for the progress line.
@@ -497,20 +386,5 @@ fn effective_at_once(kind: &PlannedKind, readings: &[NodeReading]) -> Option<boo
         PlannedKind::ClockDrift { .. } => Some(!readings.is_empty()),
         PlannedKind::Disk(_) | PlannedKind::CrashAt { .. } | PlannedKind::Leave => None,
         kind => kind.on_nodes().map(|_| true),
-    }
-}
-
-impl Run {
-    /// Resolves the targets of the faults that wait for the nodes' roles, with the roles known now.
-    pub(super) fn resolve(&mut self, now: Nanos, out: &mut Vec<Command>) {
-        let known = (self.roles.roles(), self.node_mapping.as_ref());
-        self.faults.resolve_all(now, known, out);
-    }
-
-    /// As [`Run::resolve`], but only if the nodes did not report their roles in time.
-    pub(super) fn observe_without_answer(&mut self, now: Nanos, out: &mut Vec<Command>) {
-        if self.faults.observation_overdue(now) {
-            self.resolve(now, out);
-        }
     }
 }

@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use tribunal_history::{NodeId, Roles};
 use tribunal_nemesis::{Resolved, resolve};
 
-use super::faults::{FaultEntry, FaultTracker, Stage};
+use super::{FaultEntry, FaultTracker, Stage};
 
 impl FaultEntry {
     /// Returns true if the fault's targets do not start in the set-up.
-    pub(super) fn is_absent(&self) -> bool {
+    pub(in crate::run) fn is_absent(&self) -> bool {
         self.record.planned.is_absence_from_start() && self.record.resolved.is_some()
     }
 
     /// Returns true if the fault's targets left permanently and the load has ended.
-    pub(super) fn has_left(&self) -> bool {
+    pub(in crate::run) fn has_left(&self) -> bool {
         let record = &self.record;
         record.planned.is_departure() && record.installed.is_some() && self.stage == Stage::Done
     }
@@ -24,7 +24,7 @@ impl FaultTracker {
     /// Chooses the nodes that join later, before the first node starts. No leader exists at that
     /// time, so the choice does not depend on roles. If no node can be chosen, the fault is skipped
     /// after the start of the load.
-    pub(super) fn choose_absent(&mut self) {
+    pub(in crate::run) fn choose_absent(&mut self) {
         let (roles, mut absent) = (Roles::unknown(self.nodes), BTreeSet::new());
         for entry in self.entries.iter_mut().filter(|it| it.record.planned.is_absence_from_start())
         {
@@ -37,12 +37,12 @@ impl FaultTracker {
     }
 
     /// Nodes that do not start in the set-up.
-    pub(super) fn absent_from_start(&self) -> BTreeSet<NodeId> {
+    pub(in crate::run) fn absent_from_start(&self) -> BTreeSet<NodeId> {
         nodes(self.entries().iter().filter(|entry| entry.is_absent()))
     }
 
     /// Nodes that have left permanently.
-    pub(super) fn departed(&self) -> BTreeSet<NodeId> {
+    pub(in crate::run) fn departed(&self) -> BTreeSet<NodeId> {
         nodes(self.entries().iter().filter(|entry| entry.has_left()))
     }
 }

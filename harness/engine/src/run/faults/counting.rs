@@ -1,0 +1,49 @@
+//! Counts of the operations under each fault and after its heal, which the gates need.
+
+use tribunal_history::{Nanos, NodeId};
+
+use super::{FaultEntry, FaultTracker};
+
+/// Assumed duration of a fault whose plan gives none.
+const DEFAULT_DURATION: Nanos = Nanos::from_secs(1);
+
+impl FaultEntry {
+    /// Returns true if operations at this time count for the fault.
+    fn counts_at(&self, now: Nanos) -> bool {
+        let Some(installed) = self.record.installed else { return false };
+        if self.record.planned.is_departure() {
+            return now >= installed && !self.has_left();
+        }
+        let lasts = self.record.planned.lasts.unwrap_or(DEFAULT_DURATION);
+        now >= installed && now < self.record.healed.unwrap_or(installed + lasts)
+    }
+}
+
+impl FaultTracker {
+    /// Counts an invoked operation for the faults in force.
+    pub(in crate::run) fn invoked(&mut self, now: Nanos) {
+        for index in &self.counting {
+            let entry = &mut self.entries[*index];
+            entry.invoked += u64::from(entry.counts_at(now));
+        }
+    }
+
+    /// Counts a successful operation of this node, which was invoked at `invoked`.
+    pub(in crate::run) fn succeeded(&mut self, node: NodeId, invoked: Nanos, now: Nanos) {
+        self.counting.retain(|index| {
+            let entry = &mut self.entries[*index];
+            if entry.counts_at(invoked) && entry.counts_at(now) {
+                entry.ok += 1;
+            }
+            let record = &mut entry.record;
+            let Some(healed) = record.healed else { return true };
+            if record.first_ok.is_none() && invoked >= healed {
+                let nodes = record.resolved.as_ref().map_or(&[][..], |fault| &fault.nodes);
+                if nodes.is_empty() || nodes.contains(&node) {
+                    record.first_ok = Some(now);
+                }
+            }
+            record.first_ok.is_none() || record.planned.is_departure()
+        });
+    }
+}
