@@ -111,6 +111,11 @@ impl Failure {
     }
 }
 
+/// Failure for a wrong flag or setting, with its message and advice.
+pub(crate) fn usage(message: impl Into<String>, help: impl Into<String>) -> Failure {
+    Failure::new(Exit::Usage, message, help)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -16,9 +16,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::args::RunArgs;
-use crate::exit::Failure;
+use crate::exit::{Failure, usage};
 use crate::output;
-use crate::plan::usage;
 use crate::threshold::Threshold;
 
 use file::{DEFAULT_PROFILE, ProjectFile};

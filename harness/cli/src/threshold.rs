@@ -6,8 +6,7 @@ use tribunal_history::{Check, Nanos, Record, RunFigures, Setting, Trial};
 use tribunal_reports::run_figures;
 
 use crate::args::parse_time;
-use crate::exit::Failure;
-use crate::plan::usage;
+use crate::exit::{Failure, usage};
 use crate::suggest;
 
 /// Largest number of thresholds of a run.

@@ -3,8 +3,8 @@
 
 use crate::args::RunArgs;
 use crate::clusters::SIM;
-use crate::exit::Failure;
-use crate::plan::{Settled, usage};
+use crate::exit::{Failure, usage};
+use crate::plan::Settled;
 
 /// Refuses the flags of batches for a single run.
 ///

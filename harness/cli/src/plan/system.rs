@@ -9,8 +9,8 @@ use tribunal_systems::{
 };
 use tribunal_workloads::{WORKLOADS, Workload, user_workload};
 
-use super::{SettingSources, served, usage};
-use crate::exit::Failure;
+use super::{SettingSources, served};
+use crate::exit::{Failure, usage};
 use crate::{output, suggest};
 
 /// Advice for errors in `[[workload]]`.

@@ -12,8 +12,8 @@ use tribunal_systems::is_folder;
 use super::keys::{self, Key, Kind};
 use super::location::{beside, command_beside};
 use crate::args::{FailOn, parse_time};
-use crate::exit::Failure;
-use crate::plan::{spec, usage};
+use crate::exit::{Failure, usage};
+use crate::plan::spec;
 use crate::threshold::Threshold;
 use crate::{clusters, input, suggest};
 

@@ -4,8 +4,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
 use super::ProjectArgs;
-use crate::exit::Failure;
-use crate::plan::usage;
+use crate::exit::{Failure, usage};
 
 const FILE_NAME: &str = "tribunal.toml";
 /// Permission bit that lets every user write.
