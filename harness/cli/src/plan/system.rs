@@ -9,8 +9,9 @@ use tribunal_systems::{
 };
 use tribunal_workloads::{WORKLOADS, Workload, user_workload};
 
-use super::{SettingSources, served};
+use super::SettingSources;
 use crate::exit::{Failure, usage};
+use crate::failure_detectors::has_detectors;
 use crate::{output, suggest};
 
 /// Advice for errors in `[[workload]]`.
@@ -178,4 +179,18 @@ fn own_workloads(system: &System) -> Result<Vec<&'static Workload>, Failure> {
 pub(super) fn own_mix(system: &System, name: &str) -> Option<UserMix> {
     let mixes = system.programs().map(Foreign::own_workloads).unwrap_or_default();
     mixes.iter().find(|(own, _)| own == name).map(|(_, mix)| mix.clone())
+}
+
+/// Workloads that a system supports and for whose promises there are checkers.
+pub(crate) fn served(system: &System) -> impl Iterator<Item = &'static Workload> {
+    let claim = system.claim();
+    let named = system.programs().and_then(Foreign::workloads);
+    WORKLOADS.iter().filter(move |workload| {
+        if named.is_some_and(|names| !names.iter().any(|name| name == workload.name)) {
+            return false;
+        }
+        system.serves(workload.object, workload.functions)
+            && workload.can_judge(&claim)
+            && (has_detectors(system) || !workload.judges_detectors())
+    })
 }
