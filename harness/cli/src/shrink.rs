@@ -7,7 +7,7 @@
 mod ddmin;
 mod oracle;
 mod passes;
-pub(crate) mod recorded_plan;
+mod plan_parts;
 mod size;
 mod step;
 #[cfg(test)]
@@ -21,12 +21,12 @@ use crate::args::{Cli, RunArgs, ShrinkArgs, parse_time};
 use crate::bundle::BUNDLE_FILE;
 use crate::check::find_run;
 use crate::exit::{Exit, Failure};
+use crate::plan::recorded::record_plan;
 use crate::plan::{Settled, settle_with, with_absolute_paths};
 use crate::run::{FailureKind, attempt, expected_failure_kinds, failure_kinds, finish};
 use crate::stored::StoredRun;
 use crate::{clusters, output, record};
 use oracle::{Oracle, StopReason};
-use recorded_plan::record_plan;
 use size::Size;
 
 /// Largest number of other kinds of failure that the result lists.

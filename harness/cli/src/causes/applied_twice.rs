@@ -1,6 +1,7 @@
 //! Tests whether a violation goes away if one operation took effect more than once.
 
 use tribunal_checkers::Checker;
+use tribunal_engine::{KeyEvents, counterexample_key};
 use tribunal_history::{
     Call, Completion, Event, EventKind, Finding, Function, History, ProcessId, Record, Trial,
     Verdict, Witness,
@@ -8,7 +9,7 @@ use tribunal_history::{
 use tribunal_reports::APPLIED_TWICE;
 use tribunal_workloads::Workload;
 
-use super::{BUDGET, checker_of, events_of, key_of, with_events, without_events};
+use super::{BUDGET, checker_of};
 
 /// Largest number of events of a key that is examined.
 const EVENTS_MAX: usize = 20_000;
@@ -33,18 +34,18 @@ pub(crate) fn note_applied_twice(trial: &mut Trial, record: &Record, workload: &
 }
 
 fn explanation(finding: &Finding, history: &History, checker: &dyn Checker) -> Option<String> {
-    let key = key_of(finding, history)?;
-    let events = Some(events_of(&key, history)).filter(|events| events.len() <= EVENTS_MAX)?;
-    let empty = without_events(history);
+    let key = counterexample_key(finding, history)?;
+    let of_key = KeyEvents::new(&key, history);
+    let events = Some(of_key.events()).filter(|events| events.len() <= EVENTS_MAX)?;
     let judge = |events: &[Event]| {
-        with_events(&empty, events.iter().copied()).map(|record| checker.verdict(&record, &BUDGET))
+        of_key.record_with(events).map(|record| checker.verdict(&record, &BUDGET))
     };
     // Only the first violation of the key is examined, because each later one may need a copy of
     // another operation.
     let lengths: Vec<usize> = (1..=events.len()).collect();
     let first = lengths.partition_point(|end| judge(&events[..*end]) != Some(Verdict::Invalid));
     let events = &events[..*lengths.get(first)?];
-    let calls = with_events(&empty, events.iter().copied())?.history.calls();
+    let calls = of_key.record_with(events)?.history.calls();
     let is_count = finding.anomaly == "count too high";
     let repeated = candidates(calls)
         .find(|call| judge(&with_copies(events, call, is_count)) == Some(Verdict::Valid))?;

@@ -3,15 +3,16 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use tribunal_checkers::Checker;
+use tribunal_engine::{KeyEvents, counterexample_key};
 use tribunal_history::{
     Finding, Message, MessageFate, Nanos, Phase, Plan, Record, Removal, Removed, RunState, Trial,
     Value, Verdict,
 };
 use tribunal_reports::first_violation;
 
-use super::{BUDGET, checker_of, events_of, key_of, with_events, without_events};
+use super::{BUDGET, checker_of};
 use crate::plan::Settled;
-use crate::shrink::recorded_plan::{record_plan, until};
+use crate::plan::recorded::{record_plan, until};
 use crate::sim;
 
 /// Number of simulated events after which no further experiment starts.
@@ -71,7 +72,7 @@ impl<'a> Experiments<'a> {
             settled: Settled { stop_on_violation: false, ..settled.clone() },
             finding,
             checker: checker_of(finding, trial, settled.workload),
-            key: key_of(finding, &record.history),
+            key: counterexample_key(finding, &record.history),
             events: 0,
             interrupts,
             interrupts_before: interrupts.load(Ordering::Relaxed),
@@ -137,7 +138,7 @@ impl<'a> Experiments<'a> {
             (None, _) => output.findings,
             (Some(checker), None) => checker.check(&output.record, &BUDGET),
             (Some(checker), Some(key)) => {
-                let record = with_events(&without_events(history), events_of(key, history))?;
+                let record = KeyEvents::new(key, history).record()?;
                 checker.check(&record, &BUDGET)
             }
         };

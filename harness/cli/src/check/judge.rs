@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use tribunal_checkers::{Budget, Checker, Named};
-use tribunal_engine::{RunFolder, set_expected_apart};
+use tribunal_engine::{KeyEvents, RunFolder, counterexample_key, set_expected_apart};
 use tribunal_history::reading::ReadOptions;
 use tribunal_history::{FaultProfile, Finding, Nanos, Value, Verdict};
 use tribunal_workloads::user_workload;
@@ -17,7 +17,6 @@ use super::transactions::{isolation_model, with_unique_writes};
 use super::verdict::conclude;
 use super::warnings::Warnings;
 use crate::args::Cli;
-use crate::causes::record_of_key;
 use crate::clusters::report_delay;
 use crate::exit::{Exit, Failure};
 use crate::failure_detectors::detector_checker;
@@ -246,7 +245,9 @@ fn doubt_of_start(
     // With one key, its own value is that of every key.
     events.windows(2).find(|pair| pair[0].key != pair[1].key)?;
     // If no value helps the key of the counterexample, the other keys need not be searched again.
-    if let Some(key) = found.iter().find_map(|it| record_of_key(it, &subject.record.history)) {
+    let history = &subject.record.history;
+    let record_of_key = |it| KeyEvents::new(&counterexample_key(it, history)?, history).record();
+    if let Some(key) = found.iter().find_map(record_of_key) {
         named.other_start(&key, budget)?;
     }
     let starts = named.own_starts(&subject.record, budget)?;

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use tribunal_history::{Nanos, Plan, PlannedFault, ScriptedOperation, Span};
 
 use super::ddmin::ddmin;
-use super::recorded_plan::{distinct_keys, length, record_plan, spans, until, window};
+use super::plan_parts::{distinct_keys, length, spans, window};
 use super::step::{self, Step};
 use super::{Shrinker, longest_duration};
+use crate::plan::recorded::{record_plan, until};
 
 /// Largest number of rounds over all steps.
 const ROUNDS_MAX: u32 = 12;

@@ -2,7 +2,7 @@
 
 use tribunal_history::{Nanos, Plan};
 
-use super::recorded_plan::distinct_keys;
+use super::plan_parts::distinct_keys;
 
 /// Size of a failing plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -5,8 +5,8 @@ use std::sync::atomic::AtomicU32;
 use tribunal_history::{PhaseSpan, Plan, Record, jsonl};
 use tribunal_nodes::in_core;
 
-use super::recorded_plan::record_plan;
 use crate::args::RunArgs;
+use crate::plan::recorded::record_plan;
 use crate::plan::{Settled, settle};
 use crate::run::run_options;
 use crate::sim;
