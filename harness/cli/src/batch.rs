@@ -5,6 +5,9 @@ pub(crate) mod checkpoint;
 mod flags;
 pub(crate) mod folder;
 pub(crate) mod kept_folders;
+mod planned;
+mod results;
+mod sequential;
 mod series;
 mod shrinking;
 mod simulated;
@@ -19,22 +22,18 @@ use std::time::Instant;
 
 use tribunal_history::{CoverageMark, Nanos, RunLine};
 
-use tribunal_reports::{
-    Batch, BatchRun, Gap, Style, batch_markdown, batch_table, partition_totals, run_words,
-};
+use tribunal_reports::{Batch, BatchRun, run_words};
 
-use crate::args::{Cli, Format, RunArgs};
+use crate::args::{Cli, RunArgs};
 use crate::exit::{Exit, Failure};
 use crate::interrupts::InterruptCounter;
 use crate::plan::Settled;
-use crate::progress::BatchPosition;
-use crate::run::{FinishedRun, after_fail_on, attempt, counted_exit, dry_run};
-use crate::{ci, environment, output, record, run, threshold};
+use crate::run::{FinishedRun, counted_exit, dry_run};
+use crate::{environment, output, record, run};
 
-use folder::Document;
 use kept_folders::KeptFolders;
+use planned::PlannedBatch;
 use series::Series;
-use simulated::{jobs, runs_in_parallel};
 use tallies::Tallies;
 
 /// Number of failed runs up to which the batch's page is rewritten after each of them. Later, the
@@ -112,118 +111,6 @@ pub(crate) fn perform(
         failure: fatal.or_else(|| batch.unsaved.as_ref().map(Unsaved::failure)),
         batch: Batch { partitions: batch.tallies.partitions, ..batch.batch },
     })
-}
-
-/// Batch that has not begun. Its settings are valid.
-struct PlannedBatch<'a> {
-    cli: &'a Cli,
-    args: &'a RunArgs,
-    series: Series,
-    kept_folders: KeptFolders,
-    /// Plan of the first run.
-    first: Settled,
-    runs_in_parallel: bool,
-}
-
-impl<'a> PlannedBatch<'a> {
-    /// Checks the settings of a batch and determines the plan of its first run.
-    ///
-    /// # Errors
-    /// If a setting is invalid.
-    fn new(cli: &'a Cli, args: &'a RunArgs) -> Result<PlannedBatch<'a>, Failure> {
-        let series = Series::new(args, &cli.store)?;
-        let kept_folders = KeptFolders::new(&args.batch)?;
-        let first = series.settle(0, &cli.store)?;
-        flags::require_simulations(args, &first)?;
-        let runs_in_parallel = runs_in_parallel(args, &first);
-        if !runs_in_parallel {
-            series.require_sequential()?;
-        }
-        Ok(PlannedBatch { cli, args, series, kept_folders, first, runs_in_parallel })
-    }
-
-    /// Number of simulations to run in parallel.
-    ///
-    /// # Errors
-    /// If `--jobs` is out of range or has no effect.
-    fn jobs(&self) -> Result<u64, Failure> {
-        let jobs = jobs(&self.args.batch)?;
-        let is_flag = self.args.batch.jobs.is_some() && !self.args.origins.has("jobs");
-        if is_flag && !self.runs_in_parallel {
-            return Err(Failure::new(
-                Exit::Usage,
-                "--jobs works only for simulations without --keep-all and --verify",
-                "use --cluster sim without those flags, or leave --jobs out",
-            ));
-        }
-        Ok(jobs)
-    }
-
-    /// Makes the folder of a new batch.
-    ///
-    /// # Errors
-    /// If the folder cannot be made.
-    fn begin(self) -> Result<RunningBatch<'a>, Failure> {
-        let started = environment::wall_clock().replace(':', "-");
-        let name = format!("{started}-{}-x{}", self.first.plan.seed, self.series.count);
-        let (id, folder, lock) = folder::create(&self.cli.store, &name)?;
-        let mut batch = self.running(id, folder, lock);
-        // Write `batch.json` now, so that `tribunal clean` recognizes the folder of a batch even if
-        // this process is killed.
-        batch.write_so_far();
-        Ok(batch)
-    }
-
-    /// Continues the batch of an earlier process.
-    ///
-    /// # Errors
-    /// If the batch's checkpoint or the store's log is damaged.
-    fn resume(self, id: String) -> Result<RunningBatch<'a>, Failure> {
-        let folder = self.cli.store.join("batches").join(&id);
-        let lock = folder::lock(&folder);
-        let mut batch = self.running(id, folder, lock);
-        batch.is_continuable = true;
-        batch.restore()?;
-        let (done, count) = (batch.done, batch.series.count);
-        output::progress(format!("continues after {done} of {count} runs"));
-        Ok(batch)
-    }
-
-    fn running(self, id: String, folder: PathBuf, lock: Option<File>) -> RunningBatch<'a> {
-        let PlannedBatch { cli, args, series, kept_folders, first, runs_in_parallel } = self;
-        let subject = match (args.swarm, &args.nemesis) {
-            (true, None) => format!("{} × swarm", first.plan.workload),
-            _ => run::workload_and_nemesis(&first.plan),
-        };
-        let title = format!("{subject}, {}", series.describe(&first));
-        output::progress(format!("batch {id}   {title}   {}", first.plan.cluster));
-        let (plan, bugs) = (&first.plan, first.plan.bugs.names());
-        RunningBatch {
-            tested: serde_json::json!({"system": plan.system, "cluster": plan.cluster, "bugs": bugs}),
-            cli,
-            args,
-            series,
-            kept_folders,
-            id,
-            folder,
-            _lock: lock,
-            batch: Batch { title, notes: flags::thresholds_note(&first), ..Batch::default() },
-            exit: None,
-            failed: 0,
-            next: None,
-            unsaved: None,
-            runs_in_parallel,
-            tallies: Tallies::default(),
-            marks: first.system.marks(),
-            started: Instant::now(),
-            is_continuable: false,
-            done: 0,
-            is_over: false,
-            earlier_time: Nanos::default(),
-            recorded: BTreeMap::new(),
-            lost: 0,
-        }
-    }
 }
 
 /// Batch in progress.
@@ -310,50 +197,6 @@ impl RunningBatch<'_> {
         self.earlier_time + self.started.elapsed().into()
     }
 
-    /// Performs the runs one after the other, until all are done or one of them ends the batch.
-    /// Returns the error that ended the batch, if there was one.
-    fn run_sequentially(&mut self, interrupt_counter: &InterruptCounter) -> Option<Failure> {
-        for number in self.done..self.series.count {
-            if interrupt_counter.is_interrupted() || self.is_over {
-                return None;
-            }
-            let exit = match self.perform_one(number) {
-                Ok(exit) => exit,
-                Err(failure) => return Some(failure),
-            };
-            self.exit = Some(self.exit.map_or(exit, |worst| worst.merge(exit)));
-            if exit == Exit::Interrupted {
-                return None;
-            }
-            self.mark_evaluated(number + 1);
-        }
-        None
-    }
-
-    /// Performs one run, or uses its result if an earlier process made it. Returns the run's exit
-    /// after applying `--fail-on`.
-    fn perform_one(&mut self, number: u64) -> Result<Exit, Failure> {
-        if let Some(line) = self.recorded.remove(&number) {
-            let is_missed = !line.missed_thresholds.is_empty();
-            let exit = self.adopt(line);
-            return Ok(self.count_if_failed(exit, is_missed));
-        }
-        let settled = self.series.settle(number, &self.cli.store)?;
-        let position =
-            BatchPosition { number: number + 1, of: self.series.count, failed: self.failed };
-        let done = attempt(&self.cli.store, settled, Some(position))?;
-        let exit = done.exit();
-        if self.is_continuable && exit != Exit::Interrupted {
-            self.tallies.partitions.add(&partition_totals(&done.trial, &done.record));
-        }
-        self.store_run(number, &done);
-        // End the batch, because a problem of the machine would affect the next seed as well.
-        if let Some(failure) = done.failure.filter(|it| it.exit == Exit::Environment) {
-            return Err(failure);
-        }
-        Ok(self.count_if_failed(exit, threshold::is_missed(&done.trial)))
-    }
-
     /// Applies `--fail-on` to the exit of a run and returns the result. Counts the run as failed if
     /// the result is not [`Exit::Valid`].
     fn count_if_failed(&mut self, exit: Exit, is_missed: bool) -> Exit {
@@ -424,143 +267,6 @@ impl RunningBatch<'_> {
         if ![Exit::Valid, Exit::Threshold].contains(&exit) && is_kept && is_worse {
             let step = run::next_step(&done.trial, &done.trial.run_id, &self.cli.store);
             self.next = Some((exit, step));
-        }
-    }
-
-    /// Writes the page with the runs so far. If the batch is killed, the page remains and does not
-    /// count as a pass.
-    fn write_so_far(&mut self) {
-        let (ran, asked) = (self.ran(), self.series.count);
-        let words = format!("{ran} of {asked} runs so far; the batch is running or was killed");
-        self.batch.gap = Some(Gap { words, is_failure: false });
-        self.write();
-    }
-
-    fn write(&mut self) {
-        let document = self.document(self.exit.unwrap_or(Exit::NothingRan));
-        let json = serde_json::to_string_pretty(&document)
-            .expect("invariant: what is stored is plain data");
-        let written = folder::write(&self.folder, &self.batch)
-            .and_then(|()| folder::replace(&self.folder, "batch.json", json.as_bytes()));
-        match (written, &self.unsaved) {
-            (Err(error), None | Some(Unsaved::Page(_))) => {
-                self.unsaved = Some(Unsaved::Page(error.to_string()));
-            }
-            // The page could not be written earlier; this one contains all results.
-            (Ok(()), Some(Unsaved::Page(_))) => self.unsaved = None,
-            (Err(_) | Ok(()), _) => {}
-        }
-    }
-
-    fn document(&self, exit: Exit) -> Document<'_> {
-        let page = self.folder.join("index.html");
-        let document = Document::new(&self.batch, &self.id, (self.series.count, exit), page);
-        Document { tested: Some(&self.tested), ..document }
-    }
-
-    /// Writes the results, after all runs or a premature end. Returns the exit.
-    fn conclude(&mut self, fatal: Option<&Failure>, interrupt_counter: &InterruptCounter) -> Exit {
-        let (ran, is_interrupted) = (self.ran(), interrupt_counter.is_interrupted());
-        self.batch.gap = self.gap(fatal, is_interrupted);
-        self.add_notes();
-        let mut exits: Vec<Exit> = self.exit.into_iter().collect();
-        exits.extend(fatal.map(|failure| failure.exit));
-        // An interrupt after the last run has no effect.
-        exits.extend((is_interrupted && ran < self.series.count).then_some(Exit::Interrupted));
-        let exit = exits.into_iter().reduce(Exit::merge).unwrap_or(Exit::NothingRan);
-        self.exit = Some(exit);
-        self.write();
-        if self.args.batch.shrink && fatal.is_none() {
-            self.shrink_examples(interrupt_counter);
-            self.write();
-        }
-        if self.unsaved.is_some() { exit.merge(Exit::Harness) } else { exit }
-    }
-
-    /// Prints the results of a concluded batch. Returns the exit.
-    fn report(&self, fatal: Option<&Failure>) -> Exit {
-        let exit = self.exit.unwrap_or(Exit::NothingRan);
-        let exit = if self.unsaved.is_some() { exit.merge(Exit::Harness) } else { exit };
-        match self.cli.format {
-            Format::Json => output::json(&self.document(exit)),
-            Format::Text => self.print(),
-        }
-        if let Some(failure) = fatal {
-            output::failure(failure);
-        }
-        if let Some(unsaved) = &self.unsaved {
-            output::failure(&unsaved.failure());
-        }
-        ci::report_batch(&self.batch, &batch_markdown(&self.batch), &self.args.fail_on);
-        if self.args.open {
-            output::open(&self.folder.join("index.html"));
-        }
-        exit
-    }
-
-    /// Reason for missing runs, if the batch was interrupted or ended by an error.
-    fn gap(&self, fatal: Option<&Failure>, is_interrupted: bool) -> Option<Gap> {
-        let (ran, asked) = (self.ran(), self.series.count);
-        let why = match (fatal, is_interrupted) {
-            (Some(failure), _) => failure.message.as_str(),
-            (None, true) => "the batch was interrupted",
-            (None, false) => return None,
-        };
-        let words = format!("{ran} of {asked} runs were made: {why}");
-        (ran < asked).then_some(Gap { words, is_failure: fatal.is_some() })
-    }
-
-    fn add_notes(&mut self) {
-        let (ran, asked) = (self.ran(), self.series.count);
-        if ran < asked && self.batch.gap.is_none() {
-            let why = "the last one failed, and --keep-going was not given";
-            self.batch.notes.push(format!("{ran} of {asked} runs were made: {why}"));
-        }
-        if self.lost > 0 {
-            let note = format!("{} earlier runs are no longer in the store's log", self.lost);
-            self.batch.notes.push(note);
-        }
-        if self.kept_folders.removed > 0 {
-            self.batch.notes.push(format!(
-                "the folders of {} failed runs were removed, the least severe first; see --keep-failures",
-                self.kept_folders.removed
-            ));
-        }
-        let is_accepted = |run: &&BatchRun| {
-            let exit = Exit::of_code(run.line.exit);
-            exit != Exit::Valid && after_fail_on(exit, &self.args.fail_on) == Exit::Valid
-        };
-        let count = self.batch.runs.iter().filter(is_accepted).count();
-        if count > 0 {
-            let noun = if count == 1 { "run" } else { "runs" };
-            let note = format!("--fail-on accepted {count} {noun} that did not pass");
-            self.batch.notes.push(note);
-        }
-    }
-
-    fn print(&self) {
-        let style = Style { color: output::coloured() };
-        output::line(batch_table(&self.batch, style).trim_end());
-        output::line("");
-        let page = self.folder.join("index.html");
-        if page.is_file() {
-            output::line(format!("  page     {}", output::file_url(&page)));
-        }
-        let worst = self.batch.runs.iter().filter(|run| run.line.exit != 0).min_by_key(|run| {
-            let exit = Exit::of_code(run.line.exit);
-            let rank = Exit::PRECEDENCE.iter().position(|known| *known == exit);
-            // An interrupted run says less about the system than a failed one.
-            (exit == Exit::Interrupted, rank)
-        });
-        if let Some(worst) = worst {
-            let report = worst.line.report.as_ref().map(|report| self.cli.store.join(report));
-            if let Some(report) = report.filter(|report| report.is_file()) {
-                output::line(format!("  report   {}", output::file_url(&report)));
-            }
-            output::line(format!("  repeat   {}", worst.line.repeat));
-        }
-        if let Some((_, step)) = &self.next {
-            output::line(format!("  next     {step}"));
         }
     }
 }
