@@ -11,8 +11,7 @@ use tribunal_engine::{
     JudgeContext, OnlineViolation, RunFolder, RunOutput, judge, log_matches, set_expected_apart,
 };
 use tribunal_history::{
-    At, Cost, FaultFamily, FaultProfile, Finding, Nanos, Phase, PlannedFault, Record, RunState,
-    Trial, Verdict,
+    Cost, FaultFamily, FaultProfile, Finding, Nanos, Phase, Record, RunState, Trial, Verdict,
 };
 use tribunal_reports::{junit, summary_markdown};
 use tribunal_systems::RIGHTS;
@@ -327,17 +326,6 @@ pub(super) fn show(cli: &Cli, done: &FinishedRun, open: bool) -> Exit {
         "free disk space, then use `tribunal check` and `tribunal report` on the run's folder",
     ));
     done.exit()
-}
-
-/// Description of a planned fault.
-pub(super) fn planned_words(fault: &PlannedFault) -> String {
-    let at = match fault.at {
-        At::Time(time) => format!("at {time}"),
-        At::After { fault, delay } => format!("{delay} after #{fault}"),
-        At::Mark { mark } => format!("when {mark}"),
-    };
-    let lasts = fault.lasts.map(|lasts| format!(" for {lasts}")).unwrap_or_default();
-    format!("#{} {at}{lasts}: {} on {}", fault.id, fault.describe(), fault.targets)
 }
 
 #[cfg(test)]

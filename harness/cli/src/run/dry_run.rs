@@ -1,0 +1,56 @@
+//! `tribunal run --dry-run`: prints a plan and does not run it.
+
+use tribunal_history::{At, PlannedFault, jsonl};
+
+use super::run_options;
+use crate::args::{Cli, Format};
+use crate::exit::Failure;
+use crate::output;
+use crate::plan::Settled;
+
+/// Number of operations that a dry run prints.
+const DRY_OPERATIONS: usize = 20;
+
+/// Prints the plan and the first operations, with the answers of a correct system.
+pub(crate) fn dry_run(cli: &Cli, settled: Settled) -> Result<(), Failure> {
+    let options = run_options(&settled, !settled.system.is_in_process());
+    let expected = tribunal_engine::dry_run(options, DRY_OPERATIONS);
+    if cli.format == Format::Json {
+        output::json(&settled.plan);
+        return Ok(());
+    }
+    for setting in &settled.settings {
+        output::line(format!("{:18} {:20} ({})", setting.name, setting.value, setting.origin));
+    }
+    output::line(format!("\nschedule, {} faults", settled.plan.schedule.faults.len()));
+    for fault in &settled.plan.schedule.faults {
+        output::line(format!("  {}", planned_words(fault)));
+    }
+    let programs = settled.system.programs();
+    let commands = programs.map(|it| it.commands(&settled.plan)).unwrap_or_default();
+    if !commands.is_empty() {
+        output::line("\ncommands, with example addresses");
+    }
+    for command in commands {
+        output::line(format!("  {command}"));
+    }
+    output::line("\nfirst events against a correct system");
+    let history = &expected.record.history;
+    for position in 0..history.len() as u32 {
+        let mut line = Vec::new();
+        jsonl::write_event(history, position, &mut line);
+        output::line(format!("  {}", String::from_utf8_lossy(&line).trim_end()));
+    }
+    Ok(())
+}
+
+/// Description of a planned fault.
+fn planned_words(fault: &PlannedFault) -> String {
+    let at = match fault.at {
+        At::Time(time) => format!("at {time}"),
+        At::After { fault, delay } => format!("{delay} after #{fault}"),
+        At::Mark { mark } => format!("when {mark}"),
+    };
+    let lasts = fault.lasts.map(|lasts| format!(" for {lasts}")).unwrap_or_default();
+    format!("#{} {at}{lasts}: {} on {}", fault.id, fault.describe(), fault.targets)
+}

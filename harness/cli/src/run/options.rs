@@ -1,0 +1,41 @@
+//! Options of the engine for a settled plan.
+
+use tribunal_engine::{RunOptions, SetUp};
+use tribunal_history::Promise;
+use tribunal_workloads::GeneratorOptions;
+
+use crate::plan::Settled;
+
+/// Options of a run; `start_nodes` is false for a system without nodes.
+pub(crate) fn run_options(settled: &Settled, start_nodes: bool) -> RunOptions {
+    let plan = &settled.plan;
+    let mut options = GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
+        .expect("invariant: settling the plan read these options");
+    options.mix = plan.mix.clone();
+    RunOptions {
+        plan: plan.clone(),
+        object: settled.workload.object,
+        must_agree: must_agree(settled),
+        generator: (settled.workload.generator)(&options),
+        start_nodes,
+        set_up: match settled.system.programs() {
+            Some(programs) => SetUp {
+                start_timeout: programs.start_timeout(),
+                prepare_clients: programs.prepares_clients(),
+            },
+            None => SetUp::default(),
+        },
+        required: settled.workload.required.to_vec(),
+        unsupported: settled.system.refused(plan),
+        leaders: settled.leaders.clone(),
+    }
+}
+
+/// Whether all nodes must give the same answer some time after the last heal. The answers can be
+/// compared if the clients ask for the leader, or use a single key whose copies must converge.
+fn must_agree(settled: &Settled) -> bool {
+    let has_one_key = settled.plan.mix.as_ref().is_some_and(|mix| mix.operations == 0);
+    let promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
+    let is_eventual = |promise| matches!(promise, Promise::Convergent | Promise::NothingLost);
+    settled.workload.object.is_eventual() || has_one_key && promises.into_iter().any(is_eventual)
+}
