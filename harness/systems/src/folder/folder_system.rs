@@ -1,22 +1,22 @@
 //! System that a folder describes, as the harness sees it.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tribunal_cluster::{
-    Addresses, Companion, Control, ExistingNodes, NamedPort, NodeCommands, NodeContext, NodeSpec,
-    PortAddress, Probe, SpecFn, SystemImage, SystemPorts,
+    Control, ExistingNodes, NodeCommands, NodeSpec, SpecFn, SystemImage, SystemPorts,
 };
 use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, UserMix};
 
-use super::description::{Client, Description, Level, Process, Ready};
-use super::file::On;
+use super::description::{Client, Description, Level, Process};
+use super::example_context::example_context;
+use super::node_spec::{node_spec, secrets};
 use super::template::{Placeholder, Template, Values};
-use super::{FILES_MAX, files_of, ready};
+use super::{FILES_MAX, files_of};
 use crate::foreign::{Callers, Foreign, usual_nemesis};
 use crate::json_client::{ClientProgram, JsonCallers, role_source};
+use crate::program::{command_line, in_path};
 
 /// Path in a container to the copy of the system's folder, if `system.toml` specifies an image.
 const HERE_IN_CONTAINER: &str = "/system";
@@ -252,7 +252,7 @@ impl Foreign for FolderSystem {
                 options: &options,
                 with_environment: false,
             };
-            let lines = self.described.processes.iter().map(|it| command_line(it, &values));
+            let lines = self.described.processes.iter().map(|it| process_line(it, &values));
             lines.map(|line| format!("{node}  {line}")).collect::<Vec<_>>()
         };
         let mut lines: Vec<String> = NodeId::all(plan.nodes).flat_map(of_node).collect();
@@ -263,154 +263,15 @@ impl Foreign for FolderSystem {
             lines.extend(commands.map(|command| format!("{node}  fault: {}", command.join(" "))));
         }
         if let Some(ClientProgram { program, args, .. }) = self.client_program(plan, false) {
-            lines.push(format!("client  {}", words(&program, &args)));
+            lines.push(format!("client  {}", command_line(&program, &args)));
         }
         lines
     }
 }
 
-/// Specification of one start of a node, without its control interface.
-fn node_spec(described: &Description, values: &Values<'_>, uses_image: bool) -> NodeSpec {
-    let mut processes = described.processes.iter().map(|process| Companion {
-        program: program(&process.program.fill(values), values.here, uses_image),
-        args: process.args.iter().map(|text| text.fill(values)).collect(),
-        env: process.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect(),
-        ready: ready::probe(&process.ready, values),
-    });
-    // Nodes that Tribunal did not start have no process in the description.
-    let first = processes.next().unwrap_or_else(|| Companion {
-        program: PathBuf::new(),
-        args: Vec::new(),
-        env: Vec::new(),
-        ready: Probe::ClientPort,
-    });
-    let companions = processes.collect();
-    NodeSpec {
-        program: first.program,
-        args: first.args,
-        env: first.env,
-        files: files(described, values),
-        ready: first.ready,
-        host_exits: Vec::new(),
-        control: Control::None,
-        companions,
-        has_children: true,
-        secrets: secrets(described),
-    }
-}
-
-/// Values of the environment variables that the description names.
-fn secrets(described: &Description) -> Vec<String> {
-    let process = |process: &Process| {
-        let env = process.env.iter().map(|(_, text)| text);
-        let ready = match &process.ready {
-            Ready::Tcp(address) | Ready::Ask { address, .. } => Some(address),
-            Ready::Http { url, .. } => Some(url),
-            Ready::ClientPort | Ready::Line(_) => None,
-        };
-        let texts = env.chain(&process.args).chain([&process.program]).chain(ready);
-        texts.cloned().collect::<Vec<_>>()
-    };
-    let client = match &described.client {
-        Client::Program { program, args, env, .. } => {
-            env.iter().map(|(_, text)| text).chain(args).chain([program]).cloned().collect()
-        }
-        Client::Builtin(_) => Vec::new(),
-    };
-    let texts: Vec<Template> = described.processes.iter().flat_map(process).chain(client).collect();
-    let names = texts.iter().flat_map(Template::placeholders).filter_map(|it| match it {
-        Placeholder::Environment(name) => Some(name),
-        _ => None,
-    });
-    names.filter_map(|name| std::env::var(name).ok()).collect()
-}
-
-/// Files to write before this start. Texts for the same path are joined.
-fn files(described: &Description, values: &Values<'_>) -> Vec<(String, Vec<u8>)> {
-    let mut files: Vec<(String, Vec<u8>)> = Vec::new();
-    for file in &described.files {
-        let is_first = values.node == NodeId(1);
-        let applies = match file.on {
-            On::All => true,
-            On::First => is_first,
-            On::Others => !is_first,
-        };
-        if !applies || file.once && values.context.incarnation > 0 {
-            continue;
-        }
-        let (path, text) = (file.path.fill(values), file.text.fill(values).into_bytes());
-        match files.iter_mut().find(|(other, _)| *other == path) {
-            Some((_, content)) => content.extend(text),
-            None => files.push((path, text)),
-        }
-    }
-    files
-}
-
-/// Path of a program. A name with a slash is relative to the folder of `system.toml`, because the
-/// node works in its data directory. Any other name is searched in PATH, by the container if the
-/// system has an image.
-fn program(name: &str, here: &Path, uses_image: bool) -> PathBuf {
-    if name.contains('/') {
-        return here.join(name);
-    }
-    in_path(name).filter(|_| !uses_image).unwrap_or_else(|| name.into())
-}
-
-/// Path of an installed program.
-pub(crate) fn in_path(name: &str) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).map(|folder| folder.join(name)).find(|path| path.is_file())
-}
-
-fn command_line(process: &Process, values: &Values<'_>) -> String {
+fn process_line(process: &Process, values: &Values<'_>) -> String {
     let args: Vec<String> = process.args.iter().map(|text| text.fill(values)).collect();
-    words(&process.program.fill(values), &args)
-}
-
-/// A command line as text, with quotes where they are needed.
-pub(crate) fn words(program: &str, args: &[String]) -> String {
-    let quote = |word: &String| match word.contains([' ', '"', '\'', '\n']) || word.is_empty() {
-        true => format!("{word:?}"),
-        false => word.clone(),
-    };
-    let words: Vec<_> = [program.to_owned()].iter().chain(args).map(quote).collect();
-    words.join(" ")
-}
-
-/// Context with example addresses, for commands that are only shown, and for client programs, whose
-/// arguments contain no addresses.
-fn example_context(ports: &SystemPorts, nodes: u16) -> NodeContext {
-    let address = |last: u16, port| SocketAddr::from(([127, 1, 1, last as u8], port));
-    let named = |(name, number): &(String, u16)| NamedPort {
-        name: name.clone(),
-        nodes: NodeId::all(nodes)
-            .map(|node| PortAddress {
-                listen: address(node.0, *number),
-                address: address(128 + node.0, *number),
-            })
-            .collect(),
-    };
-    let nowhere = address(1, 0);
-    NodeContext {
-        node: NodeId(1),
-        nodes,
-        incarnation: 0,
-        data: "DATA".into(),
-        addresses: Addresses {
-            peer: nowhere,
-            client: nowhere,
-            admin: nowhere,
-            peers: Vec::new(),
-            ports: ports.numbers.iter().map(named).collect(),
-        },
-        run_id: "RUN".into(),
-        token: String::new(),
-        lossy: false,
-        clock: Vec::new(),
-        leaves: false,
-        parent: None,
-    }
+    command_line(&process.program.fill(values), &args)
 }
 
 #[cfg(test)]

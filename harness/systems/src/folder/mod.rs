@@ -1,9 +1,11 @@
 //! Systems that a folder describes: `system.toml` and a client in any language.
 
 mod description;
+mod example_context;
 mod existing_nodes;
 mod file;
 mod folder_system;
+mod node_spec;
 mod problem;
 mod processes;
 mod ready;
@@ -16,7 +18,7 @@ use tribunal_history::{Digest, Object};
 
 pub use problem::FolderError;
 
-pub(crate) use folder_system::{FolderSystem, in_path, words};
+pub(crate) use folder_system::FolderSystem;
 
 use crate::System;
 

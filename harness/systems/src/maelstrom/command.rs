@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use tribunal_history::Digest;
 
-use crate::folder::{FolderError, in_path, words};
+use crate::folder::FolderError;
+use crate::program::{command_line, in_path};
 
 /// Maximum size of a file whose content counts for the digest, in bytes. Of a larger file, only the
 /// path counts.
@@ -46,7 +47,7 @@ impl NodeCommand {
 
     /// The command line, for users.
     pub(super) fn line(&self) -> String {
-        words(&self.program.display().to_string(), &self.args)
+        command_line(&self.program.display().to_string(), &self.args)
     }
 }
 

@@ -1,0 +1,104 @@
+//! Specification of a node from the description of its system.
+
+use std::path::{Path, PathBuf};
+
+use tribunal_cluster::{Companion, Control, NodeSpec, Probe};
+use tribunal_history::NodeId;
+
+use super::description::{Client, Description, Process, Ready};
+use super::file::On;
+use super::ready;
+use super::template::{Placeholder, Template, Values};
+use crate::program::in_path;
+
+/// Specification of one start of a node, without its control interface.
+pub(super) fn node_spec(
+    described: &Description,
+    values: &Values<'_>,
+    uses_image: bool,
+) -> NodeSpec {
+    let mut processes = described.processes.iter().map(|process| Companion {
+        program: program(&process.program.fill(values), values.here, uses_image),
+        args: process.args.iter().map(|text| text.fill(values)).collect(),
+        env: process.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect(),
+        ready: ready::probe(&process.ready, values),
+    });
+    // Nodes that Tribunal did not start have no process in the description.
+    let first = processes.next().unwrap_or_else(|| Companion {
+        program: PathBuf::new(),
+        args: Vec::new(),
+        env: Vec::new(),
+        ready: Probe::ClientPort,
+    });
+    let companions = processes.collect();
+    NodeSpec {
+        program: first.program,
+        args: first.args,
+        env: first.env,
+        files: files(described, values),
+        ready: first.ready,
+        host_exits: Vec::new(),
+        control: Control::None,
+        companions,
+        has_children: true,
+        secrets: secrets(described),
+    }
+}
+
+/// Values of the environment variables that the description names.
+pub(super) fn secrets(described: &Description) -> Vec<String> {
+    let process = |process: &Process| {
+        let env = process.env.iter().map(|(_, text)| text);
+        let ready = match &process.ready {
+            Ready::Tcp(address) | Ready::Ask { address, .. } => Some(address),
+            Ready::Http { url, .. } => Some(url),
+            Ready::ClientPort | Ready::Line(_) => None,
+        };
+        let texts = env.chain(&process.args).chain([&process.program]).chain(ready);
+        texts.cloned().collect::<Vec<_>>()
+    };
+    let client = match &described.client {
+        Client::Program { program, args, env, .. } => {
+            env.iter().map(|(_, text)| text).chain(args).chain([program]).cloned().collect()
+        }
+        Client::Builtin(_) => Vec::new(),
+    };
+    let texts: Vec<Template> = described.processes.iter().flat_map(process).chain(client).collect();
+    let names = texts.iter().flat_map(Template::placeholders).filter_map(|it| match it {
+        Placeholder::Environment(name) => Some(name),
+        _ => None,
+    });
+    names.filter_map(|name| std::env::var(name).ok()).collect()
+}
+
+/// Files to write before this start. Texts for the same path are joined.
+fn files(described: &Description, values: &Values<'_>) -> Vec<(String, Vec<u8>)> {
+    let mut files: Vec<(String, Vec<u8>)> = Vec::new();
+    for file in &described.files {
+        let is_first = values.node == NodeId(1);
+        let applies = match file.on {
+            On::All => true,
+            On::First => is_first,
+            On::Others => !is_first,
+        };
+        if !applies || file.once && values.context.incarnation > 0 {
+            continue;
+        }
+        let (path, text) = (file.path.fill(values), file.text.fill(values).into_bytes());
+        match files.iter_mut().find(|(other, _)| *other == path) {
+            Some((_, content)) => content.extend(text),
+            None => files.push((path, text)),
+        }
+    }
+    files
+}
+
+/// Path of a program. A name with a slash is relative to the folder of `system.toml`, because the
+/// node works in its data directory. Any other name is searched in PATH, by the container if the
+/// system has an image.
+fn program(name: &str, here: &Path, uses_image: bool) -> PathBuf {
+    if name.contains('/') {
+        return here.join(name);
+    }
+    in_path(name).filter(|_| !uses_image).unwrap_or_else(|| name.into())
+}
