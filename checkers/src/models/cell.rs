@@ -13,14 +13,12 @@ mod remarks;
 pub(crate) mod tokens;
 
 use crate::algorithm::{Algorithm, Attempt};
+use crate::models::text::{function_name, shorten};
 use crate::near_linear::{register, text};
 use crate::normal::Applied;
 use crate::notation::Decoded;
 use crate::online::blocks::Blocks;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, Stream, WhyNot};
-
-/// Maximum length of a value that is printed in full, in characters.
-const SHOWN_MAX: usize = 48;
 
 /// One key of a store, nil at first.
 ///
@@ -387,23 +385,4 @@ fn as_write(operation: &Interval<Cell>) -> Interval<Cell> {
         operation.output = (!operation.is_pending()).then_some(CellOutput::Done);
     }
     operation
-}
-
-fn function_name(call: &Call, values: &Values) -> String {
-    match call.function {
-        Function::Other(name) => shorten(values.text(name).unwrap_or("other")),
-        known => known.to_string(),
-    }
-}
-
-/// Returns `text`, or its beginning, its end and its length if it is long.
-fn shorten(text: &str) -> String {
-    let count = text.chars().count();
-    if count <= SHOWN_MAX {
-        return text.to_owned();
-    }
-    let half = SHOWN_MAX / 3;
-    let head: String = text.chars().take(half).collect();
-    let tail: String = text.chars().skip(count - half).collect();
-    format!("{head}…{tail} ({count} characters)")
 }

@@ -17,6 +17,7 @@ mod reductions;
 mod text;
 
 use crate::algorithm::{Algorithm, Attempt};
+use crate::models::text::{function_name, shorten};
 use crate::near_linear::container::matching;
 use crate::normal::Applied;
 use crate::notation::Decoded;
@@ -210,9 +211,9 @@ impl<D: Discipline> Container<D> {
         if function == words.put {
             return element::<D>(call.argument, values).map(ContainerInput::Put).ok_or_else(|| {
                 Malformed::Argument {
-                    function: text::function_name(call, values),
+                    function: function_name(call, values),
                     wanted: words.elements,
-                    found: text::shorten(&values.show(call.argument)),
+                    found: shorten(&values.show(call.argument)),
                     event: call.invoked,
                 }
             });
@@ -222,7 +223,7 @@ impl<D: Discipline> Container<D> {
             Function::Drain if words.drains => Ok(ContainerInput::Drain),
             take if take == words.take => Ok(ContainerInput::Take),
             _ => Err(Malformed::Function {
-                function: text::function_name(call, values),
+                function: function_name(call, values),
                 model: words.noun,
                 event: call.invoked,
             }),
@@ -236,9 +237,9 @@ impl<D: Discipline> Container<D> {
         values: &Values,
     ) -> Result<ContainerOutput<D::Element>, Malformed> {
         let malformed = |wanted| Malformed::Result {
-            function: text::function_name(call, values),
+            function: function_name(call, values),
             wanted,
-            found: text::shorten(&values.show(result)),
+            found: shorten(&values.show(result)),
             event: call.invoked,
         };
         match input {

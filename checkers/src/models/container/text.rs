@@ -1,12 +1,10 @@
 //! Texts for containers: operations, contents, and reasons why an operation is not legal.
 
-use tribunal_history::{Call, Function, Values};
+use tribunal_history::{Call, Values};
 
 use super::{Container, ContainerInput, ContainerOutput, Discipline, NOT_EMPTY};
+use crate::models::text::{function_name, shorten};
 use crate::{Notation, WhyNot};
-
-/// Maximum length of a value that is printed in full, in characters.
-const SHOWN_MAX: usize = 48;
 
 /// Maximum number of elements of a list that are printed.
 const LISTED_MAX: usize = 8;
@@ -83,23 +81,4 @@ pub(super) fn explain<D: Discipline>(
 
 fn show<D: Discipline>(element: D::Element, values: &Values) -> String {
     shorten(&D::show(element, values))
-}
-
-pub(super) fn function_name(call: &Call, values: &Values) -> String {
-    match call.function {
-        Function::Other(name) => shorten(values.text(name).unwrap_or("other")),
-        known => known.to_string(),
-    }
-}
-
-/// Returns `text`, or its beginning, its end and its length if it is long.
-pub(super) fn shorten(text: &str) -> String {
-    let count = text.chars().count();
-    if count <= SHOWN_MAX {
-        return text.to_owned();
-    }
-    let half = SHOWN_MAX / 3;
-    let head: String = text.chars().take(half).collect();
-    let tail: String = text.chars().skip(count - half).collect();
-    format!("{head}…{tail} ({count} characters)")
 }
