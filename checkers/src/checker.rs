@@ -1,6 +1,6 @@
 //! Interface of all checkers.
 
-use tribunal_history::{Finding, Record, Verdict};
+use tribunal_history::{Cost, Finding, Record, Verdict};
 
 use crate::{Budget, Monitor};
 
@@ -34,4 +34,25 @@ pub trait Checker: Send + Sync {
 /// Worst verdict of these findings; *unknown* if there are none.
 pub(crate) fn worst(findings: &[Finding]) -> Verdict {
     findings.iter().map(|finding| finding.verdict).max().unwrap_or(Verdict::Unknown)
+}
+
+/// Finding without anomaly, details and witness.
+pub(crate) fn plain_finding(
+    checker: &str,
+    verdict: Verdict,
+    summary: String,
+    cost: Cost,
+) -> Finding {
+    Finding {
+        checker: checker.to_owned(),
+        verdict,
+        anomaly: String::new(),
+        subject: String::new(),
+        summary,
+        details: Vec::new(),
+        at: None,
+        misfit: None,
+        witness: None,
+        cost,
+    }
 }

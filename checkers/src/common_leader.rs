@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, ValueId, Verdict};
 
+use crate::checker::plain_finding;
 use crate::weaker::last_heal;
 use crate::{Budget, Checker};
 
@@ -25,7 +26,12 @@ impl Checker for CommonLeader {
             Ok(healed) => healed.unwrap_or_default(),
             Err(fault) => {
                 let summary = format!("could not be judged: {fault} was never healed");
-                return vec![self.finding(Verdict::Unknown, summary)];
+                return vec![plain_finding(
+                    self.name(),
+                    Verdict::Unknown,
+                    summary,
+                    Cost::default(),
+                )];
             }
         };
         let mut last: BTreeMap<NodeId, (Nanos, ValueId)> = BTreeMap::new();
@@ -42,13 +48,13 @@ impl Checker for CommonLeader {
         }
         let Some((first, (_, named))) = last.first_key_value() else {
             let summary = "could not be judged: no node answered after the last heal".to_owned();
-            return vec![self.finding(Verdict::Unknown, summary)];
+            return vec![plain_finding(self.name(), Verdict::Unknown, summary, Cost::default())];
         };
         let show = |answer: ValueId| shown(record, answer);
         let Some((other, (at, differs))) = last.iter().find(|(_, (_, answer))| answer != named)
         else {
             let summary = format!("in the end all {} nodes follow {}", last.len(), show(*named));
-            return vec![self.finding(Verdict::Valid, summary)];
+            return vec![plain_finding(self.name(), Verdict::Valid, summary, Cost::default())];
         };
         let summary = format!(
             "in the end the nodes follow different leaders: {first} follows {}, and {other} follows {}",
@@ -63,7 +69,7 @@ impl Checker for CommonLeader {
             subject: format!("{first} and {other}"),
             details: last.iter().map(line).collect(),
             at: Some(*at),
-            ..self.finding(Verdict::Invalid, summary)
+            ..plain_finding(self.name(), Verdict::Invalid, summary, Cost::default())
         }]
     }
 }
@@ -77,22 +83,5 @@ fn shown(record: &Record, answer: ValueId) -> String {
             format!("{name} (term {})", values.show(term))
         }
         None => values.show(answer),
-    }
-}
-
-impl CommonLeader {
-    fn finding(&self, verdict: Verdict, summary: String) -> Finding {
-        Finding {
-            checker: self.name().to_owned(),
-            verdict,
-            anomaly: String::new(),
-            subject: String::new(),
-            summary,
-            details: Vec::new(),
-            at: None,
-            misfit: None,
-            witness: None,
-            cost: Cost::default(),
-        }
     }
 }

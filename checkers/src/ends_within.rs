@@ -8,6 +8,7 @@ use tribunal_history::{
 
 use crate::accounting::key_calls::show;
 use crate::accounting::key_totals::by_key;
+use crate::checker::plain_finding;
 use crate::count::plural;
 use crate::outages::{Outages, Span};
 use crate::{Budget, Checker};
@@ -63,21 +64,6 @@ impl EndsWithin {
     /// Checker with this limit for the time that clients wait for a key.
     pub const fn new(limit: Nanos) -> EndsWithin {
         EndsWithin { limit }
-    }
-
-    fn finding(self, verdict: Verdict, summary: String, cost: Cost) -> Finding {
-        Finding {
-            checker: self.name().to_owned(),
-            verdict,
-            anomaly: String::new(),
-            subject: String::new(),
-            summary,
-            details: Vec::new(),
-            at: None,
-            misfit: None,
-            witness: None,
-            cost,
-        }
     }
 
     /// Longest wait for the key of `calls`; `None` if no wait exceeds the limit.
@@ -144,7 +130,7 @@ impl Checker for EndsWithin {
         let is_served = calls.iter().any(|call| is_answered(call, history));
         if !is_served {
             let summary = "could not be judged: no operation was answered".to_owned();
-            return vec![self.finding(Verdict::Unknown, summary, cost)];
+            return vec![plain_finding(self.name(), Verdict::Unknown, summary, cost)];
         }
         let groups = by_key(&mut calls, history.values());
         let cost = Cost { keys: groups.len() as u64, ..cost };
@@ -153,7 +139,7 @@ impl Checker for EndsWithin {
         for (_, to) in groups {
             if (budget.stop)() {
                 let summary = "could not be judged: the check was stopped".to_owned();
-                return vec![self.finding(Verdict::Unknown, summary, cost)];
+                return vec![plain_finding(self.name(), Verdict::Unknown, summary, cost)];
             }
             blocked.extend(self.blocked(&calls[from..to], history, outages.end, &impaired));
             from = to;
@@ -161,7 +147,7 @@ impl Checker for EndsWithin {
         blocked.sort_by_key(|blocked| blocked.at);
         let Some(first) = blocked.first() else {
             let summary = format!("clients waited for no key longer than {}", self.limit);
-            return vec![self.finding(Verdict::Valid, summary, cost)];
+            return vec![plain_finding(self.name(), Verdict::Valid, summary, cost)];
         };
         let name = |key: ValueId| match key.is_nil() {
             true => "the object".to_owned(),
@@ -189,7 +175,8 @@ impl Checker for EndsWithin {
             subject: name(first.key),
             details,
             at: Some(first.at),
-            ..self.finding(
+            ..plain_finding(
+                self.name(),
                 Verdict::Invalid,
                 format!("{}; the limit is {}", describe(first), self.limit),
                 cost,

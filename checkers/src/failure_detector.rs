@@ -5,6 +5,7 @@ mod monitoring;
 
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, Verdict};
 
+use crate::checker::plain_finding;
 use crate::outages::{Outages, Span, length, outside};
 use crate::{Budget, Checker};
 use monitoring::{Monitoring, monitorings};
@@ -183,18 +184,7 @@ impl FailureDetector {
     }
 
     fn finding(&self, verdict: Verdict, summary: String, details: Vec<String>) -> Finding {
-        Finding {
-            checker: self.name().to_owned(),
-            verdict,
-            anomaly: String::new(),
-            subject: String::new(),
-            summary,
-            details,
-            at: None,
-            misfit: None,
-            witness: None,
-            cost: Cost::default(),
-        }
+        Finding { details, ..plain_finding(self.name(), verdict, summary, Cost::default()) }
     }
 }
 

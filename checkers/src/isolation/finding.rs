@@ -6,6 +6,7 @@ use super::decide::{Analysis, Meter, Obstacle, Violation};
 use super::explanation::explain;
 use super::proof::Verifier;
 use super::{Isolation, IsolationLevel};
+use crate::checker::plain_finding;
 use crate::count::{plural, with_thousands};
 use crate::{Budget, Checker};
 
@@ -21,18 +22,8 @@ pub(super) fn finding(
     budget: &Budget<'_>,
 ) -> Finding {
     let meter = Meter::new(budget);
-    let mut finding = Finding {
-        checker: checker.name().to_owned(),
-        verdict: Verdict::Unknown,
-        anomaly: String::new(),
-        subject: String::new(),
-        summary: String::new(),
-        details: Vec::new(),
-        at: None,
-        witness: None,
-        misfit: None,
-        cost: Cost::default(),
-    };
+    let mut finding =
+        plain_finding(checker.name(), Verdict::Unknown, String::new(), Cost::default());
     let judged = Analysis::of(checker, history, initial, &meter).and_then(|analysis| {
         finding.cost.operations = analysis.all.len().into();
         finding.cost.keys = analysis.all.keys.len() as u64;

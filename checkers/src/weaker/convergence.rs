@@ -10,6 +10,7 @@ use super::meter::Meter;
 use super::phrase::{listed, plural, seconds, with_thousands};
 use super::trace::Trace;
 use super::verdict;
+use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
 
@@ -67,7 +68,7 @@ impl Begins for Convergence {
             Ok(last_heal) => last_heal,
             Err(fault) => {
                 let summary = format!("could not be judged: {fault} was never healed");
-                return vec![verdict::blank(self.name(), Verdict::Unknown, summary, meter.cost())];
+                return vec![plain_finding(self.name(), Verdict::Unknown, summary, meter.cost())];
             }
         };
         let parts = full_trace.by_key();
@@ -210,7 +211,7 @@ impl Convergence {
         };
         let total = plural(outcomes.len() as u64, "key");
         let count = with_thousands(of_verdict(worst).count() as u64);
-        let mut finding = verdict::blank(self.name(), worst, String::new(), meter.cost());
+        let mut finding = plain_finding(self.name(), worst, String::new(), meter.cost());
         match outcomes.first() {
             Some((part, outcome)) if worst == Verdict::Invalid => {
                 let headline = add_counterexample(part, outcome, &mut finding);

@@ -9,6 +9,7 @@ use super::read_sources::ReadSources;
 use super::sequential::{Sequential, Stage, sequential};
 use super::trace::Trace;
 use super::verdict;
+use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
 
@@ -119,7 +120,7 @@ impl Tally {
         let Some(first) = self.worst else {
             let found = verdict::nothing_found(self.cost);
             let summary = format!("each key is {CLAIM}: {found}");
-            let mut finding = verdict::blank(checker, Verdict::Valid, summary, self.cost);
+            let mut finding = plain_finding(checker, Verdict::Valid, summary, self.cost);
             let how = "decided key by key: by the blocks of writes and their readers, or by \
                 search where values repeat";
             finding.details.push(how.to_owned());

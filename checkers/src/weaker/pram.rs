@@ -10,6 +10,7 @@ use super::saturate::{Rules, Saturated, saturate};
 use super::sequential::settle_doubt;
 use super::trace::Trace;
 use super::verdict;
+use crate::checker::plain_finding;
 use crate::engine::Exhausted;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
@@ -54,7 +55,7 @@ impl Begins for Pram {
                 let summary = format!(
                     "two ways to judge process {process} disagree; this is a defect of the checker"
                 );
-                verdict::blank(self.name(), Verdict::Unknown, summary, meter.cost())
+                plain_finding(self.name(), Verdict::Unknown, summary, meter.cost())
             }
             Pipelined::Contradiction(relation, contradiction, session) => {
                 let (read_sources, relation) = (&read_sources, &relation);

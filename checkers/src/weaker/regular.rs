@@ -11,6 +11,7 @@ use super::per_key::BYTES_PER_ACCESS;
 use super::phrase::{plural, with_thousands};
 use super::trace::{Access, Trace};
 use super::verdict;
+use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
 
@@ -66,7 +67,7 @@ impl Begins for Regular {
             None => {
                 let cost = meter.cost();
                 let summary = format!("each key is regular: {}", verdict::nothing_found(cost));
-                let mut finding = verdict::blank(self.name(), Verdict::Valid, summary, cost);
+                let mut finding = plain_finding(self.name(), Verdict::Valid, summary, cost);
                 finding.details.push("decided read by read against the intervals of writes".into());
                 finding
             }
@@ -190,7 +191,7 @@ fn irregular_finding(
         let total = plural(keys, "key");
         format!("{} of {total} {verb} not regular: {key} {headline}", with_thousands(count))
     };
-    let mut finding = verdict::blank(checker, Verdict::Invalid, summary, meter.cost());
+    let mut finding = plain_finding(checker, Verdict::Invalid, summary, meter.cost());
     finding.anomaly = anomaly.to_owned();
     finding.subject = key;
     finding.at = part.call(read).completed_at;

@@ -15,6 +15,7 @@ use super::relation::Relation;
 use super::saturate::{Rules, Saturated, saturate};
 use super::trace::Trace;
 use super::verdict;
+use crate::checker::plain_finding;
 use crate::engine::Exhausted;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
@@ -182,12 +183,12 @@ impl Sequential<'_> {
         let mut finding = match self {
             Sequential::Order(_) => {
                 let summary = format!("{claim}: {}", verdict::nothing_found(meter.cost()));
-                verdict::blank(checker, Verdict::Valid, summary, meter.cost())
+                plain_finding(checker, Verdict::Valid, summary, meter.cost())
             }
             Sequential::Refuted => {
                 let summary = "the order found does not hold when checked again; this is a defect \
                     of the checker";
-                verdict::blank(checker, Verdict::Unknown, summary.to_owned(), meter.cost())
+                plain_finding(checker, Verdict::Unknown, summary.to_owned(), meter.cost())
             }
             Sequential::Contradiction(_, relation, contradiction) => {
                 let proof = Proof { read_sources, relation, contradiction };

@@ -12,6 +12,7 @@ use super::relation::Relation;
 use super::sequential::settle_doubt;
 use super::trace::Trace;
 use super::verdict;
+use crate::checker::plain_finding;
 use crate::engine::Exhausted;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
@@ -318,7 +319,7 @@ fn violated(
     } else {
         format!("{name} cannot hold together with {}", listed(&others))
     };
-    let mut finding = verdict::blank(guarantee.slug(), Verdict::Invalid, summary, meter.cost());
+    let mut finding = plain_finding(guarantee.slug(), Verdict::Invalid, summary, meter.cost());
     finding.anomaly = match guarantee {
         _ if !alone => format!("{name} or {} violated", others.join(" or ")),
         Guarantee::ReadYourWrites => "read your own writes violated".to_owned(),

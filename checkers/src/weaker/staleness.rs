@@ -12,6 +12,7 @@ use super::read_sources::{ReadSources, Source};
 use super::trace::Trace;
 use super::verdict;
 use super::zones::{INITIAL, ZoneConflict, Zones};
+use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
 
@@ -248,8 +249,7 @@ impl BoundedStaleness {
                     ),
                     _ => format!("no read was stale: {}", verdict::nothing_found(meter.cost())),
                 };
-                let mut finding =
-                    verdict::blank(self.name(), Verdict::Valid, summary, meter.cost());
+                let mut finding = plain_finding(self.name(), Verdict::Valid, summary, meter.cost());
                 if let Some((part, ..)) = worst.as_ref().filter(|worst| worst.2.0 > 0) {
                     finding.subject = part.key_name(0);
                 }
@@ -260,7 +260,7 @@ impl BoundedStaleness {
                 let count = with_thousands(survey.unmeasured);
                 let total = plural(meter.cost().keys, "key");
                 let summary = format!("{count} of {total} could not be judged: {doubt}");
-                verdict::blank(self.name(), Verdict::Unknown, summary, meter.cost())
+                plain_finding(self.name(), Verdict::Unknown, summary, meter.cost())
             }
         };
         if let Some(limit) = self.limit {
@@ -287,7 +287,7 @@ impl BoundedStaleness {
     fn untimed(&self, key: &str, meter: &Meter<'_>) -> Finding {
         let verdict = if self.limit.is_some() { Verdict::Unknown } else { Verdict::Valid };
         let summary = "reads were stale, and for how long is not known: the history has no times";
-        let mut finding = verdict::blank(self.name(), verdict, summary.to_owned(), meter.cost());
+        let mut finding = plain_finding(self.name(), verdict, summary.to_owned(), meter.cost());
         finding.subject = key.to_owned();
         finding
     }
@@ -363,7 +363,7 @@ impl BoundedStaleness {
             argument.blame(last);
         }
         let summary = format!("no staleness explains {key}: {what}");
-        let mut finding = verdict::blank(self.name(), Verdict::Invalid, summary, meter.cost());
+        let mut finding = plain_finding(self.name(), Verdict::Invalid, summary, meter.cost());
         finding.anomaly = anomaly.to_owned();
         finding.subject = key;
         finding.at = last.and_then(|last| trace.calls[last].completed_at);
@@ -418,7 +418,7 @@ fn conflict_finding(
     if let Some(blamed) = blamed {
         argument.blame(blamed);
     }
-    let mut finding = verdict::blank(checker, Verdict::Invalid, summary, meter.cost());
+    let mut finding = plain_finding(checker, Verdict::Invalid, summary, meter.cost());
     finding.subject = trace.key_name(0);
     finding.at = blamed.and_then(|call| trace.calls[call].completed_at);
     finding.witness = Some(argument.witness((line, &[]), &trace.initial(), trace.len()));

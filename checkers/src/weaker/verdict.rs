@@ -7,29 +7,14 @@ use super::phrase::plural;
 use super::proof::Proven;
 use super::read_sources::ReadSources;
 use crate::Malformed;
+use crate::checker::plain_finding;
 use crate::engine::Exhausted;
-
-/// Finding without anomaly, details and witness.
-pub(crate) fn blank(checker: &str, verdict: Verdict, summary: String, cost: Cost) -> Finding {
-    Finding {
-        checker: checker.to_owned(),
-        verdict,
-        anomaly: String::new(),
-        subject: String::new(),
-        summary,
-        details: Vec::new(),
-        at: None,
-        misfit: None,
-        witness: None,
-        cost,
-    }
-}
 
 /// Finding for a history with an operation that the model does not have.
 pub(crate) fn malformed(checker: &str, malformed: &Malformed, calls: &[Call]) -> Finding {
     let cost = Cost { operations: calls.len() as u64, ..Cost::default() };
     let summary = format!("could not be judged: {malformed}");
-    let finding = blank(checker, Verdict::Unknown, summary, cost);
+    let finding = plain_finding(checker, Verdict::Unknown, summary, cost);
     Finding { misfit: Some(malformed.misfit()), ..finding }
 }
 
@@ -43,11 +28,11 @@ pub(crate) fn holds(
     match read_sources.doubt() {
         None => {
             let summary = format!("{claim}: {}", nothing_found(meter.cost()));
-            blank(checker, Verdict::Valid, summary, meter.cost())
+            plain_finding(checker, Verdict::Valid, summary, meter.cost())
         }
         Some(doubt) => {
             let summary = format!("could not be judged: {doubt}");
-            let mut finding = blank(checker, Verdict::Unknown, summary, meter.cost());
+            let mut finding = plain_finding(checker, Verdict::Unknown, summary, meter.cost());
             finding.details.push(
                 "this model depends on the writer of each value read, so each must have one \
                  writer; reads of values with one writer show no violation"
@@ -61,7 +46,7 @@ pub(crate) fn holds(
 /// Finding for an exhausted budget.
 pub(crate) fn exhausted(checker: &str, what: Exhausted, meter: &Meter<'_>) -> Finding {
     let summary = format!("could not be judged: {}", meter.describe(what));
-    blank(checker, Verdict::Unknown, summary, meter.cost())
+    plain_finding(checker, Verdict::Unknown, summary, meter.cost())
 }
 
 /// Finding for a violation, with its proof.
@@ -72,7 +57,7 @@ pub(crate) fn violated(checker: &str, claim: &str, proven: Proven, meter: &Meter
         subject: proven.subject,
         at: proven.at,
         witness: Some(proven.witness),
-        ..blank(checker, Verdict::Invalid, summary, meter.cost())
+        ..plain_finding(checker, Verdict::Invalid, summary, meter.cost())
     }
 }
 
