@@ -16,7 +16,7 @@ pub struct Transfers {
 impl Transfers {
     /// A generator with these options.
     pub fn new(options: &GeneratorOptions) -> Transfers {
-        let random = |index| options.seed.child_at("client", u64::from(index)).random();
+        let random = |index| options.random_of(index);
         Transfers { randoms: (0..options.concurrency).map(random).collect() }
     }
 }

@@ -37,10 +37,7 @@ struct Thread {
 impl Proposers {
     /// A generator with these options. By default, five threads share a key.
     pub fn new(options: &GeneratorOptions) -> Proposers {
-        let thread = |index| Thread {
-            random: options.seed.child_at("client", u64::from(index)).random(),
-            proposed: 0,
-        };
+        let thread = |index| Thread { random: options.random_of(index), proposed: 0 };
         let keys = match options.keys {
             Some(_) => options.active_keys(),
             None => (options.concurrency / 5).clamp(1, 32),

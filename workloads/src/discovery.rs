@@ -48,11 +48,8 @@ struct Host {
 impl ServiceClients {
     /// A generator with these options.
     pub fn new(options: &GeneratorOptions) -> ServiceClients {
-        let thread = |index| Thread {
-            random: options.seed.child_at("client", u64::from(index)).random(),
-            watched: None,
-            changes: None,
-        };
+        let thread =
+            |index| Thread { random: options.random_of(index), watched: None, changes: None };
         let threads = (0..options.concurrency).map(thread).collect();
         ServiceClients { threads, nodes: BTreeMap::new(), last_id: 0, now: Nanos::ZERO }
     }

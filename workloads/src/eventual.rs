@@ -39,7 +39,7 @@ pub struct EventualMix {
 impl EventualMix {
     /// A generator with these options.
     pub fn new(changes: Changes, options: &GeneratorOptions) -> EventualMix {
-        let thread = |index| (options.seed.child_at("client", u64::from(index)).random(), None);
+        let thread = |index| (options.random_of(index), None);
         EventualMix {
             changes,
             threads: (0..options.concurrency).map(thread).collect(),

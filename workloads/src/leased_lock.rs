@@ -47,7 +47,7 @@ impl LeasedLockHolders {
     /// A generator with these options.
     pub fn new(options: &GeneratorOptions) -> LeasedLockHolders {
         let thread = |index| Thread {
-            random: options.seed.child_at("client", u64::from(index)).random(),
+            random: options.random_of(index),
             step: None,
             key: 0,
             is_shared: false,

@@ -43,10 +43,7 @@ struct Hold {
 impl LockHolders {
     /// A generator with these options.
     pub fn new(options: &GeneratorOptions) -> LockHolders {
-        let thread = |index| Thread {
-            random: options.seed.child_at("client", u64::from(index)).random(),
-            held: None,
-        };
+        let thread = |index| Thread { random: options.random_of(index), held: None };
         let keys = KeySlots::new(options.active_keys());
         LockHolders {
             threads: (0..options.concurrency).map(thread).collect(),

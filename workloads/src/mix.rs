@@ -107,10 +107,7 @@ pub struct MixGenerator {
 impl MixGenerator {
     /// A generator with these options.
     pub fn new(mix: Mix, options: &GeneratorOptions) -> MixGenerator {
-        let thread = |index| Thread {
-            random: options.seed.child_at("client", u64::from(index)).random(),
-            written: 0,
-        };
+        let thread = |index| Thread { random: options.random_of(index), written: 0 };
         let keys = KeySlots::new(if mix.uses.is_some() { options.active_keys() } else { 1 });
         MixGenerator {
             mix,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{Seed, UserMix};
+use tribunal_history::{Random, Seed, UserMix};
 
 use crate::TransactionShape;
 
@@ -86,6 +86,11 @@ impl GeneratorOptions {
         let keys = number(options, "keys", (1, Self::KEYS_MAX))?;
         let transactions = TransactionShape::read(options)?;
         Ok(GeneratorOptions { keys, transactions, ..GeneratorOptions::new(seed, concurrency) })
+    }
+
+    /// Random generator of a thread. Its draws do not depend on those of other threads.
+    pub(crate) fn random_of(&self, thread: u32) -> Random {
+        self.seed.child_at("client", u64::from(thread)).random()
     }
 
     /// Number of keys in use at a time: as given, else two for every three threads, from 2 to 32.

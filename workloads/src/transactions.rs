@@ -51,7 +51,7 @@ pub struct Transactions {
 impl Transactions {
     /// A generator with these options.
     pub fn new(pattern: TransactionPattern, options: &GeneratorOptions) -> Transactions {
-        let random = |index| options.seed.child_at("client", u64::from(index)).random();
+        let random = |index| options.random_of(index);
         let (shape, count) = (options.transactions, options.active_keys());
         let weight = |slot: u32| match shape.distribution {
             KeyDistribution::Uniform => 1,

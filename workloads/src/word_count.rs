@@ -24,7 +24,7 @@ pub struct WordCounts {
 impl WordCounts {
     /// A generator with these options.
     pub fn new(options: &GeneratorOptions) -> WordCounts {
-        let random = |index| options.seed.child_at("client", u64::from(index)).random();
+        let random = |index| options.random_of(index);
         WordCounts {
             randoms: (0..options.concurrency).map(random).collect(),
             unfinished: Vec::new(),
