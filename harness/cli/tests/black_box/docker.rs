@@ -1,35 +1,21 @@
 //! Whole runs in containers. Without a Docker engine the tests print that they are skipped.
 
-use std::io::Write as _;
 use std::net::TcpListener;
 use std::process::{Command, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tribunal_cluster::{LEDGER_FILE, Ledger};
-use tribunal_docker::Engine;
 
+use crate::prerequisites::has_docker;
 use crate::support::{Tribunal, alone, wait_until};
 
 fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime")
 }
 
-/// Whether a Docker engine is available. Panics if `TRIBUNAL_REQUIRE_DOCKER` demands one and there
-/// is none.
 fn has_engine() -> bool {
-    match runtime().block_on(Engine::connect()) {
-        Ok(_) => true,
-        Err(error) if std::env::var_os("TRIBUNAL_REQUIRE_DOCKER").is_some() => {
-            panic!("TRIBUNAL_REQUIRE_DOCKER is set, and {error}");
-        }
-        Err(error) => {
-            // Write to standard error directly, because the test harness captures the output of
-            // `eprintln!`.
-            let _ = writeln!(std::io::stderr(), "SKIPPED, not tested: {error}");
-            false
-        }
-    }
+    runtime().block_on(has_docker())
 }
 
 /// Containers and networks of the latest run that still exist.

@@ -1,8 +1,7 @@
 //! Programs that speak Maelstrom's protocol. The example is a Python program, so these tests skip
 //! on a machine without Python.
 
-use crate::own_system::has_python;
-use crate::support::{Ended, Tribunal};
+use crate::support::{Ended, Tribunal, has_program};
 
 /// Path of the example node that the repository includes.
 const EXAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../systems/maelstrom.py");
@@ -15,7 +14,7 @@ fn run(tribunal: &Tribunal, arguments: &str, workload: &str, flags: &[&str]) -> 
 
 #[test]
 fn the_example_keeps_the_promise_of_every_workload() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -29,7 +28,7 @@ fn the_example_keeps_the_promise_of_every_workload() {
 
 #[test]
 fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -44,7 +43,7 @@ fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
 
 #[test]
 fn transactions_are_judged_at_the_chosen_level() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -57,7 +56,7 @@ fn transactions_are_judged_at_the_chosen_level() {
 
 #[test]
 fn the_report_shows_the_messages() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -91,7 +90,7 @@ fn errors_teach_the_protocol() {
 
 #[test]
 fn a_stored_plan_needs_the_program_again() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();

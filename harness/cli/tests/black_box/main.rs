@@ -20,6 +20,8 @@ mod manual;
 mod members;
 mod models;
 mod own_system;
+#[path = "../prerequisites/mod.rs"]
+mod prerequisites;
 mod project_file;
 mod prune;
 mod recheck;

@@ -5,16 +5,7 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use crate::support::{Ended, Tribunal, nodes_of, wait_until};
-
-/// Whether Python is installed, as it is in continuous integration.
-pub(crate) fn has_python() -> bool {
-    let found = Command::new("python3").arg("--version").output().is_ok();
-    if !found {
-        eprintln!("skipped: python3 is not installed");
-    }
-    found
-}
+use crate::support::{Ended, Tribunal, has_program, nodes_of, wait_until};
 
 /// Runs `tribunal new system toy` beside the store.
 fn call_new(tribunal: &Tribunal) -> Ended {
@@ -42,7 +33,7 @@ fn run(tribunal: &Tribunal, folder: &str, flags: &[&str]) -> Ended {
 
 #[test]
 fn a_new_system_runs_and_its_weak_option_is_found() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -92,7 +83,7 @@ fn processes_that_nodes_started_end_with_a_killed_controller() {
 
 #[test]
 fn a_killed_server_restarts_with_its_data() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -104,7 +95,7 @@ fn a_killed_server_restarts_with_its_data() {
 
 #[test]
 fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let answer = "print(json.dumps({\"id\": message[\"id\"], **answer}), flush=True)";
@@ -124,7 +115,7 @@ fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
 
 #[test]
 fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let answer = "        print(json.dumps({\"id\": message[\"id\"], **answer}), flush=True)";
@@ -143,7 +134,7 @@ fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
 
 #[test]
 fn servers_that_do_not_start_are_reported_with_their_last_lines() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let main = "if __name__ == \"__main__\":";
@@ -182,7 +173,7 @@ fn errors_in_the_description_name_file_and_line() {
 
 #[test]
 fn a_secret_reaches_the_programs_but_no_file() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -210,7 +201,7 @@ fn a_secret_reaches_the_programs_but_no_file() {
 
 #[test]
 fn a_node_is_down_when_one_of_its_processes_ends() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -226,7 +217,7 @@ fn a_node_is_down_when_one_of_its_processes_ends() {
 
 #[test]
 fn a_workload_of_the_folder_is_run_and_checked_again() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -245,7 +236,7 @@ fn a_workload_of_the_folder_is_run_and_checked_again() {
 
 #[test]
 fn existing_nodes_are_tested_and_keep_running() {
-    if !has_python() {
+    if !has_program("python3") {
         return;
     }
     let tribunal = Tribunal::new();

@@ -1,17 +1,7 @@
 //! A Redis cluster, from its creation to the verdict. The tests skip on a machine without the
 //! program `redis-server`.
 
-use std::process::Command;
-
-use crate::support::{Ended, Tribunal};
-
-fn has_redis() -> bool {
-    let found = Command::new("redis-server").arg("--version").output().is_ok();
-    if !found {
-        eprintln!("skipped: redis-server is not installed");
-    }
-    found
-}
+use crate::support::{Ended, Tribunal, has_program};
 
 fn run(tribunal: &Tribunal, flags: &[&str]) -> Ended {
     let fixed = ["run", "--system", "redis-cluster", "--seed", "3", "--time-limit", "5s"];
@@ -20,7 +10,7 @@ fn run(tribunal: &Tribunal, flags: &[&str]) -> Ended {
 
 #[test]
 fn every_workload_is_valid_without_faults() {
-    if !has_redis() {
+    if !has_program("redis-server") {
         return;
     }
     let tribunal = Tribunal::new();
@@ -31,7 +21,7 @@ fn every_workload_is_valid_without_faults() {
 
 #[test]
 fn a_killed_master_causes_no_unexpected_violation() {
-    if !has_redis() {
+    if !has_program("redis-server") {
         return;
     }
     let flags =

@@ -51,6 +51,16 @@ impl Tribunal {
     }
 }
 
+/// Whether a program is installed.
+///
+/// # Panics
+/// If it is not and `TRIBUNAL_REQUIRE_PROGRAMS` is set.
+pub(crate) fn has_program(name: &str) -> bool {
+    let started = Command::new(name).arg("--version").output();
+    let started = started.map_err(|error| format!("{name} does not start: {error}"));
+    crate::prerequisites::is_met("TRIBUNAL_REQUIRE_PROGRAMS", started)
+}
+
 /// Lets one test run at a time, so that the runs do not compete for processors.
 pub(crate) fn alone() -> MutexGuard<'static, ()> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());

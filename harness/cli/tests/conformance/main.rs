@@ -4,6 +4,8 @@
 mod cases;
 mod docker_only;
 mod foreign;
+#[path = "../prerequisites/mod.rs"]
+mod prerequisites;
 mod rig;
 
 /// Defines a test for each case on each cluster. All clusters share one list, so none can omit a
