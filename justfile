@@ -22,6 +22,14 @@ nightly *flags:
 oracles *flags:
     .ci/oracles {{flags}}
 
+# Compare the direct reader of histories with the general one on many mutated files.
+readers:
+    cargo test -p tribunal-history --lib --release --locked -- --ignored the_direct_reader_agrees_on_many_files
+
+# Measure the page of a run with a million operations in Chromium.
+page-speed:
+    TRIBUNAL_REQUIRE_BROWSER=1 cargo test -p tribunal-reports --test outputs --locked -- --ignored --nocapture speed_with_a_million
+
 # Check on thousands of runs that their recorded plans repeat them event for event.
 written-down:
     cargo test -p tribunal --bin tribunal --release --locked -- --ignored thousands_of_recorded_plans
