@@ -4,8 +4,9 @@
 
 mod host;
 
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Stdio};
+use std::process::{Child, Command, Stdio};
 
 use crate::support::{Ended, Tribunal, alone, nodes_of, wait_until};
 use nix::sys::signal::{Signal, kill};
@@ -45,6 +46,35 @@ fn wait_for_load(tribunal: &Tribunal, events: usize) {
     wait_until("the load has started", || line_count(&history) > events);
 }
 
+/// Text between the first `from` and the next `to`.
+fn between<'a>(text: &'a str, from: &str, to: &str) -> &'a str {
+    let inner = text.split_once(from).and_then(|(_, rest)| rest.split_once(to));
+    inner.unwrap_or_else(|| panic!("nothing between {from} and {to}")).0
+}
+
+/// Data of a page's timeline, as text. The page has it as base64 of zlib.
+fn timeline_data(tribunal: &Tribunal, page: &str) -> String {
+    let encoded = tribunal.file("timeline", between(page, "id=\"run-data\">", "</script>"));
+    let packed = Command::new("base64").arg("-d").arg(encoded).output().expect("base64").stdout;
+    let mut data = Vec::new();
+    flate2::read::ZlibDecoder::new(&packed[..]).read_to_end(&mut data).expect("zlib");
+    String::from_utf8_lossy(&data).into_owned()
+}
+
+/// Asserts that a page has the last line of a node's log in its excerpt and on its timeline.
+fn assert_shows_log(tribunal: &Tribunal, page: &str, node: &str) {
+    let file = format!("nodes/{node}/stderr.log");
+    let log = std::fs::read_to_string(latest(tribunal).join(&file)).expect("a log");
+    let line = log.lines().last().expect("a line");
+    // HTML and JSON escape different characters, so compare the text before the first of them.
+    let start = line.split(['"', '\'', '<', '>', '&', '\\']).next().expect("a part");
+    assert!(start.len() > 10, "too short to identify a line: {line}");
+    let excerpt = between(page, &format!("<code>{file}</code> <span"), "</pre>");
+    assert!(excerpt.contains(start), "the excerpt lacks {line}");
+    let event = format!(r#""{node}","log","{start}"#);
+    assert!(timeline_data(tribunal, page).contains(&event), "the timeline lacks {line}");
+}
+
 #[test]
 fn a_correct_cluster_is_valid_and_leaves_nothing_running() {
     let _alone = alone();
@@ -61,6 +91,9 @@ fn a_correct_cluster_is_valid_and_leaves_nothing_running() {
     tribunal.call(&["list", "runs"]).exits(0).prints("VALID");
     let name = "report-register-kill-11.html";
     let first = std::fs::read(folder.join(name)).expect("the run's report");
+    for node in ["n1", "n2", "n3"] {
+        assert_shows_log(&tribunal, &String::from_utf8_lossy(&first), node);
+    }
     tribunal.call(&["report", "latest"]).exits(0);
     let again = std::fs::read(folder.join(name)).expect("the report again");
     assert!(first == again, "a stored run renders to the same bytes");
