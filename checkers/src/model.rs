@@ -29,7 +29,8 @@ pub trait Model: Sized + Send + Sync {
     fn init(&self) -> Self::State;
 
     /// State after an operation with this output. `None` stands for any output, because the outcome
-    /// of the operation is unknown.
+    /// of the operation is unknown. If the next state depends on the output, return for `None` a
+    /// state that allows every sequence of operations that one of the others allows.
     ///
     /// # Errors
     ///

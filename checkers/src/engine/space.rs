@@ -359,8 +359,8 @@ impl<'a, M: Model> Space<'a, M> {
         placeable.sort_unstable();
     }
 
-    /// **J2**, **J3**, **J5**: whether the search must try a crashed operation of this class. It
-    /// need not if an open item with the same input is legal.
+    /// **J2**, **J3a**, **J5**: whether the search must try a crashed operation of this class. It
+    /// need not if an open item with the same input has the same effect.
     fn may_crash(&self, now: &Configuration, number: u32, is_overused: bool) -> bool {
         let class = &self.timeline.classes[number as usize];
         if is_overused && self.is_counted(number) || now.head.is_unobserved && class.is_blind {
@@ -368,8 +368,16 @@ impl<'a, M: Model> Space<'a, M> {
         }
         !self.placeable.iter().any(|item| {
             Some(self.timeline.items[*item as usize].input_number) == class.input_number
-                && (class.is_blind || self.is_legal(now, *item))
+                && (class.is_blind || self.replaces_crashed(now, *item))
         })
+    }
+
+    /// Whether an item is legal, and a crashed operation with its input leads to no other state.
+    /// The states differ if the answer is a part of the state, as the token of a fenced lock is.
+    fn replaces_crashed(&self, now: &Configuration, item: u32) -> bool {
+        let (state, (input, output)) = (self.states.get(now.head.state), self.input_output(item));
+        let Ok(known) = self.model.step(state, input, output) else { return false };
+        self.model.step(state, input, None).ok().is_none_or(|unknown| unknown == known)
     }
 
     /// Whether an item is legal in the state of this configuration.

@@ -7,6 +7,7 @@ mod numbers;
 mod objects;
 #[path = "../oracle_report/mod.rs"]
 mod oracle_report;
+mod overlapping_holds;
 mod semaphores;
 mod sets;
 mod transactions;
