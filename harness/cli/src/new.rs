@@ -52,10 +52,11 @@ pub(crate) fn command(args: &NewArgs) -> Result<Exit, Failure> {
     })?;
     let program = output::program();
     output::line(format!("{name}/ has a small system that runs:"));
-    output::line(format!("  {program} run --system ./{name}"));
-    output::line(format!(
-        "  {program} run --system ./{name} --option local-reads=1    finds a stale read"
-    ));
+    // The default nemeses include kills. If all of them hit n1, nobody is served under a kill, and
+    // the first run is unknown.
+    let run = format!("{program} run --system ./{name} --nemesis partition");
+    output::line(format!("  {run}"));
+    output::line(format!("  {run} --option local-reads=1    finds a stale read"));
     output::line("Replace server.py and client.py by your own; see `tribunal help own-system`.");
     Ok(Exit::Valid)
 }

@@ -13,9 +13,10 @@ mod step;
 #[cfg(test)]
 mod tests;
 
+use std::path::Path;
 use std::time::Duration;
 
-use tribunal_history::{Nanos, Plan, Schedule, Setting, Span};
+use tribunal_history::{Nanos, Plan, Schedule, Setting, Span, Verdict};
 
 use crate::args::{Cli, RunArgs, ShrinkArgs, parse_time};
 use crate::bundle::BUNDLE_FILE;
@@ -23,6 +24,7 @@ use crate::check::find_run;
 use crate::exit::{Exit, Failure};
 use crate::plan::recorded::record_plan;
 use crate::plan::{Settled, settle_with, with_absolute_paths};
+use crate::run::next::{store_flag, system_flag};
 use crate::run::{FailureKind, attempt, expected_failure_kinds, failure_kinds, finish};
 use crate::stored::StoredRun;
 use crate::{clusters, output, record};
@@ -42,14 +44,22 @@ pub(crate) fn command(cli: &Cli, args: &ShrinkArgs) -> Result<Exit, Failure> {
     })?;
     let (folder, trial) = find_run(&cli.store, &args.run)?;
     let stored = StoredRun { folder, trial };
+    // Refuse before the plan is settled, which would ask for a folder that `shrink` cannot take.
+    if stored.trial.plan.system_digest.is_some() {
+        return Err(not_simulated(&stored, &cli.store));
+    }
     let settled = original_settings(&stored)?;
     let folder = &stored.folder;
     if settled.plan.cluster != clusters::SIM || settled.system.is_in_process() {
-        let message = format!("{} was not a simulation, so it cannot be shrunk", folder.id());
-        let help = "run it with --cluster sim, where a failure can be shrunk";
-        return Err(Failure::new(Exit::Usage, message, help));
+        return Err(not_simulated(&stored, &cli.store));
     }
-    let mut shrinker = Shrinker::new(settled, budget.to_duration())?;
+    let Some(mut shrinker) = Shrinker::new(settled, budget.to_duration())? else {
+        return Err(nothing_to_shrink(&stored, &cli.store).unwrap_or_else(|| {
+            let message = "the run does not fail when it is simulated again";
+            let help = "another version may behave differently; see `version` in its run.json";
+            Failure::new(Exit::Usage, message, help)
+        }));
+    };
     let kind = &shrinker.oracle.target_failure;
     if let Some(words) = changed_failure(kind, &stored) {
         output::progress(format!("warning: {words}"));
@@ -69,6 +79,40 @@ pub(crate) fn command(cli: &Cli, args: &ShrinkArgs) -> Result<Exit, Failure> {
     // The claim allows this failure, so the run has no violation. Its verdict may be *unknown* only
     // because a few operations do not pass the gates.
     Ok(if is_expected && exit == Exit::Unknown { Exit::Valid } else { exit })
+}
+
+/// Error for a run that recorded no violation; `None` if it recorded one, expected or not.
+fn nothing_to_shrink(stored: &StoredRun, store: &Path) -> Option<Failure> {
+    let trial = &stored.trial;
+    if trial.verdict == Verdict::Invalid || !trial.expected.is_empty() {
+        return None;
+    }
+    let id = stored.folder.id();
+    let message = format!("{id} found no violation, so there is nothing to shrink");
+    let (program, store) = (output::program(), store_flag(store));
+    let help = format!(
+        "name a failing simulation; `{program} list runs --verdict invalid{store}` lists failed runs"
+    );
+    Some(Failure::new(Exit::Usage, message, help))
+}
+
+/// Error for a run of real processes.
+fn not_simulated(stored: &StoredRun, store: &Path) -> Failure {
+    nothing_to_shrink(stored, store).unwrap_or_else(|| {
+        let (id, program) = (stored.folder.id(), output::program());
+        let message = format!("{id} was not a simulation, so it cannot be shrunk");
+        let system = system_flag(&stored.trial.settings);
+        let help = if system.is_empty() {
+            "run it with --cluster sim, where a failure can be shrunk".to_owned()
+        } else {
+            format!(
+                "your own programs cannot be simulated; for a shorter run, use `{program} run \
+                 --plan {id}{system}{} --stop-on-violation`",
+                store_flag(store)
+            )
+        };
+        Failure::new(Exit::Usage, message, help)
+    })
 }
 
 /// Settings for repeating the recorded run.
@@ -113,12 +157,11 @@ struct Shrinker {
 }
 
 impl Shrinker {
-    fn new(settled: Settled, budget: Duration) -> Result<Shrinker, Failure> {
+    /// Simulates the run again; `None` if it does not fail.
+    fn new(settled: Settled, budget: Duration) -> Result<Option<Shrinker>, Failure> {
         let original = settled.plan.clone();
         let Some((mut oracle, examined)) = Oracle::new(settled, budget)? else {
-            let message = "the run does not fail when it is simulated again";
-            let help = "another version may behave differently; see `version` in its run.json";
-            return Err(Failure::new(Exit::Usage, message, help));
+            return Ok(None);
         };
         if oracle.target_failure.is_about_recovery() {
             let message = "the run fails only because nodes do not recover after the last heal";
@@ -144,13 +187,13 @@ impl Shrinker {
             ));
         }
         let bar = indicatif::ProgressBar::new_spinner();
-        Ok(Shrinker {
+        Ok(Some(Shrinker {
             oracle,
             before: Size::of(&plan),
             plan,
             original_schedule: original.schedule,
             bar,
-        })
+        }))
     }
 
     /// Accepts the candidate if it fails in the same way. Returns false without a test when the

@@ -17,6 +17,7 @@ pub(crate) fn unknown(kind: &str, typed: &str, known: &[&str]) -> Failure {
     let list = known.join(", ");
     let help = match nearest(typed, known) {
         Some(name) => format!("did you mean '{name}'? Known names: {list}"),
+        None if known.is_empty() => format!("no {kind} is available here; leave it out"),
         None => format!("known names: {list}"),
     };
     Failure::new(Exit::Usage, format!("unknown {kind} '{typed}'"), help)
@@ -31,5 +32,10 @@ mod tests {
         let known = ["partition", "kill", "pause"];
         assert!(unknown("nemesis", "partitoin", &known).help.contains("did you mean 'partition'"));
         assert!(!unknown("nemesis", "zzz", &known).help.contains("did you mean"));
+    }
+
+    #[test]
+    fn without_known_names_the_help_says_so() {
+        assert_eq!(unknown("bug", "x", &[]).help, "no bug is available here; leave it out");
     }
 }

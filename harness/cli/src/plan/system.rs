@@ -132,6 +132,10 @@ fn warn_of_changes(name: &str, system: &System, stored: Option<Digest>) {
 /// # Errors
 /// If the folder has an error.
 pub(crate) fn load(folder: &str) -> Result<&'static System, Failure> {
+    if let Some((parent, _)) = folder.rsplit_once('/').filter(|_| Path::new(folder).is_file()) {
+        let message = format!("{folder} is a file, but a system is a folder");
+        return Err(usage(message, format!("name the folder of system.toml, as {parent}/")));
+    }
     let failed = |error: FolderError| usage(error.to_string(), error.help);
     let system = tribunal_systems::load(Path::new(folder)).map_err(failed)?;
     let known: Vec<_> = WORKLOADS.iter().map(|workload| workload.name).collect();

@@ -62,7 +62,13 @@ fn require_programs(settled: &Settled) -> Result<(), Failure> {
     let missing = programs.and_then(|programs| programs.missing_program(&settled.plan));
     let Some(program) = missing else { return Ok(()) };
     let message = format!("system '{}' needs the program '{program}'", settled.system.name);
-    Err(Failure::new(Exit::Environment, message, "install it, or add its folder to PATH"))
+    let system = settled.settings.iter().find(|it| it.name == "system");
+    let help = if system.is_some_and(|it| Path::new(&it.value).join(&program).is_file()) {
+        format!("for the file beside system.toml, write program = \"{{here}}/{program}\"")
+    } else {
+        "install it, or add its folder to PATH".to_owned()
+    };
+    Err(Failure::new(Exit::Environment, message, help))
 }
 
 /// Performs the run, from the start of the cluster to the report.

@@ -31,6 +31,12 @@ pub(crate) fn next_step(trial: &Trial, name: &str, store: &Path) -> String {
             let shown = trial.findings.iter().any(|it| it.witness.is_some());
             if shown { command("check", "") } else { command("report", " --open") }
         }
+        // With the user's own programs, the cause is more often in them than in the machine.
+        (_, RunState::HarnessError) if !system_flag(&trial.settings).is_empty() => {
+            let is_maelstrom = system_flag(&trial.settings).starts_with(" --maelstrom");
+            let topic = if is_maelstrom { "maelstrom" } else { "troubleshooting" };
+            format!("{} help {topic}", output::program())
+        }
         (_, RunState::HarnessError) => format!("{} doctor", output::program()),
         (_, RunState::Interrupted | RunState::Running) => {
             command("run --plan", &system_flag(&trial.settings))
@@ -51,7 +57,7 @@ pub(crate) fn next_step(trial: &Trial, name: &str, store: &Path) -> String {
 }
 
 /// Flag for the store, with a leading blank; empty for the default store.
-pub(super) fn store_flag(store: &Path) -> String {
+pub(crate) fn store_flag(store: &Path) -> String {
     match store == Path::new("store") {
         true => String::new(),
         false => format!(" --store {}", output::quoted(&store.display().to_string())),
@@ -60,7 +66,7 @@ pub(super) fn store_flag(store: &Path) -> String {
 
 /// Flag for the folder or program of the system, with a leading blank; empty for built-in systems.
 /// The flag must be repeated, because a plan does not contain the folder or program.
-pub(super) fn system_flag(settings: &[Setting]) -> String {
+pub(crate) fn system_flag(settings: &[Setting]) -> String {
     let Some(system) = settings.iter().find(|it| it.name == "system") else {
         return String::new();
     };
@@ -164,5 +170,18 @@ mod tests {
         suggests(&trial, "raise --time-limit, and run it again");
         trial.state = RunState::HarnessError;
         suggests(&trial, " doctor");
+    }
+
+    #[test]
+    fn a_harness_error_with_own_programs_suggests_the_manual() {
+        let mut trial = trial("process", Verdict::Unknown);
+        trial.state = RunState::HarnessError;
+        for (system, step) in [
+            ("./mine".to_owned(), " help troubleshooting"),
+            (tribunal_systems::maelstrom_name("./node"), " help maelstrom"),
+        ] {
+            trial.settings.iter_mut().find(|it| it.name == "system").unwrap().value = system;
+            suggests(&trial, step);
+        }
     }
 }

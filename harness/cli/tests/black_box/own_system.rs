@@ -15,7 +15,7 @@ fn call_new(tribunal: &Tribunal) -> Ended {
 
 /// Makes a new system in the folder `toy` beside the store, and returns the folder.
 fn new_system(tribunal: &Tribunal) -> String {
-    call_new(tribunal).exits(0).prints("run --system ./toy");
+    call_new(tribunal).exits(0).prints("run --system ./toy --nemesis partition");
     tribunal.store().with_file_name("toy").display().to_string()
 }
 
@@ -41,6 +41,11 @@ fn a_new_system_runs_and_its_weak_option_is_found() {
     run(&tribunal, &folder, &["--nemesis", "partition"]).exits(0).prints("VALID");
     let weak = ["--nemesis", "partition", "--option", "local-reads=1"];
     run(&tribunal, &folder, &weak).exits(1).prints("stale read");
+    tribunal
+        .call(&["shrink", "latest"])
+        .exits(64)
+        .prints("your own programs cannot be simulated")
+        .prints(&format!("--system {folder}"));
     let again = ["run", "--plan", "latest"];
     tribunal.call(&again).exits(64).prints("give its folder again with --system FOLDER");
     replace(&folder, "client.py", "\"\"\"Client for", "\"\"\"The client for");
@@ -79,6 +84,17 @@ fn processes_that_nodes_started_end_with_a_killed_controller() {
     controller.kill().unwrap();
     controller.wait().unwrap();
     wait_until("both children end", || sleeping() == 0);
+}
+
+#[test]
+fn wrong_paths_of_a_system_are_explained() {
+    let tribunal = Tribunal::new();
+    let folder = new_system(&tribunal);
+    run(&tribunal, &format!("{folder}/system.toml"), &[])
+        .exits(64)
+        .prints(&format!("name the folder of system.toml, as {folder}/"));
+    replace(&folder, "system.toml", "\"python3\"", "\"server.py\"");
+    run(&tribunal, &folder, &[]).exits(69).prints("write program = \"{here}/server.py\"");
 }
 
 #[test]

@@ -227,6 +227,17 @@ fn operations_on_missing_nodes_are_refused() {
 }
 
 #[test]
+fn a_run_without_a_violation_has_nothing_to_shrink() {
+    let tribunal = Tribunal::new();
+    tribunal.call(&["run", "--cluster", "sim", "--nemesis", "none", "--time-limit", "2s"]).exits(0);
+    tribunal
+        .call(&["shrink", "latest"])
+        .exits(64)
+        .prints("found no violation, so there is nothing to shrink")
+        .prints("list runs --verdict invalid");
+}
+
+#[test]
 fn a_plan_of_another_version_is_refused() {
     let _alone = alone();
     let tribunal = stale();

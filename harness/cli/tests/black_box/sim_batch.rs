@@ -155,7 +155,7 @@ fn a_shrunk_failure_is_a_run_that_can_be_repeated() {
     assert_eq!(kinds(read("run.json")), first);
     let passed = Tribunal::new();
     passed.call(&with(&["--seed", "1", "--nemesis", "kill"])).exits(0);
-    passed.call(&["shrink"]).exits(64).prints("does not fail");
+    passed.call(&["shrink"]).exits(64).prints("nothing to shrink");
 }
 
 #[test]
