@@ -17,6 +17,8 @@ const ROWS_MAX: usize = 100;
 const SEEDS_MAX: usize = 10;
 /// Maximum length of the last column, in characters.
 const WHAT_MAX: usize = 70;
+/// Maximum length of the sentence below a row, in characters.
+const SENTENCE_MAX: usize = 300;
 
 /// Row of the table.
 struct Row<'a> {
@@ -81,7 +83,8 @@ fn push_remarks(out: &mut String, batch: &Batch) {
     }
 }
 
-/// Row of a group's smallest run, with the other seeds, the rate and the shrunk example below it.
+/// Row of a group's smallest run, with its whole sentence if the column cuts it, the other seeds,
+/// the rate and the shrunk example below it.
 fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
     let count = group.runs.len();
     let others = (count > 1).then(|| {
@@ -98,7 +101,9 @@ fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
         .map(|run| format!("shrunk to {}: run {}", group.size(), clean(&run.line.run_id, 100)));
     let run = group.runs[0];
     let what = if group.shrunk.is_some() { reason(&run.line) } else { group.sentence() };
-    Row { run, what, below: others.into_iter().chain(rate).chain(shrunk).collect() }
+    // The column cuts a long sentence before its anomaly and its fault.
+    let whole = (what.chars().count() > WHAT_MAX).then(|| clean(&what, SENTENCE_MAX));
+    Row { run, what, below: whole.into_iter().chain(others).chain(rate).chain(shrunk).collect() }
 }
 
 /// Appends the rows, each followed by its further lines.

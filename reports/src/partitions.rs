@@ -173,10 +173,14 @@ impl Partitions {
         });
     }
 
-    /// Sentence about what the system gave up; `None` if no operation began during a partition.
+    /// Sentence about what the system gave up; `None` if no operation began during a partition, or
+    /// if the system served none, with or without faults.
     pub(crate) fn sentence(&self) -> Option<String> {
         let totals = &self.totals;
         let during = Some(totals.during()).filter(|during| during.invoked > 0)?;
+        if during.ok == 0 && totals.outside.ok == 0 {
+            return None;
+        }
         let sides = [
             ("the majority", totals.majority),
             ("the minority", totals.minority),
@@ -187,6 +191,8 @@ impl Partitions {
             sides.map(|(name, it)| format!("{} on {name}", percent(*it))).collect();
         let stale = match (during.reads, during.stale) {
             (0, _) => String::new(),
+            // The violation may be a stale read that ended after the heal, which is not counted.
+            (_, 0) if totals.violations > 0 => String::new(),
             (_, 0) => "; no read was stale".to_owned(),
             _ => format!("; stale reads: {}", stale_words(during)),
         };
@@ -211,5 +217,36 @@ pub(crate) fn stale_words(served: Served) -> String {
         Served { stale, reads, stalest, .. } => {
             format!("{} of {}, by up to {stalest}", thousands(stale), thousands(reads))
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sentence(majority: Served, outside: Served, violations: bool) -> Option<String> {
+        let totals = PartitionTotals {
+            partitions: 1,
+            majority,
+            outside,
+            violations: violations.into(),
+            ..PartitionTotals::default()
+        };
+        Partitions { totals, ..Partitions::default() }.sentence()
+    }
+
+    #[test]
+    fn a_run_with_a_violation_does_not_deny_stale_reads() {
+        let served = Served { invoked: 9, ok: 9, reads: 5, ..Served::default() };
+        assert!(sentence(served, served, false).unwrap().ends_with("no read was stale."));
+        assert!(sentence(served, served, true).unwrap().ends_with("100 % on the majority."));
+    }
+
+    #[test]
+    fn a_system_that_never_answers_has_no_sentence() {
+        let silent = Served { invoked: 9, ..Served::default() };
+        assert_eq!(sentence(silent, silent, false), None);
+        let usual = Served { ok: 9, ..silent };
+        assert!(sentence(silent, usual, false).unwrap().contains("gave up availability"));
     }
 }

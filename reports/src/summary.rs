@@ -15,6 +15,8 @@ use crate::text_counterexample::TextCounterexample;
 
 /// Maximum number of rows in each of the three tables.
 const ROWS_MAX: usize = 16;
+/// Maximum number of further violations below the sentence. The table of properties has the rest.
+const OTHER_VIOLATIONS_MAX: usize = 3;
 /// Checkers whose summaries contain measurements. Reports show these summaries for a pass as well.
 const MEASURING_CHECKERS: [&str; 2] = ["failure-detector", "converges"];
 /// Maximum length of a sentence from outside this crate, in characters.
@@ -100,7 +102,10 @@ impl Summary {
             cuts,
         };
         match run_status {
-            RunStatus::Invalid => summary.describe_invalid(worst),
+            RunStatus::Invalid => {
+                summary.describe_invalid(worst);
+                summary.add_other_violations(trial, worst);
+            }
             RunStatus::Unknown => summary.describe_unknown(trial),
             RunStatus::HarnessError => summary.describe_harness_error(trial),
             RunStatus::Valid => summary.describe_valid(trial, faults),
@@ -123,6 +128,16 @@ impl Summary {
         self.sentence = headline(finding, cause);
         if let Some(decisive_pair) = &self.decisive_pair {
             self.paragraph.extend(pair_lines(decisive_pair));
+        }
+    }
+
+    /// Adds the violations besides the one in the sentence. A violated invariant often names the
+    /// node at fault, whereas a counterexample names the node that a client asked.
+    fn add_other_violations(&mut self, trial: &Trial, worst: Option<&Finding>) {
+        let others =
+            trial.violations().filter(|it| worst.is_none_or(|worst| !std::ptr::eq(*it, worst)));
+        for finding in others.take(OTHER_VIOLATIONS_MAX) {
+            self.paragraph.push(format!("Also: {}.", clean(&finding.summary, SENTENCE_MAX)));
         }
     }
 

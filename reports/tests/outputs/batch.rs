@@ -86,6 +86,14 @@ fn batch_outputs_match_their_snapshots() {
 }
 
 #[test]
+fn a_sentence_that_the_table_cuts_is_repeated_whole() {
+    let mut failed = line(&synthetic::invalid(20, 200), 1, 1);
+    failed.sentence = format!("{}: lost write under kill #2", "x".repeat(70));
+    let table = batch_table(&batch_of(vec![failed.clone()]), Style::PLAIN);
+    assert!(table.contains(&format!("\n    {}\n", failed.sentence)), "{table}");
+}
+
+#[test]
 fn only_a_pass_is_green() {
     for (name, (trial, record)) in runs() {
         let report = parse(&junit(&trial, &record));

@@ -58,3 +58,15 @@ fn simulated_experiments_count_more_than_times() {
     run.0.removals = vec![Removal { removed: Removed::AllFaults, violation_stays: true }];
     assert!(fault_line(&run).contains("none is needed"));
 }
+
+#[test]
+fn a_second_violation_is_stated_below_the_first() {
+    let (mut trial, record) = synthetic::invalid(20, 200);
+    assert!(!brief_terminal(&trial, &record, Style::PLAIN).contains("Also: "));
+    let mut invariant = first_violation(&trial).unwrap().clone();
+    invariant.witness = None;
+    invariant.summary = "n3 committed a transaction, and n4 aborted it".into();
+    trial.findings.push(invariant);
+    let text = brief_terminal(&trial, &record, Style::PLAIN);
+    assert!(text.contains("    Also: n3 committed a transaction, and n4 aborted it.\n"), "{text}");
+}
