@@ -90,6 +90,24 @@ fn a_foreign_nemesis_is_shown_as_a_fault() {
 }
 
 #[test]
+fn results_under_another_name_get_a_note() {
+    let tribunal = Tribunal::new();
+    let check = |field: &str| {
+        let lines = [
+            r#"{"process":0,"type":"invoke","f":"write","value":1}"#,
+            r#"{"process":0,"type":"ok","f":"write"}"#,
+            r#"{"process":1,"type":"invoke","f":"read"}"#,
+            &format!(r#"{{"process":1,"type":"ok","f":"read","{field}":1}}"#),
+        ];
+        let file = tribunal.file("history.jsonl", &(lines.join("\n") + "\n"));
+        tribunal.call(&["check", file.to_str().unwrap()])
+    };
+    let note = "no ok of a read has the field 'value'";
+    check("result").exits(1).prints(note);
+    assert!(!check("value").exits(0).stderr.contains(note));
+}
+
+#[test]
 fn a_schedule_may_begin_with_a_byte_order_mark() {
     let tribunal = Tribunal::new();
     let schedule = file("schedule-with-mark.json");

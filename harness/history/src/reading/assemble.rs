@@ -358,6 +358,9 @@ impl Assembler {
             self.reject(invalid.mark.line, Some(invalid.mark.column), &invalid.reason)?;
             return self.end_with_info(time, position, line);
         }
+        if kind == EventKind::Ok && function.is_read() {
+            self.notes.reads[usize::from(entry.value.is_some())] += 1;
+        }
         let result = value.filter(|value| !value.is_nil());
         self.has_other_results |=
             is_repeated && kind == EventKind::Ok && result.is_some_and(|it| it != invocation.value);

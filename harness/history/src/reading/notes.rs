@@ -45,6 +45,8 @@ pub struct Notes {
     /// All problems that lenient reading reported: [`Notes::lost`] and duplicate indexes, which
     /// have no effect.
     pub mended: u64,
+    /// Numbers of reads that ended `ok` without and with the field `value`.
+    pub(super) reads: [u64; 2],
     /// Whether the values of the history contain keys.
     pub(super) keys: KeyStyle,
 }
@@ -65,6 +67,7 @@ impl Notes {
             values_taken: 0,
             lost: 0,
             mended: 0,
+            reads: [0; 2],
             keys: KeyStyle::None,
         }
     }
@@ -114,6 +117,13 @@ impl Notes {
             .collect();
         if events > 0 && self.times_missing >= events as u64 {
             lines.push("no times in the file: line or event numbers are shown instead".into());
+        }
+        if matches!(self.reads, [without, 0] if without > 0) {
+            lines.push(
+                "no ok of a read has the field 'value', so every read returned nil; rename the \
+                 field that contains the result"
+                    .into(),
+            );
         }
         match self.keys {
             KeyStyle::None => {}
