@@ -89,12 +89,15 @@ impl Claim {
     }
 
     /// Returns the claim for a network that delays messages even without a fault. If the claim is
-    /// about time, all levels then expect the anomalies of packet faults.
+    /// about time, or packet faults may lose changes, all levels then expect the anomalies of
+    /// packet faults.
     #[must_use]
     pub fn with_late_messages(mut self) -> Claim {
         let of_packets = |rung: &ClaimLevel| rung.faults.contains(&FaultFamily::Packet);
         let is_about_time = self.rungs.first().is_some_and(|rung| rung.promise.is_about_time());
-        if let Some(at) = self.rungs.iter().position(of_packets).filter(|_| is_about_time) {
+        if let Some(at) = self.rungs.iter().position(of_packets)
+            && (is_about_time || self.rungs[at].promise == Promise::NothingInvented)
+        {
             let (stronger, rest) = self.rungs.split_at_mut(at);
             for rung in stronger {
                 rung.allows.clone_from(&rest[0].allows);
@@ -124,8 +127,14 @@ impl Claim {
                 promises.push(promise);
             }
         }
+        // An invented value must not pass as an allowed anomaly of a stronger promise.
+        let allows_anomalies = rung.is_some_and(|rung| !rung.allows.is_empty());
         for promise in weaker.map(|rung| rung.promise) {
-            if !promises.iter().any(|judged| judged.implies(promise)) {
+            let is_needed = match promise {
+                Promise::NothingInvented if allows_anomalies => !promises.contains(&promise),
+                _ => !promises.iter().any(|judged| judged.implies(promise)),
+            };
+            if is_needed {
                 promises.push(promise);
             }
         }
@@ -188,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn late_messages_excuse_only_promises_about_time() {
+    fn late_messages_excuse_promises_about_time() {
         let permits = |promise| {
             let mut claim = Claim::one(Vec::new(), promise);
             claim.rungs.push(ClaimLevel::new(vec![FaultFamily::Packet], Promise::NothingLost));
@@ -196,6 +205,17 @@ mod tests {
             claim.with_late_messages().rungs[0].permits("any", "late")
         };
         assert!(permits(Promise::NonBlocking) && !permits(Promise::Linearizable));
+    }
+
+    #[test]
+    fn late_messages_excuse_lost_but_not_invented_changes() {
+        let mut claim = Claim::one(Vec::new(), Promise::Linearizable);
+        claim.rungs.push(ClaimLevel::new(vec![FaultFamily::Packet], Promise::NothingInvented));
+        claim.rungs[1].allows = vec!["stale read".into()];
+        assert_eq!(claim.promises(&under(&[])), [Promise::Linearizable]);
+        let late = claim.with_late_messages();
+        assert!(late.rungs[0].permits("linearizable", "stale read"));
+        assert_eq!(late.promises(&under(&[])), [Promise::Linearizable, Promise::NothingInvented]);
     }
 
     #[test]
