@@ -14,7 +14,7 @@ mod transactions;
 mod verdict;
 mod warnings;
 
-use tribunal_checkers::{CHECKERS, Named, find_checker};
+use tribunal_checkers::{CHECKERS, IsolationLevel, Named, find_checker};
 use tribunal_history::reading::ReadOptions;
 use tribunal_reports::render_html;
 
@@ -97,5 +97,16 @@ fn check_one(judge: &Judge<'_>, target: &Target, args: &CheckArgs) -> Result<Exi
 /// Model with this name.
 fn model_named(name: &str) -> Result<&'static Named, Failure> {
     let known: Vec<_> = CHECKERS.iter().map(|named| named.name).collect();
-    find_checker(name).ok_or_else(|| suggest::unknown("model", name, &known))
+    find_checker(name).ok_or_else(|| {
+        let failure = suggest::unknown("model", name, &known);
+        // These are properties, whose names resemble those of models with another meaning.
+        let help = if name == "linearizable" {
+            "name the object, as in --model register, or leave --model out".to_owned()
+        } else if IsolationLevel::named(name).is_some() {
+            format!("for transactions, give --consistency-model {name}")
+        } else {
+            return failure;
+        };
+        Failure { help, ..failure }
+    })
 }

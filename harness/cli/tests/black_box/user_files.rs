@@ -108,6 +108,13 @@ fn results_under_another_name_get_a_note() {
 }
 
 #[test]
+fn a_property_in_place_of_a_model_gets_the_right_flag() {
+    let check = |model| Tribunal::new().call(&["check", "-", "--model", model]).exits(64);
+    check("serializable").prints("give --consistency-model serializable");
+    check("linearizable").prints("name the object");
+}
+
+#[test]
 fn a_schedule_may_begin_with_a_byte_order_mark() {
     let tribunal = Tribunal::new();
     let schedule = file("schedule-with-mark.json");

@@ -330,7 +330,8 @@ fn family_gates(wanted: FaultFamily, entries: &[FaultEntry]) -> Vec<Check> {
         name: format!("operations under {wanted}"),
         passed: Some(invoked > 0 && answered),
         figure: format!("{invoked} invoked, {ok} ok"),
-        remedy: RAISE_RATE_OR_TIME_LIMIT.into(),
+        // More operations do not help if the fault ends before the cluster serves again.
+        remedy: if invoked == 0 { RAISE_RATE_OR_TIME_LIMIT } else { RAISE_TIME_LIMIT }.into(),
         shared: true,
     };
     vec![gate, operations_gate]
