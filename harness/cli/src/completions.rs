@@ -223,7 +223,7 @@ mod tests {
     fn bash_completes_names() {
         assert_eq!(offered(&["run", "--system", "ra"]), ["raft"]);
         assert_eq!(offered(&["run", "--workload", "kv"]), ["kv-append"]);
-        assert_eq!(offered(&["run", "--bug", "vote"]), ["vote.no_persist"]);
+        assert_eq!(offered(&["run", "--bug", "vote.no_p"]), ["vote.no_persist"]);
         assert_eq!(offered(&["check", "--model", "cas"]), ["cas-register"]);
         assert_eq!(offered(&["shrink", "la"]), [LATEST]);
         assert_eq!(offered(&["run", "--nemesis", "isolate-l"]), ["isolate-leader"]);

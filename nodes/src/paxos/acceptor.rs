@@ -31,11 +31,7 @@ impl Paxos {
         if ballot > promised {
             self.instances
                 .insert(key.clone(), Instance::Open { promised: ballot, vote: vote.clone() });
-            // The planted bug `paxos.no_persist_promise` stores only the node's own ballots, so
-            // that it still never uses one twice.
-            if from == self.me || !self.planted.no_persist_promise {
-                self.persist(at, Record::Promise { key: key.clone(), ballot }, ballot, out);
-            }
+            self.persist(at, Record::Promise { key: key.clone(), ballot }, ballot, out);
         }
         // Leave out a vote in the same ballot: its proposer already has all promises that it needs,
         // and ignores this one.
@@ -54,14 +50,16 @@ impl Paxos {
     ) {
         let Some((promised, known)) = self.open_instance(at, from, &key, out) else { return };
         let ballot = vote.ballot;
+        // The planted bug `paxos.accept_lower`: the promise is not kept.
         if ballot < promised && !self.planted.accept_lower {
             return self.answer(from, key, Body::Refuse { ballot, promised }, out);
         }
         if known.as_ref() != Some(&vote) {
             // A vote is also a promise.
-            self.instances
-                .insert(key.clone(), Instance::Open { promised: ballot, vote: Some(vote.clone()) });
-            if !self.planted.no_persist_vote {
+            let open = Instance::Open { promised: ballot.max(promised), vote: Some(vote.clone()) };
+            self.instances.insert(key.clone(), open);
+            // Recovery refuses a vote below a promise, which only a planted bug casts.
+            if ballot >= promised && !self.planted.no_persist_vote {
                 self.persist(at, Record::Vote { key: key.clone(), vote }, ballot, out);
             }
         }

@@ -46,16 +46,6 @@ const ANY_ACCEPTED: BugInfo = BugInfo {
     seen_in: "a trap of the textbooks: Paxos Made Simple, section 2.2, takes the highest-numbered proposal",
 };
 
-const NO_PERSIST_PROMISE: BugInfo = BugInfo {
-    name: "paxos.no_persist_promise",
-    about: "acceptors keep their promises to other nodes only in memory",
-    nemesis: "restart-storm",
-    workload: "consensus",
-    options: &["transport=datagram", "delay=jitter"],
-    flags: &[],
-    seen_in: "a trap of the textbooks: Paxos Made Simple, section 2.2, requires that promises survive a restart",
-};
-
 const ACCEPT_LOWER: BugInfo = BugInfo {
     name: "paxos.accept_lower",
     about: "an acceptor votes in a ballot below the one that it has promised",
@@ -92,7 +82,6 @@ pub(super) const BUGS: &[BugInfo] = &[
     REUSE_BALLOT,
     FORGETS_STATE,
     ANY_ACCEPTED,
-    NO_PERSIST_PROMISE,
     ACCEPT_LOWER,
     IGNORES_VOTES,
     FEW_PROMISES,
@@ -107,7 +96,6 @@ pub(super) struct Planted {
     pub(super) reuse_ballot: bool,
     pub(super) forgets_state: bool,
     pub(super) any_accepted: bool,
-    pub(super) no_persist_promise: bool,
     pub(super) accept_lower: bool,
     pub(super) ignores_votes: bool,
     pub(super) few_promises: bool,
@@ -120,7 +108,6 @@ impl Planted {
             reuse_ballot: config.bugs.has(REUSE_BALLOT.name),
             forgets_state: config.bugs.has(FORGETS_STATE.name),
             any_accepted: config.bugs.has(ANY_ACCEPTED.name),
-            no_persist_promise: config.bugs.has(NO_PERSIST_PROMISE.name),
             accept_lower: config.bugs.has(ACCEPT_LOWER.name),
             ignores_votes: config.bugs.has(IGNORES_VOTES.name),
             few_promises: config.bugs.has(FEW_PROMISES.name),

@@ -104,6 +104,7 @@ impl Paxos {
         (ballot, vote): (Ballot, Option<Vote>),
         out: &mut Effects<Paxos>,
     ) {
+        // The planted bug `paxos.small_quorum` needs one promise less.
         let needed = self.config.majority() - usize::from(self.planted.few_promises);
         let Some(attempt) = self.attempts.get_mut(key).filter(|it| it.ballot == ballot) else {
             return;

@@ -69,7 +69,7 @@ const INDEX_BEFORE_TERM: BugInfo = BugInfo {
     workload: "register",
     // An isolated leader must append more entries than its successor.
     options: SHORT_TIMEOUTS,
-    flags: &["--nodes 3", "--rate 500", "--concurrency 40", "--overlap", "--time-limit 10s"],
+    flags: &["--nodes 3", "--concurrency 40", "--rate 500", "--time-limit 10s", "--overlap"],
     seen_in: "hashicorp/raft #95, databendlabs/openraft a48a3282",
 };
 
@@ -77,10 +77,11 @@ const INDEX_BEFORE_TERM: BugInfo = BugInfo {
 const OLD_VOTES: BugInfo = BugInfo {
     name: "vote.counts_old_terms",
     about: "a candidate counts votes that were granted in an earlier term",
-    nemesis: "packet:replay,partition",
+    nemesis: "packet:reorder,packet:delay",
     workload: "register",
-    options: &[],
-    flags: &[],
+    // A vote must be under way for longer than an election timeout.
+    options: &["delay=slow", "transport=datagram", "heartbeat-ms=10", "election-ms=40"],
+    flags: &["--nodes 3", "--rate 25", "--time-limit 10s", "--overlap"],
     seen_in: "Xraft #33, akka-raft #47",
 };
 
@@ -141,17 +142,6 @@ const EARLY_ANSWER: BugInfo = BugInfo {
     seen_in: "c5 #263",
 };
 
-/// A late answer counts for entries that its sender never had.
-const OLD_ANSWERS: BugInfo = BugInfo {
-    name: "append.counts_old_terms",
-    about: "a leader counts answers from an earlier term",
-    nemesis: "packet:replay,leader-kill-cycle",
-    workload: "register",
-    options: &[],
-    flags: &[],
-    seen_in: "a risk of every leader that is elected twice",
-};
-
 /// A read relies on heartbeats from before its arrival.
 const OLD_ROUND: BugInfo = BugInfo {
     name: "read.before_quorum",
@@ -171,7 +161,7 @@ const BEFORE_NOOP: BugInfo = BugInfo {
     nemesis: "restart-storm",
     workload: "register",
     // A read must be confirmed before the first entry of the term is committed.
-    options: LAGGING_FOLLOWERS,
+    options: &["delay=slow", "transport=datagram", "heartbeat-ms=20", "election-ms=100"],
     flags: &["--nodes 3", "--rate 100", "--time-limit 10s"],
     seen_in: "etcd #12762",
 };
@@ -347,7 +337,6 @@ pub(super) const BUGS: &[BugInfo] = &[
     ALWAYS_TRUNCATES,
     NO_TERM_CHECK,
     EARLY_ANSWER,
-    OLD_ANSWERS,
     OLD_ROUND,
     BEFORE_NOOP,
     LONG_LEASE,
@@ -382,7 +371,6 @@ pub(super) struct Planted {
     pub(super) always_truncates: bool,
     pub(super) no_term_check: bool,
     pub(super) early_answer: bool,
-    pub(super) old_answers: bool,
     pub(super) old_round: bool,
     pub(super) before_noop: bool,
     pub(super) long_lease: bool,
@@ -415,7 +403,6 @@ impl Planted {
             always_truncates: has(ALWAYS_TRUNCATES),
             no_term_check: has(NO_TERM_CHECK),
             early_answer: has(EARLY_ANSWER),
-            old_answers: has(OLD_ANSWERS),
             old_round: has(OLD_ROUND),
             before_noop: has(BEFORE_NOOP),
             long_lease: has(LONG_LEASE),

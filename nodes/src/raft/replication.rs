@@ -136,8 +136,7 @@ impl Raft {
         }
         let RoleState::Leader(leadership) = &mut self.role_state else { return false };
         let Some(progress) = leadership.peers.get_mut(&from) else { return false };
-        // The planted bug `append.counts_old_terms`: the term of the answer is not checked.
-        if term < self.term && !self.planted.old_answers {
+        if term < self.term {
             return false;
         }
         progress.last_contact = at.monotonic;

@@ -1,9 +1,20 @@
-//! Atomic commitment, the services on a log, and gossip: their classic violations and planted bugs.
+//! Atomic commitment, the services on a log, and gossip: their classic violations. Also the planted
+//! bugs of these systems and of Raft.
 
 use crate::support::{Ended, Tribunal};
 
 /// Planted bugs, each with a seed near which the command of `list bugs` finds it.
 const SEEDS: &[(&str, u32)] = &[
+    ("vote.no_log_check", 3),
+    ("vote.index_before_term", 12),
+    ("vote.counts_old_terms", 33),
+    ("commit.small_quorum", 1),
+    ("commit.unmatched_tail", 1),
+    ("append.always_truncates", 11),
+    ("append.no_term_check", 1),
+    ("append.ack_before_durable", 30),
+    ("read.before_quorum", 2),
+    ("read.before_noop", 4),
     ("counter.read_then_write", 1),
     ("apply.replay_twice", 1),
     ("lock.renews_alone", 4),
