@@ -48,7 +48,7 @@ const FORGOTTEN_ENTRIES: [Invariant; 6] = [
 
 /// Findings about nodes whose logs disagree or lack entries. A node stops rather than replace a
 /// committed entry, and waits for entries that no node has any more.
-const STOPPED_NODES: [&str; 2] = ["unasked exit", "progress"];
+pub(crate) const STOPPED_NODES: [&str; 2] = ["unasked exit", "progress"];
 
 /// Level of a claim under which changes may be lost, but none is invented.
 pub(crate) fn nothing_invented(faults: Vec<FaultFamily>) -> ClaimLevel {

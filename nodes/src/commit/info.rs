@@ -88,8 +88,22 @@ fn claim(config: &Config) -> Claim {
         ClaimLevel::new(atomic, Promise::StrictSerializable),
     ];
     rungs.append(&mut weaker);
+    if !config.commit.is_replicated {
+        allow_lost_shards(&mut rungs);
+    }
     for level in &mut rungs[1..] {
         level.by_design = vec!["blocked".to_owned()];
     }
     Claim { rungs }
+}
+
+/// A node that leaves for good takes the only copy of its shard along. So the first level that
+/// covers this becomes two, of which the second promises the same without progress.
+fn allow_lost_shards(rungs: &mut Vec<ClaimLevel>) {
+    let covers = |level: &ClaimLevel| level.faults.contains(&FaultFamily::Membership);
+    let Some(first) = rungs.iter().position(covers) else { return };
+    let mut without_progress = rungs[first].clone();
+    without_progress.allows.push("progress".to_owned());
+    rungs[first].faults.retain(|family| *family != FaultFamily::Membership);
+    rungs.insert(first + 1, without_progress);
 }

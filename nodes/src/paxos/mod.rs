@@ -38,6 +38,7 @@ pub use record::Record;
 
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Object, Promise};
 
+use crate::lost_changes::STOPPED_NODES;
 use crate::{Config, CoreInfo, NodeCount, NodeOption, info};
 
 /// A proposer proposed the value of an earlier vote instead of its own.
@@ -88,7 +89,7 @@ fn claim(config: &Config) -> Claim {
     let faults = info::linearizable(config).rungs.swap_remove(0).faults;
     let mut claim = Claim::one(faults.clone(), Promise::Agreement);
     claim.rungs.push(ClaimLevel {
-        allows: FORGOTTEN_VOTES.map(str::to_owned).into(),
+        allows: FORGOTTEN_VOTES.iter().chain(&STOPPED_NODES).map(|it| (*it).to_owned()).collect(),
         ..ClaimLevel::new(FaultFamily::ALL.to_vec(), Promise::NothingInvented)
     });
     claim.rungs.push(ClaimLevel::new(faults, Promise::EndsWithin(DECISION_TIME_MAX)));
