@@ -1,5 +1,6 @@
-//! Files whose formats were added after the first release can still be read. Commit 79d504f8 wrote
-//! the store in `fixtures/later-formats`; pages, locks, ledgers and empty logs are left out.
+//! Files whose formats were added after the first release can still be read. The store in
+//! `fixtures/later-formats` is as the program wrote it, without pages, locks, ledgers and empty
+//! logs.
 
 use serde_json::Value;
 use tribunal_engine::{RunFolder, timed_log_lines};
