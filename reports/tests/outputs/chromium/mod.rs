@@ -7,6 +7,7 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::mpsc::{Receiver, Sender, channel};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
@@ -43,6 +44,9 @@ const FLAGS: &[&str] = &[
     "about:blank",
 ];
 
+/// Held while a browser runs. Browsers share a folder, and two at once may miss their deadlines.
+static TURN: Mutex<()> = Mutex::new(());
+
 /// First browser on `PATH`.
 pub(crate) fn program() -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
@@ -62,6 +66,7 @@ pub(crate) struct Browser {
     session: Option<String>,
     /// Events received since the page was opened.
     events: Vec<Value>,
+    _turn: MutexGuard<'static, ()>,
 }
 
 impl Browser {
@@ -70,6 +75,7 @@ impl Browser {
     /// # Panics
     /// If the browser does not start or does not respond in time.
     pub(crate) fn start(program: &Path) -> Browser {
+        let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         let name = format!("tribunal-browser-{}", std::process::id());
         let folder = std::env::temp_dir().join(name);
         std::fs::create_dir_all(folder.join("tmp")).expect("a folder for the browser's profile");
@@ -99,6 +105,7 @@ impl Browser {
             last_id: 0,
             session: None,
             events: Vec::new(),
+            _turn: turn,
         };
         browser.attach();
         browser
