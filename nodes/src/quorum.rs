@@ -6,18 +6,18 @@ const NODES_MAX: usize = 16;
 /// Highest number that a majority of nodes has reached, given the number of each node.
 pub(crate) fn reached_by_majority(numbers: impl Iterator<Item = u64>) -> u64 {
     // Called for every answer of a follower, so it avoids allocating memory.
-    let (mut reached, mut count) = ([0; NODES_MAX], 0);
+    let (mut descending, mut count) = ([0; NODES_MAX], 0);
     for number in numbers {
-        reached[count] = number;
+        // Most numbers are equal, so an insertion moves few.
+        let mut place = count;
+        while place > 0 && descending[place - 1] < number {
+            descending[place] = descending[place - 1];
+            place -= 1;
+        }
+        descending[place] = number;
         count += 1;
     }
-    // For so few numbers, counting is faster than sorting.
-    let reached = &reached[..count];
-    let by_majority = |number: u64| {
-        let count_reached = reached.iter().filter(|other| **other >= number).count();
-        if count_reached > count / 2 { number } else { 0 }
-    };
-    reached.iter().copied().map(by_majority).max().unwrap_or(0)
+    descending[count / 2]
 }
 
 #[cfg(test)]

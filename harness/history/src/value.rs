@@ -79,11 +79,11 @@ impl fmt::Display for Value {
 
 /// Serialized form for binary formats, which need an explicit type tag.
 #[derive(Serialize)]
-enum Tagged {
+enum Tagged<'a> {
     Nil,
     Int(i64),
-    Text(Arc<str>),
-    List(Vec<Value>),
+    Text(&'a str),
+    List(&'a [Value]),
 }
 
 impl Serialize for Value {
@@ -92,8 +92,8 @@ impl Serialize for Value {
             let tagged = match self {
                 Value::Nil => Tagged::Nil,
                 Value::Int(number) => Tagged::Int(*number),
-                Value::Text(text) => Tagged::Text(text.clone()),
-                Value::List(items) => Tagged::List(items.to_vec()),
+                Value::Text(text) => Tagged::Text(text),
+                Value::List(items) => Tagged::List(items),
             };
             return tagged.serialize(serializer);
         }

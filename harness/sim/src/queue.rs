@@ -77,8 +77,11 @@ impl<T> Queue<T> {
         }
         self.sorted.push(entry);
         let sorted = &mut self.sorted[..];
-        while place > 0 && sorted[place - 1] < entry {
-            sorted[place] = sorted[place - 1];
+        // The new entry leaves after all others of its time, so the times alone decide.
+        while let Some([earlier, free]) = sorted[..=place].last_chunk_mut()
+            && earlier.at() <= entry.at()
+        {
+            *free = *earlier;
             place -= 1;
         }
         sorted[place] = entry;

@@ -183,17 +183,22 @@ pub(crate) fn truth_value(is_so: bool) -> Value {
 pub(super) fn bytes(value: &Value) -> usize {
     // Uses an explicit stack instead of recursion, because a malicious client can nest lists
     // deeply.
-    let mut total = 0;
-    let mut waiting = vec![value];
-    while let Some(value) = waiting.pop() {
-        match value {
-            Value::Nil | Value::Int(_) => total += 8,
-            Value::Text(text) => total += text.len(),
-            Value::List(items) => {
-                total += 8 * (1 + items.len());
-                waiting.extend(items.iter());
+    let own = |value: &Value| match value {
+        Value::Nil | Value::Int(_) => 8,
+        Value::Text(text) => text.len(),
+        Value::List(items) => 8 * (1 + items.len()),
+    };
+    let Value::List(items) = value else { return own(value) };
+    // Only lists inside lists wait, so most values need no allocation.
+    let (mut total, mut next, mut waiting) = (own(value), Some(items), Vec::new());
+    while let Some(items) = next {
+        for item in items.iter() {
+            total += own(item);
+            if let Value::List(inner) = item {
+                waiting.push(inner);
             }
         }
+        next = waiting.pop();
     }
     total
 }
