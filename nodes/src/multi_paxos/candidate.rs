@@ -143,6 +143,9 @@ impl MultiPaxos {
         }
         match next {
             Some(next) => {
+                if candidacy.next.is_empty() {
+                    out.set_timer(HEARTBEAT, at.monotonic + self.config.heartbeat);
+                }
                 candidacy.next.insert(from, next);
                 out.send(from, Message::Prepare { ballot, from: next });
                 // A promise in many parts may take longer than the timeout, at every attempt.
@@ -150,6 +153,17 @@ impl MultiPaxos {
             }
             None => self.count_promise(at, from, out),
         }
+    }
+
+    /// Asks every node again while promises arrive in parts. Otherwise a node that has sent all its
+    /// parts, or whose part was lost, times out and deposes the candidate.
+    pub(super) fn repeat_prepare(&self, at: EventContext, out: &mut Effects<MultiPaxos>) {
+        let RoleState::Candidate(candidacy) = &self.role else { return };
+        for to in self.others() {
+            let from = candidacy.next.get(&to).copied().unwrap_or(candidacy.first);
+            out.send(to, Message::Prepare { ballot: candidacy.ballot, from });
+        }
+        out.set_timer(HEARTBEAT, at.monotonic + self.config.heartbeat);
     }
 
     pub(super) fn count_promise(

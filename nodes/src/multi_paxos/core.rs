@@ -19,7 +19,7 @@ use crate::{
 
 /// Election timeout: no leader was heard, or too few promises arrived in time.
 pub(super) const ELECTION: TimerId = TimerId::ELECTION;
-/// Heartbeat timer: a leader's next heartbeat is due.
+/// Heartbeat timer: a leader's next heartbeat is due, or a candidate asks again.
 pub(super) const HEARTBEAT: TimerId = TimerId::HEARTBEAT;
 
 /// Role of a node, with the data that only this role needs.

@@ -121,7 +121,9 @@ impl MultiPaxos {
 
     /// Sends heartbeats and the unaccepted values, or steps down if no majority answers.
     pub(super) fn on_heartbeat_due(&mut self, at: EventContext, out: &mut Effects<MultiPaxos>) {
-        let RoleState::Leader(leadership) = &mut self.role else { return };
+        let RoleState::Leader(leadership) = &mut self.role else {
+            return self.repeat_prepare(at, out);
+        };
         let has_majority = leadership.has_majority_contact(at.monotonic, self.config.election_min);
         // With the planted bug `read.local_leader` the node keeps leading without a majority.
         if !has_majority && !self.planted.local_leader {

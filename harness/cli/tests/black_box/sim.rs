@@ -199,10 +199,12 @@ fn simulator_options_are_refused_on_other_clusters() {
     tribunal.call(&["run", "--system", "memory", "--cluster", "sim"]).exits(64);
 }
 
-/// This seed draws a slow network and one vote for each message.
+/// These seeds draw few votes for each message, and links that are slow or differ in speed.
 #[test]
 fn multi_paxos_elects_a_leader_with_promises_in_many_parts() {
-    let flags = "run --cluster sim --system multi-paxos --swarm --seed 43 --time-limit 10s";
-    let flags = format!("{flags} --fail-on invalid,harness");
-    Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>()).exits(0);
+    let flags = "run --cluster sim --system multi-paxos --swarm --time-limit 10s";
+    for seed in [43, 2024] {
+        let flags = format!("{flags} --seed {seed} --fail-on invalid,harness");
+        Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>()).exits(0);
+    }
 }
