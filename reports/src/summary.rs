@@ -134,8 +134,9 @@ impl Summary {
     /// Adds the violations besides the one in the sentence. A violated invariant often names the
     /// node at fault, whereas a counterexample names the node that a client asked.
     fn add_other_violations(&mut self, trial: &Trial, worst: Option<&Finding>) {
-        let others =
-            trial.violations().filter(|it| worst.is_none_or(|worst| !std::ptr::eq(*it, worst)));
+        // Expected violations have sentences of their own.
+        let unexpected = trial.findings.iter().filter(|it| it.verdict == Verdict::Invalid);
+        let others = unexpected.filter(|it| worst.is_none_or(|worst| !std::ptr::eq(*it, worst)));
         for finding in others.take(OTHER_VIOLATIONS_MAX) {
             self.paragraph.push(format!("Also: {}.", clean(&finding.summary, SENTENCE_MAX)));
         }
