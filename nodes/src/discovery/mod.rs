@@ -79,7 +79,7 @@ pub const INFO: CoreInfo = CoreInfo {
 /// A dead instance is listed for about a TTL, and for another one after a failover, because the new
 /// leader's timers begin again. Faults that delay renewals or timers leave no bound.
 fn claim(config: &Config) -> Claim {
-    use FaultFamily::{Client, Kill, Power};
+    use FaultFamily::{Client, Clock, Kill, Power};
     let millis = config.discovery.ttl.as_millis() + COMMIT_MILLIS;
     let bounded = Promise::ListedWithin(millis.try_into().unwrap_or(u16::MAX));
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
@@ -89,16 +89,15 @@ fn claim(config: &Config) -> Claim {
         ..ClaimLevel::new(faults, promise)
     };
     let after_crashes = ["listed after failover", "living instance removed"];
+    let all = survived_faults(config);
+    let with_right_clocks = all.iter().copied().filter(|family| *family != Clock).collect();
     let rungs = vec![
         // A slow network can cause an election without any fault.
         level(vec![Client], bounded, &[], &after_crashes[..1]),
         level(vec![Client, Kill, Power], bounded, &[], &after_crashes),
-        level(
-            survived_faults(config),
-            Promise::Linearizable,
-            &["dead instance listed"],
-            &after_crashes,
-        ),
+        level(with_right_clocks, Promise::Linearizable, &["dead instance listed"], &after_crashes),
+        // The balancer by response time cannot tell instances apart while its clock stands still.
+        level(all, Promise::Linearizable, &["dead instance listed", "black hole"], &after_crashes),
     ];
     Claim { rungs }
 }

@@ -99,6 +99,7 @@ fn losses_that_a_claim_allows_are_expected() {
     for flags in [
         "--system paxos --nemesis disk:lying-sync --seed 1001",
         "--system two-phase-commit --nemesis membership --seed 1000",
+        "--system discovery --nemesis clock:freeze --seed 2000",
         // The network delays heartbeats, so the primary changes without a fault.
         "--system primary-backup-async --workload set --nemesis none --seed 1 --option delay=tail \
          --option heartbeat-ms=20 --option election-ms=60",
