@@ -96,17 +96,20 @@ fn classic_violations_are_expected_unless_the_claim_is_strict() {
 
 #[test]
 fn losses_that_a_claim_allows_are_expected() {
-    for flags in [
-        "--system paxos --nemesis disk:lying-sync --seed 1001",
-        "--system two-phase-commit --nemesis membership --seed 1000",
-        "--system discovery --nemesis clock:freeze --seed 2000",
+    for (flags, anomaly) in [
+        ("--system paxos --nemesis disk:lying-sync --seed 1001", "progress"),
+        ("--system two-phase-commit --nemesis membership --seed 1000", "progress"),
+        ("--system discovery --nemesis clock:freeze --seed 2000", "black hole"),
         // The network delays heartbeats, so the primary changes without a fault.
-        "--system primary-backup-async --workload set --nemesis none --seed 1 --option delay=tail \
-         --option heartbeat-ms=20 --option election-ms=60",
+        (
+            "--system primary-backup-async --workload set --nemesis none --seed 1 \
+             --option delay=tail --option heartbeat-ms=20 --option election-ms=60",
+            "lost element",
+        ),
     ] {
         simulate(&Tribunal::new(), &format!("{flags} --fail-on invalid,harness"))
             .exits(0)
-            .prints("(expected)");
+            .prints(&format!("{anomaly} (expected)"));
     }
 }
 
