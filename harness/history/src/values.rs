@@ -8,6 +8,7 @@ use foldhash::fast::FixedState;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
+use crate::value_slots::ValueSlots;
 
 /// Number of a value in one history. Equal values have equal ids within one [`Values`].
 ///
@@ -92,9 +93,11 @@ impl BorrowedValue<'_> {
 #[derive(Clone, Default)]
 pub struct Values {
     stored: Vec<Stored>,
-    /// Hash table with open addressing. Each slot contains an index into `stored` plus 1; 0 is an
-    /// empty slot. The bits above the index contain a [`tag`].
-    slots: Vec<u32>,
+    /// For each stored value, the first list that has it as its newest member; nil if there is none.
+    /// Nested lists are mostly found here, in memory that was just used.
+    first_lists: Vec<ValueId>,
+    /// Positions of all other values.
+    slots: ValueSlots,
 }
 
 impl Values {
@@ -237,82 +240,62 @@ impl Values {
                 Stored::List(items) => size_of_val::<[ValueId]>(items),
             })
             .sum();
-        heap + self.stored.capacity() * size_of::<Stored>() + self.slots.capacity() * 4
+        let first_lists = self.first_lists.capacity() * size_of::<ValueId>();
+        heap + self.stored.capacity() * size_of::<Stored>() + first_lists + self.slots.bytes()
     }
 
     // Inlined, so that hashing and comparing are compiled for each kind of value.
     #[inline(always)]
     fn insert(&mut self, value: BorrowedValue<'_>) -> ValueId {
-        if self.slots.len() < (self.stored.len() + 1) * 2 {
-            self.grow();
-        }
-        match self.lookup(value) {
-            Ok(id) => id,
-            Err((slot, tag)) => {
-                let index = self.stored.len() as u32;
-                assert!(index < ValueId::INLINE, "a history holds at most 2^31 distinct values");
-                self.slots[slot] = tag | (index + 1);
-                self.stored.push(value.to_stored());
-                ValueId(index)
+        self.lookup(value).unwrap_or_else(|vacancy| {
+            let id = ValueId(self.stored.len() as u32);
+            assert!(id.0 < ValueId::INLINE, "a history holds at most 2^31 distinct values");
+            match vacancy {
+                Vacancy::FirstListOf(member) => self.first_lists[member] = id,
+                Vacancy::Slot { hash } => self.slots.add(hash, id.0),
             }
-        }
+            self.stored.push(value.to_stored());
+            self.first_lists.push(ValueId::NIL);
+            id
+        })
     }
 
-    /// Returns the id of the value, or the empty slot in which to insert it and its tag.
+    /// Returns the id of the value, or the place for it.
     #[inline(always)]
-    fn lookup(&self, value: BorrowedValue<'_>) -> Result<ValueId, (usize, u32)> {
-        if self.slots.is_empty() {
-            return Err((0, 0));
-        }
-        let mask = self.slots.len() - 1;
-        let hash = hash(value);
-        let (mut slot, tag) = (hash as usize & mask, tag(hash, mask));
-        loop {
-            let filled = self.slots[slot];
-            if filled == 0 {
-                return Err((slot, tag));
+    fn lookup(&self, value: BorrowedValue<'_>) -> Result<ValueId, Vacancy> {
+        let is_wanted = |position: u32| self.stored[position as usize].as_borrowed() == value;
+        if let Some(member) = self.newest_member(value) {
+            match self.first_lists[member] {
+                ValueId::NIL => return Err(Vacancy::FirstListOf(member)),
+                list if is_wanted(list.0) => return Ok(list),
+                _ => {}
             }
-            let index = (filled & mask as u32) - 1;
-            if filled & !(mask as u32) == tag && self.stored[index as usize].as_borrowed() == value
-            {
-                return Ok(ValueId(index));
-            }
-            slot = (slot + 1) & mask;
         }
+        let hash = FixedState::with_seed(0x7472_6962).hash_one(value) as u32;
+        self.slots.find(hash, is_wanted).map(ValueId).ok_or(Vacancy::Slot { hash })
     }
 
-    #[cold]
-    fn grow(&mut self) {
-        let size = (self.slots.len() * 2).max(64);
-        let mask = size - 1;
-        let mut slots = vec![0; size];
-        for (index, stored) in self.stored.iter().enumerate() {
-            let hash = hash(stored.as_borrowed());
-            let mut slot = hash as usize & mask;
-            while slots[slot] != 0 {
-                slot = (slot + 1) & mask;
-            }
-            slots[slot] = tag(hash, mask) | (index as u32 + 1);
-        }
-        self.slots = slots;
+    /// Position of the member that was stored last; `None` if the value has no stored member.
+    #[inline(always)]
+    fn newest_member(&self, value: BorrowedValue<'_>) -> Option<usize> {
+        let BorrowedValue::List(members) = value else { return None };
+        // Nil and small integers have the highest bit set.
+        let newest = members.iter().map(|member| member.0.cast_signed()).max()?;
+        usize::try_from(newest).ok().filter(|newest| *newest < self.stored.len())
     }
+}
+
+/// Place for a value that is not in the table.
+enum Vacancy {
+    /// The entry of `first_lists` at this position.
+    FirstListOf(usize),
+    Slot { hash: u32 },
 }
 
 impl fmt::Debug for Values {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Values({} stored)", self.stored.len())
     }
-}
-
-#[inline(always)]
-fn hash(value: BorrowedValue<'_>) -> u64 {
-    FixedState::with_seed(0x7472_6962).hash_one(value)
-}
-
-/// Part of a hash that fits above the index in a slot, in a table of `mask` + 1 slots. It spares
-/// most comparisons with other values, each of which would miss the cache twice.
-const fn tag(hash: u64, mask: usize) -> u32 {
-    (hash >> 32) as u32 & !(mask as u32)
 }
 
 #[cfg(test)]
@@ -344,5 +327,29 @@ mod tests {
         let distinct: std::collections::BTreeSet<_> = ids.iter().collect();
         assert_eq!(distinct.len(), samples.len());
         assert_eq!(values.find(&Value::text("never seen")), None);
+    }
+
+    #[test]
+    fn nested_lists_get_the_ids_of_a_plain_map() {
+        let mut random = crate::Seed(1).random();
+        let (mut values, mut expected) = (Values::new(), std::collections::BTreeMap::new());
+        let mut ids = vec![ValueId::NIL, values.intern_int(1), values.intern_text("r")];
+        for _ in 0..20_000 {
+            // Members are among the first or the last ids, so that many lists repeat.
+            let list: Vec<ValueId> = (0..random.below(4))
+                .map(|_| match random.below(6) as usize {
+                    at @ ..3 => ids[at],
+                    back => ids[ids.len() + 2 - back],
+                })
+                .collect();
+            let next = ValueId(expected.len() as u32 + 1);
+            let id = values.intern_list(&list);
+            assert_eq!(id, *expected.entry(list).or_insert(next));
+            ids.extend((id == next).then_some(id));
+        }
+        assert!((5_000..15_000).contains(&expected.len()), "{}", expected.len());
+        for (list, id) in expected {
+            assert_eq!((values.intern_list(&list), values.list(id)), (id, Some(&list[..])));
+        }
     }
 }
