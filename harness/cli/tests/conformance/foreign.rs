@@ -13,7 +13,7 @@ use tokio::sync::{mpsc, watch};
 use tribunal_checkers::Budget;
 use tribunal_cluster::{BoxFuture, Control, Ledger, NodeContext, NodeSpec, Probe, SpecFn};
 use tribunal_engine::{
-    Access, JudgeContext, LiveCluster, LiveOptions, RunFolder, RunOptions, SetUp, drive, judge,
+    Access, ClusterWithSpec, JudgeContext, LiveOptions, RunFolder, RunOptions, SetUp, drive, judge,
 };
 use tribunal_history::{
     BugSet, Claim, ErrorClass, FaultFamily, Function, Nanos, NodeId, Object, Operation, Outcome,
@@ -205,7 +205,7 @@ pub(crate) async fn a_foreign_system_is_judged(cluster_kind: ClusterKind) {
             leaders: Vec::new(),
             plan: plan.clone(),
         },
-        cluster: Some(LiveCluster {
+        cluster: Some(ClusterWithSpec {
             cluster: cluster(cluster_kind, &folder, &ledger, (false, origin.into())),
             spec,
         }),

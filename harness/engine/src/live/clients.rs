@@ -48,16 +48,11 @@ impl Driver {
             let _ = self.reports.send(DriverEvent::Completed { id, outcome });
             return;
         }
-        self.owners.insert(id, process);
         if !self.clients.contains_key(&process) {
             self.open_client(process, node);
         }
-        if let Some(client) = self.clients.get(&process) {
+        if let Some(client) = self.clients.get_mut(&process) {
             client.invoke(id, operation, by);
-        }
-        // Limit the map: a process has one operation at a time, so older entries are obsolete.
-        while self.owners.len() > 4 * self.clients.len() + 64 {
-            self.owners.pop_first();
         }
     }
 

@@ -17,7 +17,7 @@ pub struct LiveOptions {
     /// Options of the interpreter.
     pub run: RunOptions,
     /// Cluster of the nodes; `None` for a system without nodes.
-    pub cluster: Option<LiveCluster>,
+    pub cluster: Option<ClusterWithSpec>,
     /// Connection between clients and the system.
     pub access: Access,
     /// Folder for the record.
@@ -35,7 +35,7 @@ pub struct LiveOptions {
 }
 
 /// Cluster of a run, with the specification of its nodes.
-pub struct LiveCluster {
+pub struct ClusterWithSpec {
     /// Cluster before its set-up.
     pub cluster: Box<dyn Cluster>,
     /// Returns the specification of a node.

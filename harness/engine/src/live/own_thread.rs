@@ -14,7 +14,7 @@ use tribunal_cluster::{
 };
 use tribunal_history::{Fault, Nanos, NodeId};
 
-use super::{LiveCluster, LiveOptions, RunOutput, drive};
+use super::{ClusterWithSpec, LiveOptions, RunOutput, drive};
 
 /// As [`drive`], but blocks: driver and clients run on this thread, and the tasks of the cluster
 /// on `background`, which must have threads of its own.
@@ -29,9 +29,9 @@ pub fn drive_on_this_thread(
         let what = format!("cannot start the runtime: {error}");
         ClusterError::Environment { what, remedy: "see `tribunal doctor`".into() }
     })?;
-    options.cluster = options.cluster.map(|LiveCluster { cluster, spec }| {
+    options.cluster = options.cluster.map(|ClusterWithSpec { cluster, spec }| {
         let cluster = Box::new(Background { cluster, runtime: background.clone() });
-        LiveCluster { cluster, spec }
+        ClusterWithSpec { cluster, spec }
     });
     let output = runtime.block_on(drive(options));
     // Do not wait for clients whose connections are still open.

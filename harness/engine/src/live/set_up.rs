@@ -6,18 +6,18 @@ use tokio::sync::mpsc;
 use tribunal_cluster::{Cluster, ClusterError, DriverEvents};
 use tribunal_history::{Fault, FaultId, Link, NodeId, Plan, PlannedKind};
 
-use super::LiveCluster;
+use super::ClusterWithSpec;
 use crate::run::RunOptions;
 
 /// Sets up the cluster and determines unsupported faults. Removes the cluster again after an error
 /// or an interrupt.
 pub(super) async fn set_up(
-    live: LiveCluster,
+    live: ClusterWithSpec,
     run: &mut RunOptions,
     reports: &DriverEvents,
     interrupts: &mut mpsc::UnboundedReceiver<()>,
 ) -> Result<Box<dyn Cluster>, ClusterError> {
-    let LiveCluster { mut cluster, spec } = live;
+    let ClusterWithSpec { mut cluster, spec } = live;
     let made = tokio::select! {
         biased;
         Some(()) = interrupts.recv() => Err(ClusterError::Interrupted),

@@ -52,7 +52,7 @@ impl Cluster for ElectingCluster {
     }
 
     fn endpoint(&self, _: NodeId) -> SocketAddr {
-        unreachable!("the clients call an adapter")
+        SocketAddr::from((Ipv4Addr::LOCALHOST, 0))
     }
 
     fn has_role_source(&self) -> bool {
@@ -72,18 +72,18 @@ impl Cluster for ElectingCluster {
     }
 }
 
-fn roles(roles: [Option<Role>; 3]) -> DriverEvent {
+pub(super) fn roles(roles: [Option<Role>; 3]) -> DriverEvent {
     let node = |(node, role)| NodeRole { node, role, term: 1, up: true };
     DriverEvent::Roles(Roles { nodes: NodeId::all(3).zip(roles).map(node).collect() })
 }
 
-/// Performs a short run. Returns its output, the row of the wait and the number of queries for
-/// roles. Asserts that the load began and the harness had no error.
-async fn run(answers: Answers, prepare_clients: bool) -> (RunOutput, Check, u32) {
+/// Performs a run on a cluster that gives these answers. Also returns the number of queries.
+pub(super) async fn drive_with(
+    run: RunOptions,
+    answers: Answers,
+    access: Access,
+) -> (RunOutput, u32) {
     let store = tempfile::tempdir().unwrap();
-    let mut run = run_options();
-    (run.plan.time_limit, run.plan.rate) = (Nanos::from_millis(20), 1_000);
-    run.set_up.prepare_clients = prepare_clients;
     let queries = Arc::default();
     let cluster = ElectingCluster { answers, queries: Arc::clone(&queries), reports: None };
     let spec = Box::new(|_: &tribunal_cluster::NodeContext| unreachable!("no node is started"));
@@ -92,8 +92,8 @@ async fn run(answers: Answers, prepare_clients: bool) -> (RunOutput, Check, u32)
     let origin = Instant::now();
     let output = drive(LiveOptions {
         run,
-        cluster: Some(LiveCluster { cluster: Box::new(cluster), spec }),
-        access: Access::Adapter(Arc::new(MemoryAdapter::new(Object::Register))),
+        cluster: Some(ClusterWithSpec { cluster: Box::new(cluster), spec }),
+        access,
         folder: RunFolder::create(store.path(), "run").unwrap(),
         origin,
         progress: watch::Sender::default(),
@@ -102,10 +102,21 @@ async fn run(answers: Answers, prepare_clients: bool) -> (RunOutput, Check, u32)
         stop_on_violation: false,
     });
     let output = output.await.unwrap();
+    (output, *queries.lock().unwrap())
+}
+
+/// Performs a short run. Returns its output, the row of the wait and the number of queries for
+/// roles. Asserts that the load began and the harness had no error.
+async fn run(answers: Answers, prepare_clients: bool) -> (RunOutput, Check, u32) {
+    let mut run = run_options();
+    (run.plan.time_limit, run.plan.rate) = (Nanos::from_millis(20), 1_000);
+    run.set_up.prepare_clients = prepare_clients;
+    let access = Access::Adapter(Arc::new(MemoryAdapter::new(Object::Register)));
+    let (output, queries) = drive_with(run, answers, access).await;
     assert_eq!((&output.summary.harness_error, &output.harness_errors), (&None, &Vec::new()));
     assert!(output.summary.phases.iter().any(|span| span.phase == Phase::Load));
     let row = output.health.iter().find(|row| row.name == "served before the load");
-    let (row, queries) = (row.unwrap().clone(), *queries.lock().unwrap());
+    let row = row.unwrap().clone();
     (output, row, queries)
 }
 
