@@ -2,13 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{Call, Nanos, Phase, Record, RunFigures, Trial};
+use tribunal_history::{Call, Check, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::fault_view::{Fate, fault_views};
 
-/// Name of the gate that passes if every node recovered. Only the engine knows which nodes have
-/// left the cluster, and need not answer.
-const RECOVERY_GATE: &str = "every node ok after the last heal";
 /// Time for which the departure of a node counts as a fault. A departure is never healed.
 const DEPARTURE_WINDOW: Nanos = Nanos::from_secs(1);
 /// Longest time at the start of the load in which failed operations are left out. The load does not
@@ -26,7 +23,7 @@ pub fn run_figures(trial: &Trial, record: &Record) -> RunFigures {
     };
     let calls = record.history.calls();
     let has_recovered =
-        trial.gates.iter().any(|gate| gate.name == RECOVERY_GATE && gate.passed == Some(true));
+        trial.gates.iter().any(|gate| gate.name == Check::RECOVERY && gate.passed == Some(true));
     let healed = span(Phase::Recovery).map(|span| span.began).filter(|_| has_recovered);
     RunFigures {
         recovery: healed.and_then(|healed| recovery(&calls, healed)),

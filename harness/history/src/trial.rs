@@ -161,6 +161,15 @@ pub struct Check {
     pub shared: bool,
 }
 
+impl Check {
+    /// Name of the gate that passes if every node answered after the last heal.
+    pub const RECOVERY: &str = "every node ok after the last heal";
+    /// Name of the gate that passes if every key was read at the end.
+    pub const FINAL_READS: &str = "final read of every key";
+    /// Start of the names of the gates that count operations under a kind of fault.
+    pub const OPERATIONS_UNDER: &str = "operations under ";
+}
+
 /// Exit of a node's process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExitRecord {

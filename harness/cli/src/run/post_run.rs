@@ -11,7 +11,7 @@ use tribunal_engine::{
     JudgeContext, OnlineViolation, RunFolder, RunOutput, judge, log_matches, set_expected_apart,
 };
 use tribunal_history::{
-    Cost, FaultFamily, FaultProfile, Finding, Nanos, Phase, Record, RunState, Trial, Verdict,
+    Check, Cost, FaultFamily, FaultProfile, Finding, Nanos, Phase, Record, RunState, Trial, Verdict,
 };
 use tribunal_reports::{junit, summary_markdown};
 use tribunal_systems::RIGHTS;
@@ -110,9 +110,8 @@ fn excuse_gates(trial: &mut Trial, record: &Record, findings: &[Finding]) {
         return;
     }
     let needs_nodes = |name: &str| {
-        name == "every node ok after the last heal"
-            || name == "final read of every key"
-            || name.starts_with("operations under ")
+        [Check::RECOVERY, Check::FINAL_READS].contains(&name)
+            || name.starts_with(Check::OPERATIONS_UNDER)
     };
     for gate in trial.gates.iter_mut().filter(|gate| needs_nodes(&gate.name)) {
         gate.passed = None;
@@ -163,8 +162,7 @@ fn add_findings(
     let planted = !trial.plan.bugs.is_empty();
     let (findings, expected) = set_expected_apart(findings, record, &trial.claim, planted);
     trial.expected.extend(expected);
-    let promised = planted || trial.claim.rung(effective).is_some();
-    let most = if promised { Verdict::Invalid } else { Verdict::Unknown };
+    let most = JudgeContext { claim: &trial.claim, effective, planted }.worst_verdict();
     for finding in findings {
         trial.verdict = trial.verdict.max(finding.verdict.min(most));
         trial.findings.push(finding);
@@ -333,9 +331,9 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::args::RunArgs;
     use crate::plan::settle;
     use crate::record;
+    use crate::run::RunArgs;
     use crate::run::trial::begun;
 
     fn begin(store: &Path) -> (Trial, RunFolder) {

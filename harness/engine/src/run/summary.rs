@@ -192,7 +192,7 @@ impl Run {
             _ => format!("not {}", missing.join(", ")),
         };
         Check {
-            name: "every node ok after the last heal".into(),
+            name: Check::RECOVERY.into(),
             passed: Some(missing.is_empty() && healed.is_some()),
             figure,
             remedy: "raise --recovery-limit".into(),
@@ -204,7 +204,7 @@ impl Run {
         let left = self.phases.unread.len() + self.phases.reading.len();
         let read = self.phases.keys_read;
         Check {
-            name: "final read of every key".into(),
+            name: Check::FINAL_READS.into(),
             passed: Some(left == 0 && self.phases.healed_at.is_some()),
             figure: format!("{read} / {}", read + left as u64),
             remedy: "raise --recovery-limit".into(),
@@ -327,7 +327,7 @@ fn family_gates(wanted: FaultFamily, entries: &[FaultEntry]) -> Vec<Check> {
     let mut survivable = installed.iter().filter(|entry| entry.record.survivable).peekable();
     let answered = survivable.peek().is_none() || survivable.any(|entry| entry.ok > 0);
     let operations_gate = Check {
-        name: format!("operations under {wanted}"),
+        name: format!("{}{wanted}", Check::OPERATIONS_UNDER),
         passed: Some(invoked > 0 && answered),
         figure: format!("{invoked} invoked, {ok} ok"),
         // More operations do not help if the fault ends before the cluster serves again.
