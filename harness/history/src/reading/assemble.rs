@@ -278,6 +278,9 @@ impl Assembler {
             Ok(split) => split,
             Err(reason) => return self.reject(line, None, &reason),
         };
+        if key.is_none() {
+            self.notes.misnamed_key = self.notes.misnamed_key.or(entry.misnamed_key);
+        }
         let process = self.invoking_process(client, line)?;
         self.push(
             line,
@@ -359,7 +362,8 @@ impl Assembler {
             return self.end_with_info(time, position, line);
         }
         if kind == EventKind::Ok && function.is_read() {
-            self.notes.reads[usize::from(entry.value.is_some())] += 1;
+            self.notes.has_read_with_value |= entry.value.is_some();
+            self.notes.has_read_without_value |= entry.value.is_none();
         }
         let result = value.filter(|value| !value.is_nil());
         self.has_other_results |=

@@ -100,7 +100,9 @@ fn read_entry<const JSON: bool>(
     while scanner.has_member(b'}', seen == 0)? {
         let field = read_name(scanner)?;
         let bit = 1 << field as u16;
-        if seen & bit != 0 && !matches!(field, Field::Ignored) {
+        if matches!(field, Field::Ignored) {
+            entry.note_ignored(&scanner.text);
+        } else if seen & bit != 0 {
             return None;
         }
         seen |= bit;

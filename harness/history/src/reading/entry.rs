@@ -18,6 +18,8 @@ pub(super) struct Entry {
     pub(super) function: Option<Function>,
     /// Key of the operation; nil if the file contains an explicit nil.
     pub(super) key: Option<ValueId>,
+    /// Name of an ignored field that probably contains the key.
+    pub(super) misnamed_key: Option<&'static str>,
     pub(super) value: Option<ValueId>,
     /// Reason why the value cannot be used, if it is invalid.
     pub(super) invalid: Option<Box<SyntaxProblem>>,
@@ -39,6 +41,7 @@ impl Entry {
             kind: Kind::Missing,
             function: None,
             key: None,
+            misnamed_key: None,
             value: None,
             invalid: None,
             time: None,
@@ -47,6 +50,15 @@ impl Entry {
             error: ValueId::NIL,
             version: None,
         }
+    }
+
+    /// Notes the name of a field that is skipped. Without their keys, all operations would be judged
+    /// as those of one object, which makes most valid histories invalid.
+    #[inline]
+    pub(super) fn note_ignored(&mut self, name: &[u8]) {
+        let usual = ["k", "K", "Key", "KEY", "register", "object"];
+        let found = || usual.into_iter().find(|usual| usual.as_bytes() == name);
+        self.misnamed_key = self.misnamed_key.or_else(found);
     }
 }
 
@@ -118,6 +130,7 @@ pub(super) fn entry(forms: &mut Forms<'_>, values: &mut Values) -> Result<Entry,
             Token::Close(_) => return Err(forms.source.bad("expected '}'")),
             Token::End => return Err(ReadFailure::Ended),
             Token::Text(TextKind::Keyword | TextKind::String) => {
+                entry.note_ignored(forms.text.as_bytes());
                 FIELD_NAMES.iter().position(|name| *name == forms.text)
             }
             // The previous entry is probably not closed. Report the error here instead of treating

@@ -13,7 +13,7 @@ use super::lexer::{Lexer, TextKind, Token};
 use super::source::{ReadFailure, Source};
 use super::unpack::explain;
 use super::{ReadError, short};
-use crate::{EventKind, Values};
+use crate::{EventKind, ValueId, Values};
 
 /// Maximum number of bytes to keep of a nemesis value.
 const NEMESIS_BYTES_MAX: usize = 400;
@@ -173,6 +173,10 @@ fn operation(
     let function = Some(function(text(found.function, line)?, values));
     let is_result = !matches!(kind, Kind::Known(EventKind::Invoke));
     let mut entry = Entry { process, kind, function, ..Entry::new(line) };
+    entry.value = plain_value(found.rest.trim_ascii());
+    if entry.value.is_some() {
+        return Ok(entry);
+    }
     parts.source.begin(found.rest, line, found.column);
     read_tail(parts, found, is_result, &mut entry, values).map_err(|failure| match failure {
         ReadFailure::Io(error) => ReadError::Io(error),
@@ -184,6 +188,15 @@ fn operation(
         }
     })?;
     Ok(entry)
+}
+
+/// Value of `nil` or of a small integer. Most lines end with one, and need no lexer.
+fn plain_value(word: &[u8]) -> Option<ValueId> {
+    match word {
+        b"nil" => Some(ValueId::NIL),
+        b"0" | [b'1'..=b'9', ..] => ValueId::small(str::from_utf8(word).ok()?.parse().ok()?),
+        _ => None,
+    }
 }
 
 /// Reads value and error. In a `fail` or `info`, a keyword in place of the value is the error.

@@ -45,8 +45,12 @@ pub struct Notes {
     /// All problems that lenient reading reported: [`Notes::lost`] and duplicate indexes, which
     /// have no effect.
     pub mended: u64,
-    /// Numbers of reads that ended `ok` without and with the field `value`.
-    pub(super) reads: [u64; 2],
+    /// Whether a read ended `ok` without the field `value`.
+    pub(super) has_read_without_value: bool,
+    /// Whether a read ended `ok` with the field `value`.
+    pub(super) has_read_with_value: bool,
+    /// First ignored field that probably contains the key of an entry.
+    pub(super) misnamed_key: Option<&'static str>,
     /// Whether the values of the history contain keys.
     pub(super) keys: KeyStyle,
 }
@@ -67,21 +71,11 @@ impl Notes {
             values_taken: 0,
             lost: 0,
             mended: 0,
-            reads: [0; 2],
+            has_read_without_value: false,
+            has_read_with_value: false,
+            misnamed_key: None,
             keys: KeyStyle::None,
         }
-    }
-
-    /// Returns true if the values were split into key and value, because reads such as `[1 nil]`
-    /// (read key 1) show that they contain keys.
-    pub fn is_keyed(&self) -> bool {
-        self.keys == KeyStyle::Split
-    }
-
-    /// Returns true if the events do not show whether the values are pairs of key and value. A
-    /// verdict on the unsplit values may then be wrong. [`super::ReadOptions::keyed`] splits them.
-    pub fn may_be_keyed(&self) -> bool {
-        self.keys == KeyStyle::Ambiguous
     }
 
     /// Counts an entry of a process that is not a client.
@@ -118,13 +112,18 @@ impl Notes {
         if events > 0 && self.times_missing >= events as u64 {
             lines.push("no times in the file: line or event numbers are shown instead".into());
         }
-        if matches!(self.reads, [without, 0] if without > 0) {
+        if self.has_read_without_value && !self.has_read_with_value {
             lines.push(
                 "no ok of a read has the field 'value', so every read returned nil; rename the \
                  field that contains the result"
                     .into(),
             );
         }
+        lines.extend(self.misnamed_key.map(|name| {
+            format!(
+                "the field '{name}' is ignored; if it names an operation's key, rename it 'key'"
+            )
+        }));
         match self.keys {
             KeyStyle::None => {}
             KeyStyle::Split => lines.push(

@@ -255,13 +255,12 @@ fn values_are_split_if_reads_show_keys() {
     let options = ReadOptions { keyed: true, ..ReadOptions::default() };
     assert_eq!(describe(&parsed), describe(&read(text.as_bytes(), &options).unwrap()));
     assert_eq!(describe(&parsed)[5], "0 ok read 1: 5");
-    assert!(parsed.notes.is_keyed() && !parsed.notes.may_be_keyed());
+    assert!(parsed.notes.describe(6).iter().any(|note| note.starts_with("values are split")));
     let transaction = "[0 :invoke :txn [7 [[:r 1 nil]]]] [0 :ok :txn [7 [[:r 1 2]]]]";
     assert_eq!(lines(transaction), "0 invoke txn 7: [[\"r\" 1 nil]]\n0 ok txn 7: [[\"r\" 1 2]]");
     // A pair of two values looks like a pair of key and value.
     let doubtful = "[0 :invoke :write [1 5]] [0 :ok :write [1 5]]";
     let notes = strictly(doubtful.as_bytes()).unwrap().notes;
-    assert!(notes.may_be_keyed() && !notes.is_keyed());
     assert!(notes.describe(2).iter().any(|note| note.ends_with("add --keyed")));
     for other in [
         "[0 :invoke :cas [1 nil]] [0 :ok :cas [1 nil]]",
@@ -269,7 +268,7 @@ fn values_are_split_if_reads_show_keys() {
         "[0 :invoke :txn [[:r 0 nil] [:r 1 nil]]] [0 :ok :txn [[:r 0 1] [:r 1 nil]]]",
     ] {
         let notes = strictly(other.as_bytes()).unwrap().notes;
-        assert!(!notes.may_be_keyed() && !notes.is_keyed(), "{other}");
+        assert!(!notes.describe(2).concat().contains("key and value"), "{other}");
     }
 }
 
@@ -360,4 +359,18 @@ fn logs_of_newer_jepsen_versions_are_read() {
     let text = "2026-09-27 10:00:01,000{GMT}\tINFO\t[jepsen worker 0] jepsen.print: 0\t:maybe\t:read\tnil\n";
     let error = strictly(text.as_bytes()).unwrap_err().to_string();
     assert_eq!(error, "line 1: type 'maybe' is not invoke, ok, fail or info");
+}
+
+#[test]
+fn a_key_under_another_name_gets_a_note() {
+    let notes = |second: &str| {
+        let text = format!("{{:process 0 :type :invoke :f :read}}\n{second}\n");
+        strictly(text.as_bytes()).unwrap().notes.describe(2).concat()
+    };
+    let misnamed = notes("{:process 1 :type :invoke :f :read :k 7}");
+    assert!(misnamed.contains("the field 'k' is ignored; "), "{misnamed}");
+    for fields in [":k 7 :key 7", ":kind 7"] {
+        let notes = notes(&format!("{{:process 1 :type :invoke :f :read {fields}}}"));
+        assert!(!notes.contains("is ignored"), "{notes}");
+    }
 }
