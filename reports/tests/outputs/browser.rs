@@ -5,7 +5,6 @@
 
 use std::path::PathBuf;
 
-use crate::chromium;
 use crate::chromium::Browser;
 use crate::examples;
 
@@ -16,14 +15,8 @@ const PAGE_CHECKS: &str = include_str!("chromium/look.js");
 
 #[test]
 fn every_page_is_readable_and_loads_nothing_else() {
-    let Some(program) = chromium::program() else {
-        let required = std::env::var_os("TRIBUNAL_REQUIRE_BROWSER").is_some_and(|it| it == "1");
-        assert!(!required, "no chromium, chromium-browser or google-chrome on PATH; install one");
-        eprintln!("SKIPPED: no chromium, chromium-browser or google-chrome on PATH");
-        return;
-    };
+    let Some(mut browser) = Browser::start_or_skip() else { return };
     let pictures = std::env::var_os("TRIBUNAL_PICTURES").map(PathBuf::from);
-    let mut browser = Browser::start(&program);
     let mut complaints = Vec::new();
     for (name, page) in examples::pages() {
         let file = browser.folder().join(format!("{name}.html"));

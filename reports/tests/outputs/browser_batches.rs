@@ -9,7 +9,6 @@ use serde_json::json;
 use tribunal_history::{Nanos, RunLine};
 use tribunal_reports::{Batch, BatchRun, Gap, Part, Passed, render_batch_html};
 
-use crate::chromium;
 use crate::chromium::Browser;
 use crate::examples::{kept, line};
 use crate::synthetic;
@@ -141,14 +140,8 @@ fn campaign() -> Batch {
 
 #[test]
 fn batches_are_readable_and_a_matrix_can_be_filtered() {
-    let Some(program) = chromium::program() else {
-        let required = std::env::var_os("TRIBUNAL_REQUIRE_BROWSER").is_some_and(|it| it == "1");
-        assert!(!required, "no chromium, chromium-browser or google-chrome on PATH; install one");
-        eprintln!("SKIPPED: no chromium, chromium-browser or google-chrome on PATH");
-        return;
-    };
+    let Some(mut browser) = Browser::start_or_skip() else { return };
     let pictures = std::env::var_os("TRIBUNAL_PICTURES").map(PathBuf::from);
-    let mut browser = Browser::start(&program);
     let mut complaints = Vec::new();
     for (name, batch) in [("three-bugs", three_bugs()), ("campaign", campaign())] {
         let file = browser.folder().join(format!("{name}.html"));

@@ -10,7 +10,6 @@ use tribunal_reports::store_pages::{
     render_runs, render_trends,
 };
 
-use crate::chromium;
 use crate::chromium::Browser;
 use crate::example_store;
 use crate::synthetic;
@@ -47,14 +46,8 @@ fn pages() -> [(&'static str, String); 5] {
 
 #[test]
 fn every_page_of_a_store_is_readable() {
-    let Some(program) = chromium::program() else {
-        let required = std::env::var_os("TRIBUNAL_REQUIRE_BROWSER").is_some_and(|it| it == "1");
-        assert!(!required, "no chromium, chromium-browser or google-chrome on PATH; install one");
-        eprintln!("SKIPPED: no chromium, chromium-browser or google-chrome on PATH");
-        return;
-    };
+    let Some(mut browser) = Browser::start_or_skip() else { return };
     let pictures = std::env::var_os("TRIBUNAL_PICTURES").map(PathBuf::from);
-    let mut browser = Browser::start(&program);
     let mut complaints = Vec::new();
     for (name, page) in pages() {
         let file = browser.folder().join(format!("{name}.html"));

@@ -6,7 +6,6 @@ use serde_json::json;
 use tribunal_history::{Call, Completion, Function, Nanos, NodeId, Value, with_thousands};
 use tribunal_reports::{first_violation, render_html_with_logs};
 
-use crate::chromium;
 use crate::chromium::Browser;
 use crate::synthetic;
 
@@ -37,16 +36,6 @@ function sweep() {
 }
 timelineReady"##;
 
-fn start() -> Option<Browser> {
-    let program = chromium::program();
-    if program.is_none() {
-        let required = std::env::var_os("TRIBUNAL_REQUIRE_BROWSER").is_some_and(|it| it == "1");
-        assert!(!required, "no chromium, chromium-browser or google-chrome on PATH; install one");
-        eprintln!("SKIPPED: no chromium, chromium-browser or google-chrome on PATH");
-    }
-    program.map(|program| Browser::start(&program))
-}
-
 #[track_caller]
 fn sees(browser: &mut Browser, action: &str, wanted: &str) {
     let seen = browser.evaluate(action);
@@ -58,7 +47,7 @@ fn sees(browser: &mut Browser, action: &str, wanted: &str) {
 
 #[test]
 fn filters_links_keys_and_the_pointer_work() {
-    let Some(mut browser) = start() else { return };
+    let Some(mut browser) = Browser::start_or_skip() else { return };
     let (mut trial, record) = synthetic::invalid(20, 200);
     // The counterexample is made up, so give it the places of real operations.
     let calls = record.history.calls();
@@ -135,7 +124,7 @@ fn filters_links_keys_and_the_pointer_work() {
 #[test]
 #[ignore = "measures speed"]
 fn speed_with_a_million_operations() {
-    let Some(mut browser) = start() else { return };
+    let Some(mut browser) = Browser::start_or_skip() else { return };
     let (trial, record) = synthetic::invalid(600, 3_200);
     let page = render_html_with_logs(&trial, &record, &[]);
     assert!(page.len() <= 16 << 20);

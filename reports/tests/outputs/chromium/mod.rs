@@ -48,7 +48,7 @@ const FLAGS: &[&str] = &[
 static TURN: Mutex<()> = Mutex::new(());
 
 /// First browser on `PATH`.
-pub(crate) fn program() -> Option<PathBuf> {
+fn program() -> Option<PathBuf> {
     let path = std::env::var_os("PATH")?;
     let folders: Vec<PathBuf> = std::env::split_paths(&path).collect();
     let places = PROGRAMS.iter().flat_map(|name| folders.iter().map(move |it| it.join(name)));
@@ -70,11 +70,25 @@ pub(crate) struct Browser {
 }
 
 impl Browser {
+    /// Starts the first browser on `PATH`. Without one, prints SKIPPED and returns `None`, or panics
+    /// if `TRIBUNAL_REQUIRE_BROWSER=1`.
+    pub(crate) fn start_or_skip() -> Option<Browser> {
+        let program = program();
+        if program.is_none() {
+            let missing = "no chromium, chromium-browser or google-chrome on PATH";
+            let is_required =
+                std::env::var_os("TRIBUNAL_REQUIRE_BROWSER").is_some_and(|it| it == "1");
+            assert!(!is_required, "{missing}; install one");
+            eprintln!("SKIPPED: {missing}");
+        }
+        program.map(|program| Browser::start(&program))
+    }
+
     /// Starts `program` and waits until its page responds.
     ///
     /// # Panics
     /// If the browser does not start or does not respond in time.
-    pub(crate) fn start(program: &Path) -> Browser {
+    fn start(program: &Path) -> Browser {
         let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
         let name = format!("tribunal-browser-{}", std::process::id());
         let folder = std::env::temp_dir().join(name);
