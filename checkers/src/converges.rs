@@ -4,7 +4,7 @@ mod elements;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{Call, Finding, Function, Nanos, NodeId, Object, Record, Verdict};
 
@@ -111,16 +111,32 @@ impl Finals {
             node(one),
             node(other)
         );
+        let difference = [(one, other), (other, one)].into_iter().find_map(|(has, lacks)| {
+            let (first, more) = only_in(key_calls, has, lacks)?;
+            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+            Some(format!(" (only {} has {first}{more})", proof.name(has)))
+        });
         let argument = vec![
             format!("nothing has changed and no fault was in force since {}", self.quiet),
             format!(
-                "{} and {} are the last reads of their nodes, and differ",
+                "{} and {} are the last reads of their nodes, and differ{}",
                 proof.name(one),
-                proof.name(other)
+                proof.name(other),
+                difference.unwrap_or_default()
             ),
         ];
         proof.violation(("copies differ in the end", "the copies".to_owned()), headline, argument)
     }
+}
+
+/// First element of the list that the read `has` returned and `lacks` did not, and the number of
+/// further ones. Long lists are printed only in part, which may hide their difference.
+fn only_in(key_calls: KeyCalls<'_>, has: usize, lacks: usize) -> Option<(String, usize)> {
+    let values = key_calls.values();
+    let list = |read: usize| values.list(key_calls.calls[read].result()?);
+    let others: BTreeSet<_> = list(lacks)?.iter().collect();
+    let mut own = list(has)?.iter().filter(|element| !others.contains(element));
+    Some((key_calls.show(*own.next()?), own.count()))
 }
 
 impl Account for Finals {

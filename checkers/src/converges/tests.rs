@@ -55,3 +55,11 @@ fn a_set_keeps_its_adds_and_the_removals_that_saw_them() {
     let spread = assert_finds(Object::OrSet, &ending(&[add], "[7]"), &[]).summary;
     assert!(spread.ends_with("after 920 ms at the median, and after 920 ms at most"), "{spread}");
 }
+
+#[test]
+fn the_argument_names_an_element_in_which_sets_differ() {
+    let calls = [(0, [6_000, 6_001], READ, "[7]"), (1, [6_000, 6_001], READ, "[7,8,9]")];
+    let found = assert_finds(Object::OrSet, &calls, &["copies differ in the end"]);
+    let argument = found.witness.expect("a counterexample").argument().concat();
+    assert!(argument.contains("and differ (only B has 8 and 1 more)"), "{argument}");
+}
