@@ -188,13 +188,6 @@ impl SimFile {
         self.claimed = 0;
     }
 
-    /// Drops clean blocks from the cache, so that reads return the device's content.
-    pub(super) fn drop_clean(&mut self) {
-        for block in std::mem::take(&mut self.mismatches).into_keys() {
-            self.reread(block);
-        }
-    }
-
     /// Copies a block that changed on the device to the cache, unless the block is unsynced.
     pub(super) fn reread(&mut self, block: usize) {
         if self.dirty_blocks().contains(&block) {

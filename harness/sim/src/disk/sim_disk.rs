@@ -101,7 +101,8 @@ impl SimDisk {
     }
 
     /// Removes all failpoints.
-    pub fn disarm(&mut self) {
+    #[cfg(test)]
+    pub(super) fn disarm(&mut self) {
         self.failpoints.clear();
     }
 
@@ -209,12 +210,6 @@ impl SimDisk {
     /// repair from a second copy does. Returns the number of restored bytes.
     pub fn repair(&mut self) -> u64 {
         self.files.values_mut().map(SimFile::repair).sum()
-    }
-
-    /// Drops all clean blocks from the cache, as memory pressure does. Reads then return the
-    /// device's content.
-    pub fn drop_caches(&mut self) {
-        self.files.values_mut().for_each(SimFile::drop_clean);
     }
 
     pub(super) fn log(&mut self, kind: FaultKind, amount: u64) {

@@ -127,17 +127,6 @@ fn a_sync_after_a_failed_one_leaves_a_hole() {
 }
 
 #[test]
-fn dropping_the_cache_shows_the_device() {
-    let (mut disk, whole) = failed_sync(SyncFailure::Ext4, false);
-    disk.append("a", b"dirty").unwrap();
-    disk.drop_caches();
-    let mut expected = whole[..BLOCK_BYTES + 10].to_vec();
-    expected.resize(3 * BLOCK_BYTES, 0);
-    expected.extend_from_slice(b"dirty");
-    assert_eq!(disk.read("a").unwrap(), expected);
-}
-
-#[test]
 fn a_warm_restart_is_reported() {
     let (mut disk, whole) = failed_sync(SyncFailure::Ext4, false);
     let report = disk.crash(&mut random(0), CrashMode::Kill);
