@@ -27,6 +27,7 @@ const BANNED: &[(&str, &[&str])] = &[
     ("history", &["tokio", "rand", "nix"]),
     ("checkers", &["tokio", "rand", "nix"]),
     ("workloads", &["tokio", "rand", "nix"]),
+    ("nemesis", &["tokio", "rand", "nix"]),
     ("reports", &["tokio", "rand", "nix"]),
     ("sim", &["tokio", "rand", "nix"]),
     ("explore", &["tokio", "rand", "nix"]),

@@ -34,6 +34,7 @@ pub(super) const SUM_MERGE: BugInfo = BugInfo {
     about: "a counter that arrives twice is added twice",
     nemesis: "packet:duplicate",
     workload: "g-counter",
+    options: &["transport=datagram"],
     seen_in: "a risk of every merge that is not idempotent",
     ..NO_REVIVAL
 };

@@ -31,7 +31,11 @@ impl Paxos {
         if ballot > promised {
             self.instances
                 .insert(key.clone(), Instance::Open { promised: ballot, vote: vote.clone() });
-            self.persist(at, Record::Promise { key: key.clone(), ballot }, ballot, out);
+            if self.planted.no_persist_promise && from != self.me {
+                self.highest = self.highest.max(ballot);
+            } else {
+                self.persist(at, Record::Promise { key: key.clone(), ballot }, ballot, out);
+            }
         }
         // Leave out a vote in the same ballot: its proposer already has all promises that it needs,
         // and ignores this one.

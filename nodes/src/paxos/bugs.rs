@@ -15,6 +15,17 @@ const NO_PERSIST_VOTE: BugInfo = BugInfo {
     seen_in: "AtlasDB #1504, found by Jepsen: acceptors restarted without their logs, and timestamps began at 0 again",
 };
 
+const NO_PERSIST_PROMISE: BugInfo = BugInfo {
+    name: "paxos.no_persist_promise",
+    about: "acceptors do not write the promises that they give to other nodes",
+    nemesis: "restart-storm",
+    workload: "consensus",
+    // A request of the lower ballot must be under way for longer than a restart takes.
+    options: &["transport=datagram", "delay=slow"],
+    flags: &["--nodes 3"],
+    seen_in: "a trap of the textbooks: Paxos Made Simple, section 2.2, requires stable storage",
+};
+
 const REUSE_BALLOT: BugInfo = BugInfo {
     name: "paxos.reuse_ballot",
     about: "a restarted proposer uses the ballots of its earlier proposals again",
@@ -79,6 +90,7 @@ const FEW_PROMISES: BugInfo = BugInfo {
 /// Every bug that can be planted in this protocol.
 pub(super) const BUGS: &[BugInfo] = &[
     NO_PERSIST_VOTE,
+    NO_PERSIST_PROMISE,
     REUSE_BALLOT,
     FORGETS_STATE,
     ANY_ACCEPTED,
@@ -93,6 +105,7 @@ pub(super) const BUGS: &[BugInfo] = &[
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Planted {
     pub(super) no_persist_vote: bool,
+    pub(super) no_persist_promise: bool,
     pub(super) reuse_ballot: bool,
     pub(super) forgets_state: bool,
     pub(super) any_accepted: bool,
@@ -105,6 +118,7 @@ impl Planted {
     pub(super) fn of(config: &Config) -> Planted {
         Planted {
             no_persist_vote: config.bugs.has(NO_PERSIST_VOTE.name),
+            no_persist_promise: config.bugs.has(NO_PERSIST_PROMISE.name),
             reuse_ballot: config.bugs.has(REUSE_BALLOT.name),
             forgets_state: config.bugs.has(FORGETS_STATE.name),
             any_accepted: config.bugs.has(ANY_ACCEPTED.name),

@@ -74,6 +74,17 @@ const INDEX_BEFORE_TERM: BugInfo = BugInfo {
 };
 
 /// A late vote counts in the next election.
+const STALE_ACK: BugInfo = BugInfo {
+    name: "match.trust_stale_ack",
+    about: "a leader counts answers to the appends of its earlier terms",
+    nemesis: "partition:halves,packet:replay",
+    workload: "register",
+    // The node must lose entries to another leader, and then lead again.
+    options: &["transport=datagram", "heartbeat-ms=10", "election-ms=40"],
+    flags: &["--overlap"],
+    seen_in: "a trap of the Raft paper, section 5.1: messages of earlier terms are ignored",
+};
+
 const OLD_VOTES: BugInfo = BugInfo {
     name: "vote.counts_old_terms",
     about: "a candidate counts votes that were granted in an earlier term",
@@ -332,6 +343,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     NO_LOG_CHECK,
     INDEX_BEFORE_TERM,
     OLD_VOTES,
+    STALE_ACK,
     ONE_FOLLOWER,
     UNMATCHED_TAIL,
     ALWAYS_TRUNCATES,
@@ -366,6 +378,7 @@ pub(super) struct Planted {
     pub(super) no_log_check: bool,
     pub(super) index_before_term: bool,
     pub(super) old_votes: bool,
+    pub(super) stale_ack: bool,
     pub(super) one_follower: bool,
     pub(super) unmatched_tail: bool,
     pub(super) always_truncates: bool,
@@ -398,6 +411,7 @@ impl Planted {
             no_log_check: has(NO_LOG_CHECK),
             index_before_term: has(INDEX_BEFORE_TERM),
             old_votes: has(OLD_VOTES),
+            stale_ack: has(STALE_ACK),
             one_follower: has(ONE_FOLLOWER),
             unmatched_tail: has(UNMATCHED_TAIL),
             always_truncates: has(ALWAYS_TRUNCATES),

@@ -108,9 +108,10 @@ impl Log {
     /// Entries from index `from` on: at most `count`, and at most `bytes` bytes in total. Always
     /// includes the first entry, even if it is larger.
     pub(crate) fn batch(&self, from: u64, count: u32, bytes: u32) -> Vec<Entry> {
-        let mut batch = Vec::new();
+        let count = (self.last().index + 1).saturating_sub(from).min(count.max(1).into()) as usize;
+        let mut batch = Vec::with_capacity(count);
         let mut total = 0;
-        for entry in (from..).map_while(|index| self.entry(index)).take(count.max(1) as usize) {
+        for entry in (from..).map_while(|index| self.entry(index)).take(count) {
             total += entry.bytes();
             if !batch.is_empty() && total > bytes as usize {
                 break;

@@ -70,6 +70,8 @@ impl Raft {
         result: AppendResult,
         out: &mut Effects<Raft>,
     ) {
+        // The planted bug `match.trust_stale_ack`: an answer of an earlier term counts.
+        let term = if self.planted.stale_ack { term.max(self.term) } else { term };
         if !self.is_answer_to_leader(at, from, term, out) {
             return;
         }

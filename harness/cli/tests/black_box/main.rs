@@ -20,6 +20,7 @@ mod manual;
 mod members;
 mod models;
 mod own_system;
+mod planted_bugs;
 #[path = "../prerequisites/mod.rs"]
 mod prerequisites;
 mod project_file;

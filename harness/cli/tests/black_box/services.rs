@@ -1,59 +1,6 @@
-//! Atomic commitment, the services on a log, and gossip: their classic violations. Also the planted
-//! bugs of these systems and of Raft.
+//! Atomic commitment, the services on a log, and gossip: their classic violations.
 
 use crate::support::{Ended, Tribunal};
-
-/// Planted bugs, each with a seed near which the command of `list bugs` finds it.
-const SEEDS: &[(&str, u32)] = &[
-    ("vote.no_log_check", 3),
-    ("vote.index_before_term", 12),
-    ("vote.counts_old_terms", 33),
-    ("commit.small_quorum", 1),
-    ("commit.unmatched_tail", 1),
-    ("append.always_truncates", 11),
-    ("append.no_term_check", 1),
-    ("append.ack_before_durable", 30),
-    ("read.before_quorum", 2),
-    ("read.before_noop", 4),
-    ("counter.read_then_write", 1),
-    ("apply.replay_twice", 1),
-    ("lock.renews_alone", 4),
-    ("lock.no_recheck", 5),
-    ("lock.del_no_owner", 1),
-    ("lock.unfenced_reads", 6),
-    ("lock.wall_ttl", 1),
-    ("lock.lease_of_the_log", 3),
-    ("2pc.decide_before_log", 25),
-    ("2pc.ack_before_durable", 4),
-    ("2pc.prepare_in_memory", 1),
-    ("2pc.recovery_races_prepare", 96),
-    ("2pc.reads_pass_prepared", 1),
-    ("2pc.unilateral_abort", 6),
-    ("2pc.forget_early", 1),
-    ("ring.first", 1),
-    ("ring.copy_first", 18),
-    ("ring.drops_prepared", 1),
-    ("ring.no_epoch", 4),
-    ("3pc.timeouts_only", 8),
-    ("3pc.returns_as_if_never_away", 13),
-    ("3pc.split_in_commit", 18),
-    ("3pc.rolls_back_prepared", 4),
-    ("3pc.ignores_epoch", 27),
-    ("discovery.comes_back", 1),
-    ("discovery.ttl_needs_agent", 1),
-    ("discovery.never_expires", 1),
-    ("watch.skips_events", 1),
-    ("balance.black_hole", 1),
-    ("swim.no_revival", 1),
-    ("swim.incarnation_reset", 5),
-    ("crdt.reuse_replica_id", 1),
-    ("gcounter.sum_merge", 4),
-    ("orset.forgets_removals", 1),
-    ("lww.no_tiebreak", 1),
-    ("task.commits_twice", 1),
-    ("task.endless_lease", 1),
-    ("task.early_output", 1),
-];
 
 fn call(tribunal: &Tribunal, command: &str) -> Ended {
     tribunal.call(&command.split_whitespace().collect::<Vec<_>>())
@@ -61,20 +8,6 @@ fn call(tribunal: &Tribunal, command: &str) -> Ended {
 
 fn simulate(tribunal: &Tribunal, flags: &str) -> Ended {
     call(tribunal, &format!("run --cluster sim --time-limit 10s {flags}"))
-}
-
-#[test]
-fn listed_commands_find_their_bugs_and_spare_correct_nodes() {
-    let tribunal = Tribunal::new();
-    let listed = call(&tribunal, "list bugs").exits(0).stdout;
-    for (bug, seed) in SEEDS {
-        let flag = format!(" --bug {bug} ");
-        let line = listed.lines().find(|line| line.contains(&flag)).expect("it is listed");
-        let command = line.trim().trim_start_matches("tribunal ");
-        let command = format!("{command} --seed {seed} --fail-on invalid,harness");
-        call(&tribunal, &command).exits(1).prints("INVALID");
-        call(&tribunal, &command.replace(&flag, " ").replace("--runs 1000", "")).exits(0);
-    }
 }
 
 #[test]
