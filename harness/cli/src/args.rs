@@ -1,19 +1,19 @@
 //! The command line.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use tribunal_history::Nanos;
 
 use crate::bench::BenchArgs;
 use crate::campaign::{CampaignArgs, MergeArgs};
+use crate::check::CheckArgs;
 use crate::explore::ExploreArgs;
 use crate::list::ListArgs;
 use crate::manual::{HelpArgs, ManArgs};
 use crate::new::NewArgs;
-use crate::project::{Origins, ProjectArgs};
 use crate::replay::ReplayArgs;
+use crate::run::RunArgs;
 use crate::serve::ServeArgs;
 use crate::watchdog::WatchdogArgs;
 
@@ -147,111 +147,6 @@ pub(crate) enum Command {
     Trace(TraceArgs),
 }
 
-/// Flags of `run`.
-#[derive(Clone, Debug, Default, Args)]
-#[command(before_help = "\x1b[1mExamples:\x1b[0m
-  tribunal run
-  tribunal run --nodes 5 --nemesis partition,kill,pause,clock,power --time-limit 60s
-  tribunal run --bug read.local_leader --nemesis isolate-leader --seed 42
-  tribunal run --plan latest                    repeat the last run
-  tribunal run --runs 100 --keep-going          a hundred seeds, and one page for all
-  tribunal run --profile nightly                settings and thresholds from tribunal.toml
-  tribunal run --cluster sim --verify           simulate in virtual time, in a second or two")]
-pub(crate) struct RunArgs {
-    /// System to test: a name (see `tribunal list`), or a folder such as ./mine [default: raft]
-    #[arg(long)]
-    pub system: Option<String>,
-    /// Program that speaks Maelstrom's protocol, to test it instead of a system
-    #[arg(long, value_name = "PROGRAM", conflicts_with = "system")]
-    pub maelstrom: Option<String>,
-    /// Operations of the clients (see `tribunal list`) [default: register]
-    #[arg(long)]
-    pub workload: Option<String>,
-    /// Faults, comma-separated, or `none` [default: partition,kill]
-    #[arg(long)]
-    pub nemesis: Option<String>,
-    /// Cluster that runs the nodes: process, docker or sim [default: process]
-    #[arg(long)]
-    pub cluster: Option<String>,
-    /// Number of nodes [default: 5]
-    #[arg(long, value_name = "N", allow_negative_numbers = true)]
-    pub nodes: Option<i64>,
-    /// Number of clients [default: 10]
-    #[arg(long, value_name = "N", allow_negative_numbers = true)]
-    pub concurrency: Option<i64>,
-    /// Operations per second of all clients together, or `max` [default: 200]
-    #[arg(long, value_name = "N|max", allow_hyphen_values = true)]
-    pub rate: Option<String>,
-    /// Duration of the load [default: 20s]
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
-    pub time_limit: Option<String>,
-    /// Time after which an unanswered operation ends as `info` [default: 1s]
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
-    pub operation_timeout: Option<String>,
-    /// Time after the last heal within which every node must answer again [default: 30s]
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
-    pub recovery_limit: Option<String>,
-    /// Seed of the fault schedule and the operations [default: random, printed]
-    #[arg(long, value_name = "N")]
-    pub seed: Option<u64>,
-    /// Plant a bug in the nodes; can be repeated
-    #[arg(long, value_name = "NAME")]
-    pub bug: Vec<String>,
-    /// Set an option of the system, workload or cluster; can be repeated
-    #[arg(long = "option", value_name = "NAME=VALUE")]
-    pub options: Vec<String>,
-    /// Judge the system by its strongest promise, whatever the faults
-    #[arg(long)]
-    pub strict_claim: bool,
-    /// Let faults overlap in time
-    #[arg(long)]
-    pub overlap: bool,
-    /// Draw settings without a flag from the seed: nodes, clients, rate, timeouts, thresholds,
-    /// faults
-    #[arg(long)]
-    pub swarm: bool,
-    /// Read the fault schedule from a file instead of drawing it from the seed
-    #[arg(long, value_name = "FILE")]
-    pub schedule: Option<PathBuf>,
-    /// Repeat a run: its name, folder or plan.json; flags override
-    #[arg(long, value_name = "RUN|FILE")]
-    pub plan: Option<String>,
-    /// End the load at the first violation; heal, final reads and report follow as usual
-    #[arg(long)]
-    pub stop_on_violation: bool,
-    /// Print the plan and the first operations without running them
-    #[arg(long)]
-    pub dry_run: bool,
-    /// Simulate the run twice more in separate processes, and compare all events
-    #[arg(long)]
-    pub verify: bool,
-    /// Results that give a nonzero exit code: invalid, unknown, harness [default: all]
-    #[arg(
-        long,
-        value_name = "LIST",
-        value_delimiter = ',',
-        value_enum,
-        hide_possible_values = true
-    )]
-    pub fail_on: Vec<FailOn>,
-    /// Exit with 5 unless the run meets this limit, as 'p99 < 200ms'; can be repeated. Figures:
-    /// recovery, p50, p99, ok, throughput
-    #[arg(long, value_name = "LIMIT")]
-    pub threshold: Vec<String>,
-    /// Open the report in the browser
-    #[arg(long)]
-    pub open: bool,
-    /// Flags of batches.
-    #[command(flatten)]
-    pub batch: BatchArgs,
-    /// Flags for the project file.
-    #[command(flatten)]
-    pub project: ProjectArgs,
-    /// Values above that are from the project file.
-    #[arg(skip)]
-    pub origins: Arc<Origins>,
-}
-
 /// Flags of `shrink`.
 #[derive(Debug, Args)]
 #[command(
@@ -267,7 +162,7 @@ pub(crate) struct ShrinkArgs {
     /// Failing simulation: its folder, its name, or `latest`.
     #[arg(default_value = "latest")]
     pub run: String,
-    /// Longest time that shrinking may take.
+    /// Time after which no further candidate is tried.
     #[arg(long, value_name = "TIME", default_value = "60s")]
     pub time_limit: String,
     /// Open the report of the small run in the browser.
@@ -291,40 +186,6 @@ pub(crate) struct TraceArgs {
     pub stop_on_violation: bool,
 }
 
-/// Flags of `run` for batches. All others need `--runs`, which the project file may give.
-#[derive(Clone, Debug, Default, Args)]
-pub(crate) struct BatchArgs {
-    /// Number of runs: seeds N, N+1, …; with --plan and without --seed, repeat the same plan
-    #[arg(long, value_name = "N", allow_negative_numbers = true)]
-    pub runs: Option<i64>,
-    /// Simulations to run in parallel [default: number of cores]
-    #[arg(long, value_name = "N", allow_negative_numbers = true)]
-    pub jobs: Option<i64>,
-    /// Continue after a failed run
-    #[arg(long)]
-    pub keep_going: bool,
-    /// Also keep the folders of runs that passed
-    #[arg(long)]
-    pub keep_all: bool,
-    /// Number of folders of failed runs to keep, the most severe first [default: 20]
-    #[arg(long, value_name = "N", conflicts_with = "keep_all", allow_negative_numbers = true)]
-    pub keep_failures: Option<i64>,
-    /// Shrink one simulation for each kind of violation, and show it on the page
-    #[arg(long)]
-    pub shrink: bool,
-}
-
-/// Results that `--fail-on` can name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum FailOn {
-    /// The run found a violation.
-    Invalid,
-    /// The run was inconclusive.
-    Unknown,
-    /// The harness failed.
-    Harness,
-}
-
 /// Flags of `demo`.
 #[derive(Debug, Args)]
 pub(crate) struct DemoArgs {
@@ -337,69 +198,6 @@ pub(crate) struct DemoArgs {
     /// Open the report in the browser.
     #[arg(long)]
     pub open: bool,
-}
-
-/// Flags of `check`.
-#[derive(Debug, Args)]
-#[command(
-    before_help = "\x1b[1mExamples:\x1b[0m
-  tribunal check latest                         check the last run again
-  tribunal check history.edn --model cas-register
-  tribunal check 'logs/**/*.log' --model register
-  tribunal check pool.edn --model semaphore --option permits=3
-  tribunal check --keyed independent.edn.gz     values are pairs of key and value
-  ssh host cat history.jsonl | tribunal check -",
-    after_help = "\x1b[1mModels\x1b[0m define correct behaviour; `tribunal list models` lists them. A run is checked
-against the model of its workload. For a file, the model follows from the functions and values if
-only one is likely (acquire and release: a mutex), and a note names it. If several are possible,
-the error lists them.
-
-\x1b[1mRuns\x1b[0m keep their findings: the result of a check is never better than that of its run.
-To check a history without its run, pass it on standard input:
-  tribunal check - < store/latest/history.jsonl
-
-\x1b[1mFiles\x1b[0m are JSON lines, JSON, EDN or logs as written by Tribunal, Jepsen, Knossos,
-elle-cli and Porcupine, optionally compressed with gzip or zstd. Each file is checked alone. With
-several files, the exit code is that of the worst result, and --format json prints a list."
-)]
-pub(crate) struct CheckArgs {
-    /// History files, file patterns, `-` for standard input, run folders or names, or `latest`.
-    #[arg(value_name = "FILE|RUN", required = true)]
-    pub targets: Vec<String>,
-    /// Model to check against [default: inferred from the operations]
-    #[arg(long, value_name = "NAME")]
-    pub model: Option<String>,
-    /// Isolation level of transactions, as snapshot-isolation [default: strict-serializable]
-    #[arg(long, value_name = "LEVEL", alias = "consistency-models")]
-    pub consistency_model: Option<String>,
-    /// Further promises about the order of writes to registers in transactions: wfr-keys,
-    /// sequential-keys, linearizable-keys
-    #[arg(long, value_name = "LIST")]
-    pub infer: Option<String>,
-    /// Initial value of every object, written as in the file: 0, "text", [1 2], nil
-    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
-    pub initial: Option<String>,
-    /// Set an option of the model, as permits=3; `tribunal list models` lists them
-    #[arg(long = "option", value_name = "NAME=VALUE")]
-    pub options: Vec<String>,
-    /// Split the values in files, `[k v]`, into key and value.
-    #[arg(long)]
-    pub keyed: bool,
-    /// Skip invalid entries of a file with a warning; the result is then never a pass.
-    #[arg(long)]
-    pub lenient: bool,
-    /// Longest time the check of one history may take.
-    #[arg(long, value_name = "TIME", default_value = "60s")]
-    pub time_limit: String,
-    /// Largest number of states to explore for each key.
-    #[arg(long, value_name = "N", default_value_t = 5_000_000)]
-    pub states: u64,
-    /// Largest memory of a check in MiB, besides the history itself.
-    #[arg(long, value_name = "MIB", default_value_t = 1_024)]
-    pub memory: u64,
-    /// Write a report; for a single history only.
-    #[arg(long, value_name = "FILE")]
-    pub report: Option<PathBuf>,
 }
 
 /// Flags of `report`.

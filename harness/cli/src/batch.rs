@@ -24,11 +24,11 @@ use tribunal_history::{CoverageMark, Nanos, RunLine};
 
 use tribunal_reports::{Batch, BatchRun, run_words};
 
-use crate::args::{Cli, RunArgs};
+use crate::args::Cli;
 use crate::exit::{Exit, Failure};
 use crate::interrupts::InterruptCounter;
 use crate::plan::Settled;
-use crate::run::{FinishedRun, counted_exit, dry_run};
+use crate::run::{FinishedRun, RunArgs, counted_exit, dry_run};
 use crate::{environment, output, record, run};
 
 use kept_folders::KeptFolders;
@@ -45,7 +45,13 @@ pub(crate) fn command(cli: &Cli, args: &RunArgs) -> Result<Exit, Failure> {
     let planned = PlannedBatch::new(cli, args)?;
     if args.dry_run {
         output::progress("plan of the first run; the other runs differ in their seeds");
-        dry_run(cli, planned.first)?;
+        let mut first = planned.first;
+        // The batch passes the seed that it drew to each run as a flag.
+        if args.seed.is_none() && args.plan.is_none() {
+            let seed = first.settings.iter_mut().filter(|setting| setting.name == "seed");
+            seed.for_each(|setting| setting.origin = "default".into());
+        }
+        dry_run(cli, first)?;
         return Ok(Exit::Valid);
     }
     let jobs = planned.jobs()?;

@@ -31,8 +31,8 @@ mod tests {
     use tribunal_workloads::WORKLOADS;
 
     use super::*;
-    use crate::args::RunArgs;
     use crate::plan::settle;
+    use crate::run::RunArgs;
 
     #[test]
     fn reports_can_state_the_rule_of_every_checker() {

@@ -1,5 +1,6 @@
 //! `tribunal check`: checks recorded histories, of Tribunal's runs or of other tools.
 
+mod args;
 mod destination;
 mod doubts;
 mod infer;
@@ -18,10 +19,11 @@ use tribunal_checkers::{CHECKERS, IsolationLevel, Named, find_checker};
 use tribunal_history::reading::ReadOptions;
 use tribunal_reports::render_html;
 
-use crate::args::{CheckArgs, Cli, Format, parse_time};
+use crate::args::{Cli, Format, parse_time};
 use crate::exit::{Exit, Failure};
 use crate::{output, suggest};
 
+pub(crate) use args::CheckArgs;
 pub(crate) use settings::flags;
 pub(crate) use subject::find_run;
 

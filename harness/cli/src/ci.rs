@@ -9,9 +9,9 @@ use std::path::Path;
 use tribunal_history::RunLine;
 use tribunal_reports::{Batch, BatchRun, annotations, cut_markdown, summary_markdown};
 
-use crate::args::{Cli, FailOn};
+use crate::args::Cli;
 use crate::exit::Exit;
-use crate::run::{FinishedRun, after_fail_on};
+use crate::run::{FailOn, FinishedRun, after_fail_on};
 use crate::{output, run};
 
 /// Largest number of bytes of a step's summary. GitHub rejects a summary of more than 1,024 KiB.

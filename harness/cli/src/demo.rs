@@ -1,7 +1,8 @@
 //! `tribunal demo`: finds and explains a planted bug.
 
-use crate::args::{Cli, DemoArgs, RunArgs};
+use crate::args::{Cli, DemoArgs};
 use crate::exit::{Exit, Failure};
+use crate::run::RunArgs;
 use crate::{output, run};
 
 /// Bug that the demo plants.

@@ -10,9 +10,10 @@ use nix::sys::resource::{Resource, getrlimit};
 use serde::Serialize;
 use tribunal_nemesis::{NEMESES, SupportedOn};
 
-use crate::args::{Cli, Format, RunArgs};
+use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
 use crate::plan::settle;
+use crate::run::RunArgs;
 use crate::{environment, output};
 
 /// Limit of open files that suffices except for large clusters or many clients.

@@ -241,7 +241,7 @@ pub(crate) fn room(folder: &Path) -> Option<u64> {
 mod tests {
     use super::*;
 
-    use crate::args::RunArgs;
+    use crate::run::RunArgs;
 
     #[test]
     fn suggested_flags_fit_the_limit_of_open_files() {

@@ -6,11 +6,10 @@ use std::sync::atomic::AtomicU32;
 use tribunal_explore::Bounds;
 use tribunal_history::{Bundle, Nanos, Plan, Promise};
 
-use crate::args::RunArgs;
 use crate::exit::{Exit, Failure};
 use crate::mutator::{mutate, mutate_text};
 use crate::plan::{Settled, settle_with, spec};
-use crate::run::sim_summary;
+use crate::run::{RunArgs, sim_summary};
 use crate::stored::plan_of;
 use crate::threshold::Threshold;
 

@@ -15,9 +15,9 @@ pub(crate) use origins::Origins;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::args::RunArgs;
 use crate::exit::{Failure, usage};
 use crate::output;
+use crate::run::RunArgs;
 use crate::threshold::Threshold;
 
 use file::{DEFAULT_PROFILE, ProjectFile};
@@ -109,7 +109,7 @@ mod tests {
     use std::path::{Path, PathBuf};
 
     use super::*;
-    use crate::args::FailOn;
+    use crate::run::FailOn;
 
     const FILE: &str = r#"
 [profile.default]

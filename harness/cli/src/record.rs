@@ -6,9 +6,8 @@ use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoreError};
 use tribunal_history::{RunLine, Setting, Trial};
 use tribunal_reports::{Ending, clean, run_line};
 
-use crate::args::RunArgs;
 use crate::exit::Exit;
-use crate::run::FinishedRun;
+use crate::run::{FinishedRun, RunArgs};
 use crate::{output, project};
 
 /// Log line of a run.

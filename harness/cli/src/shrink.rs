@@ -18,14 +18,14 @@ use std::time::Duration;
 
 use tribunal_history::{Nanos, Plan, Schedule, Setting, Span, Verdict};
 
-use crate::args::{Cli, RunArgs, ShrinkArgs, parse_time};
+use crate::args::{Cli, ShrinkArgs, parse_time};
 use crate::bundle::BUNDLE_FILE;
 use crate::check::find_run;
 use crate::exit::{Exit, Failure};
 use crate::plan::recorded::record_plan;
 use crate::plan::{Settled, settle_with, with_absolute_paths};
 use crate::run::next::{store_flag, system_flag};
-use crate::run::{FailureKind, attempt, expected_failure_kinds, failure_kinds, finish};
+use crate::run::{FailureKind, RunArgs, attempt, expected_failure_kinds, failure_kinds, finish};
 use crate::stored::StoredRun;
 use crate::{clusters, output, record};
 use oracle::{Oracle, StopReason};

@@ -98,8 +98,8 @@ fn made_by(bundle: &Bundle) -> String {
 mod tests {
     use super::*;
 
-    use crate::args::RunArgs;
     use crate::plan::settle;
+    use crate::run::RunArgs;
     use tribunal_history::{Program, StoredFile};
 
     fn stored(store: &std::path::Path) -> StoredRun {

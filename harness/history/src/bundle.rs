@@ -181,12 +181,12 @@ impl Digest {
     /// Computes the digest of some bytes. O(bytes).
     pub fn of(bytes: &[u8]) -> Digest {
         let mut digest = Digest(bytes.len() as u64);
-        for chunk in bytes.chunks(8) {
-            let mut word = [0; 8];
-            word[..chunk.len()].copy_from_slice(chunk);
-            digest = digest.with(u64::from_le_bytes(word));
+        let (words, rest) = bytes.as_chunks();
+        for word in words {
+            digest = digest.with(u64::from_le_bytes(*word));
         }
-        digest
+        let last = rest.iter().rev().fold(0, |word, byte| word << 8 | u64::from(*byte));
+        if rest.is_empty() { digest } else { digest.with(last) }
     }
 
     /// Extends the digest by a 64-bit word: multiplies and folds, as wyhash does.

@@ -289,7 +289,9 @@ impl Values {
 enum Vacancy {
     /// The entry of `first_lists` at this position.
     FirstListOf(usize),
-    Slot { hash: u32 },
+    Slot {
+        hash: u32,
+    },
 }
 
 impl fmt::Debug for Values {

@@ -1,10 +1,10 @@
 //! Flags that only a batch accepts. In a project file they are ignored where they have no effect,
 //! so that one profile serves single runs and batches on every cluster.
 
-use crate::args::RunArgs;
 use crate::clusters::SIM;
 use crate::exit::{Failure, usage};
 use crate::plan::Settled;
+use crate::run::RunArgs;
 
 /// Refuses the flags of batches for a single run.
 ///

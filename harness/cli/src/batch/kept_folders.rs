@@ -6,9 +6,9 @@ use std::path::Path;
 use tribunal_engine::remove_run;
 use tribunal_history::RunLine;
 
-use crate::args::BatchArgs;
 use crate::exit::{Exit, Failure};
 use crate::output;
+use crate::run::BatchArgs;
 
 /// Default of `--keep-failures`.
 const KEEP_FAILURES_DEFAULT: i64 = 20;

@@ -13,9 +13,10 @@ use super::series::Series;
 use super::simulated::{jobs, runs_in_parallel};
 use super::tallies::Tallies;
 use super::{RunningBatch, flags, folder};
-use crate::args::{Cli, RunArgs};
+use crate::args::Cli;
 use crate::exit::{Exit, Failure};
 use crate::plan::Settled;
+use crate::run::RunArgs;
 use crate::{environment, output, run};
 
 /// Batch that has not begun. Its settings are valid.

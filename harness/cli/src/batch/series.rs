@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use crate::args::RunArgs;
 use crate::environment;
 use crate::exit::{Exit, Failure};
 use crate::plan::{Settled, settle, with_absolute_paths};
+use crate::run::RunArgs;
 
 /// Largest number of simulations in a batch.
 const RUNS_MAX: i64 = 1_000_000;

@@ -14,12 +14,13 @@ use tribunal_reports::Passed;
 use super::series::Series;
 use super::tallies::Tallies;
 use super::{RunningBatch, Unsaved};
-use crate::args::{BatchArgs, FailOn};
 use crate::exit::{Exit, Failure};
 use crate::interrupts::InterruptCounter;
 use crate::progress::{BatchPosition, SimBar};
 use crate::record;
-use crate::run::{SimSummary, after_fail_on, attempt, counted_exit, sim_summary};
+use crate::run::{
+    BatchArgs, FailOn, SimSummary, after_fail_on, attempt, counted_exit, sim_summary,
+};
 
 /// Largest value of `--jobs`.
 const JOBS_MAX: i64 = 1_024;
@@ -276,7 +277,7 @@ impl RunningBatch<'_> {
 
 /// Whether the runs of a batch are performed in parallel: they are simulations, and neither
 /// `--keep-all` nor `--verify` is given.
-pub(super) fn runs_in_parallel(args: &crate::args::RunArgs, first: &crate::plan::Settled) -> bool {
+pub(super) fn runs_in_parallel(args: &crate::run::RunArgs, first: &crate::plan::Settled) -> bool {
     let is_sim = first.plan.cluster == crate::clusters::SIM && !first.system.is_in_process();
     is_sim && !args.batch.keep_all && !args.verify
 }

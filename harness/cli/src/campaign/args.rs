@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::Args;
 
-use crate::args::FailOn;
 use crate::project::ProjectArgs;
+use crate::run::FailOn;
 
 /// Flags of `campaign`.
 #[derive(Debug, Args)]

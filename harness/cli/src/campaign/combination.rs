@@ -10,9 +10,10 @@ use tribunal_nemesis::SupportedOn;
 use tribunal_systems::{SYSTEMS, System};
 
 use super::file::{CampaignFile, DIMENSIONS, Entry, THRESHOLDS, rank};
-use crate::args::{Cli, Command, RunArgs};
+use crate::args::{Cli, Command};
 use crate::exit::{Exit, Failure};
 use crate::plan::{Settled, spec};
+use crate::run::RunArgs;
 use crate::threshold::{Threshold, overlaid};
 use crate::{batch, clusters, list, output, project};
 

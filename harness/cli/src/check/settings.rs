@@ -7,7 +7,7 @@ use tribunal_checkers::{IsolationLevel, Named, Settings};
 use tribunal_history::Value;
 use tribunal_history::reading::{Format, ReadOptions, read};
 
-use crate::args::CheckArgs;
+use crate::check::CheckArgs;
 use crate::exit::{Exit, Failure};
 use crate::suggest;
 

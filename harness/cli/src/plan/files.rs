@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use tribunal_engine::RunFolder;
 use tribunal_history::{Plan, Schedule};
 
-use crate::args::RunArgs;
 use crate::exit::{Failure, usage};
 use crate::input;
+use crate::run::RunArgs;
 use crate::stored::plan_of;
 
 /// Largest number of bytes of a plan or schedule file. This suffices for several hundred thousand

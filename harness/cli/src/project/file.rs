@@ -11,9 +11,10 @@ use tribunal_systems::is_folder;
 
 use super::keys::{self, Key, Kind};
 use super::location::{beside, command_beside};
-use crate::args::{FailOn, parse_time};
+use crate::args::parse_time;
 use crate::exit::{Failure, usage};
 use crate::plan::spec;
+use crate::run::FailOn;
 use crate::threshold::Threshold;
 use crate::{clusters, input, suggest};
 

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::ValueEnum;
 
-use crate::args::{FailOn, RunArgs};
 use crate::exit::Failure;
+use crate::run::{FailOn, RunArgs};
 use crate::suggest;
 
 /// Kind of value that a key accepts.

@@ -10,13 +10,13 @@ use super::Outcome;
 use super::args::{ReplayArgs, TargetsOf};
 use super::live_plan::plan_for_cluster;
 use super::tally::{Ending, Tally};
-use crate::args::{BatchArgs, Cli, Format, RunArgs};
+use crate::args::{Cli, Format};
 use crate::batch::kept_folders::{KeptFolders, discard};
 use crate::exit::{Exit, Failure};
 use crate::interrupts::InterruptCounter;
 use crate::plan::Settled;
 use crate::progress::BatchPosition;
-use crate::run::{FailureKind, FinishedRun, attempt, failure_kinds};
+use crate::run::{BatchArgs, FailureKind, FinishedRun, RunArgs, attempt, failure_kinds};
 use crate::stored::StoredRun;
 use crate::{environment, output, record};
 

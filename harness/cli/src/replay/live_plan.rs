@@ -7,11 +7,11 @@ use tribunal_history::{
 use tribunal_nemesis::LeaderTracker;
 
 use super::args::{ReplayArgs, TargetsOf};
-use crate::args::RunArgs;
 use crate::clusters::CLUSTERS;
 use crate::exit::{Exit, Failure};
 use crate::output;
 use crate::plan::{Settled, settle_with};
+use crate::run::RunArgs;
 use crate::stored::StoredRun;
 
 /// Returns the plan that repeats the run on this cluster, and descriptions of the options and

@@ -11,12 +11,12 @@ use tribunal_sim::TRACE_STEP;
 
 use super::Outcome;
 use super::compare::difference;
-use crate::args::{Cli, Format, RunArgs};
+use crate::args::{Cli, Format};
 use crate::bundle::{self, BUNDLE_FILE};
 use crate::exit::{Exit, Failure};
 use crate::output;
 use crate::plan::settle_with;
-use crate::run::{Repeated, failure_kinds, repeat_simulation};
+use crate::run::{Repeated, RunArgs, failure_kinds, repeat_simulation};
 use crate::stored::StoredRun;
 
 /// Result of comparing a repeated simulation with the recorded run.

@@ -1,7 +1,7 @@
 //! `--fail-on`: the results that give a nonzero exit code.
 
-use crate::args::FailOn;
 use crate::exit::Exit;
+use crate::run::FailOn;
 
 /// Exit after applying `--fail-on`: a result that this flag does not name becomes [`Exit::Valid`].
 pub(crate) fn after_fail_on(exit: Exit, fail_on: &[FailOn]) -> Exit {

@@ -98,8 +98,8 @@ mod tests {
     use tribunal_history::{Check, Cost, Finding, Script};
 
     use super::*;
-    use crate::args::RunArgs;
     use crate::plan::settle;
+    use crate::run::RunArgs;
 
     fn trial(cluster: &str, verdict: Verdict) -> Trial {
         let store = tempfile::tempdir().unwrap();

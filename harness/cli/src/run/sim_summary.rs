@@ -78,8 +78,7 @@ pub(crate) fn sim_summary(
 
 fn summarize(settled: &Settled, measures_partitions: bool, interrupts: &AtomicU32) -> SimSummary {
     let begun = trial::begun(String::new(), "", settled, "".as_ref());
-    let (run_output, details) =
-        sim::simulate_in_memory(settled, run_options(settled, true), None, interrupts);
+    let (run_output, details) = sim::simulate_for_verdict(settled, interrupts);
     let (mut trial, record) = post_run::judged(begun, settled.workload, run_output, interrupts);
     threshold::measure(&mut trial, &record);
     let is_end = |kind| matches!(kind, EventKind::Ok | EventKind::Fail | EventKind::Info);
@@ -285,8 +284,8 @@ mod tests {
     use tribunal_engine::RunFolder;
 
     use super::*;
-    use crate::args::RunArgs;
     use crate::plan::settle;
+    use crate::run::RunArgs;
 
     fn done(verdict: Verdict, trace: Option<u64>) -> FinishedRun {
         let store = tempfile::tempdir().unwrap();

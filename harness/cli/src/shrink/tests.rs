@@ -5,10 +5,9 @@ use std::sync::atomic::AtomicU32;
 use tribunal_history::{PhaseSpan, Plan, Record, jsonl};
 use tribunal_nodes::in_core;
 
-use crate::args::RunArgs;
 use crate::plan::recorded::record_plan;
 use crate::plan::{Settled, settle};
-use crate::run::run_options;
+use crate::run::{RunArgs, run_options};
 use crate::sim;
 
 /// Events of a run that are visible to clients, nodes and the nemesis.

@@ -7,13 +7,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
-use tribunal_engine::{Run, RunFolder};
+use tribunal_engine::{OnlineMonitors, Run, RunFolder};
 use tribunal_sim::{TRACE_STEP, Trace};
 
 use super::{SimDetails, sim_options, simulate_with_monitors};
-use crate::args::{Cli, RunArgs, TraceArgs};
+use crate::args::{Cli, TraceArgs};
 use crate::exit::{Exit, Failure};
 use crate::plan::settle;
+use crate::run::RunArgs;
 use crate::{output, run};
 
 /// Output of `tribunal trace`: digests of a simulation, and the requested events as text.
@@ -52,7 +53,8 @@ pub(crate) fn trace_command(cli: &Cli, args: &TraceArgs) -> Result<Exit, Failure
     let mut options = sim_options(&settled);
     options.window = (args.to > 0).then_some((args.from, args.to));
     let mut interpreter = Run::new(run::run_options(&settled, true));
-    let (done, _) = simulate_with_monitors(&settled, options, &mut interpreter, &AtomicU32::new(0));
+    let monitors = OnlineMonitors::new(settled.monitors(), settled.stop_on_violation);
+    let (done, _) = simulate_with_monitors(monitors, options, &mut interpreter, &AtomicU32::new(0));
     output::json(&Digests::new(&done.trace, done.events, done.lines));
     Ok(Exit::Valid)
 }

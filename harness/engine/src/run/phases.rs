@@ -155,7 +155,7 @@ impl Run {
 
     /// Ends operations whose deadline has passed and retires their processes.
     fn expire(&mut self, now: Nanos, out: &mut Vec<Command>) {
-        for (id, operation) in self.threads.overdue(now) {
+        while let Some((id, operation)) = self.threads.take_overdue(now) {
             self.conclude(now, id, &operation, Outcome::Info(ErrorClass::Timeout), out);
         }
     }

@@ -1,6 +1,6 @@
 //! Client threads: free threads, due operations and deadlines.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, VecDeque};
 
 use tribunal_cluster::{Command, Entry};
 use tribunal_history::{
@@ -18,7 +18,8 @@ const CATCH_UP_MAX: Nanos = Nanos::from_millis(5);
 /// Client threads of a run and their operations.
 pub(super) struct Threads {
     pub(super) all: Vec<Thread>,
-    pub(super) outstanding: BTreeMap<OpId, Outstanding>,
+    /// Operations in progress, in order of their ids.
+    outstanding: VecDeque<(OpId, Outstanding)>,
     /// Number of threads that work during the load. The others only probe nodes without a working
     /// thread.
     pub(super) working: u32,
@@ -69,7 +70,7 @@ impl Threads {
         };
         Threads {
             all,
-            outstanding: BTreeMap::new(),
+            outstanding: VecDeque::new(),
             working,
             next_operation: 0,
             interval,
@@ -147,7 +148,7 @@ impl Threads {
 
     /// Earliest deadline of an operation in progress. Deadlines are in the order of invocation.
     pub(super) fn next_deadline(&self) -> Option<Nanos> {
-        self.outstanding.values().next().map(|operation| operation.by)
+        self.outstanding.front().map(|(_, operation)| operation.by)
     }
 
     /// Free thread on this node.
@@ -200,16 +201,19 @@ impl Threads {
         out.push(Command::Record(entry));
         out.push(Command::Invoke { id, process, node, operation: operation.clone(), by });
         let begun = Outstanding { thread: index, operation, by, invoked: now };
-        self.outstanding.insert(id, begun);
+        self.outstanding.push_back((id, begun));
     }
 
-    /// Removes and returns the operations whose deadline has passed.
-    pub(super) fn overdue(&mut self, now: Nanos) -> Vec<(OpId, Outstanding)> {
-        let mut late = Vec::new();
-        while let Some(oldest) = self.outstanding.first_entry().filter(|it| it.get().by <= now) {
-            late.push(oldest.remove_entry());
-        }
-        late
+    /// Removes and returns an operation in progress.
+    pub(super) fn take(&mut self, id: OpId) -> Option<Outstanding> {
+        let position = self.outstanding.binary_search_by_key(&id, |(id, _)| *id).ok()?;
+        self.outstanding.remove(position).map(|(_, operation)| operation)
+    }
+
+    /// Removes and returns the oldest operation, if its deadline has passed.
+    pub(super) fn take_overdue(&mut self, now: Nanos) -> Option<(OpId, Outstanding)> {
+        self.next_deadline().filter(|by| *by <= now)?;
+        self.outstanding.pop_front()
     }
 
     /// Frees a thread after its operation.

@@ -1,0 +1,68 @@
+//! Flags of `tribunal check`.
+
+use std::path::PathBuf;
+
+use clap::Args;
+
+/// Flags of `check`.
+#[derive(Debug, Args)]
+#[command(
+    before_help = "\x1b[1mExamples:\x1b[0m
+  tribunal check latest                         check the last run again
+  tribunal check history.edn --model cas-register
+  tribunal check 'logs/**/*.log' --model register
+  tribunal check pool.edn --model semaphore --option permits=3
+  tribunal check --keyed independent.edn.gz     values are pairs of key and value
+  ssh host cat history.jsonl | tribunal check -",
+    after_help = "\x1b[1mModels\x1b[0m define correct behaviour; `tribunal list models` lists them. A run is checked
+against the model of its workload. For a file, the model follows from the functions and values if
+only one is likely (acquire and release: a mutex), and a note names it. If several are possible,
+the error lists them.
+
+\x1b[1mRuns\x1b[0m keep their findings: the result of a check is never better than that of its run.
+To check a history without its run, pass it on standard input:
+  tribunal check - < store/latest/history.jsonl
+
+\x1b[1mFiles\x1b[0m are JSON lines, JSON, EDN or logs as written by Tribunal, Jepsen, Knossos,
+elle-cli and Porcupine, optionally compressed with gzip or zstd. Each file is checked alone. With
+several files, the exit code is that of the worst result, and --format json prints a list."
+)]
+pub(crate) struct CheckArgs {
+    /// History files, file patterns, `-` for standard input, run folders or names, or `latest`.
+    #[arg(value_name = "FILE|RUN", required = true)]
+    pub targets: Vec<String>,
+    /// Model to check against [default: inferred from the operations]
+    #[arg(long, value_name = "NAME")]
+    pub model: Option<String>,
+    /// Isolation level of transactions, as snapshot-isolation [default: strict-serializable]
+    #[arg(long, value_name = "LEVEL", alias = "consistency-models")]
+    pub consistency_model: Option<String>,
+    /// Further promises about the order of writes to registers in transactions: wfr-keys,
+    /// sequential-keys, linearizable-keys
+    #[arg(long, value_name = "LIST")]
+    pub infer: Option<String>,
+    /// Initial value of every object, written as in the file: 0, "text", [1 2], nil
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
+    pub initial: Option<String>,
+    /// Set an option of the model, as permits=3; `tribunal list models` lists them
+    #[arg(long = "option", value_name = "NAME=VALUE")]
+    pub options: Vec<String>,
+    /// Split the values in files, `[k v]`, into key and value.
+    #[arg(long)]
+    pub keyed: bool,
+    /// Skip invalid entries of a file with a warning; the result is then never a pass.
+    #[arg(long)]
+    pub lenient: bool,
+    /// Longest time the check of one history may take.
+    #[arg(long, value_name = "TIME", default_value = "60s")]
+    pub time_limit: String,
+    /// Largest number of states to explore for each key.
+    #[arg(long, value_name = "N", default_value_t = 5_000_000)]
+    pub states: u64,
+    /// Largest memory of a check in MiB, besides the history itself.
+    #[arg(long, value_name = "MIB", default_value_t = 1_024)]
+    pub memory: u64,
+    /// Write a report; for a single history only.
+    #[arg(long, value_name = "FILE")]
+    pub report: Option<PathBuf>,
+}
