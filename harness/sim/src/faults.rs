@@ -45,7 +45,7 @@ impl<C: Core> World<'_, C> {
         let mut installed = Installation { texts: refused, effective: None, readings: Vec::new() };
         if let FaultKind::Link(_) = fault.kind {
             self.traffic_before.insert(fault.id, self.traffic(&fault.links));
-            installed.texts.push(links_text(&fault.links));
+            installed.texts.push(tribunal_cluster::named_links(&fault.links));
         }
         let mut node_affected = false;
         for transition in &transitions {
@@ -189,11 +189,6 @@ impl<C: Core> World<'_, C> {
         }
         total
     }
-}
-
-/// Text such as `2 links: n1→n2, n2→n1`; lists only the first of many links.
-fn links_text(links: &[Link]) -> String {
-    tribunal_cluster::named_links(links)
 }
 
 fn affected_packets(kind: LinkFault, traffic: Traffic) -> u64 {

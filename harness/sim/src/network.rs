@@ -360,21 +360,17 @@ impl<C: Core> World<'_, C> {
             self.change_bandwidth(link);
         }
         let sim_link = &mut self.links[link];
+        let ends_with_reset = from.hold == Some(LinkHeal::Reset) && to.hold != from.hold;
+        if to.reset || ends_with_reset {
+            // The reset breaks the connections of the held packets.
+            let held = std::mem::take(&mut sim_link.held);
+            self.note_dropped(link);
+            return held.iter().for_each(|packet| self.reset(link, packet));
+        }
         if from.hold.is_none() || to.is_cut() {
-            if to.reset {
-                // The reset breaks the connections of the held packets.
-                let held = std::mem::take(&mut sim_link.held);
-                self.note_dropped(link);
-                held.iter().for_each(|packet| self.reset(link, packet));
-            }
             return;
         }
         let held = std::mem::take(&mut sim_link.held);
-        if from.hold == Some(LinkHeal::Reset) {
-            self.note_dropped(link);
-            held.iter().for_each(|packet| self.reset(link, packet));
-            return;
-        }
         // Schedule all held packets now, so that they precede later ones.
         let (epoch, now) = (sim_link.epoch, self.now);
         for packet in held {

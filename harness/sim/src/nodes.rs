@@ -84,6 +84,9 @@ impl<C: Core> World<'_, C> {
         self.delay_reconnects(slot);
         self.report_state(slot, NodeState::Running, Cause::Asked, "ready".into());
         self.event(slot, Event::Started);
+        if self.nodes[slot].is_paused() {
+            self.report_state(slot, NodeState::Paused, Cause::Asked, "paused".into());
+        }
         self.tell_membership(slot);
         self.healed_node(self.nodes[slot].node, "is ready again");
         self.replay_to(slot);
@@ -425,11 +428,15 @@ impl<C: Core> World<'_, C> {
                 };
                 let word = if loses_power { "lost power" } else { "killed" };
                 self.report_state(slot, NodeState::Down, Cause::Asked, word.into());
+                self.healed_node(node, "is down again");
                 (format!("{node} {word}{lost}"), true)
             }
             NodeOutage::Paused if is_running => {
                 self.report_state(slot, NodeState::Paused, Cause::Asked, "paused".into());
                 (format!("{node} paused"), true)
+            }
+            NodeOutage::Paused if sim_node.is_starting => {
+                (format!("{node} is paused as soon as it has started"), true)
             }
             NodeOutage::Free if is_running => {
                 if from == NodeOutage::Paused {

@@ -278,7 +278,7 @@ impl NodeSupervisor {
                 NodeOutcome::unchanged(format!("{node} stays down until its pause is healed"))
             }
             NodeOutage::Killed | NodeOutage::PowerCut if lives => self.kill(to, by).await,
-            NodeOutage::Killed if from.is_down() => {
+            NodeOutage::Killed | NodeOutage::PowerCut if from.is_down() => {
                 NodeOutcome::unchanged(format!("{node} stays down"))
             }
             NodeOutage::Killed if self.incarnation == 0 => {
@@ -380,9 +380,7 @@ impl NodeSupervisor {
             }
             (NodeOutage::PowerCut, _) => ", its unsynced bytes are not known".into(),
             (_, Some(Reply::Disk { .. })) => ", its disk written through before".into(),
-            (_, _) => {
-                ", recorded as power: its disk did not answer, so unsynced bytes are lost".into()
-            }
+            (_, _) => ", its disk did not answer, so unsynced bytes are lost".into(),
         }
     }
 

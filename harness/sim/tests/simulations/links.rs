@@ -192,3 +192,20 @@ fn uneven_links_have_different_delays() {
     assert_eq!(run(&trial).simulated.trace, run(&trial).simulated.trace);
     assert_clean(&trial, &run(&trial));
 }
+
+#[test]
+fn a_reset_also_happens_under_another_cut() {
+    let cut = |at_heal| PlannedKind::Partition { shape: PartitionShape::One, at_heal };
+    let faults = vec![
+        fault(1, cut(LinkHeal::Reset), node(1), (1_000, 1_000)),
+        fault(2, cut(LinkHeal::Deliver), node(1), (1_500, 1_500)),
+    ];
+    let (simulated, messages) = logged(&scheduled(1, faults));
+    let first = &simulated.record.faults[0];
+    let (from, to) = (first.installed.unwrap(), first.healed.unwrap() - millis(10));
+    let is_held = |it: &&Message| {
+        it.from.is_some() && it.to == Some(NodeId(1)) && (from..to).contains(&it.sent)
+    };
+    let fates: Vec<MessageFate> = messages.iter().filter(is_held).map(|it| it.fate).collect();
+    assert!(!fates.is_empty() && !fates.contains(&MessageFate::Came), "{fates:?}");
+}

@@ -1,8 +1,8 @@
 //! Nodes that crash at chosen operations, restart in turn, or restart with another node's disk.
 
 use tribunal_history::{
-    At, DiskFault, FaultFamily, FaultId, FaultKind, FileSystem, Nanos, PlannedFault, PlannedKind,
-    Promise, Schedule, Seed, Targets, Verdict,
+    At, DiskFault, FaultFamily, FaultId, FaultKind, FileSystem, Nanos, NodeId, PlannedFault,
+    PlannedKind, Promise, Schedule, Seed, Targets, Verdict,
 };
 use tribunal_nemesis::{GenerateOptions, generate};
 
@@ -143,4 +143,32 @@ fn planned_crashes_survive_a_disk_swap() {
         let recovered = recovered.expect("it is asked");
         assert_eq!(recovered.passed, Some(true), "seed {seed}: {}", recovered.figure);
     }
+}
+
+/// Run in which this fault hits n1 while it starts again after a kill.
+fn hit_while_starting(kind: PlannedKind) -> Outcome {
+    let planned = |id, kind: PlannedKind, at| PlannedFault {
+        id: FaultId(id),
+        family: tribunal_nemesis::family_of(&kind),
+        kind,
+        targets: Targets::Nodes(vec![NodeId(1)]),
+        at: At::Time(Nanos::from_millis(at)),
+        lasts: Some(Nanos::from_secs(1)),
+    };
+    let faults = vec![planned(1, PlannedKind::Kill, 1_000), planned(2, kind, 2_002)];
+    run(&Trial { schedule: Some(Schedule::new(faults)), ..Trial::new(1) })
+}
+
+#[test]
+fn a_second_kill_ends_the_heal_of_the_first() {
+    let faults = hit_while_starting(PlannedKind::Kill).simulated.record.faults;
+    assert_eq!(faults[0].healed, faults[1].installed);
+}
+
+#[test]
+fn a_pause_of_a_starting_node_is_recorded() {
+    let record = hit_while_starting(PlannedKind::Pause).simulated.record;
+    assert!(record.faults[1].installed < record.faults[0].healed, "n1 was starting");
+    assert!(record.faults[1].is_effective());
+    assert!(format!("{:?}", record.node_events).contains("Paused"));
 }

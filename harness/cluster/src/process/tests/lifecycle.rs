@@ -150,7 +150,7 @@ async fn a_power_cut_needs_lossy_disks() {
     let mut rig = Rig::new(1, READY_SCRIPT, true).await;
     rig.start(1).await;
     let text = evidence(rig.install(1, FaultKind::Kill, 1).await);
-    assert!(text.contains("recorded as power"), "{text}");
+    assert!(text.contains("so unsynced bytes are lost"), "{text}");
     evidence(rig.heal(1).await);
     let text = evidence(rig.install(2, FaultKind::Power, 1).await);
     assert!(text.contains("unsynced bytes are not known"), "{text}");
