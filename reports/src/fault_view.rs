@@ -125,7 +125,10 @@ fn fate(record: &FaultRecord) -> Fate {
 }
 
 fn planned_words(record: &FaultRecord, from: Option<Nanos>) -> String {
-    let lasting = record.planned.lasts.map_or("at once".into(), |lasts| format!("for {lasts}"));
+    let lasting = record
+        .planned
+        .lasts
+        .map_or("to the end of the load".into(), |lasts| format!("for {lasts}"));
     match (record.planned.at, from) {
         (_, Some(from)) => match record.planned.lasts {
             Some(lasts) => interval(from, Some(from + lasts)),

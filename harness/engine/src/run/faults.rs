@@ -287,6 +287,8 @@ impl FaultTracker {
     pub(super) fn end_of_load(&mut self, now: Nanos, out: &mut Vec<Command>) {
         for entry in &mut self.entries {
             if matches!(entry.stage, Stage::Waiting | Stage::Observing) {
+                // The gate would take a fault that has begun for one that the cluster refused.
+                entry.record.begun = None;
                 entry.skip("the load ended before the fault was due", out);
             }
         }

@@ -326,10 +326,12 @@ fn family_gates(wanted: FaultFamily, entries: &[FaultEntry]) -> Vec<Check> {
     // Require a successful operation only if the faults left a majority.
     let mut survivable = installed.iter().filter(|entry| entry.record.survivable).peekable();
     let answered = survivable.peek().is_none() || survivable.any(|entry| entry.ok > 0);
+    let but =
+        if ok > 0 && !answered { ", but none under a fault that left a majority" } else { "" };
     let operations_gate = Check {
         name: format!("{}{wanted}", Check::OPERATIONS_UNDER),
         passed: Some(invoked > 0 && answered),
-        figure: format!("{invoked} invoked, {ok} ok"),
+        figure: format!("{invoked} invoked, {ok} ok{but}"),
         // More operations do not help if the fault ends before the cluster serves again.
         remedy: if invoked == 0 { RAISE_RATE_OR_TIME_LIMIT } else { RAISE_TIME_LIMIT }.into(),
         shared: true,

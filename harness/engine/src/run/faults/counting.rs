@@ -4,9 +4,6 @@ use tribunal_history::{Nanos, NodeId};
 
 use super::{FaultEntry, FaultTracker};
 
-/// Assumed duration of a fault whose plan gives none.
-const DEFAULT_DURATION: Nanos = Nanos::from_secs(1);
-
 impl FaultEntry {
     /// Returns true if operations at this time count for the fault.
     fn counts_at(&self, now: Nanos) -> bool {
@@ -14,8 +11,9 @@ impl FaultEntry {
         if self.record.planned.is_departure() {
             return now >= installed && !self.has_left();
         }
-        let lasts = self.record.planned.lasts.unwrap_or(DEFAULT_DURATION);
-        now >= installed && now < self.record.healed.unwrap_or(installed + lasts)
+        let planned_end = self.record.planned.lasts.map(|lasts| installed + lasts);
+        let end = self.record.healed.or(planned_end);
+        now >= installed && end.map_or(self.is_in_force(), |end| now < end)
     }
 }
 

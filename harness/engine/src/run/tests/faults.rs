@@ -191,3 +191,17 @@ fn a_fault_begins_as_soon_as_its_mark_is_reached() {
     };
     assert_eq!((begun(mark), begun(CoverageMark::ElectionWon)), (Some(at), None));
 }
+
+#[test]
+fn operations_count_for_a_fault_until_the_load_ends() {
+    let invoked = |lasts| {
+        let mut plan = plan("kill");
+        plan.schedule.faults.truncate(1);
+        plan.schedule.faults[0].lasts = lasts;
+        let gates = dry_run(options(plan), usize::MAX).summary.gates;
+        let gate = gates.into_iter().find(|gate| gate.name == "operations under kill").unwrap();
+        gate.figure.split(' ').next().unwrap().parse::<u64>().unwrap()
+    };
+    let (endless, short) = (invoked(None), invoked(Some(Nanos::from_secs(2))));
+    assert!(endless > 2 * short, "{endless} and {short}");
+}
