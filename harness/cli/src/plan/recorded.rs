@@ -36,7 +36,7 @@ pub(crate) fn record_plan(plan: &Plan, record: &Record, phases: &[PhaseSpan]) ->
 }
 
 /// Installed fault with its actual targets and times. Without an earlier heal, the fault lasts
-/// until the end of the load.
+/// until the end of the load. A departure has no end.
 fn resolved(record: &FaultRecord, load: Nanos, healed: Nanos) -> Option<PlannedFault> {
     let fault = record.resolved.as_ref()?;
     let installed = record.installed?;
@@ -45,7 +45,7 @@ fn resolved(record: &FaultRecord, load: Nanos, healed: Nanos) -> Option<PlannedF
     Some(PlannedFault {
         targets: fault.targets(),
         at: At::Time(installed.since(load)),
-        lasts: Some(lasts),
+        lasts: (!record.planned.is_departure()).then_some(lasts),
         ..record.planned.clone()
     })
 }

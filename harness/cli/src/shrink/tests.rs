@@ -136,3 +136,21 @@ fn thousands_of_recorded_plans_reproduce_their_runs() {
     runs.extend((1..=200).map(|seed| with_commit_bug(seed, "10s")));
     assert_plans_reproduce(runs);
 }
+
+#[test]
+fn a_node_that_left_stays_away_in_the_recorded_plan() {
+    for seed in 1..4 {
+        let args = RunArgs {
+            cluster: Some("sim".into()),
+            nemesis: Some("membership".into()),
+            seed: Some(seed),
+            rate: Some("20".into()),
+            ..RunArgs::default()
+        };
+        let settled = settle(&args, "store".as_ref()).expect("it can be settled");
+        let one = run(&settled);
+        let plan = record_plan(&settled.plan, &one.record, &one.phases).expect("a load");
+        assert!(plan.schedule.faults.iter().any(|fault| fault.is_departure()), "seed {seed}");
+        assert_eq!(difference(&args), None);
+    }
+}
