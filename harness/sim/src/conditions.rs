@@ -188,10 +188,13 @@ impl Conditions {
         }
     }
 
-    /// Whether links stop again and again for longer than `timeout`: on a stream, each lost packet
-    /// holds back all later ones until it is sent again.
+    /// Whether answers are often later than `timeout`: a usual round trip takes that long, or a
+    /// lost packet holds back all later ones of its stream until it is sent again.
     pub fn stalls_longer_than(&self, timeout: Nanos) -> bool {
-        self.transport == Transport::Stream && self.loss_ppm > 0 && FIRST_RETRANSMIT_DELAY > timeout
+        let slowest = if self.is_uneven { Delay::LONG_DISTANCE } else { self.delay.usual() };
+        let is_slow = matches!(slowest, Delay::Constant(delay) if delay.times(2) >= timeout);
+        let is_lossy = self.transport == Transport::Stream && self.loss_ppm > 0;
+        is_slow || is_lossy && FIRST_RETRANSMIT_DELAY > timeout
     }
 
     /// Same conditions with another transport.
