@@ -77,11 +77,18 @@ const INDEX_BEFORE_TERM: BugInfo = BugInfo {
 const STALE_ACK: BugInfo = BugInfo {
     name: "match.trust_stale_ack",
     about: "a leader counts answers to the appends of its earlier terms",
-    nemesis: "partition:halves,packet:replay",
+    nemesis: "partition:one-way,swizzle-clog",
     workload: "register",
-    // The node must lose entries to another leader, and then lead again.
-    options: &["transport=datagram", "heartbeat-ms=10", "election-ms=40"],
-    flags: &["--overlap"],
+    // While an answer is held, the leader must lose its entry to another leader and lead again.
+    options: &[
+        "transport=datagram",
+        "delay=tail",
+        "loss-ppm=200000",
+        "heartbeat-ms=10",
+        "election-ms=20",
+        "batch-entries=1",
+    ],
+    flags: &["--rate 150", "--overlap"],
     seen_in: "a trap of the Raft paper, section 5.1: messages of earlier terms are ignored",
 };
 

@@ -27,7 +27,7 @@ use clap::{Args, ValueEnum};
   [default: terms=1,commands=0,crashes=1,duplicates=0,timeouts=2,heartbeats=0,entries=1,compact=0;
   from figure-8: terms=4,crashes=0,timeouts=1;
   from elected: terms=2,crashes=0,timeouts=1;
-  two-phase-commit and three-phase-commit: commands=1]
+  paxos, two-phase-commit and three-phase-commit: commands=1]
   Lost messages have no bound: in some runs, any number of messages is never delivered.
 
 \x1b[1mExit codes:\x1b[0m 0 every state within the bounds was visited without a violation,

@@ -7,6 +7,7 @@ const SEEDS: &[(&str, u32)] = &[
     ("vote.no_log_check", 3),
     ("vote.index_before_term", 12),
     ("vote.counts_old_terms", 33),
+    ("match.trust_stale_ack", 16),
     ("commit.small_quorum", 1),
     ("commit.unmatched_tail", 1),
     ("append.always_truncates", 11),
@@ -67,4 +68,13 @@ fn listed_commands_find_their_bugs_and_spare_correct_nodes() {
         call(&command).exits(1).prints("INVALID");
         call(&command.replace(&flag, " ").replace("--runs 1000", "")).exits(0);
     }
+}
+
+#[test]
+fn random_walks_find_the_promise_that_paxos_does_not_write() {
+    let tribunal = Tribunal::new();
+    let listed = tribunal.call(&["list", "bugs"]).exits(0).stdout;
+    let line = listed.lines().find(|line| line.contains("--bug paxos.no_persist_promise"));
+    let command: Vec<_> = line.expect("it is listed").split_whitespace().skip(1).collect();
+    tribunal.call(&command).exits(1).prints("has another decision");
 }

@@ -77,7 +77,9 @@ fn runs_with_default_options_pass_every_gate() {
 
 #[test]
 fn the_listed_options_find_every_bug() {
-    for BugInfo { name, nemesis, workload, options, .. } in system().bugs() {
+    // `list bugs` gives a search with `explore` for this bug.
+    let bugs = system().bugs().iter().filter(|bug| bug.name != "paxos.no_persist_promise");
+    for BugInfo { name, nemesis, workload, options, .. } in bugs {
         let trial = |bug, seed| Trial {
             bug,
             nemesis,
