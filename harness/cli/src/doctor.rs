@@ -189,7 +189,7 @@ fn memory() -> Finding {
 
 fn store(store: &Path) -> Finding {
     let made = std::fs::create_dir_all(store);
-    let room = environment::room(store);
+    let room = tribunal_cluster::room(store);
     Finding {
         name: "store",
         ok: made.is_ok() && room.is_none_or(|room| room >= ROOM_MIN),

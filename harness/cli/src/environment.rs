@@ -103,7 +103,7 @@ pub(crate) fn require_room(store: &Path, bytes: u64) -> Result<(), Failure> {
         Failure::new(Exit::Environment, format!("store {}: {reason}", store.display()), help)
     };
     std::fs::create_dir_all(store).map_err(|error| fail(format!("cannot make it: {error}")))?;
-    match room(store) {
+    match tribunal_cluster::room(store) {
         Some(room) if room < bytes => {
             Err(fail(format!("{} MiB free, {} MiB needed", room >> 20, bytes >> 20)))
         }
@@ -229,12 +229,6 @@ pub(crate) fn no_threads(count: usize) -> Failure {
 /// Whether a panic message means that a library could not start a thread.
 pub(crate) fn lacks_threads(words: &str) -> bool {
     NO_THREAD_MESSAGES.iter().any(|known| words.starts_with(known))
-}
-
-/// Free bytes in the file system of a folder; `None` if they cannot be determined.
-pub(crate) fn room(folder: &Path) -> Option<u64> {
-    let stat = nix::sys::statvfs::statvfs(folder).ok()?;
-    Some(stat.blocks_available() as u64 * stat.fragment_size() as u64)
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@ use tribunal_cluster::{ClusterError, THIS_PROGRAM};
 use tribunal_docker::{Survey, survey};
 
 use super::{Finding, ROOM_MIN};
-use crate::environment;
 
 /// Number of free subnets that suffices for parallel runs, each of which needs a subnet.
 const SUBNETS_MIN: usize = 16;
@@ -135,7 +134,7 @@ fn subnets(survey: &Survey) -> Finding {
 }
 
 fn disk(survey: &Survey) -> Finding {
-    let room = environment::room(survey.root.as_ref());
+    let room = tribunal_cluster::room(survey.root.as_ref());
     Finding {
         name: "docker: disk",
         ok: room.is_none_or(|room| room >= ROOM_MIN),

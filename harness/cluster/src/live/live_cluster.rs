@@ -108,6 +108,7 @@ impl<H: Host> LiveCluster<H> {
                 node,
                 nodes,
                 run_id: self.options.run_id.clone(),
+                folder: self.options.folder.clone(),
                 place,
                 token: self.options.token.clone(),
                 lossy: self.options.lossy,

@@ -7,6 +7,7 @@
 
 mod admin;
 mod clocks;
+mod full_disk;
 mod host;
 mod incarnation;
 mod link_supervisor;
@@ -20,6 +21,7 @@ mod secrets;
 mod supported;
 mod text;
 
+pub use full_disk::room;
 pub use host::{End, Host, HostSetup, Launcher, Links, NodePlacement, NodeProcess};
 pub use live_cluster::{LiveCluster, LiveOptions};
 pub use logs::{LogCapture, Logs};

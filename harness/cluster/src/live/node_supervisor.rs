@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -11,6 +12,7 @@ use tribunal_history::admin::{Ask, Reply};
 use tribunal_history::{Injection, Nanos, NodeId, NodeState};
 
 use super::admin::{Admin, AdminOptions};
+use super::full_disk;
 use super::host::{End, NodePlacement, NodeProcess};
 use super::incarnation::{Incarnation, IncarnationEvent};
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
@@ -30,6 +32,8 @@ pub(super) struct NodeSupervisorOptions {
     pub(super) node: NodeId,
     pub(super) nodes: u16,
     pub(super) run_id: String,
+    /// Folder of the run.
+    pub(super) folder: PathBuf,
     pub(super) place: NodePlacement,
     pub(super) token: String,
     pub(super) lossy: bool,
@@ -445,14 +449,18 @@ impl NodeSupervisor {
         // the kill.
         let is_end_requested =
             current.is_end_requested && end.as_ref().is_ok_and(|end| end.is_killed);
-        let (blames_host, how) = match &end {
+        let (mut blames_host, how) = match &end {
             Ok(end) => (current.blames_host(end), end.words.clone()),
             Err(error) => (true, format!("its end cannot be read: {error}")),
         };
         let mut detail = format!("{name} ended with {how}");
         if !is_end_requested {
             let when = if current.is_ready() { "" } else { " before it was ready" };
-            detail = format!("{detail}{when}{}", quoted(&current.process.last_lines().await));
+            let last_lines = current.process.last_lines().await;
+            let is_full = full_disk::is_full(&self.options.folder, &last_lines);
+            blames_host |= is_full;
+            let why = if is_full { ", and the disk is full" } else { "" };
+            detail = format!("{detail}{when}{why}{}", quoted(&last_lines));
         }
         drop(current);
         self.publish_status();

@@ -114,6 +114,16 @@ async fn a_failed_start_sends_exactly_one_event() {
 }
 
 #[tokio::test]
+async fn a_full_disk_is_not_blamed_on_the_node() {
+    let mut rig = Rig::new(1, "echo 'wal: No space left on device' >&2; exit 1", false).await;
+    rig.change_node(1, NodeAction::Start, TEST_TIMEOUT);
+    let (state, cause, detail) = rig.node_report().await;
+    assert_eq!((state, cause), (NodeState::Down, Cause::Harness));
+    assert!(detail.contains("the disk is full"), "{detail}");
+    rig.cluster.tear_down().await.unwrap();
+}
+
+#[tokio::test]
 async fn a_host_failure_is_not_blamed_on_the_node() {
     let script = "test -e ran && { echo full >&2; exit 75; }; touch ran; echo ready; sleep 1000";
     let mut rig = Rig::new(1, script, false).await;

@@ -1,0 +1,19 @@
+//! Tells whether a node ended because a disk of the machine is full. No live cluster has such a
+//! fault, so this end says nothing about the system.
+
+use std::path::Path;
+
+/// Free bytes below which a disk counts as full.
+const ROOM_MIN: u64 = 1 << 20;
+
+/// Free bytes in the file system of a folder; `None` if they cannot be determined.
+pub fn room(folder: &Path) -> Option<u64> {
+    let stat = nix::sys::statvfs::statvfs(folder).ok()?;
+    Some(stat.blocks_available() as u64 * stat.fragment_size() as u64)
+}
+
+/// Whether the disk of the run's folder is full, or the node's last lines say so of its own disk.
+pub(super) fn is_full(folder: &Path, last_lines: &str) -> bool {
+    room(folder).is_some_and(|room| room < ROOM_MIN)
+        || last_lines.to_ascii_lowercase().contains("no space left on device")
+}
