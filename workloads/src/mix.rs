@@ -108,6 +108,7 @@ impl MixGenerator {
     /// A generator with these options.
     pub fn new(mix: Mix, options: &GeneratorOptions) -> MixGenerator {
         let thread = |index| Thread { random: options.random_of(index), written: 0 };
+        let mix = Mix { uses: mix.uses.filter(|_| !options.has_one_key), ..mix };
         let keys = KeySlots::new(if mix.uses.is_some() { options.active_keys() } else { 1 });
         MixGenerator {
             mix,

@@ -15,6 +15,8 @@ pub struct GeneratorOptions {
     pub concurrency: u32,
     /// Number of keys in use at a time; `None` for a default that keeps keys contended.
     pub keys: Option<u32>,
+    /// Whether registers, sets and counters use one key for the whole run, whatever `keys` says.
+    pub has_one_key: bool,
     /// Definition of the workload, if the system's folder defines it.
     pub mix: Option<UserMix>,
     /// Lengths and keys of transactions.
@@ -69,6 +71,7 @@ impl GeneratorOptions {
             seed,
             concurrency,
             keys: None,
+            has_one_key: false,
             mix: None,
             transactions: TransactionShape::DEFAULT,
         }

@@ -129,6 +129,15 @@ mod tests {
     }
 
     #[test]
+    fn a_stale_test_of_membership_is_ignored() {
+        let text = "0 :invoke :add 5\n0 :ok :add 5\n1 :invoke :contains 5\n1 :ok :contains false\n\
+                    1 :invoke :read nil\n1 :ok :read [5]\n";
+        let parsed = tribunal_history::reading::read(text.as_bytes(), &Default::default());
+        let record = Record { history: parsed.unwrap().history, ..Record::default() };
+        assert_eq!(ConvergedSet.check(&record, &Budget::DEFAULT)[0].verdict, Verdict::Valid);
+    }
+
+    #[test]
     fn without_a_final_read_the_verdict_is_unknown() {
         let finding = judge(&[(1, Err(&[])), (1, Ok(5))]);
         assert_eq!(finding.verdict, Verdict::Unknown);

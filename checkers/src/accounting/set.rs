@@ -21,7 +21,7 @@ use crate::{Budget, Checker};
 /// read was invoked, but the read lacks it; *unexpected* if the read contains it, but every `add`
 /// of it failed or was invoked after the read ended; *recovered* if the read contains it, but no
 /// `add` of it ended `ok` before the read was invoked. The verdict is unknown without a read that
-/// ended `ok`.
+/// ended `ok`. Like earlier reads, `contains` is not checked.
 ///
 /// O(operations + elements read); memory proportional to distinct elements.
 /// Source: Jepsen's `checker/set`.
@@ -103,7 +103,7 @@ pub(super) fn last_read(key_calls: KeyCalls<'_>) -> Result<Option<usize>, Unknow
                 key_calls.result_list(call, "a list of elements")?;
                 last = Some(position);
             }
-            Function::Read => {}
+            Function::Read | Function::Contains => {}
             _ => return Err(key_calls.unsupported(call, "set").into()),
         }
     }

@@ -195,7 +195,7 @@ impl Promise {
 
     /// Whether the promise is only about time, and so says nothing about the data. A claim that has
     /// it makes the promise of a later level as well.
-    pub(crate) const fn is_about_time(self) -> bool {
+    pub const fn is_about_time(self) -> bool {
         matches!(self, Promise::NonBlocking | Promise::Exclusive | Promise::ListedWithin(_))
     }
 

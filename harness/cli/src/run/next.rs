@@ -89,7 +89,8 @@ fn remedy(trial: &Trial) -> Option<&str> {
 
 /// Whether a checker reached its limit of time or memory.
 fn ran_out(trial: &Trial) -> bool {
-    trial.findings.iter().any(|it| it.verdict == Verdict::Unknown && !it.is_defect())
+    let mut unknown = trial.findings.iter().filter(|it| it.verdict == Verdict::Unknown);
+    unknown.any(|it| !it.is_defect() && it.misfit.is_none())
 }
 
 #[cfg(test)]

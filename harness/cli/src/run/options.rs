@@ -1,7 +1,7 @@
 //! Options of the engine for a settled plan.
 
 use tribunal_engine::{RunOptions, SetUp};
-use tribunal_history::Promise;
+use tribunal_history::{Object, Promise};
 use tribunal_workloads::GeneratorOptions;
 
 use crate::plan::Settled;
@@ -12,6 +12,7 @@ pub(crate) fn run_options(settled: &Settled, start_nodes: bool) -> RunOptions {
     let mut options = GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
         .expect("invariant: settling the plan read these options");
     options.mix = plan.mix.clone();
+    options.has_one_key = has_stale_reads(settled);
     RunOptions {
         plan: plan.clone(),
         object: settled.workload.object,
@@ -34,8 +35,20 @@ pub(crate) fn run_options(settled: &Settled, start_nodes: bool) -> RunOptions {
 /// Whether all nodes must give the same answer some time after the last heal. The answers can be
 /// compared if the clients ask for the leader, or use a single key whose copies must converge.
 fn must_agree(settled: &Settled) -> bool {
-    let has_one_key = settled.plan.mix.as_ref().is_some_and(|mix| mix.operations == 0);
-    let promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
-    let is_eventual = |promise| matches!(promise, Promise::Convergent | Promise::NothingLost);
-    settled.workload.object.is_eventual() || has_one_key && promises.into_iter().any(is_eventual)
+    let has_one_key = has_stale_reads(settled)
+        || settled.plan.mix.as_ref().is_some_and(|mix| mix.operations == 0);
+    let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
+    settled.workload.object.is_eventual() || has_one_key && promises.any(is_eventual)
+}
+
+/// Whether reads may be stale even without faults. The run then uses one key, because it waits for
+/// the copies of only one key to agree, and a checker takes each node's last read of a key as final.
+fn has_stale_reads(settled: &Settled) -> bool {
+    let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
+    matches!(settled.workload.object, Object::Register | Object::Set | Object::Counter)
+        && promises.find(|promise| !promise.is_about_time()).is_some_and(is_eventual)
+}
+
+const fn is_eventual(promise: Promise) -> bool {
+    matches!(promise, Promise::Convergent | Promise::NothingLost)
 }

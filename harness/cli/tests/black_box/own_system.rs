@@ -87,6 +87,22 @@ fn processes_that_nodes_started_end_with_a_killed_controller() {
 }
 
 #[test]
+fn a_convergent_system_gets_one_key() {
+    let tribunal = Tribunal::new();
+    let folder = new_system(&tribunal);
+    let keys = |workload: &str| {
+        let flags = ["run", "--system", &folder, "--workload", workload, "--dry-run"];
+        let events = tribunal.call(&flags).exits(0).stdout;
+        let keys = events.split("\"key\":").skip(1).filter_map(|rest| rest.split(',').next());
+        keys.collect::<std::collections::BTreeSet<_>>().len()
+    };
+    replace(&folder, "system.toml", "[\"register\"]", "[\"register\", \"counter\"]");
+    assert!(keys("register") > 1 && keys("counter") > 1);
+    replace(&folder, "system.toml", "\"linearizable\"", "\"convergent\"");
+    assert_eq!((keys("register"), keys("counter")), (1, 1));
+}
+
+#[test]
 fn wrong_paths_of_a_system_are_explained() {
     let tribunal = Tribunal::new();
     let folder = new_system(&tribunal);
