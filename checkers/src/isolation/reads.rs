@@ -252,6 +252,14 @@ impl Resolver<'_> {
         }
     }
 
+    /// Checks the source of a read that misses a write of its own transaction. Levels that allow
+    /// such a read still forbid an intermediate write of another transaction.
+    fn check_foreign(&mut self, read: u32, source: u32) {
+        if source < INITIAL && self.all.txn(source) != self.all.txn(read) {
+            self.final_source(read, source);
+        }
+    }
+
     fn source_of_register(&mut self, read: u32, own_write: u32) -> u32 {
         let all = self.all;
         let value = all.step(read).value;
@@ -275,6 +283,7 @@ impl Resolver<'_> {
         };
         if own_write != NONE {
             self.reads.anomalies.add(Anomaly::Internal { read, earlier: own_write });
+            self.check_foreign(read, source);
             return NONE;
         }
         source
@@ -305,6 +314,9 @@ impl Resolver<'_> {
         }
         let Some(external) = list.strip_suffix(written) else {
             self.reads.anomalies.add(Anomaly::Internal { read, earlier: last_write });
+            let is_foreign = |write: &&u32| own.binary_search(write).is_err();
+            let foreign = self.order[..list.len()].iter().rfind(is_foreign);
+            self.check_foreign(read, foreign.copied().unwrap_or(NONE));
             return NONE;
         };
         external.len().checked_sub(1).map_or(INITIAL, |last| self.order[last])
