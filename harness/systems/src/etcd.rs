@@ -15,9 +15,9 @@ use crate::foreign::{Caller, Callers};
 use crate::http::Connection;
 
 /// Codes of errors that etcd returns before it proposes the change: invalid or too large, not
-/// found, not allowed, too many requests, compacted, not authenticated. After any other code the
-/// change may still take effect.
-const NO_EFFECT_CODES: [u64; 6] = [3, 5, 7, 8, 11, 16];
+/// found, not allowed, compacted, not authenticated. After any other code the change may still take
+/// effect; also after 8, which includes an exceeded quota.
+const NO_EFFECT_CODES: [u64; 5] = [3, 5, 7, 11, 16];
 
 /// Makes clients of etcd.
 #[derive(Clone, Copy, Debug)]
@@ -205,7 +205,8 @@ mod tests {
             outcome(operation, 503, format!(r#"{{"code":{code},"message":"m"}}"#).as_bytes())
         };
         assert!(matches!(of(&write, 14), Outcome::Info(_)));
-        assert!(matches!(of(&write, 8), Outcome::Fail(_)));
+        assert!(matches!(of(&write, 8), Outcome::Info(_)));
+        assert!(matches!(of(&write, 3), Outcome::Fail(_)));
         assert!(matches!(of(&read, 14), Outcome::Fail(_)));
         assert!(matches!(outcome(&write, 200, b"no json"), Outcome::Info(_)));
     }
