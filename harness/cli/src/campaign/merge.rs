@@ -63,9 +63,11 @@ pub(crate) fn command(cli: &Cli, args: &MergeArgs) -> Result<Exit, Failure> {
                 Some(result) => Some(result),
                 None => StoredResult::of_killed(campaign_folder, &combination.id)?,
             };
-            // Several folders may have a result of this combination: prefer a complete one.
-            if let Some(result) = result
-                .filter(|it| best.as_ref().is_none_or(|(_, best)| it.complete && !best.complete))
+            // Several folders may have a result of this combination. Prefer one with a violation,
+            // then a complete one.
+            let rank = |it: &StoredResult| (it.exit == Exit::Invalid.code(), it.complete);
+            if let Some(result) =
+                result.filter(|it| best.as_ref().is_none_or(|(_, best)| rank(it) > rank(best)))
             {
                 best = Some((campaign_folder.clone(), result));
             }

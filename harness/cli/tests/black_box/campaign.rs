@@ -244,6 +244,23 @@ fn merging_joins_all_shards_and_names_missing_ones() {
 }
 
 #[test]
+fn merging_keeps_a_violation_of_a_repeated_shard() {
+    let (passed, failed) = (Tribunal::new(), Tribunal::new());
+    let text = SMALL.replace("runs = 2", "runs = 1");
+    campaign(&passed, &text, &["--seed", "1"]).exits(0);
+    campaign(&failed, &text, &["--seed", "1"]).exits(0);
+    // Simulations repeat their result, so change it as a live run could.
+    let pattern = failed.store().join("campaigns/*/*/result.json");
+    let result = glob::glob(&pattern.display().to_string()).unwrap().next().unwrap().unwrap();
+    let mut stored: serde_json::Value =
+        serde_json::from_slice(&std::fs::read(&result).unwrap()).unwrap();
+    stored["exit"] = 1.into();
+    std::fs::write(result, stored.to_string()).unwrap();
+    let [first, second] = [&passed, &failed].map(|it| it.store().display().to_string());
+    passed.call(&["merge", &first, &second]).exits(1);
+}
+
+#[test]
 fn a_changed_combination_begins_again() {
     let tribunal = Tribunal::new();
     campaign(&tribunal, SMALL, &[]).exits(0);
