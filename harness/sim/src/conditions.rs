@@ -105,6 +105,9 @@ fn between(random: &mut Random, min: Nanos, max: Nanos) -> Nanos {
     Nanos(random.between(min.0, max.0.max(min.0)))
 }
 
+/// Loss beyond which a correct leader with a short election timeout is deposed again and again.
+const BEARABLE_LOSS_PPM: u32 = 200_000;
+
 /// ln 2 in units of 1/65,536.
 const LN_2: u128 = 45_426;
 
@@ -188,13 +191,20 @@ impl Conditions {
         }
     }
 
-    /// Whether answers are often later than `timeout`: a usual round trip takes that long, or a
-    /// lost packet holds back all later ones of its stream until it is sent again.
+    /// Whether answers are often later than `timeout`: an ordinary round trip can take that long,
+    /// very many packets are lost, or a lost packet holds back all later ones of its stream until
+    /// it is sent again.
     pub fn stalls_longer_than(&self, timeout: Nanos) -> bool {
-        let slowest = if self.is_uneven { Delay::LONG_DISTANCE } else { self.delay.usual() };
-        let is_slow = matches!(slowest, Delay::Constant(delay) if delay.times(2) >= timeout);
+        let delay = if self.is_uneven { Delay::LONG_DISTANCE } else { self.delay };
+        let longest = match delay {
+            Delay::Constant(time) => time,
+            Delay::Uniform { max, .. } => max,
+            Delay::Exponential { min, mean } => min + mean,
+            Delay::HeavyTail { usual, .. } => usual,
+        };
+        let is_slow = longest.times(2) >= timeout;
         let is_lossy = self.transport == Transport::Stream && self.loss_ppm > 0;
-        is_slow || is_lossy && FIRST_RETRANSMIT_DELAY > timeout
+        is_slow || self.loss_ppm > BEARABLE_LOSS_PPM || is_lossy && FIRST_RETRANSMIT_DELAY > timeout
     }
 
     /// Same conditions with another transport.
