@@ -5,9 +5,9 @@ const SLOTS_MIN: usize = 64;
 
 /// Table with open addressing, at most half full.
 ///
-/// A slot has a hash in its upper half, and a position plus 1 in its lower half; 0 is an empty slot.
-/// The highest bits of a hash choose its slot. So growing reads no value, and passes through both
-/// tables from start to end.
+/// A slot has a hash in its upper half, and a position plus 1 in its lower half; 0 is an empty
+/// slot. The highest bits of a hash choose its slot. So growing reads no value, and passes through
+/// both tables from start to end.
 #[derive(Clone, Default)]
 pub(crate) struct ValueSlots {
     slots: Vec<u64>,

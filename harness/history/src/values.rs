@@ -93,8 +93,8 @@ impl BorrowedValue<'_> {
 #[derive(Clone, Default)]
 pub struct Values {
     stored: Vec<Stored>,
-    /// For each stored value, the first list that has it as its newest member; nil if there is none.
-    /// Nested lists are mostly found here, in memory that was just used.
+    /// For each stored value, the first list that has it as its newest member; nil if there is
+    /// none. Nested lists are mostly found here, in memory that was just used.
     first_lists: Vec<ValueId>,
     /// Positions of all other values.
     slots: ValueSlots,

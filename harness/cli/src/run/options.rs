@@ -42,7 +42,8 @@ fn must_agree(settled: &Settled) -> bool {
 }
 
 /// Whether reads may be stale even without faults. The run then uses one key, because it waits for
-/// the copies of only one key to agree, and a checker takes each node's last read of a key as final.
+/// the copies of only one key to agree, and a checker takes each node's last read of a key as
+/// final.
 fn has_stale_reads(settled: &Settled) -> bool {
     let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
     matches!(settled.workload.object, Object::Register | Object::Set | Object::Counter)

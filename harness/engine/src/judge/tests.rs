@@ -122,12 +122,12 @@ fn only_a_violation_that_the_claim_allows_is_expected() {
 
 #[test]
 fn expected_violations_leave_a_run_valid() {
-    let context = JudgeContext {
-        claim: &two_level_claim(),
-        effective: &FaultProfile::default(),
-        planted: false,
-    };
-    let checkers: [Box<dyn Checker>; 1] = [Box::new(FixedVerdict(Verdict::Valid))];
+    let mut claim = two_level_claim();
+    // The checker's finding has an empty anomaly.
+    claim.rungs[0].allows = vec![String::new()];
+    let context =
+        JudgeContext { claim: &claim, effective: &FaultProfile::default(), planted: false };
+    let checkers: [Box<dyn Checker>; 1] = [Box::new(FixedVerdict(Verdict::Invalid))];
     let judgement = judge(&Record::default(), &checkers, &Budget::DEFAULT, context, Vec::new());
-    assert_eq!((judgement.verdict, judgement.expected.len()), (Verdict::Valid, 0));
+    assert_eq!((judgement.verdict, judgement.expected.len()), (Verdict::Valid, 1));
 }

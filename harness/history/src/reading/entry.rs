@@ -52,8 +52,8 @@ impl Entry {
         }
     }
 
-    /// Notes the name of a field that is skipped. Without their keys, all operations would be judged
-    /// as those of one object, which makes most valid histories invalid.
+    /// Notes the name of a field that is skipped. Without their keys, all operations would be
+    /// judged as those of one object, which makes most valid histories invalid.
     #[inline]
     pub(super) fn note_ignored(&mut self, name: &[u8]) {
         let usual = ["k", "K", "Key", "KEY", "register", "object"];

@@ -70,8 +70,8 @@ pub(crate) struct Browser {
 }
 
 impl Browser {
-    /// Starts the first browser on `PATH`. Without one, prints SKIPPED and returns `None`, or panics
-    /// if `TRIBUNAL_REQUIRE_BROWSER=1`.
+    /// Starts the first browser on `PATH`. Without one, prints SKIPPED and returns `None`, or
+    /// panics if `TRIBUNAL_REQUIRE_BROWSER=1`.
     pub(crate) fn start_or_skip() -> Option<Browser> {
         let program = program();
         if program.is_none() {
