@@ -11,7 +11,7 @@ fix:
 
 # Pack the program with its manual, man pages and completions into target/archive.
 archive:
-    cargo build --release --locked
+    .ci/ordered-build
     .ci/archive target/release/tribunal target/archive
 
 # Run a short part of the nightly tests; for flags see `.ci/nightly --help`.
