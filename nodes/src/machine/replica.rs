@@ -108,7 +108,7 @@ impl Machine {
     }
 
     fn command(&mut self, session: u64, sequence: u64, operation: &Operation) -> Applied {
-        let admission = match self.sessions.admit(self.applied, session, sequence) {
+        let admission = match self.sessions.admit(self.applied, (session, sequence), operation) {
             // The planted bug `session.none`: a repeated command is applied again.
             Admission::Repeated(_) if !self.deduplicates => Admission::New,
             admission => admission,
@@ -122,7 +122,7 @@ impl Machine {
             }
             Admission::New => {
                 let response = Response::from(self.execute(operation));
-                self.sessions.keep(session, sequence, response.clone());
+                self.sessions.keep((session, sequence), operation, response.clone());
                 Applied { response, mark: None }
             }
         }
@@ -193,6 +193,14 @@ mod tests {
 
     fn refused(refusal: Refusal) -> Applied {
         Applied { response: Response::Refused(refusal), mark: None }
+    }
+
+    #[test]
+    fn another_client_with_the_same_session_gets_no_answer() {
+        let mut machine = Machine::new(&config(4));
+        machine.apply(1, &Input::OpenSession);
+        machine.apply(2, &append(1, 1, "a"));
+        assert_eq!(machine.apply(3, &append(1, 1, "b")), refused(Refusal::UnknownSession));
     }
 
     #[test]

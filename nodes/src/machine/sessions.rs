@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::Operation;
 
 use crate::{Refusal, Response};
 
@@ -19,6 +20,27 @@ struct Session {
     sequence: u64,
     /// Answer to the last applied command; `None` before the first.
     reply: Option<Response>,
+    #[serde(skip)]
+    command: LastCommand,
+}
+
+/// Last command of a session; `None` after a snapshot was read.
+///
+/// A system that loses the end of its log can give one id to two clients. Their commands then tell
+/// them apart, so that neither gets the other's answer. This changes no state, so all are equal.
+#[derive(Clone, Debug, Default)]
+struct LastCommand(Option<Operation>);
+
+impl PartialEq for LastCommand {
+    fn eq(&self, _: &LastCommand) -> bool {
+        true
+    }
+}
+
+impl Eq for LastCommand {}
+
+impl Hash for LastCommand {
+    fn hash<H: Hasher>(&self, _: &mut H) {}
 }
 
 /// Decision whether a command is applied.
@@ -84,7 +106,10 @@ impl Sessions {
         if full {
             self.drop_oldest();
         }
-        self.open.insert(index, Session { used: index, sequence: 0, reply: None });
+        self.open.insert(
+            index,
+            Session { used: index, sequence: 0, reply: None, command: LastCommand(None) },
+        );
         self.by_use.insert(index, index);
         full
     }
@@ -101,23 +126,38 @@ impl Sessions {
     }
 
     /// Decides whether a command is applied, and marks its session as used at `index`.
-    pub(super) fn admit(&mut self, index: u64, session: u64, sequence: u64) -> Admission {
+    pub(super) fn admit(
+        &mut self,
+        index: u64,
+        (session, sequence): (u64, u64),
+        operation: &Operation,
+    ) -> Admission {
         let Some(found) = self.open.get_mut(&session) else {
             return Admission::Refused(Refusal::UnknownSession);
         };
         found.used = index;
+        let is_other = || found.command.0.as_ref().is_some_and(|last| last != operation);
         match (sequence.cmp(&found.sequence), &found.reply) {
             (std::cmp::Ordering::Greater, _) => Admission::New,
+            (std::cmp::Ordering::Equal, _) if is_other() => {
+                Admission::Refused(Refusal::UnknownSession)
+            }
             (std::cmp::Ordering::Equal, Some(reply)) => Admission::Repeated(reply.clone()),
             _ => Admission::Refused(Refusal::StaleSequence),
         }
     }
 
     /// Stores the answer to a session's newest command in place of the previous one.
-    pub(super) fn keep(&mut self, session: u64, sequence: u64, reply: Response) {
+    pub(super) fn keep(
+        &mut self,
+        (session, sequence): (u64, u64),
+        operation: &Operation,
+        reply: Response,
+    ) {
         if let Some(found) = self.open.get_mut(&session) {
             found.sequence = sequence;
             found.reply = Some(reply);
+            found.command = LastCommand(Some(operation.clone()));
         }
     }
 
