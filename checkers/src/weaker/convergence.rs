@@ -17,8 +17,9 @@ use crate::{Budget, Checker};
 /// Checker for eventual convergence (Vogels 2009; Viotti and Vukolić 2016, §3.2, made finite).
 ///
 /// After the last acknowledged write to a key and after the last heal, the last reads of the key by
-/// each process must agree. They must return the value of a last writer, so that no acknowledged
-/// write is lost unless another write followed it.
+/// each process must agree, except those that a later read on the same node follows. They must
+/// return the value of a last writer, so that no acknowledged write is lost unless another write
+/// followed it.
 ///
 /// A *last writer* of a key is a write after whose end no acknowledged write began. A *final read*
 /// begins after every acknowledged write to the key and every heal has ended, and after an
@@ -141,6 +142,20 @@ impl Outcome {
     }
 }
 
+/// Removes each read after whose end another one began on the same node. A client that has stopped
+/// reading says nothing about the node's copy in the end.
+fn drop_superseded(part: &Trace<'_>, finals: &mut BTreeMap<u32, usize>) {
+    let mut last_begins = BTreeMap::new();
+    for call in finals.values().map(|access| part.call(*access)) {
+        let last = last_begins.entry(call.node).or_insert(call.invoked);
+        *last = call.invoked.max(*last);
+    }
+    finals.retain(|_, access| {
+        let call = part.call(*access);
+        call.node.is_none() || last_begins[&call.node] < call.completed
+    });
+}
+
 /// Judges one key, `settle` after the last write and the last heal. O(n log n).
 pub(crate) fn outcome(part: &Trace<'_>, last_heal: Option<Nanos>, settle: Nanos) -> Outcome {
     let writes = (0..part.len()).filter(|access| part.accesses[*access].writes.is_some());
@@ -159,10 +174,12 @@ pub(crate) fn outcome(part: &Trace<'_>, last_heal: Option<Nanos>, settle: Nanos)
     };
     // The map keeps the last final read of each process, because the accesses of a session are in
     // order.
-    let finals: BTreeMap<u32, usize> = (0..part.len())
+    let mut finals: BTreeMap<u32, usize> = (0..part.len())
         .filter(is_final)
         .map(|access| (part.accesses[access].session, access))
         .collect();
+    let count = finals.len() as u64;
+    drop_superseded(part, &mut finals);
     if acknowledged.is_empty() && pending.is_empty() {
         let is_read = |access: &usize| part.accesses[*access].reads.is_some_and(|v| !v.is_nil());
         return match (0..part.len()).find(is_read) {
@@ -188,7 +205,6 @@ pub(crate) fn outcome(part: &Trace<'_>, last_heal: Option<Nanos>, settle: Nanos)
     }
     let Some(first) = finals.values().next().copied() else { return Outcome::Unobserved(0) };
     let Some(other) = finals.values().copied().find(|access| value(*access) != value(first)) else {
-        let count = finals.len() as u64;
         return if count < 2 { Outcome::Unobserved(count) } else { Outcome::Agree(count) };
     };
     // Copies that agree can explain different reads only if all values except one come from writes
@@ -316,4 +332,25 @@ fn add_counterexample(part: &Trace<'_>, outcome: &Outcome, finding: &mut Finding
     finding.at = part.call(blamed).completed_at;
     finding.witness = Some(argument.witness((line, &calls), &part.initial(), part.len()));
     headline
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_history::NodeId;
+
+    use super::*;
+    use crate::timed_history::record_on;
+
+    #[test]
+    fn a_later_read_on_the_same_node_replaces_a_stale_one() {
+        let calls = [
+            (0, [0, 10], "write 0 1", "1"),
+            (1, [20, 30], "read 0 null", "null"),
+            (0, [40, 50], "read 0 null", "1"),
+            (3, [40, 50], "read 0 null", "1"),
+        ];
+        let verdict = |record| Convergence::at_once().check(&record, &Budget::DEFAULT)[0].verdict;
+        assert_eq!(verdict(record_on(|it| NodeId(it as u16 % 2 + 1), &calls)), Verdict::Valid);
+        assert_eq!(verdict(record_on(|it| NodeId(it as u16 + 1), &calls)), Verdict::Invalid);
+    }
 }

@@ -35,10 +35,11 @@ pub(crate) fn run_options(settled: &Settled, start_nodes: bool) -> RunOptions {
 /// Whether all nodes must give the same answer some time after the last heal. The answers can be
 /// compared if the clients ask for the leader, or use a single key whose copies must converge.
 fn must_agree(settled: &Settled) -> bool {
-    let has_one_key = has_stale_reads(settled)
-        || settled.plan.mix.as_ref().is_some_and(|mix| mix.operations == 0);
+    let has_one_key = settled.plan.mix.as_ref().is_some_and(|mix| mix.operations == 0);
     let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
-    settled.workload.object.is_eventual() || has_one_key && promises.any(is_eventual)
+    settled.workload.object.is_eventual()
+        || has_stale_reads(settled)
+        || has_one_key && promises.any(is_eventual)
 }
 
 /// Whether reads may be stale even without faults. The run then uses one key, because it waits for
@@ -47,7 +48,9 @@ fn must_agree(settled: &Settled) -> bool {
 fn has_stale_reads(settled: &Settled) -> bool {
     let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
     matches!(settled.workload.object, Object::Register | Object::Set | Object::Counter)
-        && promises.find(|promise| !promise.is_about_time()).is_some_and(is_eventual)
+        && promises
+            .find(|promise| !promise.is_about_time())
+            .is_some_and(|promise| is_eventual(promise) || promise == Promise::AtLeastOnce)
 }
 
 const fn is_eventual(promise: Promise) -> bool {
