@@ -42,7 +42,11 @@ pub(super) fn conclude(
     mut run_output: RunOutput,
     interrupts: &AtomicU32,
 ) -> FinishedRun {
-    run_output.record.log_matches = log_matches(folder, trial.fatal_texts.as_deref());
+    // A node that ends on a full disk logs a fatal line first, which is not its fault either.
+    let error = run_output.summary.harness_error.as_deref().unwrap_or_default();
+    if !error.contains("the disk is full") {
+        run_output.record.log_matches = log_matches(folder, trial.fatal_texts.as_deref());
+    }
     let (mut trial, mut record) = judged(trial, workload, run_output, interrupts);
     crate::causes::note_applied_twice(&mut trial, &record, workload);
     record.messages = routed_messages(folder, (&trial, &record));

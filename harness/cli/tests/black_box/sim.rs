@@ -208,3 +208,11 @@ fn multi_paxos_elects_a_leader_with_promises_in_many_parts() {
         Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>()).exits(0);
     }
 }
+
+/// In this run, a new primary that lacks the end of the log gives the id of a session out again.
+#[test]
+fn no_client_gets_the_answer_of_another() {
+    let flags = "run --cluster sim --system primary-backup-bully --workload queue --swarm \
+                 --time-limit 10s --seed 3022";
+    Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>()).exits(0);
+}
