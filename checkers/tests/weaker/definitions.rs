@@ -9,6 +9,7 @@ use tribunal_history::{Completion, Function, History, Value};
 #[derive(Clone, Debug)]
 pub(crate) struct Op {
     pub(crate) session: u32,
+    pub(crate) node: Option<tribunal_history::NodeId>,
     pub(crate) key: Value,
     pub(crate) reads: Option<Value>,
     pub(crate) writes: Option<Value>,
@@ -48,6 +49,7 @@ pub(crate) fn operations(history: &History) -> Vec<Op> {
         };
         operations.push(Op {
             session: call.process.0,
+            node: call.node,
             key: history.value(call.key),
             reads,
             writes,

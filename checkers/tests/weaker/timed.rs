@@ -118,8 +118,14 @@ fn converged(key: &[&Op]) -> Verdict {
             other.session != one.session || other.begin <= one.begin || !is_final(&other)
         })
     };
+    let is_not_followed = |one: &&&Op| {
+        let follows =
+            |other: &&Op| one.node.is_some() && other.node == one.node && one.end < other.begin;
+        !key.iter().filter(is_final).any(follows)
+    };
+    let lasts = || key.iter().filter(is_final).filter(last);
     let finals: Vec<&Value> =
-        key.iter().filter(is_final).filter(last).map(|one| one.reads.as_ref().unwrap()).collect();
+        lasts().filter(is_not_followed).map(|one| one.reads.as_ref().unwrap()).collect();
     let may_stay = |value: &Value| {
         let left = writes().any(|write| {
             write.writes.as_ref() == Some(value)
@@ -133,7 +139,7 @@ fn converged(key: &[&Op]) -> Verdict {
     let unsure =
         |value: &Value| writes().any(|one| one.pending && one.writes.as_ref() == Some(value));
     if finals.iter().all(|value| *value == finals[0]) {
-        return if finals.len() < 2 { Verdict::Unknown } else { Verdict::Valid };
+        return if lasts().count() < 2 { Verdict::Unknown } else { Verdict::Valid };
     }
     let explained = |base: &&Value| finals.iter().all(|value| value == base || unsure(value));
     if finals.iter().any(explained) { Verdict::Unknown } else { Verdict::Invalid }

@@ -106,10 +106,14 @@ fn a_convergent_system_gets_one_key() {
 fn a_fatal_line_about_a_full_disk_is_no_violation() {
     let tribunal = Tribunal::new();
     let folder = new_system(&tribunal);
-    let ends = "import os, sys, threading\n\
-        def end():\n    print('Traceback: No space left on device', file=sys.stderr, flush=True)\n    \
-        os._exit(1)\n\
-        threading.Timer(2.5, end).start()\n";
+    let ends = [
+        "import os, sys, threading",
+        "def end():",
+        "    print('Traceback: No space left on device', file=sys.stderr, flush=True)",
+        "    os._exit(1)",
+        "threading.Timer(2.5, end).start()\n",
+    ];
+    let ends = ends.join("\n");
     let path = Path::new(&folder).join("server.py");
     let server = fs::read_to_string(&path).unwrap();
     let (before, main) = server.split_once("if __name__").expect("a main part");
