@@ -118,12 +118,12 @@ fn converged(key: &[&Op]) -> Verdict {
             other.session != one.session || other.begin <= one.begin || !is_final(&other)
         })
     };
+    let lasts = || key.iter().filter(is_final).filter(last);
     let is_not_followed = |one: &&&Op| {
         let follows =
             |other: &&Op| one.node.is_some() && other.node == one.node && one.end < other.begin;
-        !key.iter().filter(is_final).any(follows)
+        !lasts().any(follows)
     };
-    let lasts = || key.iter().filter(is_final).filter(last);
     let finals: Vec<&Value> =
         lasts().filter(is_not_followed).map(|one| one.reads.as_ref().unwrap()).collect();
     let may_stay = |value: &Value| {
