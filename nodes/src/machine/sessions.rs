@@ -27,7 +27,8 @@ struct Session {
 /// Last command of a session; `None` after a snapshot was read.
 ///
 /// A system that loses the end of its log can give one id to two clients. Their commands then tell
-/// them apart, so that neither gets the other's answer. This changes no state, so all are equal.
+/// them apart, so that neither gets the other's answer. Comparisons and hashes ignore it, because
+/// replicas with the same log may differ in it.
 #[derive(Clone, Debug, Default)]
 struct LastCommand(Option<Operation>);
 

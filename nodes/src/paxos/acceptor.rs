@@ -31,6 +31,7 @@ impl Paxos {
         if ballot > promised {
             self.instances
                 .insert(key.clone(), Instance::Open { promised: ballot, vote: vote.clone() });
+            // The planted bug `paxos.no_persist_promise`: a promise to another node is not written.
             if self.planted.no_persist_promise && from != self.me {
                 self.highest = self.highest.max(ballot);
             } else {

@@ -73,7 +73,7 @@ const INDEX_BEFORE_TERM: BugInfo = BugInfo {
     seen_in: "hashicorp/raft #95, databendlabs/openraft a48a3282",
 };
 
-/// A late vote counts in the next election.
+/// A late answer to an append counts in a later term.
 const STALE_ACK: BugInfo = BugInfo {
     name: "match.trust_stale_ack",
     about: "a leader counts answers to the appends of its earlier terms",
@@ -92,6 +92,7 @@ const STALE_ACK: BugInfo = BugInfo {
     seen_in: "a trap of the Raft paper, section 5.1: messages of earlier terms are ignored",
 };
 
+/// A late vote counts in the next election.
 const OLD_VOTES: BugInfo = BugInfo {
     name: "vote.counts_old_terms",
     about: "a candidate counts votes that were granted in an earlier term",
