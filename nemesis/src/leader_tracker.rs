@@ -44,8 +44,8 @@ impl LeaderTracker {
     }
 
     /// Processes an event. Events other than roles and states of nodes have no effect. O(nodes).
-    pub fn fold(&mut self, now: Nanos, report: &DriverEvent) {
-        match report {
+    pub fn fold(&mut self, now: Nanos, event: &DriverEvent) {
+        match event {
             DriverEvent::Note { node, note: Note::Role { role, term } } => {
                 self.said(now, *node, *role, *term);
             }
@@ -146,7 +146,7 @@ mod tests {
     #[test]
     fn the_running_claimant_of_the_highest_term_leads() {
         let mut tracker = LeaderTracker::new(3);
-        let reports = [
+        let driver_events = [
             (1, state(1, NodeState::Running)),
             (1, state(2, NodeState::Running)),
             (2, note(1, Role::Leader, 1)),
@@ -160,8 +160,8 @@ mod tests {
             (9, state(9, NodeState::Running)),
             (9, note(0, Role::Leader, 99)),
         ];
-        for (time, report) in &reports {
-            tracker.fold(Nanos(*time), report);
+        for (time, event) in &driver_events {
+            tracker.fold(Nanos(*time), event);
         }
         assert_eq!(tracker.roles().leader(), None);
         assert_eq!(

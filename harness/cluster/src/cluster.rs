@@ -42,7 +42,7 @@ pub trait Cluster: Send {
         &'a mut self,
         nodes: u16,
         spec: Box<SpecFn>,
-        reports: DriverEvents,
+        driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>>;
 
     /// Checks whether this cluster can install `fault`. The answer depends on the fault's

@@ -8,5 +8,5 @@ use crate::{Command, DriverEvent};
 pub trait Interpreter: Send {
     /// Processes one event and appends the resulting commands to `out`. At equal times, a driver
     /// delivers pending completions before [`DriverEvent::Woke`].
-    fn handle(&mut self, now: Nanos, report: DriverEvent, out: &mut Vec<Command>);
+    fn handle(&mut self, now: Nanos, event: DriverEvent, out: &mut Vec<Command>);
 }

@@ -40,8 +40,8 @@ pub use existing::{
 pub use interpreter::Interpreter;
 pub use ledger::{LEDGER_FILE, Ledger, LedgerContent, LedgerEntry};
 pub use live::{
-    End, Host, HostSetup, Launcher, Links, LiveCluster, LiveOptions, LogCapture, Logs,
-    NodePlacement, NodeProcess, named_links, quantity, room,
+    DISK_IS_FULL, End, Host, HostSetup, Launcher, Links, LiveCluster, LiveOptions, LogCapture,
+    Logs, NodePlacement, NodeProcess, named_links, quantity, room,
 };
 pub use message_network::{Body, MESSAGE_FILE, MessageNetwork, MessageService, PROTOCOL_ERROR};
 pub use node_spec::{

@@ -74,11 +74,11 @@ impl DryRunDriver {
     /// Passes the next event to the run; returns false if there is none.
     fn step(&mut self) -> bool {
         let due = self.pending.first_key_value().map(|((time, _), _)| *time);
-        let (now, report) = match (due, self.wake) {
+        let (now, event) = match (due, self.wake) {
             (Some(due), wake) if wake.is_none_or(|wake| due <= wake) => {
-                let ((now, _), report) =
+                let ((now, _), event) =
                     self.pending.pop_first().expect("invariant: a first key was just seen");
-                (now, report)
+                (now, event)
             }
             (_, Some(wake)) => {
                 self.wake = None;
@@ -87,15 +87,15 @@ impl DryRunDriver {
             (_, None) => return false,
         };
         let mut commands = Vec::new();
-        self.run.handle(now, report, &mut commands);
+        self.run.handle(now, event, &mut commands);
         for command in commands {
             self.execute(now, command);
         }
         true
     }
 
-    fn schedule(&mut self, at: Nanos, report: DriverEvent) {
-        self.pending.insert((at, self.next), report);
+    fn schedule(&mut self, at: Nanos, event: DriverEvent) {
+        self.pending.insert((at, self.next), event);
         self.next += 1;
     }
 
@@ -108,13 +108,13 @@ impl DryRunDriver {
             Command::Abandon(_) => {}
             Command::Install { fault, .. } => {
                 let injection = Injection::Installed("dry run".into());
-                let report = DriverEvent::Fault {
+                let event = DriverEvent::Fault {
                     id: fault.id,
                     injection,
                     readings: Vec::new(),
                     effective: None,
                 };
-                self.schedule(now + ACTION_TIME, report);
+                self.schedule(now + ACTION_TIME, event);
             }
             Command::Heal { id, .. } => {
                 let injection = Injection::Installed("dry run".into());
@@ -128,9 +128,9 @@ impl DryRunDriver {
                     NodeAction::Start => NodeState::Running,
                     NodeAction::Stop => NodeState::Down,
                 };
-                let report =
+                let event =
                     DriverEvent::Node { node, state, cause: Cause::Asked, detail: String::new() };
-                self.schedule(now + ACTION_TIME, report);
+                self.schedule(now + ACTION_TIME, event);
             }
             Command::PrepareClients { .. } => {
                 self.schedule(now + ACTION_TIME, DriverEvent::ClientsReady(Ok(())));

@@ -66,7 +66,7 @@ pub(crate) struct World<'a, C: Core> {
     pub(crate) atlas: Atlas,
     interpreter: &'a mut dyn Interpreter,
     watch: &'a mut dyn Watch,
-    reports: VecDeque<DriverEvent>,
+    driver_events: VecDeque<DriverEvent>,
     commands: Vec<Command>,
     wake: Option<Nanos>,
     is_finished: bool,
@@ -129,7 +129,7 @@ impl<'a, C: Core> World<'a, C> {
             atlas: Atlas::new(endpoints as u16 - 1, Limits::WithinClaims),
             interpreter,
             watch,
-            reports: VecDeque::from([DriverEvent::Woke]),
+            driver_events: VecDeque::from([DriverEvent::Woke]),
             commands: Vec::new(),
             wake: None,
             is_finished: false,
@@ -157,7 +157,7 @@ impl<'a, C: Core> World<'a, C> {
     pub(crate) fn run(mut self) -> Simulated {
         self.update_conditions();
         loop {
-            if !self.reports.is_empty() {
+            if !self.driver_events.is_empty() {
                 self.handle_reports();
             }
             if self.is_finished || self.problem.is_some() {
@@ -168,7 +168,7 @@ impl<'a, C: Core> World<'a, C> {
                 (_, Some(wake)) => {
                     self.advance_to(wake);
                     self.wake = None;
-                    self.reports.push_back(DriverEvent::Woke);
+                    self.driver_events.push_back(DriverEvent::Woke);
                 }
                 (_, None) => self.give_up("no events are left, but the run has not ended"),
             }
@@ -215,8 +215,8 @@ impl<'a, C: Core> World<'a, C> {
     }
 
     /// Queues an event for the interpreter, which receives it after the current step.
-    pub(crate) fn report(&mut self, report: DriverEvent) {
-        self.reports.push_back(report);
+    pub(crate) fn report(&mut self, event: DriverEvent) {
+        self.driver_events.push_back(event);
     }
 
     fn step(&mut self) {
@@ -291,8 +291,8 @@ impl<'a, C: Core> World<'a, C> {
     /// Passes the queued events to the interpreter and executes its commands.
     fn handle_reports(&mut self) {
         let mut commands = std::mem::take(&mut self.commands);
-        while let Some(report) = self.reports.pop_front() {
-            self.interpreter.handle(self.now, report, &mut commands);
+        while let Some(event) = self.driver_events.pop_front() {
+            self.interpreter.handle(self.now, event, &mut commands);
             for command in commands.drain(..) {
                 self.execute(command);
             }
@@ -335,7 +335,7 @@ impl<'a, C: Core> World<'a, C> {
         match added {
             Ok(position) => {
                 self.trace.mix(u64::from(position));
-                self.reports.extend(self.watch.look(self.now, history));
+                self.driver_events.extend(self.watch.look(self.now, history));
             }
             Err(error) => self.give_up(&format!("the history refused an event: {error}")),
         }

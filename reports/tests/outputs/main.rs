@@ -7,6 +7,7 @@ mod markup;
 mod synthetic;
 
 mod batch;
+mod batch_limits;
 mod browser;
 mod browser_batches;
 mod browser_store;

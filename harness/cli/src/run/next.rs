@@ -96,7 +96,7 @@ fn ran_out(trial: &Trial) -> bool {
 #[cfg(test)]
 mod tests {
     use tribunal_engine::RunFolder;
-    use tribunal_history::{Check, Cost, Finding, Script};
+    use tribunal_history::{Cause, Check, Cost, Finding, Script, UnsupportedOperation};
 
     use super::*;
     use crate::plan::settle;
@@ -161,6 +161,10 @@ mod tests {
         suggests(&trial, " show latest");
         trial.findings.push(finding("", Verdict::Unknown));
         suggests(&trial, " check latest --time-limit 10m");
+        let misfit =
+            UnsupportedOperation { event: 0, cause: Cause::Function, reason: String::new() };
+        trial.findings[0].misfit = Some(misfit);
+        suggests(&trial, " show latest");
         trial.gates.push(Check {
             name: "kill faults installed".into(),
             passed: Some(false),

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Budget;
-use tribunal_cluster::ClusterError;
+use tribunal_cluster::{ClusterError, DISK_IS_FULL};
 use tribunal_engine::{
     JudgeContext, OnlineViolation, RunFolder, RunOutput, judge, log_matches, set_expected_apart,
 };
@@ -42,9 +42,10 @@ pub(super) fn conclude(
     mut run_output: RunOutput,
     interrupts: &AtomicU32,
 ) -> FinishedRun {
-    // A node that ends on a full disk logs a fatal line first, which is not its fault either.
+    // A node that ends on a full disk logs a fatal line first. So may the other nodes, which share
+    // the disk, and none of them is at fault.
     let error = run_output.summary.harness_error.as_deref().unwrap_or_default();
-    if !error.contains("the disk is full") {
+    if !error.contains(DISK_IS_FULL) {
         run_output.record.log_matches = log_matches(folder, trial.fatal_texts.as_deref());
     }
     let (mut trial, mut record) = judged(trial, workload, run_output, interrupts);

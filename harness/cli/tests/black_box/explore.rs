@@ -25,6 +25,12 @@ fn complete_and_stopped_searches_print_different_results() {
 }
 
 #[test]
+fn paxos_is_explored_with_a_command_by_default() {
+    let args = ["explore", "--system", "paxos", "--states", "1000"];
+    Tribunal::new().call(&args).exits(2).prints("--states");
+}
+
+#[test]
 fn a_planted_bug_is_found_and_its_run_replayed() {
     let tribunal = Tribunal::new();
     let found = tribunal.call(&["explore", "--bug", "vote.no_persist"]).exits(1);

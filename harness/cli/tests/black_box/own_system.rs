@@ -102,6 +102,56 @@ fn a_convergent_system_gets_one_key() {
     assert_eq!((keys("register"), keys("counter")), (1, 1));
 }
 
+/// Replaces the server's `perform`. All nodes append their changes to one file, and node k sees a
+/// change after k times 100 ms. With `local-reads=1`, n3 sees only its own changes.
+const LAGGING_NODES: &str = r#"
+import time
+def perform(body):
+    request = json.loads(body)
+    function, value = request["f"], request["value"]
+    path = os.path.join(os.path.dirname(__file__), "changes-" + LOCAL_READS)
+    with open(path, "a+") as file:
+        if function == "cas":
+            raise Unsent("not supported")
+        if function in ("write", "add"):
+            file.write(json.dumps([time.time(), NODE, value]) + "\n")
+            return value
+        file.seek(0)
+        changes = [json.loads(line) for line in file if line.endswith("\n")]
+    is_cut_off = NODE == "n3" and LOCAL_READS == "1"
+    until = time.time() - int(NODE[1:]) / 10
+    seen = [it for at, node, it in changes if at < until and (node == NODE or not is_cut_off)]
+    return value in seen if function == "contains" else READ
+"#;
+
+#[test]
+fn lagging_nodes_are_valid_and_diverging_ones_are_not() {
+    if !has_program("python3") {
+        return;
+    }
+    for (workload, promise, read) in [
+        ("register", "convergent", "([None] + seen)[-1]"),
+        ("counter", "convergent", "sum(seen)"),
+        ("set", "at-least-once", "seen"),
+    ] {
+        let tribunal = Tribunal::new();
+        let folder = new_system(&tribunal);
+        let server =
+            format!("{}if __name__", LAGGING_NODES.replace("else READ", &format!("else {read}")));
+        replace(&folder, "server.py", "if __name__", &server);
+        replace(&folder, "system.toml", "[\"register\"]", &format!("[\"{workload}\"]"));
+        replace(&folder, "system.toml", "\"linearizable\"", &format!("\"{promise}\""));
+        let call = |flags: &str| {
+            let flags = format!("--workload {workload} --nemesis none --time-limit 1s {flags}");
+            let args =
+                ["run", "--system", &folder, "--seed", "3"].into_iter().chain(flags.split(' '));
+            tribunal.call(&args.collect::<Vec<_>>())
+        };
+        call("--option local-reads=0").exits(0);
+        call("--option local-reads=1 --recovery-limit 2s").exits(1);
+    }
+}
+
 #[test]
 fn a_fatal_line_about_a_full_disk_is_no_violation() {
     let tribunal = Tribunal::new();

@@ -41,7 +41,7 @@ pub(super) struct AdminOptions {
     pub(super) handshake: Option<Handshake>,
     pub(super) token: String,
     pub(super) all_notes: bool,
-    pub(super) reports: DriverEvents,
+    pub(super) driver_events: DriverEvents,
 }
 
 struct PendingRequest {
@@ -144,13 +144,13 @@ async fn serve_requests(
 
 fn report_event(options: &AdminOptions, from_node: FromNode) {
     let node = options.node;
-    let report = match from_node {
+    let event = match from_node {
         FromNode::Note { note } => DriverEvent::Note { node, note },
         FromNode::NotesDropped { count } => DriverEvent::NotesDropped { node, count },
         FromNode::Reply { .. } => return,
     };
     // Ignore an error: the receiver is dropped only when the run is over.
-    let _ = options.reports.send(report);
+    let _ = options.driver_events.send(event);
 }
 
 fn parse(line: &str) -> Option<FromNode> {

@@ -3,6 +3,9 @@
 
 use std::path::Path;
 
+/// Words in the description of such an end, and so in the run's harness error.
+pub const DISK_IS_FULL: &str = "the disk is full";
+
 /// Free bytes below which a disk counts as full.
 const ROOM_MIN: u64 = 1 << 20;
 

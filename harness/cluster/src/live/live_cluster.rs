@@ -92,7 +92,7 @@ impl<H: Host> LiveCluster<H> {
         &mut self,
         nodes: u16,
         spec: Arc<SpecFn>,
-        reports: DriverEvents,
+        driver_events: DriverEvents,
     ) -> Result<Running, ClusterError> {
         let setup = self.host.open(nodes).await?;
         let endpoints = setup.places.iter().map(|(node, place)| (*node, place.endpoint)).collect();
@@ -114,7 +114,7 @@ impl<H: Host> LiveCluster<H> {
                 lossy: self.options.lossy,
                 all_notes: self.options.all_notes,
                 spec: Arc::clone(&spec),
-                reports: reports.clone(),
+                driver_events: driver_events.clone(),
                 status: Arc::clone(&status),
                 ending: ending.subscribe(),
             });
@@ -127,7 +127,7 @@ impl<H: Host> LiveCluster<H> {
             )
         };
         let supervisors = setup.places.into_iter().map(supervise).collect();
-        Ok(Running { nodes, reports, links, endpoints, supervisors, ending })
+        Ok(Running { nodes, driver_events, links, endpoints, supervisors, ending })
     }
 
     fn install(&mut self, fault: Fault, by: Nanos) {
@@ -135,13 +135,14 @@ impl<H: Host> LiveCluster<H> {
         let id = fault.id;
         if let Err(Unsupported(reason)) = self.supports(&fault) {
             let (injection, readings) = (Injection::Skipped(reason), Vec::new());
-            let report = DriverEvent::Fault { id, injection, readings, effective: None };
-            let _ = running.reports.send(report);
+            let event = DriverEvent::Fault { id, injection, readings, effective: None };
+            let _ = running.driver_events.send(event);
             return;
         }
         let transitions = self.active_faults().install(&fault);
         let at_latest = self.before(by, SUPERVISOR_MARGIN);
-        let (deadline, reports) = (self.before(by, REPORT_MARGIN), running.reports.clone());
+        let (deadline, driver_events) =
+            (self.before(by, REPORT_MARGIN), running.driver_events.clone());
         if !fault.links.is_empty() {
             let answered = running.links.install(fault, &transitions, at_latest);
             tokio::spawn(async move {
@@ -150,7 +151,8 @@ impl<H: Host> LiveCluster<H> {
                     Err(reason) => Injection::Indeterminate(reason),
                 };
                 let (readings, effective) = (Vec::new(), None);
-                let _ = reports.send(DriverEvent::Fault { id, injection, readings, effective });
+                let _ =
+                    driver_events.send(DriverEvent::Fault { id, injection, readings, effective });
             });
             return;
         }
@@ -170,7 +172,7 @@ impl<H: Host> LiveCluster<H> {
             if matches!(injection, Injection::Skipped(_)) {
                 forget(id, &active_faults, &supervisors);
             }
-            let _ = reports.send(DriverEvent::Fault { id, injection, readings, effective });
+            let _ = driver_events.send(DriverEvent::Fault { id, injection, readings, effective });
         });
     }
 
@@ -178,12 +180,14 @@ impl<H: Host> LiveCluster<H> {
         let Some(running) = &self.running else { return };
         let Some(fault) = self.active_faults().get(id).cloned() else {
             let injection = Injection::Skipped(format!("fault {id} is not in force"));
-            let _ = running.reports.send(DriverEvent::Healed { id, injection, effective: None });
+            let _ =
+                running.driver_events.send(DriverEvent::Healed { id, injection, effective: None });
             return;
         };
         let transitions = self.active_faults().heal(id);
         let at_latest = self.before(by, SUPERVISOR_MARGIN);
-        let (deadline, reports) = (self.before(by, REPORT_MARGIN), running.reports.clone());
+        let (deadline, driver_events) =
+            (self.before(by, REPORT_MARGIN), running.driver_events.clone());
         if !fault.links.is_empty() {
             let answered = running.links.heal(fault, &transitions, at_latest);
             tokio::spawn(async move {
@@ -191,7 +195,7 @@ impl<H: Host> LiveCluster<H> {
                     Ok((text, has_effect)) => (Injection::Installed(text), Some(has_effect)),
                     Err(reason) => (Injection::Indeterminate(reason), None),
                 };
-                let _ = reports.send(DriverEvent::Healed { id, injection, effective });
+                let _ = driver_events.send(DriverEvent::Healed { id, injection, effective });
             });
             return;
         }
@@ -203,7 +207,7 @@ impl<H: Host> LiveCluster<H> {
             let has_effect = || !parts.iter().all(NodeOutcome::has_no_effect);
             let effective = (fault.kind == FaultKind::Leave).then(has_effect);
             let (injection, _) = merge(parts);
-            let _ = reports.send(DriverEvent::Healed { id, injection, effective });
+            let _ = driver_events.send(DriverEvent::Healed { id, injection, effective });
         });
     }
 
@@ -216,12 +220,13 @@ impl<H: Host> LiveCluster<H> {
         let Some(supervisor) = running.supervisors.get(&node) else {
             let detail = format!("there is no {node}");
             let (state, cause) = (NodeState::Down, Cause::Unasked);
-            let _ = running.reports.send(DriverEvent::Node { node, state, cause, detail });
+            let _ = running.driver_events.send(DriverEvent::Node { node, state, cause, detail });
             return;
         };
         let answered = supervisor.send(kind, self.before(by, SUPERVISOR_MARGIN));
         let deadline = self.before(by, REPORT_MARGIN);
-        let (status, reports) = (Arc::clone(&supervisor.status), running.reports.clone());
+        let (status, driver_events) =
+            (Arc::clone(&supervisor.status), running.driver_events.clone());
         tokio::spawn(async move {
             let (change, missing) = match timeout_at(deadline, answered).await {
                 Ok(Ok(part)) => (part.change, "its supervisor reported no change"),
@@ -234,7 +239,7 @@ impl<H: Host> LiveCluster<H> {
                 // failure of the harness.
                 (state, Cause::Harness, missing.into())
             });
-            let _ = reports.send(DriverEvent::Node { node, state, cause, detail });
+            let _ = driver_events.send(DriverEvent::Node { node, state, cause, detail });
         });
     }
 
@@ -249,9 +254,9 @@ impl<H: Host> LiveCluster<H> {
                 (*node, status)
             })
             .collect();
-        let (by, reports) = (self.before(by, REPORT_MARGIN), running.reports.clone());
+        let (by, driver_events) = (self.before(by, REPORT_MARGIN), running.driver_events.clone());
         tokio::spawn(async move {
-            let _ = reports.send(DriverEvent::Roles(observe::roles(status, by).await));
+            let _ = driver_events.send(DriverEvent::Roles(observe::roles(status, by).await));
         });
     }
 
@@ -331,10 +336,10 @@ impl<H: Host> Cluster for LiveCluster<H> {
         &'a mut self,
         nodes: u16,
         spec: Box<SpecFn>,
-        reports: DriverEvents,
+        driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>> {
         Box::pin(async move {
-            let running = self.start_supervisors(nodes, Arc::from(spec), reports).await?;
+            let running = self.start_supervisors(nodes, Arc::from(spec), driver_events).await?;
             self.running = Some(running);
             Ok(())
         })

@@ -21,7 +21,7 @@ mod secrets;
 mod supported;
 mod text;
 
-pub use full_disk::room;
+pub use full_disk::{DISK_IS_FULL, room};
 pub use host::{End, Host, HostSetup, Launcher, Links, NodePlacement, NodeProcess};
 pub use live_cluster::{LiveCluster, LiveOptions};
 pub use logs::{LogCapture, Logs};

@@ -12,7 +12,7 @@ use tribunal_history::admin::{Ask, Reply};
 use tribunal_history::{Injection, Nanos, NodeId, NodeState};
 
 use super::admin::{Admin, AdminOptions};
-use super::full_disk;
+use super::full_disk::{self, DISK_IS_FULL};
 use super::host::{End, NodePlacement, NodeProcess};
 use super::incarnation::{Incarnation, IncarnationEvent};
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
@@ -39,7 +39,7 @@ pub(super) struct NodeSupervisorOptions {
     pub(super) lossy: bool,
     pub(super) all_notes: bool,
     pub(super) spec: Arc<SpecFn>,
-    pub(super) reports: DriverEvents,
+    pub(super) driver_events: DriverEvents,
     pub(super) status: Arc<Mutex<NodeStatus>>,
     /// Becomes true at tear-down. The supervisor then stops waiting for a start.
     pub(super) ending: watch::Receiver<bool>,
@@ -237,7 +237,7 @@ impl NodeSupervisor {
                     handshake: handshake.clone(),
                     token: self.options.token.clone(),
                     all_notes: self.options.all_notes,
-                    reports: self.options.reports.clone(),
+                    driver_events: self.options.driver_events.clone(),
                 })),
                 Control::Roles(_) | Control::None => None,
             };
@@ -459,7 +459,7 @@ impl NodeSupervisor {
             let last_lines = current.process.last_lines().await;
             let is_full = full_disk::is_full(&self.options.folder, &last_lines);
             blames_host |= is_full;
-            let why = if is_full { ", and the disk is full" } else { "" };
+            let why = if is_full { format!(", and {DISK_IS_FULL}") } else { String::new() };
             detail = format!("{detail}{when}{why}{}", quoted(&last_lines));
         }
         drop(current);
@@ -495,7 +495,7 @@ impl NodeSupervisor {
     fn report(&self, state: NodeState, cause: Cause, detail: &str) {
         let node = self.options.node;
         // Ignore an error: the receiver is dropped only when the run is over.
-        let _ = self.options.reports.send(DriverEvent::Node {
+        let _ = self.options.driver_events.send(DriverEvent::Node {
             node,
             state,
             cause,

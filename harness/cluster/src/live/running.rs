@@ -17,7 +17,7 @@ use crate::{ActiveFaults, DriverEvents, NodeOutage, Transition};
 /// State of a cluster that is set up.
 pub(super) struct Running {
     pub(super) nodes: u16,
-    pub(super) reports: DriverEvents,
+    pub(super) driver_events: DriverEvents,
     pub(super) links: LinkSupervisor,
     pub(super) endpoints: BTreeMap<NodeId, SocketAddr>,
     pub(super) supervisors: BTreeMap<NodeId, SupervisorHandle>,

@@ -213,7 +213,7 @@ struct Rig {
     cluster: LiveCluster<FakeHost>,
     script: Shared,
     origin: Instant,
-    reports: mpsc::UnboundedReceiver<DriverEvent>,
+    driver_events: mpsc::UnboundedReceiver<DriverEvent>,
 }
 
 impl Rig {
@@ -229,7 +229,7 @@ impl Rig {
             origin,
         };
         let mut cluster = LiveCluster::on(FakeHost(Arc::clone(&script)), options);
-        let (sender, reports) = mpsc::unbounded_channel();
+        let (sender, driver_events) = mpsc::unbounded_channel();
         let spec = |_: &NodeContext| NodeSpec {
             program: Path::new("node").to_owned(),
             args: Vec::new(),
@@ -243,7 +243,7 @@ impl Rig {
             secrets: Vec::new(),
         };
         cluster.set_up(nodes, Box::new(spec), sender).await.unwrap();
-        let mut rig = Rig { cluster, script, origin, reports };
+        let mut rig = Rig { cluster, script, origin, driver_events };
         for node in NodeId::all(running) {
             let (state, cause) = rig.start(node).await;
             assert_eq!((state, cause), (NodeState::Running, Cause::Asked));
@@ -272,7 +272,7 @@ impl Rig {
     async fn start(&mut self, node: NodeId) -> (NodeState, Cause) {
         let by = self.soon();
         self.cluster.start(Command::Node { node, action: NodeAction::Start, by });
-        match self.reports.recv().await.unwrap() {
+        match self.driver_events.recv().await.unwrap() {
             DriverEvent::Node { state, cause, .. } => (state, cause),
             other => panic!("{other:?}"),
         }
@@ -283,7 +283,7 @@ impl Rig {
         self.cluster.start(Command::Install { fault, by });
         loop {
             if let DriverEvent::Fault { injection, effective, .. } =
-                self.reports.recv().await.unwrap()
+                self.driver_events.recv().await.unwrap()
             {
                 assert!(self.origin.elapsed() <= by.to_duration(), "reported after the deadline");
                 return (injection, effective);
@@ -297,7 +297,7 @@ impl Rig {
         self.cluster.start(Command::Heal { id, by });
         let mut ends = Vec::new();
         loop {
-            match self.reports.recv().await.unwrap() {
+            match self.driver_events.recv().await.unwrap() {
                 DriverEvent::Healed { injection, .. } => {
                     assert!(
                         self.origin.elapsed() <= by.to_duration(),

@@ -21,9 +21,9 @@ impl Driver {
         if !self.prepares_clients {
             return;
         }
-        let (reports, by) = (self.reports.clone(), instant(self.origin, by));
+        let (driver_events, by) = (self.driver_events.clone(), instant(self.origin, by));
         let Access::Callers(callers) = &self.access else {
-            let _ = reports.send(DriverEvent::ClientsReady(Ok(())));
+            let _ = driver_events.send(DriverEvent::ClientsReady(Ok(())));
             return;
         };
         let nodes = NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect();
@@ -31,7 +31,7 @@ impl Driver {
         tokio::spawn(async move {
             let late = |_| Err("they did not get ready in time".to_owned());
             let ready = tokio::time::timeout_at(by, preparing).await.unwrap_or_else(late);
-            let _ = reports.send(DriverEvent::ClientsReady(ready));
+            let _ = driver_events.send(DriverEvent::ClientsReady(ready));
         });
     }
 
@@ -45,7 +45,7 @@ impl Driver {
     ) {
         if let Access::Adapter(adapter) = &self.access {
             let outcome = adapter.invoke(process, &operation);
-            let _ = self.reports.send(DriverEvent::Completed { id, outcome });
+            let _ = self.driver_events.send(DriverEvent::Completed { id, outcome });
             return;
         }
         if !self.clients.contains_key(&process) {
@@ -57,15 +57,21 @@ impl Driver {
     }
 
     fn open_client(&mut self, process: ProcessId, node: NodeId) {
-        let (endpoint, origin, reports) = (self.endpoint(node), self.origin, self.reports.clone());
+        let (endpoint, origin, driver_events) =
+            (self.endpoint(node), self.origin, self.driver_events.clone());
         let client = match &self.access {
             Access::Client(make, security) => {
                 let security = security.security.clone();
-                ClientHandle::spawn(make(), ClientPort { endpoint, security, origin, reports })
+                ClientHandle::spawn(
+                    make(),
+                    ClientPort { endpoint, security, origin, driver_events },
+                )
             }
-            Access::Callers(callers) => {
-                ClientHandle::spawn_caller(callers.caller(process, node, endpoint), origin, reports)
-            }
+            Access::Callers(callers) => ClientHandle::spawn_caller(
+                callers.caller(process, node, endpoint),
+                origin,
+                driver_events,
+            ),
             Access::Adapter(_) => return,
         };
         self.clients.insert(process, client);

@@ -63,9 +63,9 @@ impl Cluster for Background {
         &'a mut self,
         nodes: u16,
         spec: Box<SpecFn>,
-        reports: DriverEvents,
+        driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>> {
-        within(&self.runtime, || self.cluster.set_up(nodes, spec, reports))
+        within(&self.runtime, || self.cluster.set_up(nodes, spec, driver_events))
     }
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {

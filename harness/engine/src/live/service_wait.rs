@@ -87,8 +87,8 @@ impl ServiceWait {
 impl Driver {
     /// Passes an event of the cluster or of a client to the run, unless it concerns the wait for
     /// the cluster to serve.
-    pub(super) fn receive(&mut self, report: DriverEvent) {
-        match (&self.service, &report) {
+    pub(super) fn receive(&mut self, event: DriverEvent) {
+        match (&self.service, &event) {
             (&ServiceWait::AfterClients { by }, DriverEvent::ClientsReady(Ok(()))) => {
                 return self.await_service(by);
             }
@@ -96,7 +96,7 @@ impl Driver {
                 return self.begin_load(WaitEnd::Serves);
             }
             (ServiceWait::Waiting { .. }, DriverEvent::Roles(roles)) if is_settled(roles) => {
-                self.handle_event(report);
+                self.handle_event(event);
                 return self.begin_load(WaitEnd::Serves);
             }
             (ServiceWait::Waiting { .. }, &DriverEvent::Node { node, state, .. })
@@ -106,7 +106,7 @@ impl Driver {
             }
             _ => {}
         }
-        self.handle_event(report);
+        self.handle_event(event);
     }
 
     /// Begins the wait for the cluster to serve. Tribunal's own nodes are probed. Clients of other
@@ -117,11 +117,11 @@ impl Driver {
                 let running = self.run.roles().nodes.iter().filter(|node| node.up);
                 let nodes = running.map(|running| self.endpoint(running.node)).collect();
                 let served = until_all_serve(nodes, security.clone());
-                let reports = self.reports.clone();
+                let driver_events = self.driver_events.clone();
                 let mut probes = JoinSet::new();
                 probes.spawn(async move {
                     served.await;
-                    let _ = reports.send(DriverEvent::ClientsReady(Ok(())));
+                    let _ = driver_events.send(DriverEvent::ClientsReady(Ok(())));
                 });
                 Some(probes)
             }

@@ -14,14 +14,14 @@ use crate::run::RunOptions;
 pub(super) async fn set_up(
     live: ClusterWithSpec,
     run: &mut RunOptions,
-    reports: &DriverEvents,
+    driver_events: &DriverEvents,
     interrupts: &mut mpsc::UnboundedReceiver<()>,
 ) -> Result<Box<dyn Cluster>, ClusterError> {
     let ClusterWithSpec { mut cluster, spec } = live;
     let made = tokio::select! {
         biased;
         Some(()) = interrupts.recv() => Err(ClusterError::Interrupted),
-        made = cluster.set_up(run.plan.nodes, spec, reports.clone()) => made,
+        made = cluster.set_up(run.plan.nodes, spec, driver_events.clone()) => made,
     };
     // Some clusters know their capabilities only after the set-up.
     match made.and_then(|()| unsupported(&run.plan, &run.unsupported, cluster.as_ref())) {

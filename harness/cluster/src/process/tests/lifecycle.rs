@@ -101,7 +101,7 @@ async fn a_failed_start_sends_exactly_one_event() {
     assert!(detail.contains("exit status 3 before it was ready"), "{detail}");
     assert!(detail.contains("trouble"), "{detail}");
     rig.cluster.tear_down().await.unwrap();
-    assert!(rig.reports.try_recv().is_err(), "one report only");
+    assert!(rig.driver_events.try_recv().is_err(), "one report only");
 
     let mut rig = Rig::new(1, "exec sleep 1000", false).await;
     rig.change_node(1, NodeAction::Start, Duration::from_secs(3));
@@ -147,6 +147,16 @@ async fn pausing_a_killed_node_is_not_effective() {
     evidence(rig.heal(1).await);
     evidence(rig.heal(2).await);
     assert!(rig.newest_process().is_running(), "the node runs when all faults are healed");
+    rig.cluster.tear_down().await.unwrap();
+}
+
+#[tokio::test]
+async fn a_power_cut_of_a_killed_node_is_not_effective() {
+    let mut rig = Rig::new(1, READY_SCRIPT, true).await;
+    rig.start(1).await;
+    evidence(rig.install(1, FaultKind::Kill, 1).await);
+    let text = evidence(rig.install(2, FaultKind::Power, 1).await);
+    assert_eq!((text.contains("stays down"), rig.effective), (true, Some(false)), "{text}");
     rig.cluster.tear_down().await.unwrap();
 }
 

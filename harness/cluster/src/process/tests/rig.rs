@@ -21,7 +21,7 @@ pub(super) const READY_SCRIPT: &str = "echo ready; exec sleep 1000";
 
 pub(super) struct Rig {
     pub(super) cluster: ProcessCluster,
-    pub(super) reports: mpsc::UnboundedReceiver<DriverEvent>,
+    pub(super) driver_events: mpsc::UnboundedReceiver<DriverEvent>,
     pub(super) folder: tempfile::TempDir,
     pub(super) ledger: Arc<Ledger>,
     /// Contexts of all node starts so far.
@@ -62,7 +62,7 @@ impl Rig {
         };
         change(&mut options);
         let mut cluster = ProcessCluster::new(options);
-        let (sender, reports) = mpsc::unbounded_channel();
+        let (sender, driver_events) = mpsc::unbounded_channel();
         let contexts = Arc::new(Mutex::new(Vec::new()));
         let keep = Arc::clone(&contexts);
         let spec = move |context: &NodeContext| {
@@ -72,7 +72,7 @@ impl Rig {
         cluster.set_up(nodes, Box::new(spec), sender).await.unwrap();
         Rig {
             cluster,
-            reports,
+            driver_events,
             folder,
             ledger,
             contexts,
@@ -88,7 +88,7 @@ impl Rig {
     }
 
     pub(super) async fn report(&mut self) -> DriverEvent {
-        timeout(TEST_TIMEOUT, self.reports.recv()).await.expect("a report in time").unwrap()
+        timeout(TEST_TIMEOUT, self.driver_events.recv()).await.expect("a report in time").unwrap()
     }
 
     pub(super) async fn node_report(&mut self) -> (NodeState, Cause, String) {
@@ -142,8 +142,8 @@ impl Rig {
 
     /// Node changes since the previous call.
     pub(super) fn states(&mut self) -> Vec<(NodeState, Cause)> {
-        while let Ok(report) = self.reports.try_recv() {
-            if let DriverEvent::Node { state, cause, .. } = report {
+        while let Ok(event) = self.driver_events.try_recv() {
+            if let DriverEvent::Node { state, cause, .. } = event {
                 self.node_changes.push((state, cause));
             }
         }

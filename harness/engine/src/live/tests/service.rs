@@ -17,7 +17,7 @@ type Answers = fn(u32) -> DriverEvent;
 struct ElectingCluster {
     answers: Answers,
     queries: Arc<Mutex<u32>>,
-    reports: Option<DriverEvents>,
+    driver_events: Option<DriverEvents>,
 }
 
 impl Cluster for ElectingCluster {
@@ -25,9 +25,9 @@ impl Cluster for ElectingCluster {
         &'a mut self,
         _: u16,
         _: Box<SpecFn>,
-        reports: DriverEvents,
+        driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>> {
-        self.reports = Some(reports);
+        self.driver_events = Some(driver_events);
         Box::pin(std::future::ready(Ok(())))
     }
 
@@ -36,7 +36,7 @@ impl Cluster for ElectingCluster {
     }
 
     fn start(&mut self, command: Command) {
-        let report = match command {
+        let event = match command {
             Command::Node { node, action: NodeAction::Start, .. } => {
                 let (state, cause) = (NodeState::Running, Cause::Asked);
                 DriverEvent::Node { node, state, cause, detail: String::new() }
@@ -48,7 +48,7 @@ impl Cluster for ElectingCluster {
             }
             _ => return,
         };
-        self.reports.as_ref().unwrap().send(report).unwrap();
+        self.driver_events.as_ref().unwrap().send(event).unwrap();
     }
 
     fn endpoint(&self, _: NodeId) -> SocketAddr {
@@ -85,7 +85,7 @@ pub(super) async fn drive_with(
 ) -> (RunOutput, u32) {
     let store = tempfile::tempdir().unwrap();
     let queries = Arc::default();
-    let cluster = ElectingCluster { answers, queries: Arc::clone(&queries), reports: None };
+    let cluster = ElectingCluster { answers, queries: Arc::clone(&queries), driver_events: None };
     let spec = Box::new(|_: &tribunal_cluster::NodeContext| unreachable!("no node is started"));
     let (_interrupt, interrupts) = mpsc::unbounded_channel();
     #[expect(clippy::disallowed_methods, reason = "the live driver runs by the host's clock")]

@@ -90,8 +90,8 @@ fn idle_links(command: &Command) -> Option<(Nanos, DriverEvent)> {
     match command {
         Command::Heal { id, .. } => {
             let injection = Injection::Installed("no packets were sent meanwhile".into());
-            let report = DriverEvent::Healed { id: *id, injection, effective: Some(false) };
-            Some((Nanos::from_millis(5), report))
+            let event = DriverEvent::Healed { id: *id, injection, effective: Some(false) };
+            Some((Nanos::from_millis(5), event))
         }
         command => silent(command),
     }
@@ -204,4 +204,15 @@ fn operations_count_for_a_fault_until_the_load_ends() {
     };
     let (endless, short) = (invoked(None), invoked(Some(Nanos::from_secs(2))));
     assert!(endless > 2 * short, "{endless} and {short}");
+}
+
+#[test]
+fn a_fault_that_waits_for_roles_at_the_end_is_not_refused() {
+    let mut plan = plan("kill");
+    plan.schedule.faults.truncate(1);
+    plan.schedule.faults[0].at = At::Time(plan.time_limit - Nanos::from_millis(1));
+    let (run, _, _) = drive(Run::new(options(plan)), silent, None);
+    let gates = run.summary().gates;
+    let gate = gates.into_iter().find(|gate| gate.name == "kill faults installed").unwrap();
+    assert_eq!((gate.passed, gate.remedy.as_str()), (Some(false), "raise --time-limit"));
 }

@@ -18,14 +18,14 @@ pub(super) fn drive(
 ) -> (Run, Vec<Entry>, Nanos) {
     let mut pending: BTreeMap<(Nanos, u64), DriverEvent> = BTreeMap::new();
     let mut ordinal = 0;
-    if let Some((at, report)) = inject {
-        pending.insert((at, u64::MAX), report);
+    if let Some((at, event)) = inject {
+        pending.insert((at, u64::MAX), event);
     }
     let mut wake = Some(Nanos::ZERO);
     let mut entries = Vec::new();
     for _ in 0..1_000_000 {
         let due = pending.first_key_value().map(|((time, _), _)| *time);
-        let (now, report) = match (due, wake) {
+        let (now, event) = match (due, wake) {
             (Some(due), at) if at.is_none_or(|at| due <= at) => {
                 (due, pending.pop_first().unwrap().1)
             }
@@ -36,11 +36,11 @@ pub(super) fn drive(
             (_, None) => panic!("the run has no event and no wake-up"),
         };
         let mut commands = Vec::new();
-        run.handle(now, report, &mut commands);
+        run.handle(now, event, &mut commands);
         for command in commands {
-            if let Some((after, report)) = cluster(&command) {
+            if let Some((after, event)) = cluster(&command) {
                 ordinal += 1;
-                pending.insert((now + after, ordinal), report);
+                pending.insert((now + after, ordinal), event);
             }
             match command {
                 Command::Record(entry) => entries.push(entry),
