@@ -29,7 +29,10 @@ use registers::Transaction;
 /// - *non-repeatable read*: a transaction read a register twice and found two values;
 /// - *circular reads*: transactions saw each other's writes, so each must come before the others;
 /// - *aborted read*: a transaction saw a write of a transaction that failed;
-/// - *value from nowhere*: no transaction can have written the value before the read ended.
+/// - *value from nowhere*: no transaction can have written the value before the read ended;
+/// - *own write missed*: a transaction wrote a register, and then read another value there.
+///
+/// Operations with different keys act on different stores.
 ///
 /// Which of two values is older follows from what transactions saw: if one saw a write of A, and in
 /// another register that A wrote too the value of B, then A comes before B. These statements must
@@ -63,8 +66,6 @@ impl Begins for AllOrNothing {
 impl Account for AllOrNothing {
     const NAME: &'static str = "all-or-nothing";
     const OBJECT: &'static str = "the store";
-    /// Transactions touch several registers, whatever the key of the operation is.
-    const PER_KEY: bool = false;
 
     fn claim(&self) -> &'static str {
         "transactions saw each other whole or not at all"
@@ -176,6 +177,13 @@ enum Violation {
         register: u32,
         value: ValueId,
     },
+    /// `reader` wrote `own` to the register, and then read `value` there.
+    Missed {
+        reader: u32,
+        register: u32,
+        own: ValueId,
+        value: ValueId,
+    },
     Cycle(Vec<Precedence<Reason>>),
 }
 
@@ -186,7 +194,8 @@ impl Violation {
             Violation::Half { .. } | Violation::Replaced { .. } => 0,
             Violation::Aborted { .. } => 1,
             Violation::Nowhere { .. } => 2,
-            Violation::Cycle(_) => 3,
+            Violation::Missed { .. } => 3,
+            Violation::Cycle(_) => 4,
         }
     }
 }
@@ -278,7 +287,10 @@ impl<'a> Store<'a> {
     }
 
     fn compare_reads_of(&self, reader: u32, results: &mut ReadResults) {
-        let reads = &self.transactions[reader as usize].reads;
+        let Transaction { reads, missed, .. } = &self.transactions[reader as usize];
+        if let Some((register, own, value)) = *missed {
+            results.add(Violation::Missed { reader, register, own, value });
+        }
         // Register and writer of each value that was read, sorted by register; no writer for the
         // initial value.
         let mut sources: Vec<(u32, Option<u32>)> = Vec::with_capacity(reads.len());

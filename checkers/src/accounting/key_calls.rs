@@ -165,7 +165,8 @@ fn write_short(values: &Values, id: ValueId, depth: u32, text: &mut String) {
             if position > 0 {
                 text.push(' ');
             }
-            if text.len() > SHOWN_MAX {
+            // The length of a pair in a list would be taken for the length of that list.
+            if text.len() > SHOWN_MAX && (depth != 1 || items.len() > 2) {
                 let _ = write!(text, "… {} in all", items.len());
                 break;
             }

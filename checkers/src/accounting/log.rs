@@ -8,6 +8,7 @@ use super::key_totals::{Account, check};
 use super::listed::listed;
 use super::log_class::{Class, Example, Tallies};
 use super::log_index::{LogIndex, MessageSighting, NONE};
+use super::log_losses::{Losses, find_losses};
 use super::log_text::violation;
 use super::log_walk::{Lag, walk};
 use super::unknown_reason::UnknownReason;
@@ -22,7 +23,8 @@ use crate::{Budget, Checker};
 /// `subscribe`, `crash` and `debug-topic-partitions`. Violations, the most severe first:
 ///
 /// - *lost write*: a value was acknowledged at an offset and never polled, although a poll returned
-///   the same or a higher offset of the partition.
+///   the same or a higher offset of the partition. A repeated value must be polled at as many
+///   offsets as it has such sends.
 /// - *inconsistent offsets*: two values at one offset. *Duplicate*: a value at more offsets than it
 ///   has sends that did not fail.
 /// - *aborted read*: a value was polled, and all its sends failed. *Value from nowhere*: a value
@@ -33,10 +35,12 @@ use crate::{Budget, Checker};
 /// - *nonmonotonic send*: a later send of a process to a partition did not get a higher offset.
 ///
 /// `assign` keeps the positions in the partitions that it names; `subscribe` and `crash` clear all
-/// positions. After `subscribe` the consumer group may move positions at any time, so skips and
-/// backward polls between operations are counted, but are no violations. With [`Log::subscribed`]
-/// this holds for all processes. Acknowledged messages above every polled offset are *unseen*, and
-/// only counted too. The verdict is unknown if nothing was polled.
+/// positions, and a poll that asks for another offset than the next one clears its own. After
+/// `subscribe` the consumer group may move positions at any time, so skips and backward polls
+/// between operations are counted, but are no violations. With [`Log::subscribed`] this holds for
+/// all processes. Acknowledged messages above every polled offset are *unseen*, and only counted
+/// too. The verdict is unknown if nothing was polled, or if a group's poll of unknown outcome may
+/// have taken a missing message.
 ///
 /// O(n log n) in messages sent and polled; memory proportional to them. Source: Jepsen's
 /// `tests/kafka`, without its search for cycles of transactions.
@@ -82,9 +86,10 @@ impl Account for Log {
         let index = LogIndex::new(key_calls)?;
         let mut tallies = Tallies::default();
         check_offsets(&index, &mut tallies);
-        let unseen = check_messages(&index, &mut tallies);
+        check_polled(&index, &mut tallies);
+        let losses = find_losses(&index, self.subscribed, &mut tallies);
         let lag = walk(&index, self.subscribed, &mut tallies);
-        Ok(key_result(&index, &tallies, &unseen, lag))
+        Ok(key_result(&index, &tallies, &losses, lag))
     }
 }
 
@@ -126,54 +131,32 @@ fn enter_pair(
     tallies.enter(class, shown(second), example);
 }
 
-/// Finds lost writes, and polled values that no send can explain. Returns the numbers of the unseen
-/// messages: acknowledged ones above every polled offset.
-fn check_messages(index: &LogIndex<'_>, tallies: &mut Tallies) -> Vec<u32> {
+/// Finds polled values that no send can explain.
+fn check_polled(index: &LogIndex<'_>, tallies: &mut Tallies) {
     let calls = index.key_calls.calls;
-    let mut highest: Vec<Option<(i64, u32)>> = vec![None; index.partitions.len()];
-    for one in index.sightings.iter().filter(|one| one.polled) {
-        let top = &mut highest[one.partition as usize];
-        if top.is_none_or(|(offset, _)| one.offset > offset) {
-            *top = Some((one.offset, one.call));
-        }
-    }
-    let mut unseen = Vec::new();
-    for (number, message) in index.messages.iter().enumerate() {
+    for message in index.messages.iter().filter(|message| message.polled != NONE) {
         let mut example = Example::new(message.partition, message.polled);
         example.values[0] = message.value;
-        if message.polled != NONE {
-            let ended = calls[message.polled as usize].completed;
-            if message.attempts == 0 && message.failed != NONE {
-                example.others[0] = message.failed;
-                tallies.enter(Class::AbortedRead, ended, example);
-            } else if message.attempts == 0 || calls[message.attempt as usize].invoked > ended {
-                example.others[0] = message.attempt;
-                tallies.enter(Class::Nowhere, ended, example);
-            }
-        } else if message.acknowledged != NONE {
-            match highest[message.partition as usize] {
-                Some((top, poll)) if message.offset <= top => {
-                    example.culprit = poll;
-                    example.others[0] = message.acknowledged;
-                    example.offsets = [message.offset, top];
-                    tallies.enter(Class::LostWrite, calls[poll as usize].completed, example);
-                }
-                _ => unseen.push(number as u32),
-            }
+        let ended = calls[message.polled as usize].completed;
+        if message.attempts == 0 && message.failed != NONE {
+            example.others[0] = message.failed;
+            tallies.enter(Class::AbortedRead, ended, example);
+        } else if message.attempts == 0 || calls[message.attempt as usize].invoked > ended {
+            example.others[0] = message.attempt;
+            tallies.enter(Class::Nowhere, ended, example);
         }
     }
-    unseen
 }
 
 fn key_result(
     index: &LogIndex<'_>,
     tallies: &Tallies,
-    unseen: &[u32],
+    Losses { unseen, is_unsure }: &Losses,
     lag: Option<Lag>,
 ) -> KeyResult {
     let key_calls = index.key_calls;
     let polled = index.messages.iter().filter(|message| message.polled != NONE).count() as u64;
-    let acknowledged = index.messages.iter().filter(|one| one.acknowledged != NONE).count() as u64;
+    let acknowledged = index.messages.iter().filter(|one| one.is_acknowledged).count() as u64;
     let mut figures = vec![
         ("partitions", index.partitions.len() as u64),
         ("values", index.messages.len() as u64),
@@ -190,6 +173,11 @@ fn key_result(
         None if polled == 0 => {
             let any = key_calls.calls.iter().any(is_ok);
             let reason = if any { "nothing was polled" } else { "nothing ended ok" };
+            KeyResult::unknown(reason, figures)
+        }
+        None if *is_unsure => {
+            let reason =
+                "a message was never polled, but a poll of unknown outcome may have taken it";
             KeyResult::unknown(reason, figures)
         }
         None => KeyResult::valid(figures),

@@ -27,11 +27,9 @@ pub(crate) struct Message {
     pub attempt: u32,
     /// First send that failed.
     pub failed: u32,
-    /// First send that returned an offset.
-    pub acknowledged: u32,
-    /// Offset that the send `acknowledged` returned.
-    pub offset: i64,
-    /// First poll that returned the message.
+    /// Whether a send returned an offset.
+    pub is_acknowledged: bool,
+    /// Poll that returned the message first.
     pub polled: u32,
 }
 
@@ -52,6 +50,11 @@ pub(crate) enum Move {
         partition: u32,
         from: u32,
         to: u32,
+    },
+    /// The next poll of the partition asks for messages from this offset on.
+    Seek {
+        partition: u32,
+        offset: i64,
     },
     Assign(Vec<u32>),
     Subscribe,
@@ -130,8 +133,7 @@ impl<'a> LogIndex<'a> {
                 attempts: 0,
                 attempt: NONE,
                 failed: NONE,
-                acknowledged: NONE,
-                offset: 0,
+                is_acknowledged: false,
                 polled: NONE,
             });
         }
@@ -153,21 +155,27 @@ impl<'a> LogIndex<'a> {
                     message.attempt = message.attempt.min(call);
                 }
                 if let Some(offset) = offset.filter(|_| is_ok(ended)) {
-                    if message.acknowledged == NONE {
-                        (message.acknowledged, message.offset) = (call, offset);
-                    }
+                    message.is_acknowledged = true;
                     let sighting =
                         MessageSighting { partition, offset, message: number, call, polled: false };
                     self.sightings.push(sighting);
                 }
                 partition
             }
+            Step::Seek { partition, offset } => {
+                let partition = self.partitions.number(partition)? as u32;
+                self.moves.push((call, Move::Seek { partition, offset }));
+                return Ok(());
+            }
             Step::Poll { partition, messages } => {
                 let partition = self.partitions.number(partition)? as u32;
                 for (offset, value) in messages {
                     let message = self.message(partition, value);
                     let polled = &mut self.messages[message as usize].polled;
-                    *polled = (*polled).min(call);
+                    let completed = |call: u32| self.key_calls.calls[call as usize].completed;
+                    if *polled == NONE || completed(call) < completed(*polled) {
+                        *polled = call;
+                    }
                     let sighting =
                         MessageSighting { partition, offset, message, call, polled: true };
                     self.sightings.push(sighting);

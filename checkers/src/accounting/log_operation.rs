@@ -13,6 +13,8 @@ pub(crate) enum Step {
     /// Send of a value to a partition. The offset is `None` unless the operation ended `ok` and
     /// returned it.
     Send { partition: ValueId, value: ValueId, offset: Option<i64> },
+    /// Offset from which the following poll of the partition asked for messages.
+    Seek { partition: ValueId, offset: i64 },
     /// Messages that a poll of a partition returned, in this order.
     Poll { partition: ValueId, messages: Vec<Message> },
 }
@@ -196,6 +198,10 @@ fn steps_of_call(key_calls: KeyCalls<'_>, call: &Call) -> Result<Vec<Step>, Unkn
         Function::Poll => {
             let batch = call.result().and_then(|result| messages(key_calls, result));
             let messages = batch.ok_or_else(|| key_calls.bad_result(call, "[[offset value] …]"))?;
+            let from = key_calls.values().pair(call.argument).map_or(call.argument, |it| it.0);
+            steps.extend(
+                key_calls.int(from).map(|offset| Step::Seek { partition: call.key, offset }),
+            );
             steps.push(Step::Poll { partition: call.key, messages });
         }
         _ => return Err(key_calls.bad_argument(call, REQUEST_FORM).into()),

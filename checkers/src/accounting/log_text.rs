@@ -3,7 +3,7 @@
 use super::key_calls::is_fail;
 use super::key_result::KeyViolation;
 use super::log_class::{Class, Example, with_article};
-use super::log_index::{LogIndex, NONE};
+use super::log_index::{LogIndex, Message, NONE};
 use super::proof::Proof;
 use crate::count::with_thousands;
 
@@ -48,13 +48,25 @@ fn describe(
     let other = example.others[0];
     let a = if other == NONE { String::new() } else { proof.name(other as usize) };
     let [from, to] = example.offsets;
+    let is_polled = |it: &Message| {
+        (it.partition, it.value) == (example.partition, example.values[0]) && it.polled != NONE
+    };
+    let there = if index.messages.iter().any(is_polled) { " there" } else { "" };
     match class {
+        Class::LostWrite if example.others[1] != NONE => (
+            format!("two sends of {} were acknowledged at offset {from}", show(0)),
+            vec![
+                format!("{a} was acknowledged: {} is at offset {from}", show(0)),
+                format!("so was {}", proof.name(example.others[1] as usize)),
+                "an offset holds one message".to_owned(),
+            ],
+        ),
         Class::LostWrite => (
-            format!("{} was acknowledged at offset {from}, and no poll shows it", show(0)),
+            format!("{} was acknowledged at offset {from}, and no poll shows it{there}", show(0)),
             vec![
                 format!("{a} was acknowledged: {} is at offset {from}", show(0)),
                 format!("{z} polled up to offset {to}, which is no lower"),
-                format!("no poll shows {}", show(0)),
+                format!("no poll shows {}{there}", show(0)),
             ],
         ),
         Class::InconsistentOffsets => (

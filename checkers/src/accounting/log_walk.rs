@@ -52,6 +52,12 @@ pub(crate) fn walk(index: &LogIndex<'_>, subscribed: bool, tallies: &mut Tallies
                 client.rebalanced = true;
             }
             Move::Crash => client.polled.clear(),
+            Move::Seek { partition, offset } => {
+                let asked = index.rank(*partition, *offset);
+                if client.polled.get(partition).is_some_and(|last| last.rank + 1 != asked) {
+                    client.polled.remove(partition);
+                }
+            }
             Move::Saw { partition, from, to } => {
                 for sighting in &index.sightings[*from as usize..*to as usize] {
                     client.visit(index, sighting, subscribed, tallies);

@@ -30,6 +30,7 @@ mod listed;
 mod log;
 mod log_class;
 mod log_index;
+mod log_losses;
 mod log_operation;
 mod log_text;
 mod log_walk;

@@ -115,7 +115,7 @@ pub(super) const IDS: &[Form] = &[form("generate", Any, Element)];
 
 pub(super) const LOCK: &[Form] = &[form("acquire", Nil, Any), form("release", Nil, Any)];
 
-pub(super) const FENCED_LOCK: &[Form] = &[form("acquire", Nil, Token), form("release", Nil, Any)];
+pub(super) const FENCED_LOCK: &[Form] = &[form("acquire", Nil, Token), form("release", Count, Any)];
 
 pub(super) const PERMIT: &[Form] = &[form("acquire", One, Any), form("release", One, Any)];
 

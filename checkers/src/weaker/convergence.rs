@@ -159,8 +159,12 @@ fn drop_superseded(part: &Trace<'_>, finals: &mut BTreeMap<u32, usize>) {
 /// Judges one key, `settle` after the last write and the last heal. O(n log n).
 pub(crate) fn outcome(part: &Trace<'_>, last_heal: Option<Nanos>, settle: Nanos) -> Outcome {
     let writes = (0..part.len()).filter(|access| part.accesses[*access].writes.is_some());
-    let (pending, acknowledged): (Vec<usize>, Vec<usize>) =
+    let (mut pending, acknowledged): (Vec<usize>, Vec<usize>) =
         writes.partition(|access| part.accesses[*access].pending);
+    // A cas of unknown outcome wrote nothing if its expected value never existed.
+    let values: BTreeSet<ValueId> = part.accesses.iter().filter_map(|it| it.writes).collect();
+    let existed = |value: ValueId| value.is_nil() || values.contains(&value);
+    pending.retain(|access| part.accesses[*access].reads.is_none_or(existed));
     let last_end = acknowledged.iter().map(|access| part.call(*access).completed).max();
     let last_begin = acknowledged.iter().map(|access| part.call(*access).invoked).max();
     let last_time = acknowledged.iter().filter_map(|access| part.call(*access).completed_at).max();
@@ -194,11 +198,16 @@ pub(crate) fn outcome(part: &Trace<'_>, last_heal: Option<Nanos>, settle: Nanos)
         .collect();
     let value = |access: usize| part.accesses[access].reads.or(part.accesses[access].writes);
     let written = |access: usize| part.accesses[access].writes;
-    let left: BTreeSet<Option<ValueId>> =
-        lasts.iter().chain(&pending).map(|access| written(*access)).collect();
+    // First beginning of a write of each value that may be left.
+    let mut left: BTreeMap<Option<ValueId>, u32> = BTreeMap::new();
+    for write in lasts.iter().chain(&pending) {
+        let begin = left.entry(written(*write)).or_insert(u32::MAX);
+        *begin = part.call(*write).invoked.min(*begin);
+    }
     let initial = lasts.is_empty();
     let is_left = |access: usize| {
-        left.contains(&value(access)) || initial && value(access) == Some(ValueId::NIL)
+        left.get(&value(access)).is_some_and(|begin| *begin < part.call(access).completed)
+            || initial && value(access) == Some(ValueId::NIL)
     };
     if let Some(lost) = finals.values().copied().find(|access| !is_left(*access)) {
         return Outcome::Lost(lost, lasts);

@@ -94,8 +94,8 @@ pub(crate) struct Demand {
 /// Demands of all four guarantees on the order of writes.
 ///
 /// The points are the accesses of the trace, one point for the state before any write, and *knots*.
-/// A knot is a point that stands for *all writes so far* of some kind, so that O(n) demands suffice
-/// instead of O(n²).
+/// A knot is a point that stands for *all writes so far* of some kind, or for a block of writes,
+/// so that O(n log n) demands suffice instead of O(n²).
 pub(crate) struct Demands {
     /// Number of points.
     pub points: u32,
@@ -130,10 +130,12 @@ struct Key {
     /// For each write of the session that it read after making newer ones, the number of `writes`
     /// that need no further demand to precede this write.
     newer: HashMap<u32, usize, FixedState>,
+    /// Knots of blocks of `writes`, by the first write and the length, a power of two.
+    blocks: HashMap<(usize, usize), u32, FixedState>,
 }
 
 impl Demands {
-    /// All demands of a trace. O(n), unless sessions repeatedly read old writes of their own.
+    /// All demands of a trace. O(n); O(n log n) if sessions read old writes of their own.
     pub(crate) fn of(read_sources: &ReadSources<'_>) -> Demands {
         let count = read_sources.trace.len() as u32;
         let mut demands = Demands { points: count + 1, initial: count, all: Vec::new() };
@@ -238,11 +240,32 @@ impl Demands {
             self.demand(knot, source, bit, ground);
         }
         let Some(own) = own else { return };
-        let done = key.newer.entry(source).or_insert(own + 1);
-        for write in &key.writes[*done..] {
-            self.demand(*write, source, bit, ground);
+        let count = key.writes.len();
+        let mut next = key.newer.insert(source, count).unwrap_or(own + 1);
+        while next < count {
+            let length = 1 << next.trailing_zeros().min((count - next).ilog2());
+            let block = self.block_of(key, next, length);
+            self.demand(block, source, bit, ground);
+            next += length;
         }
-        *done = key.writes.len();
+    }
+
+    /// Point that follows `length` writes of a session to a key, from the write `first` on.
+    /// `length` is a power of two and divides `first`.
+    fn block_of(&mut self, key: &mut Key, first: usize, length: usize) -> u32 {
+        if length == 1 {
+            return key.writes[first];
+        }
+        if let Some(knot) = key.blocks.get(&(first, length)) {
+            return *knot;
+        }
+        let (knot, half) = (self.new_knot(), length / 2);
+        for first in [first, first + half] {
+            let part = self.block_of(key, first, half);
+            self.demand(part, knot, Guarantee::ReadYourWrites.bit(), Ground::Knot);
+        }
+        key.blocks.insert((first, length), knot);
+        knot
     }
 
     /// Knot of the first `count` writes of a session to a key.

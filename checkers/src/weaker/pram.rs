@@ -142,5 +142,11 @@ fn visible_to<'a>(read_sources: &ReadSources<'a>, session: usize) -> Trace<'a> {
         // These accesses happened, even if those that observed them are left out here.
         access.pending = false;
     }
+    // A read with several possible writers must not get a single one because others are left out.
+    for (own, access) in seen.session(session).zip(trace.session(session)) {
+        if read_sources.sources[access] == Source::Nothing {
+            seen.accesses[own].reads = None;
+        }
+    }
     seen
 }

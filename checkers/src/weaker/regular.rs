@@ -93,8 +93,27 @@ fn interval(trace: &Trace<'_>, access: usize) -> (u32, u32) {
     (call.invoked, call.completed)
 }
 
+/// Longest chain of cas operations of unknown outcome that is found to be impossible.
+const CAS_CHAIN_MAX: usize = 8;
+
 /// First read of a key, by completion, that is not regular. O(n log n).
 pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
+    // A cas of unknown outcome wrote nothing if it cannot have read its expected value.
+    let mut is_impossible = vec![false; trace.len()];
+    let has_pending_cas = trace.accesses.iter().any(|it| it.pending && it.reads.is_some());
+    for _ in 0..if has_pending_cas { CAS_CHAIN_MAX } else { 0 } {
+        let found = irregular_reads(trace, &is_impossible, true);
+        if found.is_empty() {
+            break;
+        }
+        found.iter().for_each(|cas| is_impossible[cas.read] = true);
+    }
+    irregular_reads(trace, &is_impossible, false).first().copied()
+}
+
+/// Reads that are not regular, by completion: those of unknown outcome if `pending`, otherwise the
+/// others. Ignores the accesses that `is_impossible` marks.
+fn irregular_reads(trace: &Trace<'_>, is_impossible: &[bool], pending: bool) -> Vec<Irregular> {
     let writes = |access: &Access| access.writes.is_some();
     // Completed writes sorted by end, with the latest-begun write of each prefix in `latest`.
     let mut ended: Vec<usize> = (0..trace.len())
@@ -106,7 +125,7 @@ pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
     // Writes of each value sorted by beginning, with the latest-ending write of each prefix.
     let mut sources: BTreeMap<ValueId, Vec<usize>> = BTreeMap::new();
     for (index, access) in trace.accesses.iter().enumerate() {
-        if let Some(value) = access.writes {
+        if let Some(value) = access.writes.filter(|_| !is_impossible[index]) {
             sources.entry(value).or_default().push(index);
         }
     }
@@ -120,11 +139,12 @@ pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
         .collect();
     let mut reads: Vec<usize> = (0..trace.len())
         .filter(|access| {
-            trace.accesses[*access].reads.is_some() && !trace.accesses[*access].pending
+            let member = trace.accesses[*access];
+            member.reads.is_some() && member.pending == pending && !is_impossible[*access]
         })
         .collect();
     reads.sort_unstable_by_key(|access| interval(trace, *access).1);
-    reads.into_iter().find_map(|read| {
+    let irregular = |read: usize| {
         let (begin, end) = interval(trace, read);
         let value = trace.accesses[read].reads?;
         let before = ends.partition_point(|ended| *ended < begin);
@@ -140,7 +160,8 @@ pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
         };
         let initial = value.is_nil() && newer.is_none();
         (!fits && !initial).then_some(Irregular { read, source, newer })
-    })
+    };
+    reads.into_iter().filter_map(irregular).collect()
 }
 
 /// For each prefix of `members`, the member with the greatest value of `of`.

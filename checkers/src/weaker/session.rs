@@ -28,7 +28,7 @@ use crate::{Budget, Checker};
 /// *valid* guarantee therefore holds together with any others that hold, and the history has all
 /// four if and only if all four are valid.
 ///
-/// The result is exact where each value read has one writer. O(n). See
+/// The result is exact where each value read has one writer. O(n log n). See
 /// `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SessionGuarantees;

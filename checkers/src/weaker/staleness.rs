@@ -230,11 +230,13 @@ impl BoundedStaleness {
             (Some((part, read_sources, broken)), _) => {
                 self.broken((part, read_sources), broken, meter)
             }
-            (None, Some((part, _, delta, _))) if delta.0 > 0 && !clock.is_time() => {
+            (None, Some((part, _, delta, _)))
+                if delta.0 > 0 && !clock.is_time() && survey.unmeasured == 0 =>
+            {
                 self.untimed(&part.key_name(0), meter)
             }
             (None, Some((part, read_sources, delta, Some(conflict))))
-                if self.limit.is_some_and(|limit| *delta > limit) =>
+                if clock.is_time() && self.limit.is_some_and(|limit| *delta > limit) =>
             {
                 self.too_stale((part, read_sources), *delta, *conflict, meter)
             }
@@ -320,8 +322,12 @@ impl BoundedStaleness {
             Staleness::Unbounded(conflict) => {
                 let line = "no staleness of reads explains this: a contradiction";
                 let summary = format!("no staleness explains {key}");
+                let anomaly = match conflict {
+                    ZoneConflict::Inside(_) => "value read before it was written",
+                    ZoneConflict::Between(..) => "writes in an impossible order",
+                };
                 return Finding {
-                    anomaly: "value read before it was written".to_owned(),
+                    anomaly: anomaly.to_owned(),
                     ..conflict_finding(
                         self.name(),
                         read_sources,

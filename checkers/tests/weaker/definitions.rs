@@ -382,19 +382,25 @@ fn assign(
 /// no other write entirely between the two. A read may return nil if no write had ended when the
 /// read began.
 pub(crate) fn regular(operations: &[Op]) -> bool {
-    let writes = |key: &Value| {
-        let key = key.clone();
-        operations.iter().filter(move |one| one.writes.is_some() && one.key == key)
-    };
-    operations.iter().filter(|one| one.reads.is_some() && !one.pending).all(|read| {
+    let fits = |read: &Op, operations: &[&Op]| {
+        let writes = || operations.iter().filter(|one| one.writes.is_some() && one.key == read.key);
         let replaced = |end: Option<u32>| {
-            writes(&read.key)
-                .any(|other| end.is_none_or(|end| end < other.begin) && other.end < read.begin)
+            writes().any(|other| end.is_none_or(|end| end < other.begin) && other.end < read.begin)
         };
         let initial = read.reads == Some(Value::Nil) && !replaced(None);
         initial
-            || writes(&read.key).any(|write| {
+            || writes().any(|write| {
                 write.writes == read.reads && write.begin < read.end && !replaced(Some(write.end))
             })
+    };
+    // Try every choice of the operations of unknown outcome that took effect.
+    (0..1_u32 << operations.len()).any(|dropped| {
+        let is_dropped = |at: usize| dropped >> at & 1 == 1;
+        if (0..operations.len()).any(|at| is_dropped(at) && !operations[at].pending) {
+            return false;
+        }
+        let kept = operations.iter().enumerate().filter(|(at, _)| !is_dropped(*at));
+        let kept: Vec<&Op> = kept.map(|(_, one)| one).collect();
+        kept.iter().all(|one| one.reads.is_none() || fits(one, &kept))
     })
 }

@@ -6,6 +6,7 @@ mod oracle_report;
 mod rig;
 
 mod against_oracle;
+mod corner_cases;
 mod definitions;
 mod histories;
 mod implications;

@@ -102,7 +102,10 @@ pub(crate) fn compare_staleness(count: u64) {
 
 /// Verdict on the convergence of one key, by the definition.
 fn converged(key: &[&Op]) -> Verdict {
-    let writes = || key.iter().filter(|one| one.writes.is_some());
+    let existed =
+        |value: &Value| value.is_nil() || key.iter().any(|one| one.writes.as_ref() == Some(value));
+    let is_possible = |one: &Op| !one.pending || one.reads.as_ref().is_none_or(existed);
+    let writes = || key.iter().filter(|one| one.writes.is_some() && is_possible(one));
     let acknowledged = || writes().filter(|one| !one.pending);
     if writes().count() == 0 {
         let invented = key.iter().any(|one| one.reads.as_ref().is_some_and(|seen| !seen.is_nil()));
@@ -126,14 +129,16 @@ fn converged(key: &[&Op]) -> Verdict {
     };
     let finals: Vec<&Value> =
         lasts().filter(is_not_followed).map(|one| one.reads.as_ref().unwrap()).collect();
-    let may_stay = |value: &Value| {
+    let may_stay = |read: &Op| {
+        let value = read.reads.as_ref().unwrap();
         let left = writes().any(|write| {
             write.writes.as_ref() == Some(value)
+                && write.begin < read.end
                 && !acknowledged().any(|other| write.end < other.begin)
         });
         left || value.is_nil() && acknowledged().count() == 0
     };
-    if !finals.iter().all(|value| may_stay(value)) {
+    if !lasts().filter(is_not_followed).all(|read| may_stay(read)) {
         return Verdict::Invalid;
     }
     let unsure =

@@ -20,6 +20,9 @@ pub(super) struct Transaction {
     /// Values that the transaction read, except its own latest write to the register, sorted by
     /// register. Empty if the transaction did not end `ok`.
     pub reads: Vec<(u32, ValueId)>,
+    /// First read that missed the transaction's own write: the register, the value written and the
+    /// value read.
+    pub missed: Option<(u32, ValueId, ValueId)>,
 }
 
 impl Transaction {
@@ -44,18 +47,19 @@ impl Transaction {
             shown = answered.ok_or_else(|| key_calls.bad_result(call, STEPS_FORM))?;
         }
         let mut writes = BTreeMap::new();
-        let (mut replaced, mut reads) = (Vec::new(), Vec::new());
+        let (mut replaced, mut reads, mut missed) = (Vec::new(), Vec::new(), None);
         for micro @ Micro { key, value, .. } in shown {
             let register = registers.number(key)? as u32;
             if micro.writes() {
                 replaced.extend(writes.insert(register, value).map(|earlier| (register, earlier)));
             } else if call.result().is_some() && writes.get(&register) != Some(&value) {
                 reads.push((register, value));
+                missed = missed.or(writes.get(&register).map(|own| (register, *own, value)));
             }
         }
         reads.sort_unstable();
         reads.dedup();
-        Ok(Transaction { writes: writes.into_iter().collect(), replaced, reads })
+        Ok(Transaction { writes: writes.into_iter().collect(), replaced, reads, missed })
     }
 
     /// Approximate memory of the transaction in bytes.

@@ -24,6 +24,9 @@ impl Store<'_> {
             Violation::Nowhere { reader, register, value } => {
                 self.nowhere_violation(*reader, (*register, *value))
             }
+            Violation::Missed { reader, register, own, value } => {
+                self.missed_violation(*reader, *register, [*own, *value])
+            }
             Violation::Cycle(precedences) => self.cycle_violation(precedences),
         }
     }
@@ -157,6 +160,22 @@ impl Store<'_> {
         let reason = format!("no transaction had written {saw}");
         let kind = ("value from nowhere", subject);
         self.violation(kind, headline, (proof, reader), (&reason, argument))
+    }
+
+    fn missed_violation(&self, reader: u32, register: u32, values: [ValueId; 2]) -> KeyViolation {
+        let (name, [own, saw]) =
+            (self.register(register), values.map(|it| self.key_calls.show(it)));
+        let proof = self.proof(reader, &[]);
+        let a = proof.name(reader as usize);
+        let argument = vec![
+            format!("{a} wrote {own} to register {name}"),
+            format!("{a} then saw {saw} there"),
+        ];
+        let headline = format!(
+            "showed {saw} in register {name} to a transaction that had written {own} there"
+        );
+        let kind = ("own write missed", format!("register {name}"));
+        self.violation(kind, headline, (proof, reader), ("it did not see its own write", argument))
     }
 
     /// Violation for a cycle of transactions: each must come before the next, and the last one

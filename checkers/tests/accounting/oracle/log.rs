@@ -47,21 +47,20 @@ pub(crate) fn log(history: &History) -> OracleResult {
             let attempts = of().filter(|op| !op.failed()).count();
             enter("duplicate", places > attempts.max(1));
             let seen = polled.iter().any(|(_, _, one)| one == value);
-            // Of all polls that returned the value, only the one invoked first counts.
-            let first = polls()
-                .filter(|op| key(op) == *partition)
-                .find(|op| batch(op).iter().any(|(_, one)| one == value));
+            let returning = || {
+                let polls = polls().filter(|op| key(op) == *partition);
+                polls.filter(|op| batch(op).iter().any(|(_, one)| one == value))
+            };
             let aborted = attempts == 0 && of().next().is_some();
             enter("aborted read", seen && aborted);
-            let timely = first.is_some_and(|poll| {
-                of().any(|op| !op.failed() && op.call.invoked < poll.call.completed)
-            });
+            let timely = returning()
+                .all(|poll| of().any(|op| !op.failed() && op.call.invoked < poll.call.completed));
             enter("value from nowhere", seen && !aborted && !timely);
-            let offset = acknowledged.iter().find(|(_, one)| one == value);
-            if let Some((offset, _)) = offset.filter(|_| !seen) {
-                enter("lost write", top.is_some_and(|top| *offset <= top));
-                enter("unseen at the end", top.is_none_or(|top| *offset > top));
-            }
+            let sent = || acknowledged.iter().filter(|(_, one)| one == value);
+            let due = sent().filter(|(offset, _)| top.is_some_and(|top| *offset <= top)).count();
+            let at = polled.iter().filter(|(_, _, one)| one == value).map(|(_, offset, _)| offset);
+            enter("lost write", due > at.collect::<BTreeSet<_>>().len());
+            enter("unseen at the end", !seen && due == 0 && sent().next().is_some());
         }
         let mut walk =
             |moves: Vec<(u32, i64)>, inner: [&'static str; 2], outer: [&'static str; 2]| {

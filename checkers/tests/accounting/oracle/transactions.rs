@@ -33,6 +33,15 @@ fn reads(op: &Op) -> Vec<(Value, Value)> {
     reads
 }
 
+/// Whether a read returns another value than the transaction's own latest write.
+fn misses_own_write(op: &Op) -> bool {
+    let steps = op.result.as_ref().map(steps).unwrap_or_default();
+    steps.iter().enumerate().any(|(at, (writes, register, value))| {
+        let own = steps[..at].iter().rfind(|step| step.0 && step.1 == *register);
+        !writes && own.is_some_and(|own| own.2 != *value)
+    })
+}
+
 fn writes(op: &Op, register: &Value) -> Vec<Value> {
     let steps = steps(&op.argument);
     steps.into_iter().filter(|step| step.0 && step.1 == *register).map(|step| step.2).collect()
@@ -119,6 +128,8 @@ pub(crate) fn all_or_nothing(history: &History) -> OracleResult {
         (Verdict::Invalid, "aborted read")
     } else if nowhere > 0 {
         (Verdict::Invalid, "value from nowhere")
+    } else if ops.iter().filter(|op| done(op)).any(misses_own_write) {
+        (Verdict::Invalid, "own write missed")
     } else if !orders.iter().any(|order| fits(order, false)) {
         (Verdict::Invalid, "circular reads")
     } else if !orders.iter().any(|order| fits(order, true)) {

@@ -21,7 +21,7 @@ impl Object for LogObject {
         let key = random.below(2) as i64;
         match random.below(2) {
             0 => ("send", Value::Int(key), Value::pair(Value::Int(key), Value::Int(serial))),
-            _ => ("poll", Value::Int(key), Value::Int(key)),
+            _ => ("poll", Value::Int(key), Value::text(key.to_string())),
         }
     }
 
@@ -33,7 +33,9 @@ impl Object for LogObject {
                 partition.push(argument.clone());
                 Value::pair(Value::Int(partition.len() as i64 * 2 - 2), argument.clone())
             }
-            Value::Int(key) => {
+            // A poll names its partition as text, because a number would be an offset.
+            Value::Text(key) => {
+                let key = &key.parse::<i64>().unwrap();
                 let from = self.positions.entry((by, *key)).or_default();
                 if self.slips && random.chance(1, 6) {
                     *from = (*from + 2 * random.below(2) as usize).saturating_sub(1);
@@ -54,7 +56,7 @@ impl Object for LogObject {
 
     fn last(&mut self) -> Option<(&'static str, Value, Value)> {
         self.finals += 1;
-        Some(("poll", Value::Int(self.finals % 2), Value::Int(self.finals % 2)))
+        Some(("poll", Value::Int(self.finals % 2), Value::text((self.finals % 2).to_string())))
     }
 
     fn lie(&mut self, random: &mut Random, function: &str, answer: Value) -> Value {

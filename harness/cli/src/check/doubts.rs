@@ -19,6 +19,8 @@ const PREFIX_CHECKERS: [&str; 12] = [
     "no-crash",
     "invariants",
 ];
+/// Checkers that rely on complete polls, or on the last read of each process.
+const LAST_ANSWER_CHECKERS: [&str; 2] = ["log", "convergence"];
 /// Models of locks that belong to a process. If a process continues under another number, these
 /// models treat it as a process that does not have the lock.
 const PROCESS_LOCK_MODELS: [&str; 3] = ["mutex", "reentrant-mutex", "fenced-lock"];
@@ -40,7 +42,7 @@ pub(super) struct Losses {
     /// Number of entries and operations left out. Any of them may explain a violation.
     pub left_out: u64,
     /// Number of operations whose answer was replaced by an unknown outcome. This change keeps a
-    /// legal history legal.
+    /// legal history legal, except for [`LAST_ANSWER_CHECKERS`].
     pub opened: u64,
     /// Number of times a process continued under another number after an operation with unknown
     /// outcome.
@@ -86,6 +88,8 @@ impl Losses {
             Some("the history was changed since the run")
         } else if self.cut.is_some() && !PREFIX_CHECKERS.contains(&checker) {
             Some("the missing end of the history may explain it")
+        } else if self.opened > 0 && LAST_ANSWER_CHECKERS.contains(&checker) {
+            Some("an answer that could not be used may explain it")
         } else if self.renamed > 0 && PROCESS_LOCK_MODELS.contains(&model) {
             Some(
                 "a process continued after an operation with unknown outcome, so its locks are unknown",

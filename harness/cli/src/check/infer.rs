@@ -86,7 +86,13 @@ impl Evidence {
             Evidence::Functions => "its functions",
             Evidence::Values => "its functions and values",
         };
-        format!("checked as {model}, inferred from {by}; --model selects another")
+        let note = format!("checked as {model}, inferred from {by}; --model selects another");
+        match model {
+            "counter" => {
+                note + ". It tests only bounds; counter-linearizable tests every read exactly"
+            }
+            _ => note,
+        }
     }
 }
 
@@ -217,6 +223,12 @@ mod tests {
             &[["enqueue", "a", "a"], ["peek", "nil", "a"]],
         );
         ambiguous(&["mutex", "fenced-lock"], &[["acquire", "nil", "33"]]);
+        ambiguous(&["fenced-lock", "semaphore"], &[["acquire", "nil", "1"], ["release", "1", "1"]]);
+        inferred(
+            "fenced-lock",
+            Evidence::Values,
+            &[["acquire", "nil", "5"], ["release", "5", "5"]],
+        );
         ambiguous(&["multi-register", "long-fork"], &[["txn", "[[w x 1]]", "[[w x 1]]"]]);
         let transfer = ["transfer", "[[from 1] [to 2] [amount 3]]", "nil"];
         ambiguous(&["bank", "bank-negative"], &[transfer, ["read", "nil", "[[1 5] [2 5]]"]]);
