@@ -105,11 +105,15 @@ impl<F: Form> Elector<F> {
     }
 
     /// Claims the leadership again in a higher epoch, because another node knows a higher epoch
-    /// than this node. This node need not ask the nodes with higher ids again: if one of them has
-    /// started since the last question, it will replace this node as the leader.
+    /// than this node. If that is the epoch of a node with a higher id, asks for that node first:
+    /// over a slow link, the two could otherwise outbid each other forever.
     pub(super) fn on_outdated(&mut self, at: EventContext, epoch: Epoch, out: &mut Effects<Self>) {
         if epoch > self.epoch && matches!(self.state, State::Claiming(_) | State::Leader(_)) {
             out.note(Note::Mark(OUTDATED));
+            if epoch.node() > self.me {
+                self.raise_epoch(epoch, out);
+                return self.start_election(at, out);
+            }
             self.epoch = epoch;
             self.own_epoch = None;
             self.claim(at, out);

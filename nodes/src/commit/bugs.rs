@@ -100,10 +100,19 @@ const ROLLS_BACK_PREPARED: BugInfo = BugInfo {
 const IGNORES_EPOCH: BugInfo = BugInfo {
     name: "3pc.ignores_epoch",
     about: "a participant obeys the old coordinator after it has answered a backup",
-    nemesis: "packet:loss",
-    options: &["termination=quorum", "timeout-ms=50"],
+    // A held pre-commit must arrive while a backup works. That needs slow messages, and many
+    // transactions that do not conflict.
+    nemesis: "clog",
+    workload: "rw-register",
+    options: &[
+        "termination=quorum",
+        "timeout-ms=150",
+        "delay=jitter",
+        "keys=1000",
+        "key-dist=uniform",
+    ],
+    flags: &["--concurrency 40", "--rate 400", "--time-limit 10s"],
     seen_in: "Gray and Lamport (2006): texts omit what to do if two claim to coordinate",
-    ..SPLIT_IN_COMMIT
 };
 
 const RING_FIRST: BugInfo = BugInfo {

@@ -223,7 +223,8 @@ impl Agent {
     fn end_call(&mut self, now: Nanos, number: u64, outcome: &str, outbox: &mut Outbox) {
         let Some(call) = self.calls.remove(&number) else { return };
         let is_measured = outcome == "served" || self.black_hole;
-        let took = if is_measured { now.since(call.sent) } else { CALL_TIMEOUT };
+        // An answer between two checks of the timeout must not count as slower than a failure.
+        let took = if is_measured { now.since(call.sent).min(CALL_TIMEOUT) } else { CALL_TIMEOUT };
         self.balancer.measured(call.instance, took, now);
         let age = Value::text(if call.was_list_current { "current" } else { "old" });
         let [instance, listed] = [call.instance as i64, call.listed as i64].map(Value::Int);

@@ -11,9 +11,12 @@ use tribunal_history::{Nanos, NodeId, Note, Role};
 
 use super::core::RoleState;
 use super::message::{Message, ServerState};
-use super::{BACKUP_PROMOTED, PrimaryBackup, Record, VIEW_CHANGED, View};
+use super::{BACKUP_PROMOTED, Copies, PrimaryBackup, Record, VIEW_CHANGED, View};
 use crate::failure_detector::MonitoredServers;
 use crate::{Effects, EventContext, WriteOp};
+
+/// Time that a server may need to connect to a restarted manager and to send a heartbeat.
+const RECONNECT_TIME: Nanos = Nanos::from_secs(1);
 
 /// State that only the view manager has, in addition to the durable view.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -25,6 +28,9 @@ pub(super) struct Manager {
     ready: BTreeSet<NodeId>,
     /// Time of the last search for silent servers.
     reviewed: Option<Nanos>,
+    /// Time until which the primary may still be connecting to this manager after its restart;
+    /// `None` once the primary was heard.
+    connecting_until: Option<Nanos>,
 }
 
 impl Manager {
@@ -49,6 +55,9 @@ impl<F: super::Form> PrimaryBackup<F> {
     ) {
         let RoleState::Manager(manager) = &mut self.role else { return };
         manager.monitored.heartbeat(from, at.monotonic);
+        if from == self.view.primary {
+            manager.connecting_until = None;
+        }
         if view < self.view.number {
             return out.send(from, Message::View(self.view.clone()));
         }
@@ -72,7 +81,8 @@ impl<F: super::Form> PrimaryBackup<F> {
     /// Forms a new view if servers have become silent or have returned.
     pub(super) fn review(&mut self, at: EventContext, out: &mut Effects<Self>) {
         let now = at.monotonic;
-        if self.view.number == 0 {
+        let is_first = self.view.number == 0;
+        if is_first {
             let mut servers = self.servers();
             let Some(primary) = servers.next() else { return };
             let backups = servers.collect();
@@ -80,6 +90,10 @@ impl<F: super::Form> PrimaryBackup<F> {
         }
         let servers: Vec<NodeId> = self.servers().collect();
         let RoleState::Manager(manager) = &mut self.role else { return };
+        // A needless failover loses changes if only the primary has them.
+        if manager.reviewed.is_none() && !is_first && F::COPIES == Copies::Primary {
+            manager.connecting_until = Some(now + RECONNECT_TIME);
+        }
         // After a start, a pause or a jump of its clock the manager has missed heartbeats itself.
         let is_late = |last| now.since(last) > self.config.heartbeat.times(2);
         if manager.reviewed.replace(now).is_none_or(is_late) {
@@ -101,6 +115,9 @@ impl<F: super::Form> PrimaryBackup<F> {
             if !next.is_empty() && next != *backups {
                 self.form_view(*primary, next, out);
             }
+            return;
+        }
+        if manager.connecting_until.is_some_and(|until| now < until) {
             return;
         }
         let next = if self.planted.no_ready {

@@ -323,19 +323,12 @@ const REMOVED_DISTURBS: BugInfo = BugInfo {
 const PREVOTE_STUCK: BugInfo = BugInfo {
     name: "members.prevote_stuck",
     about: "a refused pre-vote does not update the term, so nodes can block each other",
-    nemesis: "restart-storm",
+    nemesis: "disk:slow,restart-storm",
     workload: "register",
-    // Two voters, as after removals, whose votes can take longer than an election timeout.
-    options: &[
-        "membership=single",
-        "joiners=0",
-        "election-ms=40",
-        "heartbeat-ms=20",
-        "delay=tail",
-        "transport=datagram",
-        "loss-ppm=200000",
-    ],
-    flags: &["--nodes 2", "--rate 30"],
+    // Two voters, as after removals. A slow disk delays a vote until the voter starts an election
+    // itself, and the other node must be killed before it hears of that.
+    options: &["membership=single", "joiners=0", "election-ms=40", "heartbeat-ms=10"],
+    flags: &["--nodes 2", "--concurrency 2", "--rate 2", "--time-limit 5m", "--overlap"],
     seen_in: "databendlabs/openraft #1796",
 };
 

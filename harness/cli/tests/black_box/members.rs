@@ -13,7 +13,7 @@ const SEEDS: &[(&str, &str)] = &[
     ("members.at_apply", "1"),
     ("members.learner_refuses", "42"),
     ("members.removed_disturbs", "1"),
-    ("members.prevote_stuck", "266"),
+    ("members.prevote_stuck", "6"),
 ];
 
 #[test]

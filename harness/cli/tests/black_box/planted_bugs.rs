@@ -38,7 +38,7 @@ const SEEDS: &[(&str, u32)] = &[
     ("3pc.returns_as_if_never_away", 13),
     ("3pc.split_in_commit", 18),
     ("3pc.rolls_back_prepared", 4),
-    ("3pc.ignores_epoch", 27),
+    ("3pc.ignores_epoch", 13),
     ("discovery.comes_back", 1),
     ("discovery.ttl_needs_agent", 1),
     ("discovery.never_expires", 1),

@@ -74,3 +74,21 @@ fn gossip_reports_its_traffic_and_the_time_to_converge() {
     let page = tribunal.store().join("latest/report-broadcast-partition,kill-1.html");
     assert!(std::fs::read_to_string(page).unwrap().contains("traffic for each operation"));
 }
+
+#[test]
+fn seeds_that_once_found_bugs_of_correct_nodes_are_valid() {
+    for (system, seed) in [
+        // Two leaders outbid each other forever.
+        ("bully-textbook", "50210"),
+        // A slow answer counted as worse than a refusal.
+        ("discovery", "50429"),
+        ("discovery", "50518"),
+        // A restarted manager replaced a primary that was still connecting.
+        ("primary-backup-async", "50355"),
+    ] {
+        let fixed = ["run", "--cluster", "sim", "--swarm", "--time-limit", "10s"];
+        Tribunal::new()
+            .call(&[&fixed[..], &["--system", system, "--seed", seed]].concat())
+            .exits(0);
+    }
+}

@@ -216,3 +216,12 @@ fn no_client_gets_the_answer_of_another() {
                  --time-limit 10s --seed 3022";
     Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>()).exits(0);
 }
+
+#[test]
+fn a_timeout_below_the_round_trip_is_no_violation() {
+    let command = "run --cluster sim --seed 7000 --system three-phase-commit --workload bank \
+                   --nemesis none --time-limit 2s --option termination=quorum \
+                   --option timeout-ms=10 --option delay=uneven";
+    let args: Vec<&str> = command.split(' ').collect();
+    Tribunal::new().call(&args).exits(2).prints("every node ok after the last heal ✗");
+}
