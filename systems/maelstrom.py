@@ -8,6 +8,7 @@ switch on mistakes that Tribunal finds:
   once     tells each neighbour each element once, so that a partition loses it
   random   draws ids from a small range
   stale    answers reads of lin-kv from its own memory
+  hide     returns only the first five messages of a log
   alone    performs transactions on its own data
 """
 
@@ -137,8 +138,9 @@ class Node:
         if body["type"] == "list_committed_offsets":
             offsets = {key: self.committed[key] for key in body["keys"] if key in self.committed}
             return {"type": "list_committed_offsets_ok", "offsets": offsets}
+        end = 5 if "hide" in self.arguments else None
         found = {
-            key: list(enumerate(self.logs.get(key, [])))[offset:]
+            key: list(enumerate(self.logs.get(key, [])))[offset:end]
             for key, offset in body["offsets"].items()
         }
         return {"type": "poll_ok", "msgs": found}

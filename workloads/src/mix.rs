@@ -1,6 +1,7 @@
 //! Workloads that are a random mix of functions.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
@@ -102,6 +103,8 @@ pub struct MixGenerator {
     seen: Vec<Option<Value>>,
     /// Whether a poll may return only a part of the messages.
     has_partial_polls: bool,
+    /// Highest acknowledged offset of each key. Kept only with partial polls.
+    last_offsets: BTreeMap<i64, i64>,
 }
 
 impl MixGenerator {
@@ -115,12 +118,14 @@ impl MixGenerator {
             threads: (0..options.concurrency).map(thread).collect(),
             touched: vec![false; keys.count()],
             seen: vec![None; keys.count()],
-            has_partial_polls: false,
+            has_partial_polls: options.has_stale_polls,
+            last_offsets: BTreeMap::new(),
             keys,
         }
     }
 
-    /// Continues each final poll from its last offset until a poll returns no message.
+    /// Continues each final poll from its last offset until a poll returns no message, and has
+    /// passed every acknowledged offset.
     #[must_use]
     pub fn with_partial_polls(self) -> MixGenerator {
         MixGenerator { has_partial_polls: true, ..self }
@@ -154,6 +159,13 @@ impl Generator for MixGenerator {
     fn completed(&mut self, _thread: u32, operation: &Operation, outcome: &Outcome) {
         let has_cas = self.mix.shares.iter().any(|(function, _share)| *function == Function::Cas);
         let Value::Int(key) = operation.key else { return };
+        if let (Function::Send, Outcome::Ok(result)) = (operation.function, outcome)
+            && let Value::Int(offset) = result.as_pair().map_or(result, |(offset, _)| offset)
+            && self.has_partial_polls
+        {
+            let last = self.last_offsets.entry(key).or_insert(*offset);
+            *last = (*offset).max(*last);
+        }
         if has_cas
             && let Some(slot) = u64::try_from(key).ok().and_then(|key| self.keys.slot_of(key))
             && let Some(value) = value_after(operation, outcome)
@@ -169,20 +181,23 @@ impl Generator for MixGenerator {
     }
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {
-        let Value::List(messages) = result else { return None };
-        let (Value::Int(last), _message) = messages.last()?.as_pair()? else { return None };
+        let (Value::Int(key), Value::List(messages)) = (&read.key, result) else { return None };
+        if !self.has_partial_polls || read.function != Function::Poll {
+            return None;
+        }
         let from = match read.value.as_pair() {
             Some((Value::Int(from), _most)) => *from,
             _ => 0,
         };
-        // Stop if all messages precede the requested offset: a node that ignores the offset would
-        // return the same messages forever.
-        let is_poll = self.has_partial_polls && read.function == Function::Poll;
-        (is_poll && *last >= from).then(|| {
-            let rest =
-                Value::pair(Value::Int(last.saturating_add(1)), Value::Int(FINAL_POLL_MESSAGES));
-            Operation { value: rest, ..read.clone() }
-        })
+        match messages.last().and_then(Value::as_pair) {
+            // A node that ignores the offset returns earlier messages, forever.
+            Some((Value::Int(last), _message)) if *last >= from => {
+                let next = Value::Int(last.saturating_add(1));
+                let rest = Value::pair(next, Value::Int(FINAL_POLL_MESSAGES));
+                Some(Operation { value: rest, ..read.clone() })
+            }
+            _ => self.last_offsets.get(key).filter(|last| **last >= from).map(|_| read.clone()),
+        }
     }
 
     fn probe(&self) -> Operation {

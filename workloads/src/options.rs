@@ -17,6 +17,8 @@ pub struct GeneratorOptions {
     pub keys: Option<u32>,
     /// Whether registers, sets and counters use one key for the whole run, whatever `keys` says.
     pub has_one_key: bool,
+    /// Whether a poll may miss the newest messages of a log, so that final polls must be repeated.
+    pub has_stale_polls: bool,
     /// Definition of the workload, if the system's folder defines it.
     pub mix: Option<UserMix>,
     /// Lengths and keys of transactions.
@@ -72,6 +74,7 @@ impl GeneratorOptions {
             concurrency,
             keys: None,
             has_one_key: false,
+            has_stale_polls: false,
             mix: None,
             transactions: TransactionShape::DEFAULT,
         }

@@ -37,7 +37,7 @@ pub enum HostState {
 ///
 /// The cluster owns the nodes, the links and the admin connections; the driver owns the clients.
 pub trait Cluster: Send {
-    /// Creates everything except the nodes' processes, which [`Command::Node`] starts.
+    /// Creates everything except the nodes' processes, which [`Command::StartNode`] starts.
     fn set_up<'a>(
         &'a mut self,
         nodes: u16,

@@ -37,13 +37,11 @@ pub enum Command {
         /// Deadline. If it passes, the result is *indeterminate*.
         by: Nanos,
     },
-    /// Start or stop a node during set-up and tear-down. The driver answers with one
+    /// Start a node during the set-up, and wait until it is ready. The driver answers with one
     /// [`crate::DriverEvent::Node`].
-    Node {
-        /// Node to start or stop.
+    StartNode {
+        /// Node to start.
         node: NodeId,
-        /// Whether to start or to stop the node.
-        action: NodeAction,
         /// Deadline. If it passes, the command has failed.
         by: Nanos,
     },
@@ -65,15 +63,6 @@ pub enum Command {
     WakeAt(Nanos),
     /// The run is over; no command follows.
     Finish,
-}
-
-/// Change to a node's process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NodeAction {
-    /// Start the process and wait until the node is ready.
-    Start,
-    /// Stop the process permanently.
-    Stop,
 }
 
 /// Entry of the record of a run. The order of entries is the order of events.

@@ -31,7 +31,7 @@ mod this_program;
 pub use active_faults::{ActiveFaults, LinkState, NodeOutage, Transition};
 pub use clean::{CleanReport, clean, end_orphans, ledgers};
 pub use cluster::{BoxFuture, Cluster, DriverEvents, HostState, SpecFn, Unsupported};
-pub use command::{Command, Entry, NodeAction};
+pub use command::{Command, Entry};
 pub use driver_event::{Cause, DriverEvent};
 pub use error::ClusterError;
 pub use existing::{

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter, NodeAction};
+use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter};
 use tribunal_history::{
     FaultId, FaultRecord, Injection, Nanos, NodeId, NodeRole, NodeState, Record, Role, Roles,
 };
@@ -123,11 +123,8 @@ impl DryRunDriver {
                     DriverEvent::Healed { id, injection, effective: Some(true) },
                 );
             }
-            Command::Node { node, action, .. } => {
-                let state = match action {
-                    NodeAction::Start => NodeState::Running,
-                    NodeAction::Stop => NodeState::Down,
-                };
+            Command::StartNode { node, .. } => {
+                let state = NodeState::Running;
                 let event =
                     DriverEvent::Node { node, state, cause: Cause::Asked, detail: String::new() };
                 self.schedule(now + ACTION_TIME, event);

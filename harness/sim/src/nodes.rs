@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use postcard::ser_flavors::Size;
-use tribunal_cluster::{Cause, DriverEvent, NodeAction, NodeOutage};
+use tribunal_cluster::{Cause, DriverEvent, NodeOutage};
 use tribunal_history::{Nanos, NodeId, NodeState, Note, Role};
 use tribunal_nodes::{
     Answer, ClientId, Core, Event, Invariant, Response, encode_frame_into, guarded, words_of,
@@ -23,16 +23,6 @@ const BACKLOG_MAX: usize = 4_096;
 const RECONNECT_DELAY_MAX: Nanos = Nanos::from_millis(500);
 
 impl<C: Core> World<'_, C> {
-    pub(crate) fn command_node(&mut self, node: NodeId, action: NodeAction) {
-        match action {
-            NodeAction::Start => self.start(node.slot()),
-            NodeAction::Stop => {
-                self.end(node.slot(), false);
-                self.report_state(node.slot(), NodeState::Down, Cause::Asked, "stopped".into());
-            }
-        }
-    }
-
     /// Begins to start a node. A later `Ready` event completes the start.
     pub(crate) fn start(&mut self, slot: usize) {
         let sim_node = &mut self.nodes[slot];

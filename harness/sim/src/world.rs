@@ -308,7 +308,7 @@ impl<'a, C: Core> World<'a, C> {
             Command::Abandon(id) => self.abandon(id),
             Command::Install { fault, .. } => self.install(&fault),
             Command::Heal { id, .. } => self.heal(id),
-            Command::Node { node, action, .. } => self.command_node(node, action),
+            Command::StartNode { node, .. } => self.start(node.slot()),
             // Simulated clients need no preparation.
             Command::PrepareClients { .. } => self.report(DriverEvent::ClientsReady(Ok(()))),
             Command::Observe { .. } => self.schedule_after(ROLE_QUERY_TIME, SimEvent::Observe),

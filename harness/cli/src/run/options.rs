@@ -13,6 +13,7 @@ pub(crate) fn run_options(settled: &Settled, start_nodes: bool) -> RunOptions {
         .expect("invariant: settling the plan read these options");
     options.mix = plan.mix.clone();
     options.has_one_key = has_stale_reads(settled);
+    options.has_stale_polls = settled.workload.object == Object::Log && is_never_exact(settled);
     RunOptions {
         plan: plan.clone(),
         object: settled.workload.object,
@@ -23,6 +24,7 @@ pub(crate) fn run_options(settled: &Settled, start_nodes: bool) -> RunOptions {
             Some(programs) => SetUp {
                 start_timeout: programs.start_timeout(),
                 prepare_clients: programs.prepares_clients(),
+                has_fault_commands: programs.existing().is_some(),
             },
             None => SetUp::default(),
         },
@@ -46,11 +48,15 @@ fn must_agree(settled: &Settled) -> bool {
 /// the copies of only one key to agree, and a checker takes each node's last read of a key as
 /// final.
 fn has_stale_reads(settled: &Settled) -> bool {
-    let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
     matches!(settled.workload.object, Object::Register | Object::Set | Object::Counter)
-        && promises
-            .find(|promise| !promise.is_about_time())
-            .is_some_and(|promise| is_eventual(promise) || promise == Promise::AtLeastOnce)
+        && is_never_exact(settled)
+}
+
+/// Whether the strongest promise about data allows stale reads.
+fn is_never_exact(settled: &Settled) -> bool {
+    let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
+    let strongest = promises.find(|promise| !promise.is_about_time());
+    strongest.is_some_and(|promise| is_eventual(promise) || promise == Promise::AtLeastOnce)
 }
 
 const fn is_eventual(promise: Promise) -> bool {

@@ -42,6 +42,40 @@ fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
 }
 
 #[test]
+fn a_log_that_hides_its_last_messages_is_not_valid() {
+    if has_program("python3") {
+        let flags = ["--nemesis", "none", "--recovery-limit", "2s"];
+        run(&Tribunal::new(), "hide", "kafka", &flags).exits(2).prints("final read of every key ✗");
+    }
+}
+
+/// Runs the example under one fault that hits all nodes for three seconds.
+fn under(fault: &str, (arguments, workload): (&str, &str), flags: &[&str]) -> Ended {
+    let tribunal = Tribunal::new();
+    let times = r#""targets":"all","at":{"time":200000000},"lasts":3000000000"#;
+    let schedule = format!(r#"{{"tribunal_schedule":1,"faults":[{{"id":1,{fault},{times}}}]}}"#);
+    let file = tribunal.file("schedule.json", &schedule).display().to_string();
+    run(&tribunal, arguments, workload, &[&["--schedule", &file], flags].concat())
+}
+
+#[test]
+fn messages_behind_a_bandwidth_limit_arrive_at_the_heal() {
+    if has_program("python3") {
+        let fault = r#""family":"packet","kind":{"packet":{"fault":{"bandwidth":1000}}}"#;
+        under(fault, ("once", "broadcast"), &["--recovery-limit", "3s", "--rate", "400"]).exits(0);
+    }
+}
+
+#[test]
+fn requests_of_clients_are_never_duplicated() {
+    if has_program("python3") {
+        let fault =
+            r#""family":"client","kind":{"client-packet":{"fault":{"duplicate-ppm":300000}}}"#;
+        under(fault, ("counter", "g-counter"), &[]).exits(69).prints("cannot be duplicated");
+    }
+}
+
+#[test]
 fn transactions_are_judged_at_the_chosen_level() {
     if !has_program("python3") {
         return;

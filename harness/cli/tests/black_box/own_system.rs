@@ -112,7 +112,7 @@ def perform(body):
     path = os.path.join(os.path.dirname(__file__), "changes-" + LOCAL_READS)
     with open(path, "a+") as file:
         if function == "cas":
-            raise Unsent("not supported")
+            return [-1, value[1]]
         if function in ("write", "add"):
             file.write(json.dumps([time.time(), NODE, value]) + "\n")
             return value
@@ -356,7 +356,7 @@ fn existing_nodes_are_tested_and_keep_running() {
     let description = format!(
         "name = \"theirs\"\nworkloads = [\"register\"]\n[[node]]\naddress = \"{free}\"\n\
          kill = [\"sh\", \"{script}\", \"kill\"]\nstart = [\"sh\", \"{script}\", \"start\"]\n\
-         [client]\nprogram = \"python3\"\nargs = [\"{{here}}/client.py\"]\n"
+         [client]\nprogram = \"python3\"\nargs = [\"{{here}}/client.py\"]\nnew-keys = true\n"
     );
     fs::write(Path::new(&folder).join("system.toml"), description).unwrap();
     let (ended, is_live) = std::thread::scope(|scope| {
@@ -368,9 +368,14 @@ fn existing_nodes_are_tested_and_keep_running() {
     });
     let stays = std::net::TcpStream::connect(free).is_ok();
     let cut = run(&tribunal, &folder, &["--nemesis", "pause"]);
+    replace(&folder, "system.toml", "\"kill\"]", "\"nothing\"]");
+    replace(&folder, "system.toml", "\"start\"]", "\"nothing\"]");
+    let unharmed = run(&tribunal, &folder, &[]);
     assert!(control("kill").success());
     ended.exits(0).prints("kill");
     assert!(is_live, "the ledger was not locked, so `clean` would end the client programs");
     assert!(stays, "the server has ended with the run");
     cut.prints("no commands `pause` and `resume`");
+    // The values of the earlier runs would make this run invalid.
+    unharmed.exits(2).prints("met nothing");
 }

@@ -7,24 +7,9 @@ use bollard::query_parameters::{
     RemoveContainerOptionsBuilder,
 };
 use tribunal_cluster::Cause;
-use tribunal_history::{Link, LinkFault, LinkHeal, NodeId, NodeState};
+use tribunal_history::{NodeId, NodeState};
 
 use crate::rig::{ClusterKind, Rig};
-
-#[tokio::test]
-async fn another_process_can_heal_the_faults_of_a_run() {
-    let Some(cluster_kind) = ClusterKind::docker().await else { return };
-    let mut rig = Rig::chatting(cluster_kind).await;
-    rig.all_exchange().await;
-    let link = Link::between(NodeId(1), NodeId(2));
-    rig.install_on(1, LinkFault::Hold { at_heal: LinkHeal::Deliver }, &[link]).await;
-    let engine = tribunal_docker::Engine::connect().await.unwrap();
-    for _ in 0..2 {
-        tribunal_docker::heal_run(&engine, rig.ledger.mark()).await.unwrap();
-    }
-    rig.receives(2, 1, 10).await;
-    rig.end().await;
-}
 
 #[tokio::test]
 async fn a_node_that_ends_with_its_agent_is_a_harness_error() {

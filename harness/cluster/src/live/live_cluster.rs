@@ -22,7 +22,7 @@ use super::{observe, supported};
 use crate::ledger::file_error;
 use crate::{
     ActiveFaults, BoxFuture, Cause, Cluster, ClusterError, Command, DriverEvent, DriverEvents,
-    HostState, NodeAction, SpecFn, Unsupported,
+    HostState, SpecFn, Unsupported,
 };
 
 /// Time between the latest report of a command's result and the command's deadline.
@@ -211,19 +211,15 @@ impl<H: Host> LiveCluster<H> {
         });
     }
 
-    fn change_node(&self, node: NodeId, action: NodeAction, by: Nanos) {
+    fn start_node(&self, node: NodeId, by: Nanos) {
         let Some(running) = &self.running else { return };
-        let kind = match action {
-            NodeAction::Start => RequestKind::Start,
-            NodeAction::Stop => RequestKind::Stop,
-        };
         let Some(supervisor) = running.supervisors.get(&node) else {
             let detail = format!("there is no {node}");
             let (state, cause) = (NodeState::Down, Cause::Unasked);
             let _ = running.driver_events.send(DriverEvent::Node { node, state, cause, detail });
             return;
         };
-        let answered = supervisor.send(kind, self.before(by, SUPERVISOR_MARGIN));
+        let answered = supervisor.send(RequestKind::Start, self.before(by, SUPERVISOR_MARGIN));
         let deadline = self.before(by, REPORT_MARGIN);
         let (status, driver_events) =
             (Arc::clone(&supervisor.status), running.driver_events.clone());
@@ -355,7 +351,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
         match command {
             Command::Install { fault, by } => self.install(fault, by),
             Command::Heal { id, by } => self.heal(id, by),
-            Command::Node { node, action, by } => self.change_node(node, action, by),
+            Command::StartNode { node, by } => self.start_node(node, by),
             Command::Observe { by } => self.observe(by),
             Command::Invoke { .. }
             | Command::PrepareClients { .. }

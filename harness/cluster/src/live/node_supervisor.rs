@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, timeout_at};
-use tribunal_history::admin::{Ask, Reply};
-use tribunal_history::{Injection, Nanos, NodeId, NodeState};
+use tribunal_history::{Nanos, NodeId, NodeState};
 
 use super::admin::{Admin, AdminOptions};
 use super::full_disk::{self, DISK_IS_FULL};
@@ -23,9 +22,10 @@ use crate::{
 
 mod clock_faults;
 mod membership;
+mod outages;
 
-/// Time limit for a node's answer about its disk. The node is killed even if it does not answer.
-const DISK_REPLY_TIMEOUT: Duration = Duration::from_secs(1);
+/// Time limit for correcting the clocks of a node that became ready late.
+const CLOCK_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Options of a node's supervisor.
 pub(super) struct NodeSupervisorOptions {
@@ -125,6 +125,9 @@ impl NodeSupervisor {
             IncarnationEvent::Ready => {
                 self.set_ready();
                 self.report(NodeState::Running, Cause::Asked, "ready after the deadline");
+                if self.are_clocks_unsure {
+                    self.heal_clocks(self.clocks.clone(), Instant::now() + CLOCK_TIMEOUT).await;
+                }
             }
             IncarnationEvent::Ended(status) => {
                 let (cause, detail) = self.end_incarnation(status).await;
@@ -158,6 +161,7 @@ impl NodeSupervisor {
     async fn start(&mut self, by: Instant) -> Start {
         let (began, context) = (Instant::now(), self.context());
         self.incarnation += 1;
+        self.are_clocks_unsure = false;
         let spec = (self.options.spec)(&context);
         let process = match self.launch(&spec, &context, by).await {
             Ok(process) => process,
@@ -243,7 +247,6 @@ impl NodeSupervisor {
             };
             current.set_ready(admin);
         }
-        self.are_clocks_unsure = false;
         self.publish_status();
     }
 
@@ -253,138 +256,15 @@ impl NodeSupervisor {
             return NodeOutcome::done(format!("{} stays", self.options.node));
         }
         let Some(current) = &mut self.current else {
-            let part = NodeOutcome::skipped(format!("{} is down already", self.options.node));
-            return part.with_change(NodeState::Down, Cause::Asked, "it is down already".into());
+            return NodeOutcome::skipped(format!("{} is down already", self.options.node));
         };
         match current.kill(by).await {
             Ok(Some((end, evidence))) => {
                 self.end_incarnation(Ok(end)).await;
-                NodeOutcome::done(&evidence).with_change(NodeState::Down, Cause::Asked, evidence)
+                NodeOutcome::done(evidence)
             }
-            Ok(None) => {
-                let text = "did not end in time after SIGKILL".to_owned();
-                NodeOutcome::unsure(&text).with_change(self.state(), Cause::Unasked, text)
-            }
-            Err(error) => {
-                let text = format!("cannot be killed: {error}");
-                NodeOutcome::unsure(&text).with_change(self.state(), Cause::Unasked, text)
-            }
-        }
-    }
-
-    async fn change_outage(&mut self, to: NodeOutage, by: Instant) -> NodeOutcome {
-        let (node, from, lives) = (self.options.node, self.outage, self.current.is_some());
-        let part = match to {
-            NodeOutage::Free if lives => self.set_stopped(false, by).await,
-            NodeOutage::Free => self.restart(by).await,
-            NodeOutage::Paused if lives => self.set_stopped(true, by).await,
-            NodeOutage::Paused if from.is_down() => {
-                NodeOutcome::unchanged(format!("{node} stays down until its pause is healed"))
-            }
-            NodeOutage::Killed | NodeOutage::PowerCut if lives => self.kill(to, by).await,
-            NodeOutage::Killed | NodeOutage::PowerCut if from.is_down() => {
-                NodeOutcome::unchanged(format!("{node} stays down"))
-            }
-            NodeOutage::Killed if self.incarnation == 0 => {
-                NodeOutcome::unchanged(format!("{node} has not been started yet"))
-            }
-            NodeOutage::Paused | NodeOutage::Killed | NodeOutage::PowerCut => {
-                NodeOutcome::skipped(format!("{node} was down already"))
-            }
-        };
-        if !matches!(part.injection, Injection::Skipped(_)) {
-            self.outage = to;
-        }
-        part
-    }
-
-    /// Starts the node again after a kill or power cut.
-    async fn restart(&mut self, by: Instant) -> NodeOutcome {
-        let node = self.options.node;
-        let image = if self.options.lossy && self.outage == NodeOutage::PowerCut {
-            ", on its synced image"
-        } else {
-            ""
-        };
-        match self.start(by).await {
-            Start::Ready(text) => {
-                self.report(NodeState::Running, Cause::Asked, &text);
-                NodeOutcome::done(format!("{node} {text}{image}"))
-            }
-            Start::NotReady(text) => NodeOutcome::unsure(format!("{node}: {text}")),
-            Start::Ended(cause, text) => {
-                // No command requested the end, so the node ended by itself.
-                let cause = if cause == Cause::Harness { cause } else { Cause::Unasked };
-                self.report(NodeState::Down, cause, &text);
-                NodeOutcome::unsure(format!("{node}: {text}"))
-            }
-            Start::Failed(text) => {
-                self.report(NodeState::Down, Cause::Harness, &text);
-                NodeOutcome::unsure(format!("{node}: {text}"))
-            }
-        }
-    }
-
-    async fn kill(&mut self, to: NodeOutage, by: Instant) -> NodeOutcome {
-        let node = self.options.node;
-        let disk = self.prepare_disk(to, by).await;
-        let Some(current) = &mut self.current else {
-            return NodeOutcome::skipped(format!("{node} was down already"));
-        };
-        // If the process has ended by itself, the kill has no effect.
-        match current.try_ended(by).await {
-            Ok(None) => {}
-            Ok(Some(end)) => {
-                self.handle_event(IncarnationEvent::Ended(Ok(end))).await;
-                return NodeOutcome::skipped(format!("{node} had ended by itself"));
-            }
-            // Do not kill the process, because it would be unknown whether it had ended by itself
-            // before.
-            Err(why) => {
-                let why = format!("its host did not report whether it runs: {why}");
-                return NodeOutcome::unsure(format!("{node} was not killed: {why}"));
-            }
-        }
-        match current.kill(by).await {
-            Ok(Some((end, evidence))) => {
-                let (cause, detail) = self.end_incarnation(Ok(end)).await;
-                let text = if cause == Cause::Asked { &evidence } else { &detail };
-                self.report(NodeState::Down, cause, text);
-                match cause {
-                    Cause::Asked => NodeOutcome::done(format!("{node}: {evidence}{disk}")),
-                    Cause::Unasked | Cause::Harness => {
-                        NodeOutcome::unsure(format!("{node} ended by itself: {detail}"))
-                    }
-                }
-            }
-            Ok(None) => NodeOutcome::unsure(format!("{node} did not end in time after SIGKILL")),
-            Err(error) => NodeOutcome::unsure(format!("{node} cannot be killed: {error}")),
-        }
-    }
-
-    /// Before a power cut, asks the node for the number of its unsynced bytes; before a kill, tells
-    /// its lossy disk to write them. Returns the answer as text for the evidence.
-    async fn prepare_disk(&mut self, to: NodeOutage, by: Instant) -> String {
-        if !self.options.lossy {
-            return String::new();
-        }
-        let by = by.min(Instant::now() + DISK_REPLY_TIMEOUT);
-        let ask = match to {
-            NodeOutage::PowerCut => Ask::DiskUnsynced,
-            NodeOutage::Free | NodeOutage::Paused | NodeOutage::Killed => Ask::DiskWriteThrough,
-        };
-        let admin = self.reachable_admin();
-        let reply = match admin {
-            Some(admin) => admin.ask(ask, by).await,
-            None => None,
-        };
-        match (to, reply) {
-            (NodeOutage::PowerCut, Some(Reply::Disk { unsynced })) => {
-                format!(", {unsynced} bytes unsynced just before")
-            }
-            (NodeOutage::PowerCut, _) => ", its unsynced bytes are not known".into(),
-            (_, Some(Reply::Disk { .. })) => ", its disk written through before".into(),
-            (_, _) => ", its disk did not answer, so unsynced bytes are lost".into(),
+            Ok(None) => NodeOutcome::unsure("did not end in time after SIGKILL"),
+            Err(error) => NodeOutcome::unsure(format!("cannot be killed: {error}")),
         }
     }
 
@@ -393,50 +273,6 @@ impl NodeSupervisor {
         // not answer.
         let current = self.current.as_ref().filter(|current| current.is_stopped != Some(true));
         current.and_then(|current| current.admin().cloned())
-    }
-
-    async fn set_stopped(&mut self, stopped: bool, by: Instant) -> NodeOutcome {
-        let node = self.options.node;
-        let Some(current) = &mut self.current else {
-            return NodeOutcome::skipped(format!("{node} is down"));
-        };
-        if current.is_stopped == Some(stopped) {
-            return NodeOutcome::unchanged(format!("{node} is already in this state"));
-        }
-        let text = match current.set_stopped(stopped, by).await {
-            Ok(Some(text)) => text,
-            Ok(None) => return NodeOutcome::unsure(format!("{node} did not change state in time")),
-            Err(error) => {
-                return NodeOutcome::unsure(format!("{node} cannot be signalled: {error}"));
-            }
-        };
-        self.publish_status();
-        self.report(self.state(), Cause::Asked, &text);
-        if !stopped && self.are_clocks_unsure {
-            let part = self.heal_clocks(self.clocks.clone(), by).await;
-            let text = format!("{node}: {text}; {}", part.injection.text());
-            let is_right = part.injection.is_installed();
-            return if is_right { NodeOutcome::done(text) } else { NodeOutcome::unsure(text) };
-        }
-        NodeOutcome::done(format!("{node}: {text}"))
-    }
-
-    async fn release(&mut self, by: Instant) -> NodeOutcome {
-        let had_clocks = !self.clocks.is_empty() || self.are_clocks_unsure;
-        self.clocks = Vec::new();
-        if self.leaves {
-            self.change_membership(true, by).await;
-        }
-        let must_run = self.options.place.launcher.node_stays() && self.outage.is_down();
-        if self.current.is_none() && !must_run {
-            self.outage = NodeOutage::Free;
-            return NodeOutcome::skipped(format!("{} is down", self.options.node));
-        }
-        let part = self.change_outage(NodeOutage::Free, by).await;
-        if had_clocks && part.injection.is_installed() {
-            return self.heal_clocks(Vec::new(), by).await;
-        }
-        part
     }
 
     /// Removes the incarnation that has ended. Returns the cause and a description of its end.

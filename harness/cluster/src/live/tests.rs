@@ -13,7 +13,7 @@ use tribunal_history::{Fault, FaultId, FaultKind, Injection, Link, Nanos, NodeId
 use super::*;
 use crate::{
     Addresses, BoxFuture, Cause, Cluster, ClusterError, Command, Control, DriverEvent, LinkState,
-    NodeAction, NodeContext, NodeSpec, Probe, Unsupported,
+    NodeContext, NodeSpec, Probe, Unsupported,
 };
 
 /// Behaviour of the fake host, and the calls that it received.
@@ -26,6 +26,8 @@ struct Script {
     /// Reading the last lines of a process never completes, and an end is not reported as a
     /// SIGKILL.
     last_lines_hang: bool,
+    /// A kill returns an error and has no effect.
+    kill_fails: bool,
     /// Installing a link fault panics, which ends the links' supervisor.
     links_panic: bool,
     calls: Vec<String>,
@@ -137,6 +139,9 @@ impl NodeProcess for FakeProcess {
     fn kill(&mut self) -> BoxFuture<'_, io::Result<String>> {
         Box::pin(async {
             record_call(&self.script, format!("kill {}", self.node)).await;
+            if self.script.lock().unwrap().kill_fails {
+                return Err(io::Error::other("refused"));
+            }
             let is_killed = !self.script.lock().unwrap().last_lines_hang;
             let end = End { code: None, is_killed, words: "an end".into() };
             self.end.send_replace(Some(end));
@@ -271,7 +276,7 @@ impl Rig {
 
     async fn start(&mut self, node: NodeId) -> (NodeState, Cause) {
         let by = self.soon();
-        self.cluster.start(Command::Node { node, action: NodeAction::Start, by });
+        self.cluster.start(Command::StartNode { node, by });
         match self.driver_events.recv().await.unwrap() {
             DriverEvent::Node { state, cause, .. } => (state, cause),
             other => panic!("{other:?}"),
@@ -372,6 +377,19 @@ async fn a_pause_with_an_unknown_outcome_is_still_healed() {
         assert_eq!(calls.last().map(String::as_str), Some("continue n1"), "{calls:?}");
         assert_eq!(calls.len(), if at_the_end { 1 } else { 2 });
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_kill_with_an_unknown_outcome_is_still_healed() {
+    let mut rig = Rig::new(1, 1).await;
+    rig.script.lock().unwrap().kill_fails = true;
+    let (injection, _) = rig.install(fault(1, FaultKind::Kill, &[1])).await;
+    assert!(is_unsure(&injection, "cannot be killed"), "{injection:?}");
+    assert!(is_unsure(&rig.heal(FaultId(1)).await.0, "cannot be killed"));
+    rig.script.lock().unwrap().kill_fails = false;
+    rig.calls();
+    assert_eq!(rig.cluster.heal_all().await.unwrap(), crate::HostState::Healed);
+    assert_eq!(rig.calls(), ["kill n1", "launch n1"]);
 }
 
 #[tokio::test(start_paused = true)]

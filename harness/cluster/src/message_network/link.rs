@@ -23,6 +23,10 @@ pub(super) struct MessageLink {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct MessageCounters {
     pub(super) sent: u64,
+    /// Messages that a cut stopped.
+    pub(super) cut: u64,
+    pub(super) replies_lost: u64,
+    /// Messages that a packet fault lost.
     pub(super) lost: u64,
     pub(super) delayed: u64,
     pub(super) repeated: u64,
@@ -33,6 +37,8 @@ impl Add for MessageCounters {
     fn add(self, other: MessageCounters) -> MessageCounters {
         MessageCounters {
             sent: self.sent + other.sent,
+            cut: self.cut + other.cut,
+            replies_lost: self.replies_lost + other.replies_lost,
             lost: self.lost + other.lost,
             delayed: self.delayed + other.delayed,
             repeated: self.repeated + other.repeated,
@@ -45,6 +51,8 @@ impl Sub for MessageCounters {
     fn sub(self, other: MessageCounters) -> MessageCounters {
         MessageCounters {
             sent: self.sent.saturating_sub(other.sent),
+            cut: self.cut.saturating_sub(other.cut),
+            replies_lost: self.replies_lost.saturating_sub(other.replies_lost),
             lost: self.lost.saturating_sub(other.lost),
             delayed: self.delayed.saturating_sub(other.delayed),
             repeated: self.repeated.saturating_sub(other.repeated),
@@ -61,8 +69,15 @@ impl MessageLink {
         MessageLink { state: LinkState::default(), seed, free_at: Nanos::ZERO, counters }
     }
 
-    pub(super) fn set(&mut self, state: LinkState) {
+    /// Changes the state. Returns true if a limit of the bandwidth has ended, so that the messages
+    /// that wait for it must be sent now.
+    pub(super) fn set(&mut self, state: LinkState) -> bool {
+        let is_freed = self.state.packet.bandwidth > 0 && state.packet.bandwidth == 0;
+        if is_freed {
+            self.free_at = Nanos::ZERO;
+        }
         self.state = state;
+        is_freed
     }
 
     /// Whether the link loses every message now.
@@ -76,7 +91,8 @@ impl MessageLink {
         let mut random = self.seed.child_at("message", self.counters.sent).random();
         self.counters.sent += 1;
         if self.is_cut() || self.state.lose_reply && is_reply {
-            self.counters.lost += 1;
+            self.counters.cut += u64::from(self.is_cut());
+            self.counters.replies_lost += u64::from(!self.is_cut());
             return [None, None];
         }
         let packet = self.state.packet;
@@ -136,7 +152,7 @@ mod tests {
         assert_eq!(link.send(Nanos(5), 10, false), [None, None]);
         link.set(LinkState::default());
         assert_eq!(link.send(Nanos(6), 10, false), [Some(Nanos::ZERO), None]);
-        assert_eq!((link.counters.sent, link.counters.lost), (2, 1));
+        assert_eq!((link.counters.sent, link.counters.cut), (2, 1));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use tribunal_history::{Fault, FaultId, Link};
+use tribunal_history::{Fault, FaultId, FaultKind, Link, LinkFault};
 
 use super::link::MessageCounters;
 use super::{ClientPort, OpenNetwork, Router};
@@ -27,14 +27,23 @@ impl RoutedLinks {
 
 /// Describes the effect of a fault on messages. Counts of zero are left out.
 fn during(delta: MessageCounters) -> String {
-    let figures =
-        [(delta.lost, "lost"), (delta.delayed, "delayed"), (delta.repeated, "delivered twice")];
+    let lost = delta.cut + delta.replies_lost + delta.lost;
+    let figures = [(lost, "lost"), (delta.delayed, "delayed"), (delta.repeated, "delivered twice")];
     let parts: Vec<_> = figures
         .iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, how)| format!("{} {how}", quantity(*count, "message")))
         .collect();
     if parts.is_empty() { "no message was affected".into() } else { parts.join(", ") }
+}
+
+/// Whether a fault affected a message. Effects of other kinds of faults on its links do not count.
+fn has_effect(kind: FaultKind, delta: MessageCounters) -> bool {
+    match kind {
+        FaultKind::Link(LinkFault::Packet(_)) => delta.lost + delta.delayed + delta.repeated > 0,
+        FaultKind::Link(LinkFault::LoseReply) => delta.replies_lost > 0,
+        _ => delta.cut > 0,
+    }
 }
 
 impl Links for RoutedLinks {
@@ -59,8 +68,7 @@ impl Links for RoutedLinks {
         self.router.set(changes);
         let delta = now - self.before.remove(&fault.id).unwrap_or_default();
         let text = format!("{}; {}", named_links(&fault.links), during(delta));
-        let has_effect = delta.lost + delta.delayed + delta.repeated > 0;
-        Box::pin(std::future::ready(Ok((text, has_effect))))
+        Box::pin(std::future::ready(Ok((text, has_effect(fault.kind, delta)))))
     }
 
     fn clear(&mut self, _by: Instant) -> BoxFuture<'_, Result<(), String>> {
@@ -83,8 +91,17 @@ mod tests {
 
     #[test]
     fn effects_are_counted_in_messages() {
-        let delta = MessageCounters { sent: 9, lost: 1, delayed: 3, repeated: 0 };
+        let delta = MessageCounters { cut: 1, delayed: 3, ..MessageCounters::default() };
         assert_eq!(during(delta), "1 message lost, 3 messages delayed");
         assert_eq!(during(MessageCounters::default()), "no message was affected");
+    }
+
+    #[test]
+    fn a_packet_fault_within_a_cut_has_no_effect() {
+        let delta = MessageCounters { cut: 5, ..MessageCounters::default() };
+        let packet = LinkFault::Packet(tribunal_history::PacketFault::CLEAR);
+        let cut = LinkFault::Hold { at_heal: tribunal_history::LinkHeal::Deliver };
+        assert!(has_effect(FaultKind::Link(cut), delta));
+        assert!(!has_effect(FaultKind::Link(packet), delta));
     }
 }

@@ -43,7 +43,10 @@ struct State {
     services: BTreeMap<&'static str, Box<dyn MessageService>>,
     links: BTreeMap<Link, MessageLink>,
     log: MessageLog,
-    delayed: usize,
+    /// Delayed messages by their numbers, which ascend in the order of sending.
+    delayed: BTreeMap<u64, Transfer>,
+    /// Number of messages that were delayed so far.
+    delays: u64,
 }
 
 /// A message in transit.
@@ -85,7 +88,8 @@ impl Router {
                 services: services.into_iter().map(|service| (service.name(), service)).collect(),
                 links: pairs.map(link).collect(),
                 log: MessageLog::create(folder)?,
-                delayed: 0,
+                delayed: BTreeMap::new(),
+                delays: 0,
             }),
         }))
     }
@@ -230,19 +234,25 @@ impl Router {
         if delay == Nanos::ZERO {
             return self.deliver(transfer);
         }
-        {
+        let number = {
             let mut state = self.state();
-            if state.delayed == DELAYED_MAX {
+            if state.delayed.len() == DELAYED_MAX {
                 state.log.add(&Message { fate: MessageFate::Lost, ..transfer.message });
                 return;
             }
-            state.delayed += 1;
-        }
+            state.delays += 1;
+            let number = state.delays;
+            state.delayed.insert(number, transfer);
+            number
+        };
         let router = Arc::clone(self);
         tokio::spawn(async move {
             sleep(delay.to_duration()).await;
-            router.state().delayed -= 1;
-            router.deliver(transfer);
+            // A heal may have delivered the message already.
+            let transfer = router.state().delayed.remove(&number);
+            if let Some(transfer) = transfer {
+                router.deliver(transfer);
+            }
         });
     }
 
@@ -318,19 +328,26 @@ impl Router {
         self.state().log.add(&message);
     }
 
-    /// Sets the states of links.
-    pub(super) fn set(&self, changes: &[(Link, LinkState)]) {
+    /// Sets the states of links. If a limit of the bandwidth ends, the link's delayed messages
+    /// arrive at once.
+    pub(super) fn set(self: &Arc<Self>, changes: &[(Link, LinkState)]) {
         let mut state = self.state();
+        let mut freed = BTreeSet::new();
         for (link, new) in changes {
-            if let Some(link) = state.links.get_mut(link) {
-                link.set(*new);
+            if state.links.get_mut(link).is_some_and(|it| it.set(*new)) {
+                freed.insert(*link);
             }
         }
+        let due: Vec<_> = state.delayed.extract_if(.., |_, it| freed.contains(&it.link)).collect();
+        drop(state);
+        due.into_iter().for_each(|(_, transfer)| self.deliver(transfer));
     }
 
     /// Clears the faults of all links.
-    pub(super) fn clear(&self) {
-        self.state().links.values_mut().for_each(|link| link.set(LinkState::default()));
+    pub(super) fn clear(self: &Arc<Self>) {
+        let clear = |link: &Link| (*link, LinkState::default());
+        let changes: Vec<_> = self.state().links.keys().map(clear).collect();
+        self.set(&changes);
     }
 
     /// Sum of the counters of `links`.
@@ -454,14 +471,14 @@ mod tests {
         router.send_from_client(client_request("n0", 1)).unwrap();
         router.set(&[(link, LinkState::under(LinkFault::Reset))]);
         router.send_from_client(client_request("n0", 2)).unwrap();
-        while router.state().delayed > 0 {
+        while !router.state().delayed.is_empty() {
             tokio::task::yield_now().await;
         }
         assert_eq!(received(&mut node), None);
         router.clear();
         router.send_from_client(client_request("n0", 3)).unwrap();
         assert_eq!(received(&mut node).unwrap()["msg_id"], 3);
-        assert_eq!(router.counters(&[link]).lost, 1);
+        assert_eq!(router.counters(&[link]).cut, 1);
     }
 
     #[tokio::test]

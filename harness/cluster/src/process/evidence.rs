@@ -40,13 +40,15 @@ fn delays(delta: LinkCounters) -> Option<String> {
 }
 
 /// Whether a link fault affected any traffic: a cut stopped bytes or connections, a packet fault
-/// delayed bytes, or bytes were waiting at the heal.
+/// delayed bytes, or bytes were waiting at the heal. Bytes that a cut held do not count for a
+/// packet fault.
 pub(super) fn has_effect(kind: FaultKind, delta: LinkCounters, waiting: u64) -> bool {
-    let touched = match kind {
-        FaultKind::Link(LinkFault::Packet(_)) => delta.delayed,
-        _ => delta.stopped(),
-    };
-    touched > 0 || waiting > 0
+    match kind {
+        FaultKind::Link(LinkFault::Packet(_)) => {
+            delta.delayed > 0 || waiting > 0 && delta.held == 0
+        }
+        _ => delta.stopped() > 0 || waiting > 0,
+    }
 }
 
 #[cfg(test)]
@@ -73,6 +75,9 @@ mod tests {
         );
         let reset = LinkCounters { resets: 1, ..LinkCounters::default() };
         assert!(!has_effect(packet, reset, 0) && has_effect(cut, reset, 0));
+        let held = LinkCounters { held: 9, ..LinkCounters::default() };
+        assert!(has_effect(packet, reset, 9) && !has_effect(packet, held, 9));
+        assert!(!has_effect(cut, LinkCounters { refused: 1, ..LinkCounters::default() }, 0));
     }
 
     #[test]

@@ -254,7 +254,13 @@ impl Host for ProcessHost {
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
         if self.messages.is_some() {
-            return Ok(());
+            let FaultKind::Link(LinkFault::Packet(packet)) = fault.kind else { return Ok(()) };
+            let repeats = packet.duplicate_ppm > 0;
+            // The node would perform one operation twice.
+            return match repeats && fault.links.iter().any(|link| link.from == LinkEnd::Harness) {
+                true => Err(Unsupported("requests of clients cannot be duplicated".into())),
+                false => Ok(()),
+            };
         }
         check_stream(fault.kind)?;
         match fault.links.iter().find(|link| !self.proxied.contains(**link)) {

@@ -111,6 +111,6 @@ impl Cell {
 impl LinkCounters {
     /// Number of bytes and connections that a cut stopped or delayed.
     pub const fn stopped(&self) -> u64 {
-        self.held + self.delayed_connections + self.resets + self.refused + self.replies_lost
+        self.held + self.delayed_connections + self.resets + self.replies_lost
     }
 }

@@ -39,6 +39,8 @@ pub(super) struct FaultTracker {
     counting: Vec<usize>,
     /// Faults that the cluster does not support, with the reasons.
     pub(super) unsupported: BTreeMap<FaultId, String>,
+    /// See [`super::SetUp::has_fault_commands`].
+    pub(super) has_commands: bool,
 }
 
 /// Result of installing a fault.
@@ -58,6 +60,8 @@ pub(super) struct FaultEntry {
     pub(super) invoked: u64,
     /// Number of operations that were invoked and ended `ok` while the fault was in force.
     pub(super) ok: u64,
+    /// Parts of `invoked` and `ok` that went to the nodes which the fault affects.
+    on_targets: (u64, u64),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,6 +101,7 @@ impl FaultTracker {
             unsupported: false,
             invoked: 0,
             ok: 0,
+            on_targets: (0, 0),
         });
         let marks = plan.schedule.faults.iter().filter_map(|planned| match planned.at {
             At::Mark { mark } => Some((mark, None)),
@@ -112,6 +117,7 @@ impl FaultTracker {
             idle_until: None,
             counting: Vec::new(),
             unsupported: BTreeMap::new(),
+            has_commands: false,
         }
     }
 
@@ -253,6 +259,9 @@ impl FaultTracker {
         let Some(index) = self.find(id, Stage::Healing) else { return };
         let entry = &mut self.entries[index];
         entry.record.effective = effective.or(entry.record.effective);
+        if self.has_commands && entry.targets_kept_answering() {
+            entry.record.effective = Some(false);
+        }
         if injection.is_installed() {
             entry.record.healed = Some(now);
         }

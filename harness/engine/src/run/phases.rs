@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use tribunal_cluster::{Command, NodeAction};
+use tribunal_cluster::Command;
 use tribunal_history::{
     ErrorClass, Nanos, NodeId, NodeState, Operation, Outcome, Phase, PhaseSpan,
 };
@@ -92,6 +92,9 @@ impl Phases {
     ) {
         if matches!(self.current, Phase::Recovery | Phase::FinalReads) {
             self.recovered.entry(node).or_insert(now);
+            if rest.as_ref() == Some(operation) {
+                return self.read_failed(now, operation);
+            }
             if self.take_reading(operation) {
                 match rest {
                     Some(rest) => self.unread.push_front(rest),
@@ -168,7 +171,7 @@ impl Run {
             if self.start_nodes {
                 for node in self.starting_nodes() {
                     let by = self.phases.deadline;
-                    out.push(Command::Node { node, action: NodeAction::Start, by });
+                    out.push(Command::StartNode { node, by });
                 }
             }
         }
@@ -234,7 +237,7 @@ impl Run {
                     if let Some(node_mapping) = &self.node_mapping {
                         self.threads.move_to_mapped_node(index, node_mapping);
                     }
-                    self.faults.invoked(now);
+                    self.faults.invoked(self.threads.all[index as usize].node, now);
                     self.threads.invoke(now, index, operation, out);
                 }
                 None if self.threads.is_scripted() => {}

@@ -106,6 +106,7 @@ pub(super) enum Client {
         env: Vec<(String, Template)>,
         setup: bool,
         roles: bool,
+        new_keys: bool,
     },
 }
 
@@ -343,6 +344,7 @@ impl Reader<'_> {
                 env: self.environment(&client.env, Place::Client)?,
                 setup: client.setup,
                 roles: client.roles,
+                new_keys: client.new_keys,
             }),
             _ => {
                 let message = "[client] needs either `program` or `speaks`";

@@ -175,6 +175,9 @@ pub(super) struct Client {
     /// Whether the program answers the message `role`.
     #[serde(default)]
     pub(super) roles: bool,
+    /// Whether each run gives the program keys that no earlier run used.
+    #[serde(default, rename = "new-keys")]
+    pub(super) new_keys: bool,
 }
 
 /// Workload that the file defines.

@@ -11,6 +11,7 @@ use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, UserMix};
 
 use super::description::{Client, Description, Level, Process};
 use super::example_context::example_context;
+use super::new_keys::NewKeys;
 use super::node_spec::{node_spec, secrets};
 use super::template::{Placeholder, Template, Values};
 use super::{FILES_MAX, files_of};
@@ -131,11 +132,17 @@ impl Foreign for FolderSystem {
     }
 
     fn callers(&self, plan: &Plan, object: Object) -> Arc<dyn Callers> {
-        match (&self.described.client, self.client_program(plan, true)) {
-            (Client::Builtin(client), _) => client.callers(object, &self.option_values(plan)),
-            (_, Some(program)) => Arc::new(JsonCallers::new(program)),
-            (Client::Program { .. }, None) => unreachable!("this client is a program"),
-        }
+        let callers: Arc<dyn Callers> =
+            match (&self.described.client, self.client_program(plan, true)) {
+                (Client::Builtin(client), _) => client.callers(object, &self.option_values(plan)),
+                (_, Some(program)) => Arc::new(JsonCallers::new(program)),
+                (Client::Program { .. }, None) => unreachable!("this client is a program"),
+            };
+        let has_new_keys = match self.described.client {
+            Client::Builtin(_) => !self.described.existing.is_empty(),
+            Client::Program { new_keys, .. } => new_keys,
+        };
+        if has_new_keys { Arc::new(NewKeys::of(callers)) } else { callers }
     }
 
     fn claim(&self) -> Claim {
@@ -218,7 +225,7 @@ impl Foreign for FolderSystem {
             return None;
         }
         if self.described.image.is_none() {
-            return Some("system.toml names no image");
+            return Some("system.toml names no image (see `tribunal help own-system`, Containers)");
         }
         let is_large = files_of(&self.here).len() >= FILES_MAX;
         is_large.then_some("its folder has 1,000 files or more, and each container gets a copy")

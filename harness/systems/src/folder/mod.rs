@@ -5,6 +5,7 @@ mod example_context;
 mod existing_nodes;
 mod file;
 mod folder_system;
+mod new_keys;
 mod node_spec;
 mod problem;
 mod processes;

@@ -4,7 +4,7 @@ use tribunal_history::{FaultKind, Injection, NodeState};
 
 use super::rig::{READY_SCRIPT, Rig, TEST_TIMEOUT, eventually, read};
 use crate::procfs::{self, Stat, Variable};
-use crate::{Cause, Cluster, Command, DriverEvent, HostState, NodeAction, RUN_VARIABLE};
+use crate::{Cause, Cluster, Command, DriverEvent, HostState, RUN_VARIABLE};
 
 fn evidence(injection: Injection) -> String {
     match injection {
@@ -95,7 +95,7 @@ async fn an_unrequested_end_is_reported_with_the_last_lines() {
 #[tokio::test]
 async fn a_failed_start_sends_exactly_one_event() {
     let mut rig = Rig::new(2, "echo trouble >&2; exit 3", false).await;
-    rig.change_node(1, NodeAction::Start, TEST_TIMEOUT);
+    rig.begin_start(1, TEST_TIMEOUT);
     let (state, cause, detail) = rig.node_report().await;
     assert_eq!((state, cause), (NodeState::Down, Cause::Unasked));
     assert!(detail.contains("exit status 3 before it was ready"), "{detail}");
@@ -104,19 +104,17 @@ async fn a_failed_start_sends_exactly_one_event() {
     assert!(rig.driver_events.try_recv().is_err(), "one report only");
 
     let mut rig = Rig::new(1, "exec sleep 1000", false).await;
-    rig.change_node(1, NodeAction::Start, Duration::from_secs(3));
+    rig.begin_start(1, Duration::from_secs(3));
     let (state, cause, detail) = rig.node_report().await;
     assert_eq!((state, cause), (NodeState::Starting, Cause::Unasked));
     assert!(detail.contains("was not ready within"), "the supervisor itself gave up: {detail}");
-    rig.change_node(1, NodeAction::Stop, TEST_TIMEOUT);
-    assert_eq!(rig.node_report().await.0, NodeState::Down);
     rig.cluster.tear_down().await.unwrap();
 }
 
 #[tokio::test]
 async fn a_full_disk_is_not_blamed_on_the_node() {
     let mut rig = Rig::new(1, "echo 'wal: No space left on device' >&2; exit 1", false).await;
-    rig.change_node(1, NodeAction::Start, TEST_TIMEOUT);
+    rig.begin_start(1, TEST_TIMEOUT);
     let (state, cause, detail) = rig.node_report().await;
     assert_eq!((state, cause), (NodeState::Down, Cause::Harness));
     assert!(detail.contains("the disk is full"), "{detail}");

@@ -9,8 +9,8 @@ use tokio::time::{Instant, timeout};
 use tribunal_history::{Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
 
 use crate::{
-    Cause, Cluster, Command, Control, DriverEvent, Ledger, NodeAction, NodeContext, NodeSpec,
-    Probe, ProcessCluster, ProcessOptions,
+    Cause, Cluster, Command, Control, DriverEvent, Ledger, NodeContext, NodeSpec, Probe,
+    ProcessCluster, ProcessOptions,
 };
 
 /// Time limit for each step of these tests. Most steps take milliseconds.
@@ -98,13 +98,13 @@ impl Rig {
         }
     }
 
-    pub(super) fn change_node(&mut self, node: u16, action: NodeAction, length: Duration) {
+    pub(super) fn begin_start(&mut self, node: u16, length: Duration) {
         let by = self.within(length);
-        self.cluster.start(Command::Node { node: NodeId(node), action, by });
+        self.cluster.start(Command::StartNode { node: NodeId(node), by });
     }
 
     pub(super) async fn start(&mut self, node: u16) {
-        self.change_node(node, NodeAction::Start, TEST_TIMEOUT);
+        self.begin_start(node, TEST_TIMEOUT);
         let (state, cause, detail) = self.node_report().await;
         assert_eq!((state, cause), (NodeState::Running, Cause::Asked), "{detail}");
     }

@@ -1,6 +1,6 @@
 //! Tests of the wait for the cluster to serve.
 
-use tribunal_cluster::{Cause, NodeAction};
+use tribunal_cluster::Cause;
 use tribunal_history::{
     At, Check, CoverageMark, FaultFamily, FaultId, NodeRole, NodeState, Object, Phase,
     PlannedFault, PlannedKind, Role, Targets,
@@ -37,7 +37,7 @@ impl Cluster for ElectingCluster {
 
     fn start(&mut self, command: Command) {
         let event = match command {
-            Command::Node { node, action: NodeAction::Start, .. } => {
+            Command::StartNode { node, .. } => {
                 let (state, cause) = (NodeState::Running, Cause::Asked);
                 DriverEvent::Node { node, state, cause, detail: String::new() }
             }

@@ -5,6 +5,17 @@ use tribunal_history::{Nanos, NodeId};
 use super::{FaultEntry, FaultTracker};
 
 impl FaultEntry {
+    /// Whether the affected nodes answered at least three of four operations with `ok`. The others
+    /// may have been in progress at the heal.
+    pub(super) const fn targets_kept_answering(&self) -> bool {
+        let (invoked, ok) = self.on_targets;
+        ok > 0 && ok * 4 >= invoked * 3
+    }
+
+    fn affects(&self, node: NodeId) -> bool {
+        self.record.resolved.as_ref().is_some_and(|fault| fault.nodes.contains(&node))
+    }
+
     /// Returns true if operations at this time count for the fault.
     fn counts_at(&self, now: Nanos) -> bool {
         let Some(installed) = self.record.installed else { return false };
@@ -19,10 +30,13 @@ impl FaultEntry {
 
 impl FaultTracker {
     /// Counts an invoked operation for the faults in force.
-    pub(in crate::run) fn invoked(&mut self, now: Nanos) {
+    pub(in crate::run) fn invoked(&mut self, node: NodeId, now: Nanos) {
         for index in &self.counting {
             let entry = &mut self.entries[*index];
-            entry.invoked += u64::from(entry.counts_at(now));
+            if entry.counts_at(now) {
+                entry.invoked += 1;
+                entry.on_targets.0 += u64::from(entry.affects(node));
+            }
         }
     }
 
@@ -32,6 +46,7 @@ impl FaultTracker {
             let entry = &mut self.entries[*index];
             if entry.counts_at(invoked) && entry.counts_at(now) {
                 entry.ok += 1;
+                entry.on_targets.1 += u64::from(entry.affects(node));
             }
             let record = &mut entry.record;
             let Some(healed) = record.healed else { return true };

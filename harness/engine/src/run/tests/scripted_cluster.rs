@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter, NodeAction};
+use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter};
 use tribunal_history::{Injection, Nanos, NodeState};
 
 use crate::Run;
@@ -60,7 +60,7 @@ pub(super) fn drive(
 pub(super) fn silent(command: &Command) -> Option<(Nanos, DriverEvent)> {
     let soon = Nanos::from_millis(5);
     Some(match command {
-        Command::Node { node, action: NodeAction::Start, .. } => {
+        Command::StartNode { node, .. } => {
             let (state, cause) = (NodeState::Running, Cause::Asked);
             (soon, DriverEvent::Node { node: *node, state, cause, detail: String::new() })
         }
