@@ -142,20 +142,21 @@ impl Batch {
         &self,
     ) -> (Vec<&BatchRun>, BTreeMap<RunKey<'_>, Vec<&BatchRun>>) {
         let (mut tested, mut shrunk) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
-        // For each run with a violation, the run in which the violation was found.
-        let mut origins = BTreeMap::new();
+        // For each run, the tested run that it repeats or is, with the verdict of that run.
+        let mut origins: BTreeMap<RunKey<'_>, (RunKey<'_>, Verdict)> = BTreeMap::new();
         for run in &self.runs {
             let line = &run.line;
-            let from = line.shrunk_from.as_deref().filter(|_| line.verdict == Verdict::Invalid);
-            let origin = from.and_then(|from| origins.get(&run_key(line, from))).copied();
+            let origin =
+                line.shrunk_from.as_deref().and_then(|from| origins.get(&run_key(line, from)));
+            // A violation that only the shrunk run has must be shown.
+            let is_new = |first: Verdict| line.verdict == Verdict::Invalid && first != line.verdict;
+            let origin = origin.copied().filter(|(_, first)| !is_new(*first));
             match origin {
-                Some(origin) => shrunk.entry(origin).or_default().push(run),
+                Some((origin, _)) => shrunk.entry(origin).or_default().push(run),
                 None => tested.push(run),
             }
-            if line.verdict == Verdict::Invalid {
-                let own = run_key(line, &line.run_id);
-                origins.insert(own, origin.unwrap_or(own));
-            }
+            let own = run_key(line, &line.run_id);
+            origins.insert(own, origin.unwrap_or((own, line.verdict)));
         }
         (tested, shrunk)
     }

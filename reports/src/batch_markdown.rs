@@ -46,7 +46,8 @@ pub fn batch_markdown(batch: &Batch) -> String {
     }
     push_rest(&mut out, groups.len(), GROUPS_MAX, "kinds of failures");
     push_coverage(&mut out, batch);
-    if batch.parts.is_empty() {
+    // Simulations that passed belong to no cell, so the table would have wrong rates.
+    if batch.parts.is_empty() && batch.passed.runs == 0 {
         push_cells(&mut out, batch);
     }
     push_runs(&mut out, batch);

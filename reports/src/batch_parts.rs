@@ -166,8 +166,9 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
     let mut head = vec!["verdict".to_owned(), "combination".to_owned()];
     head.extend(TITLES.map(str::to_lowercase));
     head.push("what".to_owned());
-    let parts = &parts[..parts.len().min(PARTS_MAX)];
-    let rows: Vec<Vec<String>> = std::iter::once(head).chain(parts.iter().map(cells)).collect();
+    let (all, parts) = (parts.len(), worst_in_order(parts, PARTS_MAX));
+    let rows: Vec<Vec<String>> =
+        std::iter::once(head).chain(parts.iter().copied().map(cells)).collect();
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
     let widths: Vec<usize> = (0..rows[0].len()).map(|column| width(column).unwrap_or(0)).collect();
     for (number, row) in rows.iter().enumerate() {
@@ -185,13 +186,25 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
         out.push_str(text.trim_end());
         out.push('\n');
     }
+    if all > parts.len() {
+        out.push_str(&format!("  (not shown: {} more combinations)\n", all - parts.len()));
+    }
+}
+
+/// At most `most` parts in their order. If there are more, those that failed are kept first.
+fn worst_in_order(parts: &[Part], most: usize) -> Vec<&Part> {
+    let mut kept: Vec<(usize, &Part)> = parts.iter().enumerate().collect();
+    kept.sort_by_key(|(_, part)| part.standing.severity());
+    kept.truncate(most);
+    kept.sort_by_key(|(place, _)| *place);
+    kept.into_iter().map(|(_, part)| part).collect()
 }
 
 /// Appends the parts as a Markdown table.
 pub(crate) fn push_markdown(out: &mut String, parts: &[Part]) {
     out.push_str(&format!("| Combination | Verdict | {} | Failure |\n", TITLES.join(" | ")));
     out.push_str(&format!("|---|---|{}---|\n", "---:|".repeat(TITLES.len())));
-    for part in parts.iter().take(PARTS_MAX / 4) {
+    for part in worst_in_order(parts, PARTS_MAX / 4) {
         out.push_str(&format!(
             "| {} | {} {} | {} | {} |\n",
             escaped(&part.name),

@@ -37,6 +37,7 @@ fn percent(share: f64) -> String {
     let decimals = match percent {
         // Two significant digits, so that a rare failure does not read as 0.
         _ if percent > 0.0 && percent < 0.0995 => (1.0 - percent.log10().floor()) as usize,
+        _ if percent > 99.94 && percent < 100.0 => -(100.0 - percent).log10().floor() as usize + 1,
         _ if percent > 0.0 && percent < 9.95 || percent > 90.05 && percent < 100.0 => 1,
         _ => 0,
     };
@@ -51,5 +52,10 @@ mod tests {
     fn a_rare_failure_does_not_read_as_zero() {
         assert_eq!(rate_words(2, 100_000), "0.0020 % (95 %: 0.00055 to 0.0073 %)");
         assert_eq!(rate_words(7, 20), "35 % (95 %: 18 to 57 %)");
+    }
+
+    #[test]
+    fn a_share_below_all_does_not_read_as_all() {
+        assert!(percent(0.9999).starts_with("99.99"), "{}", percent(0.9999));
     }
 }

@@ -19,7 +19,7 @@ impl RunStatus {
         match trial.verdict {
             Verdict::Invalid => RunStatus::Invalid,
             _ if broken => RunStatus::HarnessError,
-            _ if trial.state == RunState::Running => RunStatus::Unknown,
+            _ if trial.state != RunState::Finished => RunStatus::Unknown,
             Verdict::Unknown => RunStatus::Unknown,
             Verdict::Valid => RunStatus::Valid,
         }

@@ -165,6 +165,7 @@ impl Summary {
                 format!("Not known: {}", clean(&finding.summary, SENTENCE_MAX))
             }
             (_, None, None) if trial.findings.is_empty() => "Not known: nothing was judged".into(),
+            (RunState::Interrupted, None, None) => "Not known: the run ended early".into(),
             (_, None, None) => "Not known: neither a checker nor a gate gives a reason".into(),
         };
         let operations = counted(self.operations, "operation", "operations");

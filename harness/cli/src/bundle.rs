@@ -1,5 +1,9 @@
 //! `bundle.json`: versions and digests that `tribunal replay` needs besides a run's other files.
 
+mod changes;
+
+pub(crate) use changes::{change_since_run, changed_record};
+
 use std::io::Read;
 
 use serde::Deserialize;

@@ -16,7 +16,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use clap::ValueEnum;
-use tribunal_reports::Gap;
+use tribunal_reports::{Gap, batch_markdown};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
@@ -27,7 +27,7 @@ use crate::{batch, ci, environment, output};
 
 use combination::{Combination, Combinations, Given};
 use file::CampaignFile;
-use outcome::{Outcome, output_folder, summary};
+use outcome::{Outcome, output_folder};
 use record::{Record, Shard, StoredResult, lock};
 
 /// Runs `tribunal campaign`.
@@ -221,7 +221,16 @@ fn report(
     let exit = failures.iter().map(|failure| failure.exit).fold(outcome.exit(), Exit::merge);
     let exit = if is_interrupted && left > 0 { exit.merge(Exit::Interrupted) } else { exit };
     let batch = outcome.report(cli, exit)?;
-    ci::report_batch(&batch, &summary(&batch), &args.fail_on);
+    // Each combination has its own `--fail-on`.
+    let mut accepted = BTreeSet::new();
+    for (combination, _, result) in &outcome.rows {
+        let Some(result) = result.as_ref().filter(|it| !it.runs.is_empty()) else { continue };
+        let fail_on = combination.parse(campaign_folder)?.1.fail_on;
+        let runs = result.runs.iter().filter(|run| !ci::counts(run, &fail_on));
+        accepted.extend(runs.map(|run| (run.run_id.as_str(), run.repeat.as_str())));
+    }
+    ci::annotate(&batch, |run| !accepted.contains(&(run.run_id.as_str(), run.repeat.as_str())));
+    ci::summarise(&batch_markdown(&batch));
     if args.open {
         output::open(&outcome.output.join("index.html"));
     }

@@ -24,6 +24,7 @@ use crate::exit::{Exit, Failure};
 use crate::{output, suggest};
 
 pub(crate) use args::CheckArgs;
+pub(crate) use destination::would_damage_run;
 pub(crate) use settings::flags;
 pub(crate) use subject::find_run;
 

@@ -28,14 +28,20 @@ pub(crate) fn report_run(cli: &Cli, done: &FinishedRun, line: RunLine, fail_on: 
 
 /// Reports failed runs: prints annotations on GitHub, and writes the step's summary.
 pub(crate) fn report_batch(batch: &Batch, summary: &str, fail_on: &[FailOn]) {
-    if output::is_github() {
-        let counts =
-            |line: &RunLine| after_fail_on(Exit::of_code(line.exit), fail_on) != Exit::Valid;
-        for line in annotations(batch, counts) {
-            output::workflow_command(line);
-        }
-    }
+    annotate(batch, |line| counts(line, fail_on));
     summarise(summary);
+}
+
+/// Whether a run has failed after `--fail-on` is applied.
+pub(crate) fn counts(line: &RunLine, fail_on: &[FailOn]) -> bool {
+    after_fail_on(Exit::of_code(line.exit), fail_on) != Exit::Valid
+}
+
+/// On GitHub, prints an annotation for each kind of failure: an error if its runs count.
+pub(crate) fn annotate(batch: &Batch, counts: impl Fn(&RunLine) -> bool) {
+    if output::is_github() {
+        annotations(batch, counts).into_iter().for_each(output::workflow_command);
+    }
 }
 
 /// Appends to the summary of the current CI step, if GitHub Actions provides a file for the

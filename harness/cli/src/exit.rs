@@ -70,8 +70,12 @@ impl Exit {
 
     /// The more severe of both exits.
     pub(crate) fn merge(self, other: Exit) -> Exit {
-        let rank = |exit: Exit| Exit::PRECEDENCE.iter().position(|known| *known == exit);
-        if rank(other) < rank(self) { other } else { self }
+        if other.rank() < self.rank() { other } else { self }
+    }
+
+    /// Place in [`Exit::PRECEDENCE`]: the most severe exit has the lowest.
+    pub(crate) fn rank(self) -> Option<usize> {
+        Exit::PRECEDENCE.iter().position(|known| *known == self)
     }
 
     /// Exit for a run, from its verdict, findings, thresholds and state.

@@ -26,7 +26,7 @@ use crate::batch::folder;
 use crate::exit::{Exit, Failure};
 use crate::{ci, output};
 
-/// Largest number of runs on a page; the oldest are omitted.
+/// Largest number of runs on a page; the oldest valid ones are omitted first.
 const RUNS_MAX: usize = 20_000;
 /// Largest number of unreadable stores that a message names.
 const NAMED_MAX: usize = 8;
@@ -45,23 +45,29 @@ pub(crate) fn command(cli: &Cli, args: &IndexArgs) -> Result<Exit, Failure> {
         let parts = with_logs(store);
         let mut reason =
             parts.is_empty().then(|| format!("there is no {RUN_LOG} in {}", store.display()));
+        let before = (batch.runs.len(), batch.passed.runs);
         for part in parts {
             // Relative paths are computed between existing folders.
             std::fs::create_dir_all(&folder).map_err(unwritable)?;
             reason = reason.or(add_store(&mut batch, &part, &folder)?);
         }
-        missing.extend(reason);
+        let is_empty = before == (batch.runs.len(), batch.passed.runs);
+        missing
+            .extend(reason.or_else(|| is_empty.then(|| format!("{} has no run", store.display()))));
     }
     omit_oldest(&mut batch);
     batch.gap = gap(&missing, stores.len());
+    let has_runs = !batch.runs.is_empty() || batch.passed.runs > 0;
+    let catalog = has_runs.then(|| catalog(&batch, &stores, &folder)).transpose()?;
+    batch.gap = batch.gap.or_else(|| incomplete_batches(catalog.as_ref()?));
     let remarks = batch.gap.iter().map(|gap| &gap.words).chain(&batch.notes);
     remarks.for_each(|remark| output::progress(format!("warning: {remark}")));
-    if batch.runs.is_empty() && batch.passed.runs == 0 {
+    let Some(catalog) = catalog else {
         let message = format!("no run is recorded in {}", describe(&stores));
         return Err(Failure::new(Exit::NothingRan, message, "see `tribunal run --runs`"));
-    }
+    };
     folder::write(&folder, &batch).map_err(unwritable)?;
-    write_pages(&folder, &catalog(&batch, &stores, &folder)?).map_err(unwritable)?;
+    write_pages(&folder, &catalog).map_err(unwritable)?;
     let [page, runs, batches, trends] =
         ["index", "runs", "batches", "trends"].map(|name| folder.join(format!("{name}.html")));
     match cli.format {
@@ -143,6 +149,19 @@ fn gap(missing: &[String], of: usize) -> Option<Gap> {
     let count = missing.len();
     let words = format!("{count} of {of} stores cannot be read: {named}{more}");
     (count > 0).then_some(Gap { words, is_failure: false })
+}
+
+/// Reason for missing runs: the batches that did not make all of theirs. `None` without such
+/// batches.
+fn incomplete_batches(catalog: &Catalog) -> Option<Gap> {
+    let mut incomplete = catalog.batches.iter().filter(|batch| !batch.missing.is_empty());
+    let last = incomplete.next_back()?;
+    let more = match incomplete.count() {
+        0 => String::new(),
+        count => format!(", nor are {count} earlier ones"),
+    };
+    let words = format!("batch {} is not complete{more}: {}", last.id, last.missing);
+    Some(Gap { words, is_failure: false })
 }
 
 /// Adds the runs of a store. Returns the reason if the store cannot be read; the page then shows a
@@ -235,12 +254,19 @@ pub(crate) fn relative_path(from: &Path, to: &Path) -> Result<PathBuf, Failure> 
     Ok(relative_path)
 }
 
+/// Sorts the runs by their start, and omits those beyond [`RUNS_MAX`]. Runs with the mildest exit
+/// go first, so that the verdict stays.
 fn omit_oldest(batch: &mut Batch) {
     let rest = batch.runs.len().saturating_sub(RUNS_MAX);
     if rest > 0 {
+        let mildness = |run: &BatchRun| Exit::of_code(run.line.exit).rank();
+        batch.runs.sort_by(|a, b| {
+            mildness(b).cmp(&mildness(a)).then(a.line.started.cmp(&b.line.started))
+        });
         batch.runs.drain(..rest);
-        batch.notes.push(format!("the oldest {rest} runs are omitted"));
+        batch.notes.push(format!("{rest} runs are omitted, the oldest valid ones first"));
     }
+    batch.runs.sort_by(|a, b| a.line.started.cmp(&b.line.started));
 }
 
 #[cfg(test)]

@@ -1,11 +1,16 @@
 //! Interrupts by the user: Ctrl-C, SIGTERM and SIGHUP.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
 
 use crate::exit::{Exit, Failure};
+
+/// Signals within this time of a counted one are the same interrupt. `timeout` signals a program
+/// and then its process group, and a second interrupt would end a run without judging it.
+const SAME_INTERRUPT: Duration = Duration::from_millis(250);
 
 /// Counts each Ctrl-C, SIGTERM or SIGHUP in `counter`, and reports it to the receiver. Signals that
 /// this process was started to ignore, as by `nohup`, stay ignored. This function must be called
@@ -15,12 +20,18 @@ pub(crate) fn count_into(counter: &Arc<AtomicU32>) -> mpsc::UnboundedReceiver<()
     let (interrupts, receiver) = mpsc::unbounded_channel();
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let kinds = [SignalKind::interrupt(), SignalKind::terminate(), SignalKind::hangup()];
+    let last_counted = Arc::new(Mutex::new(None::<Instant>));
     for kind in kinds.into_iter().filter(|kind| !is_ignored(&status, kind.as_raw_value())) {
         let interrupts = interrupts.clone();
         let Ok(mut signals) = signal(kind) else { continue };
-        let counter = Arc::clone(counter);
+        let (counter, last_counted) = (Arc::clone(counter), Arc::clone(&last_counted));
         tokio::spawn(async move {
             while signals.recv().await.is_some() {
+                let mut last = last_counted.lock().unwrap_or_else(PoisonError::into_inner);
+                if last.is_some_and(|last| last.elapsed() < SAME_INTERRUPT) {
+                    continue;
+                }
+                *last = Some(Instant::now());
                 counter.fetch_add(1, Ordering::Relaxed);
                 // The receiver no longer exists while the checkers judge a run that has ended.
                 let _ = interrupts.send(());

@@ -6,7 +6,8 @@ use tribunal_reports::render_html_with_logs;
 
 use crate::args::{Cli, Format, ReportArgs};
 use crate::batch::folder::replace;
-use crate::check::find_run;
+use crate::bundle::change_since_run;
+use crate::check::{find_run, would_damage_run};
 use crate::exit::{Exit, Failure};
 use crate::output;
 use crate::run::report_name;
@@ -14,6 +15,21 @@ use crate::run::report_name;
 /// Runs `tribunal report`.
 pub(crate) fn command(cli: &Cli, args: &ReportArgs) -> Result<Exit, Failure> {
     let (folder, trial) = find_run(&cli.store, &args.run)?;
+    if let Some(path) = args.output.as_ref().filter(|path| would_damage_run(folder.path(), path)) {
+        let message = format!("--output {} would overwrite a file of the run", path.display());
+        return Err(Failure::new(
+            Exit::Usage,
+            message,
+            "choose another file, as --output report.html",
+        ));
+    }
+    if let Some(change) = change_since_run(&folder) {
+        if args.output.is_none() {
+            let help = "restore the file, or keep the stored page and give --output FILE";
+            return Err(Failure::new(Exit::History, change, help));
+        }
+        output::progress(format!("warning: {change}; the page shows what is left"));
+    }
     let (record, warnings) =
         folder.record().map_err(|error| Failure::new(Exit::History, error.to_string(), ""))?;
     for warning in warnings {

@@ -13,6 +13,9 @@ pub(crate) fn command(cli: &Cli, args: &ShowArgs) -> Result<Exit, Failure> {
     match cli.format {
         Format::Json => output::json(&trial),
         Format::Text => {
+            if let Some(change) = crate::bundle::change_since_run(&folder) {
+                output::progress(format!("warning: {change}; the figures count what is left"));
+            }
             let (record, warnings) = folder
                 .record()
                 .map_err(|error| Failure::new(Exit::History, error.to_string(), ""))?;

@@ -7,7 +7,6 @@ use tribunal_reports::{
     batch_table, junit, render_batch_html, run_line,
 };
 
-use crate::markup;
 use crate::synthetic;
 
 pub(crate) fn runs() -> [(&'static str, (Trial, Record)); 5] {
@@ -330,7 +329,7 @@ fn an_interrupted_run_is_marked_and_is_not_a_pass() {
     let (mut trial, record) = synthetic::valid(20, 200);
     trial.state = RunState::Interrupted;
     let line = line(&(trial, record), 1, 130);
-    assert!(line.sentence.starts_with("interrupted: No violation found"), "{}", line.sentence);
+    assert!(line.sentence.starts_with("interrupted: Not known"), "{}", line.sentence);
     assert!(batch_table(&batch_of(vec![line]), Style::PLAIN).starts_with("UNKNOWN"));
 }
 

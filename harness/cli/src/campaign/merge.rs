@@ -1,12 +1,14 @@
 //! `tribunal merge`: one result for all shards of a campaign.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use tribunal_reports::Gap;
+use tribunal_history::Verdict;
+use tribunal_reports::{Gap, batch_markdown};
 
 use super::args::MergeArgs;
-use super::outcome::{Outcome, summary};
+use super::outcome::Outcome;
 use super::record::{Record, Shard, StoredResult, is_campaign_folder};
 use crate::args::Cli;
 use crate::exit::{Exit, Failure};
@@ -59,17 +61,18 @@ pub(crate) fn command(cli: &Cli, args: &MergeArgs) -> Result<Exit, Failure> {
     for combination in &first.combinations {
         let mut best: Option<(PathBuf, StoredResult)> = None;
         for campaign_folder in &campaign_folders {
-            let result = match StoredResult::read(campaign_folder, &combination.id)? {
-                Some(result) => Some(result),
-                None => StoredResult::of_killed(campaign_folder, &combination.id)?,
+            let stored = StoredResult::read(campaign_folder, &combination.id)?;
+            // After an interrupt, a later start may have been killed.
+            let killed = match &stored {
+                Some(result) if result.complete => None,
+                _ => StoredResult::of_killed(campaign_folder, &combination.id)?,
             };
-            // Several folders may have a result of this combination. Prefer one with a violation,
-            // then a complete one.
-            let rank = |it: &StoredResult| (it.exit == Exit::Invalid.code(), it.complete);
-            if let Some(result) =
-                result.filter(|it| best.as_ref().is_none_or(|(_, best)| rank(it) > rank(best)))
-            {
-                best = Some((campaign_folder.clone(), result));
+            let known = stored.as_ref().map_or(0, |it| it.runs.len());
+            let killed = killed.filter(|it| it.runs.len() > known);
+            for result in stored.into_iter().chain(killed) {
+                if best.as_ref().is_none_or(|(_, best)| rank(&result) > rank(best)) {
+                    best = Some((campaign_folder.clone(), result));
+                }
             }
         }
         let (campaign_folder, result) = best
@@ -89,8 +92,15 @@ pub(crate) fn command(cli: &Cli, args: &MergeArgs) -> Result<Exit, Failure> {
     let exit = if outcome.gap.is_some() { exit.merge(Exit::Unknown) } else { exit };
     let batch = outcome.report(cli, exit)?;
     // The CI jobs of the shards have already reported their failures, so only add the summary.
-    ci::summarise(&summary(&batch));
+    ci::summarise(&batch_markdown(&batch));
     Ok(exit)
+}
+
+/// Preference among several results of one combination: one with a violation, then a complete one,
+/// then the most severe.
+fn rank(result: &StoredResult) -> impl Ord + use<> {
+    let is_invalid = result.runs.iter().any(|run| run.verdict == Verdict::Invalid);
+    (is_invalid, result.complete, Reverse(Exit::of_code(result.exit).rank()))
 }
 
 /// Folder of the only campaign in a store, or `folder` itself if it is the folder of a campaign.

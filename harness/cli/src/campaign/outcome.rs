@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
-use tribunal_reports::{Batch, Gap, Part, Style, batch_markdown, batch_table};
+use tribunal_reports::{Batch, Gap, Part, Style, batch_table};
 
 use super::combination::Combination;
 use super::record::{StoredResult, write};
@@ -196,11 +196,6 @@ impl Outcome<'_> {
         }
         Ok(all)
     }
-}
-
-/// Markdown for the step summary of a CI job.
-pub(super) fn summary(batch: &Batch) -> String {
-    batch_markdown(batch)
 }
 
 /// Folder of the outputs of one shard, or of the whole campaign.

@@ -121,7 +121,7 @@ impl Record {
         read(&Record::path(campaign_folder, shard))
     }
 
-    /// Records of all shards in the folder of a campaign.
+    /// Records of the shards in the folder of a campaign, except those of earlier settings.
     ///
     /// # Errors
     /// If a record is damaged.
@@ -131,8 +131,16 @@ impl Record {
         let paths = files
             .map(|file| file.path())
             .filter(|it| it.extension().is_some_and(|it| it == "json"));
-        let mut records =
-            paths.filter_map(|path| read(&path).transpose()).collect::<Result<Vec<Record>, _>>()?;
+        let mut paths: Vec<PathBuf> = paths.collect();
+        paths.sort_by_cached_key(|path| path.metadata().and_then(|it| it.modified()).ok());
+        let records = paths.iter().filter_map(|path| read(path).transpose());
+        let mut records = records.collect::<Result<Vec<Record>, _>>()?;
+        if let Some(newest) = records.last().cloned() {
+            // Shards of one division that disagree are an error, which the caller reports.
+            records.retain(|it| {
+                it.shard.of == newest.shard.of || it.combinations == newest.combinations
+            });
+        }
         records.sort_by_key(|record| (record.shard.of, record.shard.number));
         Ok(records)
     }

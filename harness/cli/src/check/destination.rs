@@ -54,7 +54,7 @@ fn is_same_file(one: &Path, other: &Path) -> bool {
 
 /// Whether writing the report would change a file of the run in this folder, or create a file
 /// there. HTML pages may be changed and created.
-fn would_damage_run(folder: &Path, report: &Path) -> bool {
+pub(crate) fn would_damage_run(folder: &Path, report: &Path) -> bool {
     let is_page = |path: &Path| path.extension().is_some_and(|ending| ending == "html");
     let is_within = || Some(resolved(report)?.starts_with(folder.canonicalize().ok()?));
     let mut files = fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());

@@ -5,10 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use tribunal_engine::{RUN_LOG, RunFolder};
-use tribunal_history::{
-    Check, Claim, Digest, FaultFamily, Promise, RunLine, RunState, StoredFile, Trial, Verdict,
-    with_thousands,
-};
+use tribunal_history::{Check, Claim, FaultFamily, Promise, RunLine, RunState, Trial, Verdict};
 
 use super::doubts::gate;
 use super::subject::bare_trial;
@@ -21,11 +18,6 @@ use crate::output;
 pub(super) const HISTORY_FILE: &str = "history.jsonl";
 /// Files that identify a folder as that of a run: a history alone may come from another tool.
 const RUN_FILES: [&str; 4] = ["run.json", "plan.json", BUNDLE_FILE, "ledger.jsonl"];
-/// Files of a run that a check reads. `plan.json` is not among them, because `run.json` also
-/// contains the plan.
-const CHECKED_FILES: [&str; 3] = [HISTORY_FILE, "faults.jsonl", "nodes.jsonl"];
-/// Block size for reading files.
-const BLOCK_BYTES: usize = 1 << 16;
 /// Largest number of bytes that are read from the store's run log.
 const LOG_BYTES_MAX: u64 = 64 << 20;
 
@@ -109,8 +101,7 @@ impl Recorded {
                 return None;
             }
         };
-        let judged = bundle.files.iter().filter(|file| CHECKED_FILES.contains(&file.name.as_str()));
-        judged.filter_map(|file| difference(&self.folder, file)).next()
+        bundle::changed_record(&self.folder, &bundle)
     }
 
     /// Failure for a run that is not checked again because of this `change` to a file. Its exit is
@@ -149,61 +140,4 @@ fn logged(folder: &Path) -> Option<RunLine> {
     // Parse only lines that contain the run's id, because a log has thousands of lines.
     let lines = log.lines().rev().filter(|line| line.contains(id));
     lines.filter_map(|line| serde_json::from_str::<RunLine>(line).ok()).find(|it| it.run_id == id)
-}
-
-/// Description of the difference between a file and its digest, as `…/history.jsonl was cut`.
-fn difference(folder: &RunFolder, expected: &StoredFile) -> Option<String> {
-    let path = folder.path().join(&expected.name);
-    let name = path.display();
-    let opened = File::open(&path).and_then(|file| Ok((file.metadata()?.len(), file)));
-    let (bytes, file) = match opened {
-        Ok(opened) => opened,
-        Err(_) if !path.exists() => return Some(format!("{name} was removed")),
-        Err(error) => return Some(format!("{name} cannot be read ({error}); it was changed")),
-    };
-    if bytes < expected.bytes {
-        let (bytes, expected) = (with_thousands(bytes), with_thousands(expected.bytes));
-        return Some(format!("{name} was cut (it has {bytes} of {expected} bytes)"));
-    }
-    let is_same =
-        bytes == expected.bytes && digest(file, bytes).is_ok_and(|it| it == expected.digest);
-    (!is_same).then(|| format!("{name} was changed"))
-}
-
-/// Digest of a file with this length. Equals [`Digest::of`] of the content, but reads it in blocks.
-fn digest(mut file: impl Read, bytes: u64) -> std::io::Result<Digest> {
-    // All blocks except the last contain whole 8-byte words, so the block size does not affect the
-    // digest.
-    let mut block = vec![0; BLOCK_BYTES];
-    let mut digest = Digest(bytes);
-    loop {
-        let mut filled = 0;
-        while filled < block.len() {
-            match file.read(&mut block[filled..])? {
-                0 => break,
-                read => filled += read,
-            }
-        }
-        for chunk in block[..filled].chunks(8) {
-            let mut word = [0; 8];
-            word[..chunk.len()].copy_from_slice(chunk);
-            digest = digest.with(u64::from_le_bytes(word));
-        }
-        if filled < block.len() {
-            return Ok(digest);
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_digest_in_blocks_equals_that_of_the_whole() {
-        for length in [0, 1, 7, 8, BLOCK_BYTES - 1, BLOCK_BYTES, BLOCK_BYTES + 13] {
-            let bytes: Vec<u8> = (0..length).map(|at| (at % 251) as u8).collect();
-            assert_eq!(digest(&bytes[..], length as u64).unwrap(), Digest::of(&bytes), "{length}");
-        }
-    }
 }

@@ -98,9 +98,14 @@ pub(super) struct BatchFile {
     notes: Vec<String>,
     /// `None` in files of the first release.
     passed: Option<u64>,
-    runs: Vec<IgnoredAny>,
+    runs: Vec<RunOfBatch>,
     /// `None` if the batch did not record it.
     pub(super) tested: Option<TestedSystem>,
+}
+
+#[derive(Debug, Deserialize)]
+struct RunOfBatch {
+    shrunk_from: Option<IgnoredAny>,
 }
 
 /// System that all runs of a batch test.
@@ -117,9 +122,10 @@ impl BatchFile {
         self.missing.as_ref().is_some_and(|words| words.ends_with(UNFINISHED))
     }
 
-    /// Number of runs in the file.
+    /// Number of runs in the file, except the shrunk ones.
     pub(super) fn made(&self) -> u64 {
-        self.passed.unwrap_or(0).saturating_add(self.runs.len() as u64)
+        let tested = self.runs.iter().filter(|run| run.shrunk_from.is_none());
+        self.passed.unwrap_or(0).saturating_add(tested.count() as u64)
     }
 
     /// Number of passed simulations in a batch of the first release, which has no line for them in

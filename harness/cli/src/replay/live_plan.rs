@@ -99,10 +99,12 @@ fn load_began(stored: &StoredRun) -> Result<Nanos, Failure> {
 }
 
 fn recorded(stored: &StoredRun) -> Result<Record, Failure> {
-    let (record, warnings) = stored.folder.record().map_err(|error| {
-        let help = "restore the file that the run wrote";
-        Failure::new(Exit::History, error.to_string(), help)
-    })?;
+    let damaged =
+        |message| Failure::new(Exit::History, message, "restore the file that the run wrote");
+    if let Some(change) = crate::bundle::change_since_run(&stored.folder) {
+        return Err(damaged(change));
+    }
+    let (record, warnings) = stored.folder.record().map_err(|error| damaged(error.to_string()))?;
     for warning in warnings {
         output::progress(format!("warning: {warning}"));
     }

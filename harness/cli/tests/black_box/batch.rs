@@ -232,6 +232,7 @@ fn an_interrupt_still_heals_and_checks_the_current_run() {
     assert!(stdout.contains("page "), "{stdout}");
     assert_eq!(nodes_of(&tribunal.store()), NO_NODES);
     assert_eq!(log_lines(&tribunal).len(), 1);
+    tribunal.call(&["index"]).exits(0).prints("is not complete: 1 of 50 runs");
 }
 
 #[test]

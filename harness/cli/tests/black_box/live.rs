@@ -182,8 +182,11 @@ fn clean_does_not_affect_a_live_run() {
     wait_for_load(&tribunal, 50);
     tribunal.call(&["clean"]).exits(0);
     assert_eq!(nodes_of(&tribunal.store()).len(), 3, "the run's nodes survive");
-    kill(Pid::from_raw(child.id() as i32), Signal::SIGINT).expect("SIGINT");
-    end(child).exits(130).prints("no faults");
+    // Two signals at once are one interrupt, after which the run is still judged.
+    let pid = Pid::from_raw(child.id() as i32);
+    kill(pid, Signal::SIGINT).and_then(|()| kill(pid, Signal::SIGTERM)).expect("signals");
+    let ended = end(child).exits(130).prints("no faults").prints("until then was judged");
+    assert!(ended.stdout.starts_with("UNKNOWN"), "{}", ended.stdout);
 }
 
 #[test]

@@ -33,6 +33,7 @@ mod services;
 mod shrink;
 mod sim;
 mod sim_batch;
+mod stored_results;
 mod support;
 mod tls;
 mod transactions;
