@@ -121,6 +121,8 @@ impl Account for Counted {
         // Number of committed tasks after the call that showed the most; -1 before the submission.
         let mut most: (i64, Option<usize>) = (-1, None);
         let (mut known_before, mut backups) = (vec![most; calls.len()], 0);
+        // Each committed task, with the first call that showed it.
+        let mut shown = BTreeMap::new();
         for point in key_calls.points() {
             let (position, call) = (point.call as usize, &calls[point.call as usize]);
             if point.event == call.invoked {
@@ -130,10 +132,17 @@ impl Account for Counted {
             let progress = progress(key_calls, call)?;
             let tasks = progress.as_ref().map_or(-1, |it| it.committed.len() as i64);
             let (known, shown_by) = known_before[position];
+            let lacked = progress.as_ref().and_then(|progress| {
+                let is_due = |first: usize| calls[first].completed < call.invoked;
+                shown
+                    .iter()
+                    .find(|(task, first)| is_due(**first) && !progress.committed.contains(*task))
+            });
+            let lacked = lacked.map(|(_, first)| *first);
             let wrong = match &progress {
                 _ if call.function == Function::Add => None,
-                _ if is_ok(call) && tasks < known => Some((
-                    shown_by,
+                _ if is_ok(call) && (tasks < known || lacked.is_some()) => Some((
+                    if tasks < known { shown_by } else { lacked },
                     "lost task",
                     "lacks a job or a task that an earlier call had".to_owned(),
                 )),
@@ -152,6 +161,9 @@ impl Account for Counted {
             }
             let tasks = if call.function == Function::Add && is_ok(call) { 0 } else { tasks };
             most = if tasks > most.0 { (tasks, Some(position)) } else { most };
+            for task in progress.iter().flat_map(|it| &it.committed) {
+                shown.entry(*task).or_insert(position);
+            }
             let attempts = progress.map(|it| it.attempts).unwrap_or_default();
             backups |= u64::from(
                 attempts

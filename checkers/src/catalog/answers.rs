@@ -29,7 +29,7 @@ pub(super) struct Request<'a> {
 /// Operation that ended `ok`. Instances are named by their ids.
 pub(super) enum Answer<'a> {
     Registered { index: i64, instance: i64 },
-    Deregistered { index: i64 },
+    Deregistered { index: i64, instance: i64 },
     Killed { instance: i64 },
     Listed { index: i64, instances: Vec<i64> },
     Watched { after: i64, index: i64, events: Vec<(i64, Change, i64)> },
@@ -73,7 +73,9 @@ fn answer<'a>(key_calls: KeyCalls<'a>, call: &Call, result: ValueId) -> Option<A
         Function::Add => {
             Answer::Registered { index: int(result)?, instance: id_of(key_calls, call.argument)? }
         }
-        Function::Remove => Answer::Deregistered { index: int(result)? },
+        Function::Remove => {
+            Answer::Deregistered { index: int(result)?, instance: int(call.argument)? }
+        }
         Function::Delete => Answer::Killed { instance: int(call.argument)? },
         Function::Read => {
             let (index, items) = indexed()?;

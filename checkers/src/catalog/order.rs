@@ -15,9 +15,10 @@ use crate::{Budget, Checker};
 /// Checks a catalog by the indices in its answers, which order them without a search.
 ///
 /// No answer has a lower index than one that ended before it began. A watch returns every event
-/// after its index, and all answers agree on each event. No instance is registered twice. Each list
-/// follows from an earlier one by the events between them, as far as watches have shown these.
-/// O(n log n) for n events and listed instances in all answers.
+/// after its index, and all answers agree on each event. A deregistered instance has no further
+/// event, and is in no later list. Each list follows from an earlier one by the events between
+/// them, as far as watches have shown these. O(n log n) for n events and listed instances in all
+/// answers.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CatalogOrder;
 
@@ -48,7 +49,8 @@ impl Account for CatalogOrder {
         let checked = check_real_time(key_calls, &answers)
             .and_then(|()| collect_events(key_calls, &answers, &mut events))
             .and_then(|()| check_registrations(key_calls, &events))
-            .and_then(|()| check_lists(key_calls, &answers, &events));
+            .and_then(|()| check_lists(key_calls, &answers, &events))
+            .and_then(|()| check_removals(key_calls, &answers, &events));
         let lists = answers.iter().filter(|(_, it)| matches!(it, Answer::Listed { .. })).count();
         let figures = vec![("events", events.len() as u64), ("lists", lists as u64)];
         Ok(match checked {
@@ -79,7 +81,7 @@ fn check_real_time(
     // Index of each answer, and the highest index that may have been known before its call.
     let indexed = answers.iter().filter_map(|(position, answer)| match *answer {
         Answer::Registered { index, .. } => Some((*position, index, index.saturating_sub(1))),
-        Answer::Deregistered { index }
+        Answer::Deregistered { index, .. }
         | Answer::Listed { index, .. }
         | Answer::Watched { index, .. } => Some((*position, index, index)),
         Answer::Killed { .. } | Answer::Requested(_) => None,
@@ -163,6 +165,37 @@ fn check_registrations(key_calls: KeyCalls<'_>, events: &Events) -> Result<(), B
         }
         if change == Change::Deregistered {
             removed.insert(instance, position);
+        }
+    }
+    Ok(())
+}
+
+/// Checks that no list has an instance after a `remove` of it was acknowledged.
+fn check_removals(
+    key_calls: KeyCalls<'_>,
+    answers: &[(usize, Answer<'_>)],
+    events: &Events,
+) -> Result<(), Box<KeyViolation>> {
+    let registrations = events.iter().filter(|(_, event)| event.0 == Change::Registered);
+    let registered: BTreeMap<i64, i64> = registrations.map(|(index, it)| (it.1, *index)).collect();
+    let mut removed = BTreeMap::new();
+    for (position, answer) in answers {
+        // A removal that overtakes its registration has no effect.
+        if let Answer::Deregistered { index, instance } = answer
+            && registered.get(instance).is_some_and(|since| since <= index)
+        {
+            let first = removed.entry(*instance).or_insert((*index, *position));
+            *first = (*index, *position).min(*first);
+        }
+    }
+    for (position, answer) in answers {
+        let Answer::Listed { index, instances } = answer else { continue };
+        let removal = |id: &i64| Some((*id, removed.get(id).filter(|it| it.0 <= *index)?.1));
+        if let Some((instance, other)) = instances.iter().find_map(removal) {
+            let headline = format!("lists instance {instance} after its deregistration");
+            let text =
+                "{other} removed the instance, but {culprit} has it at the same or a later index";
+            return Err(violation(key_calls, (*position, other), ("wrong list", headline), text));
         }
     }
     Ok(())

@@ -96,3 +96,10 @@ fn a_deregistered_instance_has_no_further_event() {
     let events = "[3,[[2,'deregistered',[7,1,1]],[3,'registered',[7,1,1]]]]";
     assert_order(&[ADD, (1, [20, 30], "poll null 1", events)], &["instance came back"]);
 }
+
+#[test]
+fn a_removed_instance_is_in_no_later_list() {
+    let listed = (1, [40, 50], READ, LISTED);
+    assert_order(&[ADD, (0, [20, 30], "remove null 7", "1"), listed], &["wrong list"]);
+    assert_order(&[ADD, (2, [1, 5], "remove null 7", "0"), listed], &[]);
+}

@@ -34,6 +34,8 @@ fn neither_a_job_nor_a_committed_task_disappears() {
         |begins| [(1, [20, 30], READ, FIRST_TASK), (2, [begins, 50], READ, "[[],[],[]]")];
     assert_finds(&then_none(25), &[]);
     assert_finds(&then_none(40), &["lost task"]);
+    let then_other = [(1, [20, 30], READ, FIRST_TASK), (2, [40, 50], READ, "[[1],[],[]]")];
+    assert_finds(&then_other, &["lost task"]);
 }
 
 #[test]
