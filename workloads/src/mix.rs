@@ -1,7 +1,7 @@
 //! Workloads that are a random mix of functions.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
@@ -103,8 +103,8 @@ pub struct MixGenerator {
     seen: Vec<Option<Value>>,
     /// Whether a poll may return only a part of the messages.
     has_partial_polls: bool,
-    /// Highest acknowledged offset of each key. Kept only with partial polls.
-    last_offsets: BTreeMap<i64, i64>,
+    /// Key and offset of each acknowledged message. Kept only with partial polls.
+    acknowledged: BTreeSet<(i64, i64)>,
 }
 
 impl MixGenerator {
@@ -119,13 +119,13 @@ impl MixGenerator {
             touched: vec![false; keys.count()],
             seen: vec![None; keys.count()],
             has_partial_polls: options.has_stale_polls,
-            last_offsets: BTreeMap::new(),
+            acknowledged: BTreeSet::new(),
             keys,
         }
     }
 
     /// Continues each final poll from its last offset until a poll returns no message, and has
-    /// passed every acknowledged offset.
+    /// returned every acknowledged offset.
     #[must_use]
     pub fn with_partial_polls(self) -> MixGenerator {
         MixGenerator { has_partial_polls: true, ..self }
@@ -162,9 +162,10 @@ impl Generator for MixGenerator {
         if let (Function::Send, Outcome::Ok(result)) = (operation.function, outcome)
             && let Value::Int(offset) = result.as_pair().map_or(result, |(offset, _)| offset)
             && self.has_partial_polls
+            // A client that does not know the offset repeats the message.
+            && *result != operation.value
         {
-            let last = self.last_offsets.entry(key).or_insert(*offset);
-            *last = (*offset).max(*last);
+            self.acknowledged.insert((key, *offset));
         }
         if has_cas
             && let Some(slot) = u64::try_from(key).ok().and_then(|key| self.keys.slot_of(key))
@@ -189,15 +190,22 @@ impl Generator for MixGenerator {
             Some((Value::Int(from), _most)) => *from,
             _ => 0,
         };
-        match messages.last().and_then(Value::as_pair) {
-            // A node that ignores the offset returns earlier messages, forever.
-            Some((Value::Int(last), _message)) if *last >= from => {
-                let next = Value::Int(last.saturating_add(1));
-                let rest = Value::pair(next, Value::Int(FINAL_POLL_MESSAGES));
-                Some(Operation { value: rest, ..read.clone() })
-            }
-            _ => self.last_offsets.get(key).filter(|last| **last >= from).map(|_| read.clone()),
+        let offset = |message: &Value| match message.as_pair() {
+            Some((Value::Int(offset), _message)) => Some(*offset),
+            _ => None,
+        };
+        let polled: BTreeSet<i64> = messages.iter().filter_map(offset).collect();
+        // A node that ignores the offset returns earlier messages, forever.
+        let last = polled.last().copied().filter(|last| *last >= from);
+        let mut due = self.acknowledged.range((*key, from)..=(*key, last.unwrap_or(i64::MAX)));
+        if due.any(|(_, offset)| !polled.contains(offset)) {
+            return Some(read.clone());
         }
+        let next = Value::Int(last?.saturating_add(1));
+        Some(Operation {
+            value: Value::pair(next, Value::Int(FINAL_POLL_MESSAGES)),
+            ..read.clone()
+        })
     }
 
     fn probe(&self) -> Operation {

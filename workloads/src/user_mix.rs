@@ -201,7 +201,7 @@ mod tests {
     fn a_final_poll_continues_until_no_message_is_left() {
         let log = UserMix { object: Object::Log, ..mix(&[(Function::Send, 1)]) };
         let options = GeneratorOptions { mix: Some(log), ..GeneratorOptions::new(Seed(1), 1) };
-        let generator = generator(&options);
+        let mut generator = generator(&options);
         let all = Operation::new(Function::Poll, 3, Value::Nil);
         let messages = |offsets: &[i64]| {
             let entry = |offset: &i64| Value::pair(Value::Int(*offset), Value::Int(9));
@@ -211,6 +211,12 @@ mod tests {
         assert_eq!(rest.value.to_string(), "[32 1000]");
         assert_eq!(generator.next_part(&rest, &messages(&[])), None);
         assert_eq!(generator.next_part(&rest, &messages(&[0, 31])), None, "it ignores the offset");
+        let send = Operation::new(Function::Send, 3, Value::Int(9));
+        generator.completed(0, &send, &tribunal_history::Outcome::Ok(Value::Int(2)));
+        for lacking in [&[][..], &[3, 4]] {
+            assert_eq!(generator.next_part(&all, &messages(lacking)), Some(all.clone()));
+        }
+        assert_eq!(generator.next_part(&all, &messages(&[2, 31])), Some(rest));
     }
 
     #[test]

@@ -183,6 +183,8 @@ fn steps_of_call(key_calls: KeyCalls<'_>, call: &Call) -> Result<Vec<Step>, Unkn
                 None => None,
                 Some(result) => {
                     let offset = sent_offset(key_calls, result, call.argument);
+                    // Clients of a run answer with the offset alone.
+                    let offset = offset.or_else(|| key_calls.int(result).map(Some));
                     offset.ok_or_else(|| key_calls.bad_result(call, "[offset value]"))?
                 }
             };

@@ -377,5 +377,5 @@ fn existing_nodes_are_tested_and_keep_running() {
     assert!(stays, "the server has ended with the run");
     cut.prints("no commands `pause` and `resume`");
     // The values of the earlier runs would make this run invalid.
-    unharmed.exits(2).prints("met nothing");
+    unharmed.exits(2).prints("met nothing").prints("the nodes kept answering");
 }

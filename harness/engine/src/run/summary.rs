@@ -121,7 +121,7 @@ impl Run {
         let families: BTreeSet<_> = entries.iter().map(family).collect();
         let mut gates = vec![self.functions_gate()];
         for family in FaultFamily::ALL.iter().filter(|family| families.contains(family)) {
-            gates.extend(family_gates(*family, entries));
+            gates.extend(family_gates(*family, entries, self.faults.has_commands));
         }
         if self.threads.is_scripted() {
             let of_load = gates.iter_mut().filter(|it| LOAD_REMEDIES.contains(&it.remedy.as_str()));
@@ -203,11 +203,16 @@ impl Run {
     fn final_reads_gate(&self) -> Check {
         let left = self.phases.unread.len() + self.phases.reading.len();
         let read = self.phases.keys_read;
+        let mut unread = self.phases.unread.iter().chain(&self.phases.reading);
+        let or_lost = match unread.any(|read| read.function == Function::Poll) {
+            true => "; if the polls were answered, acknowledged messages are late or lost",
+            false => "",
+        };
         Check {
             name: Check::FINAL_READS.into(),
             passed: Some(left == 0 && self.phases.healed_at.is_some()),
             figure: format!("{read} / {}", read + left as u64),
-            remedy: "raise --recovery-limit".into(),
+            remedy: format!("raise --recovery-limit{or_lost}"),
             shared: false,
         }
     }
@@ -266,7 +271,7 @@ fn brief(reason: &str) -> String {
 }
 
 /// Gates of one fault family: at least one fault had an effect, and operations ran under it.
-fn family_gates(wanted: FaultFamily, entries: &[FaultEntry]) -> Vec<Check> {
+fn family_gates(wanted: FaultFamily, entries: &[FaultEntry], has_commands: bool) -> Vec<Check> {
     let family_entries: Vec<_> = entries.iter().filter(|entry| family(entry) == wanted).collect();
     let mut installed: Vec<_> =
         family_entries.iter().filter(|entry| entry.record.is_installed()).collect();
@@ -302,6 +307,8 @@ fn family_gates(wanted: FaultFamily, entries: &[FaultEntry]) -> Vec<Check> {
             .into()
     } else if refused {
         format!("raise --nodes, or leave {wanted} out of --nemesis")
+    } else if effective == 0 && has_commands && !installed.is_empty() {
+        format!("check the {wanted} command of each [[node]]: the nodes kept answering")
     } else if !installed.is_empty() && effective == 0 {
         format!(
             "raise --time-limit; if {wanted} cannot affect this system, leave it out of --nemesis"
