@@ -24,6 +24,12 @@ pub trait Checker: Send + Sync {
         worst(&self.check(record, budget))
     }
 
+    /// Every anomaly that this checker can report, as [`Finding::anomaly`] names it. A claim's
+    /// `allows` is compared with these names.
+    fn anomalies(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
+
     /// Monitor that detects the same violations while the history grows; `None` if the checker
     /// judges only finished histories.
     fn monitor(&self) -> Option<Box<dyn Monitor>> {

@@ -6,13 +6,13 @@ use tribunal_history::{Nanos, Value};
 
 use super::begun::{self, Begun, Opening};
 use super::settings::{Options, Parameter, SettingError, Settings};
-use crate::accounting::{self, Bank};
+use crate::accounting;
 use crate::start::Begins;
 use crate::{
-    AppendList, BoundedStaleness, CausalConsistency, Checker, Convergence, Counter, FencedLock,
-    FetchAndAdd, FifoQueue, IdGenerator, Inference, Isolation, IsolationLevel, Linearizable, Log,
-    MultiRegister, Mutex, PerKeySequential, Pram, PriorityQueue, Regular, Semaphore,
-    SequentialConsistency, SessionGuarantees, Set, Stack, UnorderedQueue,
+    AppendList, BoundedStaleness, CausalConsistency, Checker, Counter, FencedLock, FetchAndAdd,
+    FifoQueue, IdGenerator, Linearizable, Log, MultiRegister, Mutex, PerKeySequential, Pram,
+    PriorityQueue, Regular, Semaphore, SequentialConsistency, SessionGuarantees, Set, Stack,
+    UnorderedQueue,
 };
 
 /// Settings that a checker accepts, and the constructor of the checker.
@@ -95,30 +95,11 @@ const NUMBERS: &[Parameter] = &[initial("a list of whole numbers", "[]")];
 const PERMITS: Parameter = Parameter::new("permits", "how many permits there are", "1");
 const LIMIT: Parameter =
     Parameter::new("limit", "how many times its holder may hold it at once", "without limit");
-const TOTAL: Parameter =
-    Parameter::new("total", "the sum of all balances, a whole number", "as the first read shows");
-const ACCOUNTS: Parameter =
-    Parameter::new("accounts", "the accounts there are, as 0,1,2", "as the first read shows");
-const DEBTS: Parameter = Parameter::new("debts", "whether balances may be negative", "false");
 const STALENESS: Parameter = Parameter::new(
     "limit",
     "maximum staleness of a read, as 50ms; a staler read is a violation",
     "no limit: staleness is only measured",
 );
-const SETTLE: Parameter =
-    Parameter::new("settle", "how long copies may take to agree in the end, as 5s", "0s");
-const DELIVERY: Parameter =
-    Parameter::new("delivery", "exactly-once, at-least-once or at-most-once", "exactly-once");
-const FORKS_ONLY: Parameter =
-    Parameter::new("forks-only", "whether reads of one process may go backwards", "false");
-const LEVEL: Parameter = Parameter::new(
-    "consistency-model",
-    "an isolation level, as read-committed, snapshot-isolation or serializable",
-    "strict-serializable",
-);
-const INFER: Parameter = Parameter::new("infer", Inference::NAMES, "initial-state");
-const SUBSCRIBED: Parameter =
-    Parameter::new("subscribed", "whether groups move the positions of processes", "false");
 
 /// Entry of [`ACCEPTED_SETTINGS`] for a linearizable model whose only setting is the initial value.
 macro_rules! model {
@@ -141,6 +122,11 @@ macro_rules! checker {
         }
     };
 }
+
+// Below the macros, because these modules use them.
+mod of_accounting;
+mod of_isolation;
+mod of_logs;
 
 /// Settings of all checkers, in the order of [`super::CHECKERS`].
 pub(super) const ACCEPTED_SETTINGS: &[AcceptedSettings] = &[
@@ -186,20 +172,8 @@ pub(super) const ACCEPTED_SETTINGS: &[AcceptedSettings] = &[
         }),
     },
     model!("multi-register", VALUE, begun::everywhere, MultiRegister::new()),
-    AcceptedSettings {
-        name: "list-append",
-        parameters: &[LEVEL],
-        make: Make::Fixed(|options| Ok(Box::new(Isolation::list_append(level(options)?)))),
-    },
-    AcceptedSettings {
-        name: "rw-register",
-        parameters: &[VALUE[0], LEVEL, INFER],
-        make: Make::Begun(begun::by_checker, |options| {
-            let inference = options.read(INFER.name, INFER.about, Inference::named)?;
-            let checker = Isolation::rw_register(level(options)?);
-            Ok(Box::new(checker.inferring(inference.unwrap_or_default())))
-        }),
-    },
+    of_isolation::LIST_APPEND,
+    of_isolation::RW_REGISTER,
     checker!("sequential", VALUE, begun::by_checker, SequentialConsistency),
     checker!("sequential-per-key", VALUE, begun::by_checker, PerKeySequential),
     checker!("causal", VALUE, begun::by_checker, CausalConsistency::causal()),
@@ -216,94 +190,20 @@ pub(super) const ACCEPTED_SETTINGS: &[AcceptedSettings] = &[
             Ok(Box::new(limit.map_or(measured, BoundedStaleness::within)))
         }),
     },
-    AcceptedSettings {
-        name: "convergence",
-        parameters: &[VALUE[0], SETTLE],
-        make: Make::Begun(begun::by_checker, |options| {
-            let settle = options.read(SETTLE.name, "a time, as 5s", time)?;
-            Ok(Box::new(Convergence::after(settle.unwrap_or_default())))
-        }),
-    },
-    checker!("set", ELEMENTS, begun::set, accounting::Set),
-    checker!("set-full", ELEMENTS, begun::set, accounting::SetFull::new()),
-    checker!("set-full-linearizable", ELEMENTS, begun::set, accounting::SetFull::linearizable()),
-    AcceptedSettings {
-        name: "total-queue",
-        parameters: &[ELEMENTS[0], DELIVERY],
-        make: Make::Begun(begun::enqueued, |options| {
-            let delivery = options.read(DELIVERY.name, DELIVERY.about, |text| match text {
-                "exactly-once" => Some(accounting::TotalQueue::exactly_once()),
-                "at-least-once" => Some(accounting::TotalQueue::at_least_once()),
-                "at-most-once" => Some(accounting::TotalQueue::at_most_once()),
-                _ => None,
-            });
-            Ok(Box::new(delivery?.unwrap_or_else(accounting::TotalQueue::exactly_once)))
-        }),
-    },
-    checker!("unique-ids", ELEMENTS, begun::generated, accounting::UniqueIds),
-    checker!("counter", NUMBER, begun::added, accounting::CounterBounds),
-    checker!("pn-counter", NUMBER, begun::added, accounting::PnCounter),
-    checker!("all-or-nothing", VALUE, begun::by_checker, accounting::AllOrNothing),
-    AcceptedSettings {
-        name: "long-fork",
-        parameters: &[VALUE[0], FORKS_ONLY],
-        make: Make::Begun(begun::by_checker, |options| {
-            let forks_only = options.flag(FORKS_ONLY.name)?;
-            let all = accounting::LongFork::new();
-            Ok(Box::new(if forks_only { accounting::LongFork::forks_only() } else { all }))
-        }),
-    },
-    AcceptedSettings {
-        name: "bank",
-        parameters: &[TOTAL, DEBTS, ACCOUNTS],
-        make: Make::Fixed(|options| {
-            let bank = bank(options)?;
-            let debts = options.flag(DEBTS.name)?;
-            Ok(Box::new(if debts { bank.allow_negative() } else { bank }))
-        }),
-    },
-    AcceptedSettings {
-        name: "bank-negative",
-        parameters: &[TOTAL, ACCOUNTS],
-        make: Make::Fixed(|options| Ok(Box::new(bank(options)?.allow_negative()))),
-    },
-    AcceptedSettings {
-        name: "log",
-        parameters: &[SUBSCRIBED],
-        make: Make::Fixed(|options| {
-            let subscribed = options.flag(SUBSCRIBED.name)?;
-            let log = accounting::Log::new();
-            Ok(Box::new(if subscribed { accounting::Log::subscribed() } else { log }))
-        }),
-    },
+    of_accounting::CONVERGENCE,
+    of_accounting::SET,
+    of_accounting::SET_FULL,
+    of_accounting::SET_FULL_LINEARIZABLE,
+    of_accounting::TOTAL_QUEUE,
+    of_accounting::UNIQUE_IDS,
+    of_accounting::COUNTER,
+    of_accounting::PN_COUNTER,
+    of_accounting::ALL_OR_NOTHING,
+    of_accounting::LONG_FORK,
+    of_accounting::BANK,
+    of_accounting::BANK_NEGATIVE,
+    of_logs::LOG,
 ];
-
-fn level(options: Options<'_>) -> Result<IsolationLevel, SettingError> {
-    let level = options.read(LEVEL.name, LEVEL.about, IsolationLevel::named)?;
-    Ok(level.unwrap_or(IsolationLevel::STRICT_SERIALIZABLE))
-}
-
-fn bank(options: Options<'_>) -> Result<Bank, SettingError> {
-    let total = options.read(TOTAL.name, "a whole number", |text| text.parse().ok())?;
-    let accounts = options.read(ACCOUNTS.name, "a list as 0,1,2", accounts)?;
-    let mut bank = Bank::new();
-    if let Some(total) = total {
-        bank = bank.total(total);
-    }
-    Ok(match accounts {
-        Some(accounts) => bank.accounts(accounts),
-        None => bank,
-    })
-}
-
-/// Parses names of accounts. A name that looks like a number stands for the number and for its
-/// text.
-fn accounts(text: &str) -> Option<Vec<Value>> {
-    let names: Vec<&str> = text.split(',').map(str::trim).collect();
-    let number = |name: &&str| name.parse().ok().map(Value::Int);
-    let all = names.iter().filter_map(number).chain(names.iter().map(Value::text)).collect();
-    names.iter().all(|name| !name.is_empty()).then_some(all)
-}
 
 /// Parses a time such as `50ms`.
 fn time(text: &str) -> Option<Nanos> {

@@ -43,6 +43,10 @@ impl Finding {
     /// wrong when it was verified. The program then exits with code 70.
     pub const DEFECT: &str = "defect of the checker";
 
+    /// Start of a line in [`Finding::details`] that says what the checker did not judge. Every
+    /// output shows these lines, also those of a *valid* finding.
+    pub const NOT_JUDGED: &str = "not judged: ";
+
     /// Returns true if the finding reports a bug in the checker itself.
     pub fn is_defect(&self) -> bool {
         self.anomaly == Finding::DEFECT

@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use tribunal_checkers::{Budget, Checker, Named};
-use tribunal_engine::{KeyEvents, RunFolder, counterexample_key, set_expected_apart};
+use tribunal_engine::{KeyEvents, RunFolder, counterexample_key};
 use tribunal_history::reading::ReadOptions;
-use tribunal_history::{FaultProfile, Finding, Nanos, Value, Verdict};
+use tribunal_history::{Finding, Nanos, Value, Verdict};
 use tribunal_workloads::user_workload;
 
 use super::infer::{Evidence, infer};
@@ -14,12 +14,10 @@ use super::settings::{ModelFlags, initial_argument};
 use super::subject::Subject;
 use super::targets::Target;
 use super::transactions::{isolation_model, with_unique_writes};
-use super::verdict::conclude;
+use super::verdict::{checkers_of_run, conclude, without_expected};
 use super::warnings::Warnings;
 use crate::args::Cli;
-use crate::clusters::report_delay;
 use crate::exit::{Exit, Failure};
-use crate::failure_detectors::detector_checker;
 
 /// Largest number of corrections of one history, each for an operation that does not fit the model.
 /// If the model does not support a function, one correction removes all its operations.
@@ -85,17 +83,10 @@ impl Judge<'_> {
             let stop = move || judging.elapsed() > limit;
             let budget = Budget { states: self.states, bytes: self.bytes, stop: &stop };
             found = self.findings(&mut subject, &choice.checkers, &budget, warnings)?;
-            match choice.named {
-                Some(named) => {
-                    found = self.doubt_initial_values(found, named, &subject, &budget);
-                }
-                None => {
-                    let Subject { trial, record, .. } = &mut subject;
-                    let planted = !trial.plan.bugs.is_empty();
-                    (found, trial.expected) =
-                        set_expected_apart(found, record, &trial.claim, planted);
-                }
-            }
+            found = match choice.named {
+                Some(named) => self.doubt_initial_values(found, named, &subject, &budget),
+                None => without_expected(&mut subject, found),
+            };
             if let Some(folder) = &subject.folder {
                 record_recheck(folder, &found, warnings);
             }
@@ -165,11 +156,7 @@ impl Judge<'_> {
                     let message = "--initial and --option need a model";
                     return Err(Failure::new(Exit::Usage, message, "choose it with --model"));
                 }
-                let promises =
-                    trial.claim.promises(&FaultProfile::recorded(&subject.record.faults));
-                let mut checkers =
-                    workload.checkers_with(&promises, report_delay(&trial.plan.cluster));
-                checkers.extend(detector_checker(&trial.plan));
+                let checkers = checkers_of_run(subject, workload);
                 let model = workload.name.into();
                 return Ok(ModelChoice { model, named: None, checkers, note: None });
             }

@@ -2,13 +2,37 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_checkers::Checker;
+use tribunal_engine::set_expected_apart;
 use tribunal_history::{Check, EventKind, FaultProfile, Finding, Record, RunState, Trial, Verdict};
+use tribunal_workloads::Workload;
 
 use super::doubts::gate;
 use super::subject::Subject;
+use crate::clusters::report_delay;
+use crate::failure_detectors::detector_checker;
 
 /// Name in `run.json` of the gate that checks the faults against the system's claim.
 const CLAIM_GATE: &str = "faults inside the claim";
+
+/// Checkers that judged the run.
+pub(super) fn checkers_of_run(subject: &Subject, workload: &Workload) -> Vec<Box<dyn Checker>> {
+    let Subject { trial, record, .. } = subject;
+    let promises = trial.claim.promises(&FaultProfile::recorded(&record.faults));
+    let mut checkers = workload.checkers_with(&promises, report_delay(&trial.plan.cluster));
+    checkers.extend(detector_checker(&trial.plan));
+    checkers
+}
+
+/// Moves the violations that the run's claim allows into the subject, and returns the other
+/// findings.
+pub(super) fn without_expected(subject: &mut Subject, found: Vec<Finding>) -> Vec<Finding> {
+    let Subject { trial, record, .. } = subject;
+    let planted = !trial.plan.bugs.is_empty();
+    let (findings, expected) = set_expected_apart(found, record, &trial.claim, planted);
+    trial.expected = expected;
+    findings
+}
 
 /// Stores the findings and the verdict in the subject. For a run, keeps the run's findings that are
 /// more severe than those of this check, so the verdict is never better than that of the run.

@@ -39,3 +39,4 @@ mod tls;
 mod transactions;
 mod usage;
 mod user_files;
+mod verdicts;

@@ -1,0 +1,1 @@
+//! Verdicts of sets, queues, counters, banks and convergence.

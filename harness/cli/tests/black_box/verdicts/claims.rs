@@ -1,0 +1,1 @@
+//! Verdicts of runs under claims with several levels.

@@ -1,0 +1,1 @@
+//! Every model against simulated objects, correct and defective.

@@ -1,0 +1,1 @@
+//! Verdicts of files as other tools and people write them.

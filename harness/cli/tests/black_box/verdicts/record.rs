@@ -1,0 +1,1 @@
+//! Verdicts that depend on a true record of a run.
