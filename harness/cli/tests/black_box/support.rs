@@ -31,7 +31,7 @@ impl Tribunal {
     }
 
     pub(crate) fn command(&self, args: &[&str]) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_tribunal"));
+        let mut command = Command::new(program());
         command.args(args).arg("--store").arg(self.store()).env("NO_COLOR", "1");
         // Remove the variables of GitHub Actions, in which the tests themselves may run.
         command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
@@ -49,6 +49,12 @@ impl Tribunal {
     pub(crate) fn call(&self, args: &[&str]) -> Ended {
         Ended::of(&mut self.command(args))
     }
+}
+
+/// The program under test. `TRIBUNAL_PROGRAM` names another build, to see a test fail on it.
+fn program() -> PathBuf {
+    let other = std::env::var_os("TRIBUNAL_PROGRAM");
+    other.map_or_else(|| env!("CARGO_BIN_EXE_tribunal").into(), PathBuf::from)
 }
 
 /// Whether a program is installed.
