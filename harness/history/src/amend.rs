@@ -40,6 +40,9 @@ impl History {
                     if open.remove(&event.process) {
                         copy.rename(event.process);
                     }
+                    if self.is_marked_final(position) {
+                        copy.history.mark_final(copy.positions.len() as u32);
+                    }
                     copy.write(position, *event);
                 }
                 continue;

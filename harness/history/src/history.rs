@@ -1,6 +1,6 @@
 //! History of the clients' operations: events in order, and the same events paired into calls.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use foldhash::fast::FixedState;
 
@@ -24,6 +24,8 @@ pub struct History {
     clock: TimeBase,
     /// State of each process that has invoked an operation.
     processes: ByProcess<ProcessState>,
+    /// Positions of the invocations that are marked as final.
+    finals: BTreeSet<u32>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -288,6 +290,23 @@ impl History {
     /// again.
     pub fn is_retired(&self, process: ProcessId) -> bool {
         self.processes.get(&process) == Some(&ProcessState::Retired)
+    }
+
+    /// Marks the operation that was invoked at position `invoked` as final: its client ran it after
+    /// the system had time to recover, as Maelstrom's `:final? true` says.
+    pub fn mark_final(&mut self, invoked: u32) {
+        self.finals.insert(invoked);
+    }
+
+    /// Returns true if the operation that was invoked at position `invoked` is marked as final.
+    pub fn is_marked_final(&self, invoked: u32) -> bool {
+        self.finals.contains(&invoked)
+    }
+
+    /// Returns true if any operation is marked as final, whatever its outcome. Histories of
+    /// Tribunal's own runs have no marks.
+    pub fn has_final_marks(&self) -> bool {
+        !self.finals.is_empty()
     }
 
     /// Renumbers all processes from `from` upwards so that they start at `to`. A reader assigns

@@ -282,6 +282,9 @@ impl Assembler {
             self.notes.misnamed_key = self.notes.misnamed_key.or(entry.misnamed_key);
         }
         let process = self.invoking_process(client, line)?;
+        if entry.is_final {
+            self.history.mark_final(self.history.len() as u32);
+        }
         self.push(
             line,
             Event {
@@ -335,6 +338,9 @@ impl Assembler {
             return self.reject(line, None, &HistoryError::NotInvoked(client.file));
         };
         let invocation = self.history.events()[position as usize];
+        if entry.is_final {
+            self.history.mark_final(position);
+        }
         let function = entry.function.unwrap_or(invocation.function);
         let split = match self.split(entry) {
             Ok((key, value)) => Ok((key.unwrap_or(invocation.key), value)),

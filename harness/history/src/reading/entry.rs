@@ -28,6 +28,8 @@ pub(super) struct Entry {
     pub(super) node: Option<NodeId>,
     /// Error of the operation as interned text; nil if there is none.
     pub(super) error: ValueId,
+    /// True if the entry has Maelstrom's `:final? true`.
+    pub(super) is_final: bool,
     /// Format version in the header of Tribunal's own files.
     pub(super) version: Option<i64>,
 }
@@ -48,6 +50,7 @@ impl Entry {
             index: None,
             node: None,
             error: ValueId::NIL,
+            is_final: false,
             version: None,
         }
     }
@@ -117,8 +120,19 @@ pub(super) fn function(name: &str, values: &mut Values) -> Function {
 }
 
 /// Names of all fields that are read.
-const FIELD_NAMES: [&str; 10] =
-    ["process", "type", "f", "value", "key", "time", "index", "node", "error", "tribunal_history"];
+const FIELD_NAMES: [&str; 11] = [
+    "process",
+    "type",
+    "f",
+    "value",
+    "key",
+    "time",
+    "index",
+    "node",
+    "error",
+    "final?",
+    "tribunal_history",
+];
 
 /// Reads an entry after its opening brace. Fields with unknown names are skipped.
 pub(super) fn entry(forms: &mut Forms<'_>, values: &mut Values) -> Result<Entry, ReadFailure> {
@@ -232,6 +246,7 @@ fn field(
         ("index", Token::Text(_)) => entry.index = number::canonical(&forms.text),
         ("tribunal_history", Token::Int(number)) => entry.version = Some(number),
         ("tribunal_history", Token::Text(_)) => entry.version = number::canonical(&forms.text),
+        ("final?", Token::Text(_)) => entry.is_final = forms.text == "true",
         ("node", Token::Text(_)) => entry.node = forms.text.parse().ok(),
         ("error", Token::Nil | Token::Text(TextKind::Invalid)) => {}
         ("error", Token::Text(_)) => entry.error = values.intern_text(&forms.text),
