@@ -4,17 +4,16 @@ use std::collections::BTreeMap;
 
 use tribunal_checkers::Checker;
 use tribunal_checkers::accounting::{
-    AllOrNothing, Bank, CounterBounds, Log, LongFork, PnCounter, Set, SetFull, TotalQueue,
-    UniqueIds,
+    AllOrNothing, Bank, CounterBounds, LongFork, PnCounter, Set, SetFull, TotalQueue, UniqueIds,
 };
-use tribunal_history::{EventKind, History, Seed, Value, Verdict};
+use tribunal_history::{History, Seed, Value, Verdict};
 
 use crate::oracle::{self, OracleResult};
 use crate::oracle_report::report_counts;
-use crate::script::{Line, figure, history, judge};
+use crate::script::{figure, history, judge};
 use crate::world::{
-    BankObject, CounterObject, IdObject, LogObject, NIL, Object, QueueObject, RegistersObject,
-    SetObject, Shape, StoreObject, run,
+    BankObject, CounterObject, IdObject, Object, QueueObject, RegistersObject, SetObject, Shape,
+    StoreObject, run,
 };
 
 /// Checker with its oracle.
@@ -165,27 +164,6 @@ fn compare_transactions(count: u64) {
     assert!(met.contains_key("aborted read") && met.contains_key("circular reads"), "{met:?}");
 }
 
-fn compare_logs(count: u64) {
-    let met = compare("log", 2 * count, (&Log::new(), &oracle::log), |number| {
-        let lie_every = [10, 20, 0][number as usize % 3];
-        let object = LogObject { slips: number % 2 == 0, ..LogObject::default() };
-        (Shape { operations: 20, lie_every, ..Shape::LIAR }, Box::new(object))
-    });
-    assert_all_met(&met, &["valid", "unknown", "lost write", "inconsistent offsets", "duplicate"]);
-    let rarer = [
-        "aborted read",
-        "value from nowhere",
-        "internal nonmonotonic poll",
-        "internal poll skip",
-        "nonmonotonic poll",
-        "poll skip",
-        "nonmonotonic send",
-    ];
-    for name in rarer {
-        assert!(met.contains_key(name), "{name}: {met:?}");
-    }
-}
-
 #[test]
 fn sets_agree_with_the_oracle() {
     compare_sets(COUNT);
@@ -227,11 +205,6 @@ fn transactions_agree_with_the_oracle() {
 }
 
 #[test]
-fn logs_agree_with_the_oracle() {
-    compare_logs(COUNT);
-}
-
-#[test]
 #[ignore = "minutes in release mode"]
 fn a_million_histories_of_each_object_agree_with_the_oracle() {
     compare_sets(MANY);
@@ -242,39 +215,4 @@ fn a_million_histories_of_each_object_agree_with_the_oracle() {
     compare_banks(MANY);
     compare_forks(MANY);
     compare_transactions(MANY);
-    compare_logs(MANY);
-}
-
-/// Events of the same run as Jepsen would record them: micro-operations in transactions.
-fn in_jepsen_notation(lines: &[Line]) -> Vec<Line> {
-    let list = |items: &[Value]| Value::List(items.to_vec().into());
-    let translate = |line: &Line| {
-        let (key, ok) = (line.key.clone(), line.kind == EventKind::Ok);
-        let micro = match (line.function.as_str(), ok) {
-            ("poll", true) => {
-                let batch = Value::pair(key, line.value.clone());
-                list(&[Value::text("poll"), list(&[batch])])
-            }
-            ("poll", false) => list(&[Value::text("poll")]),
-            _ => list(&[Value::text("send"), key, line.value.clone()]),
-        };
-        let function = if line.process.is_multiple_of(2) { "txn" } else { &*line.function };
-        Line { function: function.to_owned(), key: NIL, value: list(&[micro]), ..line.clone() }
-    };
-    lines.iter().map(translate).collect()
-}
-
-#[test]
-fn a_log_in_either_notation_is_judged_alike() {
-    for number in 0..COUNT {
-        let mut random = Seed(2).child_at("notation", number).random();
-        let shape = Shape { operations: 16, lie_every: 20, ..Shape::LIAR };
-        let mut object = LogObject { slips: number % 2 == 0, ..LogObject::default() };
-        let lines = run(&mut random, shape, &mut object);
-        let theirs = in_jepsen_notation(&lines);
-        let (ours, theirs) =
-            (judge(&Log::new(), history(&lines)), judge(&Log::new(), history(&theirs)));
-        assert_eq!((ours.verdict, &ours.anomaly), (theirs.verdict, &theirs.anomaly), "{lines:#?}");
-        assert_eq!(ours.details, theirs.details, "{lines:#?}");
-    }
 }

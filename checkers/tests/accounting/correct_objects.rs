@@ -3,15 +3,14 @@
 
 use tribunal_checkers::Checker;
 use tribunal_checkers::accounting::{
-    AllOrNothing, Bank, CounterBounds, Log, LongFork, PnCounter, Set, SetFull, TotalQueue,
-    UniqueIds,
+    AllOrNothing, Bank, CounterBounds, LongFork, PnCounter, Set, SetFull, TotalQueue, UniqueIds,
 };
 use tribunal_history::{Seed, Value, Verdict};
 
 use crate::script::{history, judge};
 use crate::world::{
-    BankObject, CounterObject, IdObject, LogObject, Object, QueueObject, RegistersObject,
-    SetObject, Shape, StoreObject, run,
+    BankObject, CounterObject, IdObject, Object, QueueObject, RegistersObject, SetObject, Shape,
+    StoreObject, run,
 };
 
 type Case = (&'static str, Box<dyn Checker>, fn(u64) -> Box<dyn Object>);
@@ -49,7 +48,6 @@ fn cases() -> Vec<Case> {
         }),
         ("fork", Box::new(LongFork::new()), store),
         ("transactions", Box::new(AllOrNothing), |_| Box::new(RegistersObject::default())),
-        ("log", Box::new(Log::new()), |_| Box::new(LogObject::default())),
     ]
 }
 

@@ -11,6 +11,7 @@ mod agreement;
 mod correct_objects;
 mod golden;
 mod hostile;
+mod log;
 mod nothing_invented;
 mod planted;
 mod speed;

@@ -2,14 +2,13 @@
 
 use tribunal_checkers::Checker;
 use tribunal_checkers::accounting::{
-    Bank, CounterBounds, Log, LongFork, PnCounter, Set, SetFull, TotalQueue, UniqueIds,
+    Bank, CounterBounds, LongFork, PnCounter, Set, SetFull, TotalQueue, UniqueIds,
 };
 use tribunal_history::{EventKind, Seed, Value, Verdict};
 
 use crate::script::{Line, history, judge, lines};
 use crate::world::{
-    BankObject, CounterObject, IdObject, LogObject, Object, QueueObject, SetObject, Shape,
-    StoreObject, run,
+    BankObject, CounterObject, IdObject, Object, QueueObject, SetObject, Shape, StoreObject, run,
 };
 
 /// Function that plants a defect; returns false if the run has no place for it.
@@ -257,36 +256,4 @@ fn defects_of_stores_are_classified() {
         ));
         true
     });
-}
-
-#[test]
-fn defects_of_logs_are_classified() {
-    let log = || -> Box<dyn Object> { Box::new(LogObject::default()) };
-    let sent = "90091 invoke send@9 [9 1]
-        90091 ok send@9 [0 [9 1]]
-        90091 invoke send@9 [9 2]
-        90091 ok send@9 [5 [9 2]]
-        90091 invoke send@9 [9 3]
-        90091 ok send@9 [7 [9 3]]\n";
-    let cases = [
-        ("lost write", "90092 ok poll@9 [[5 [9 2]] [7 [9 3]]]"),
-        ("inconsistent offsets", "90092 ok poll@9 [[0 [9 1]] [5 [9 1]] [7 [9 3]]]"),
-        ("duplicate", "90092 ok poll@9 [[0 [9 1]] [5 [9 2]] [7 [9 3]] [8 [9 2]]]"),
-        ("value from nowhere", "90092 ok poll@9 [[0 [9 1]] [5 [9 2]] [7 [9 3]] [8 [9 4]]]"),
-        ("internal nonmonotonic poll", "90092 ok poll@9 [[0 [9 1]] [7 [9 3]] [5 [9 2]]]"),
-    ];
-    for (anomaly, answer) in cases {
-        for number in 0..50 {
-            let mut random = Seed(8).child_at(anomaly, number).random();
-            let mut events = run(&mut random, Shape::HONEST, &mut *log());
-            events.extend(lines(&format!("{sent}90092 invoke poll@9 nil\n{answer}")));
-            let finding = judge(&Log::new(), history(&events));
-            assert!(
-                finding.anomaly == anomaly
-                    || anomaly == "inconsistent offsets" && finding.anomaly == "lost write",
-                "{finding:#?}"
-            );
-            assert_eq!(finding.subject, "partition 9");
-        }
-    }
 }

@@ -3,13 +3,11 @@
 
 mod elements;
 mod forks;
-mod log;
 mod sums;
 mod transactions;
 
 pub(crate) use elements::{ids, queue, set, set_full};
 pub(crate) use forks::long_fork;
-pub(crate) use log::log;
 pub(crate) use sums::{bank, counter, pn_counter};
 pub(crate) use transactions::all_or_nothing;
 

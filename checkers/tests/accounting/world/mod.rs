@@ -1,13 +1,11 @@
 //! Random clients of random objects, with crashes and some false answers.
 
 mod elements;
-mod log;
 mod store;
 mod sums;
 mod transactions;
 
 pub(crate) use elements::{IdObject, QueueObject, SetObject};
-pub(crate) use log::LogObject;
 pub(crate) use store::StoreObject;
 pub(crate) use sums::{BankObject, CounterObject};
 pub(crate) use transactions::RegistersObject;

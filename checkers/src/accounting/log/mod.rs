@@ -1,17 +1,24 @@
 //! The checker `log`: a partitioned log keeps each message once, at a fixed offset.
 
+mod class;
+mod index;
+mod losses;
+mod operation;
+mod text;
+mod walk;
+
 use tribunal_history::{Finding, Record};
 
-use super::key_calls::{KeyCalls, is_ok};
-use super::key_result::KeyResult;
-use super::key_totals::{Account, check};
-use super::listed::listed;
-use super::log_class::{Class, Example, Tallies};
-use super::log_index::{LogIndex, MessageSighting, NONE};
-use super::log_losses::{Losses, find_losses};
-use super::log_text::violation;
-use super::log_walk::{Lag, walk};
-use super::unknown_reason::UnknownReason;
+use self::class::{Class, Example, Tallies};
+use self::index::{LogIndex, MessageSighting, NONE};
+use self::losses::{Losses, find_losses};
+use self::text::violation;
+use self::walk::{Lag, walk};
+use crate::accounting::key_calls::{KeyCalls, is_ok};
+use crate::accounting::key_result::KeyResult;
+use crate::accounting::key_totals::{Account, check};
+use crate::accounting::listed::listed;
+use crate::accounting::unknown_reason::UnknownReason;
 use crate::{Budget, Checker};
 
 /// Checks a log of partitions such as Kafka. Each partition is a list of messages at ascending

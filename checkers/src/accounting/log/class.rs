@@ -2,7 +2,7 @@
 
 use tribunal_history::ValueId;
 
-use super::log_index::NONE;
+use super::index::NONE;
 
 /// Anomaly classes of a log, the most severe first. The last three are counted, but are no
 /// violations.

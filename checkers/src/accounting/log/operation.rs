@@ -2,8 +2,8 @@
 
 use tribunal_history::{Call, Function, ValueId};
 
-use super::key_calls::{KeyCalls, is_ok};
-use super::unknown_reason::UnknownReason;
+use crate::accounting::key_calls::{KeyCalls, is_ok};
+use crate::accounting::unknown_reason::UnknownReason;
 
 /// Offset and value of a message.
 pub(crate) type Message = (i64, ValueId);

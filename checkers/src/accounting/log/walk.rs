@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use tribunal_history::{Nanos, ProcessId};
 
-use super::key_calls::is_ok;
-use super::log_class::{Class, Example, Tallies};
-use super::log_index::{LogIndex, MessageSighting, Move};
+use super::class::{Class, Example, Tallies};
+use super::index::{LogIndex, MessageSighting, Move};
+use crate::accounting::key_calls::is_ok;
 
 /// Last position of a process in a partition.
 #[derive(Clone, Copy)]

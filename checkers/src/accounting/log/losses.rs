@@ -2,8 +2,8 @@
 
 use tribunal_history::{Call, Completion, Function};
 
-use super::log_class::{Class, Example, Tallies};
-use super::log_index::{LogIndex, MessageSighting, Move, NONE};
+use super::class::{Class, Example, Tallies};
+use super::index::{LogIndex, MessageSighting, Move, NONE};
 
 /// Missing messages that are not proven to be lost.
 #[derive(Default)]

@@ -5,10 +5,10 @@ use std::collections::HashMap;
 use foldhash::fast::FixedState;
 use tribunal_history::{Nanos, ValueId};
 
-use super::index::Index;
-use super::key_calls::{KeyCalls, is_fail, is_ok};
-use super::log_operation::{LogOperation, Step};
-use super::unknown_reason::UnknownReason;
+use super::operation::{LogOperation, Step};
+use crate::accounting::index::Index;
+use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
+use crate::accounting::unknown_reason::UnknownReason;
 
 /// Value of a field without a call.
 pub(crate) const NONE: u32 = u32::MAX;

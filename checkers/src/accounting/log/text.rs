@@ -1,10 +1,10 @@
 //! Texts of the violations that the checker `log` reports.
 
-use super::key_calls::is_fail;
-use super::key_result::KeyViolation;
-use super::log_class::{Class, Example, with_article};
-use super::log_index::{LogIndex, Message, NONE};
-use super::proof::Proof;
+use super::class::{Class, Example, with_article};
+use super::index::{LogIndex, Message, NONE};
+use crate::accounting::key_calls::is_fail;
+use crate::accounting::key_result::KeyViolation;
+use crate::accounting::proof::Proof;
 use crate::count::with_thousands;
 
 /// Violation for a class with `count` cases, proved by one of them.

@@ -2,9 +2,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::{Function, History, Value, Verdict};
+use tribunal_history::{Completion, Function, History, Value, Verdict};
 
-use super::{Op, OracleResult, count, done, number, ops};
+use crate::oracle::{Op, OracleResult, ops};
+
+fn done(op: &Op) -> bool {
+    op.result.is_some()
+}
+
+fn number(value: &Value) -> i64 {
+    if let Value::Int(number) = value { *number } else { 0 }
+}
+
+fn items(op: &Op) -> Vec<Value> {
+    if let Some(Value::List(items)) = &op.result { items.to_vec() } else { Vec::new() }
+}
 
 /// Oracle for sends and polls that have a key.
 pub(crate) fn log(history: &History) -> OracleResult {
@@ -16,7 +28,7 @@ pub(crate) fn log(history: &History) -> OracleResult {
     };
     let sends = || ops.iter().filter(|op| op.call.function == Function::Send);
     let polls = || ops.iter().filter(|op| op.call.function == Function::Poll && done(op));
-    let batch = |op: &Op| -> Vec<(i64, Value)> { op.items().iter().map(pair).collect() };
+    let batch = |op: &Op| -> Vec<(i64, Value)> { items(op).iter().map(pair).collect() };
     let mut figures: BTreeMap<&'static str, u64> = BTreeMap::new();
     let partitions: BTreeSet<Value> = ops.iter().map(key).collect();
     for partition in &partitions {
@@ -35,7 +47,7 @@ pub(crate) fn log(history: &History) -> OracleResult {
             .chain(polled.iter().map(|(_, offset, value)| (*offset, value.clone())))
             .collect();
         let offsets: BTreeSet<i64> = shown.iter().map(|(offset, _)| *offset).collect();
-        let mut enter = |name, is: bool| *figures.entry(name).or_default() += count(is);
+        let mut enter = |name, is: bool| *figures.entry(name).or_default() += u64::from(is);
         for offset in &offsets {
             let values = shown.iter().filter(|(at, _)| at == offset).count();
             (1..values).for_each(|_| enter("inconsistent offsets", true));
@@ -44,7 +56,7 @@ pub(crate) fn log(history: &History) -> OracleResult {
         for value in &values {
             let of = || sends().filter(|op| key(op) == *partition && op.argument == *value);
             let places = shown.iter().filter(|(_, one)| one == value).count();
-            let attempts = of().filter(|op| !op.failed()).count();
+            let attempts = of().filter(|op| op.call.completion != Completion::Fail).count();
             enter("duplicate", places > attempts.max(1));
             let seen = polled.iter().any(|(_, _, one)| one == value);
             let returning = || {
@@ -53,8 +65,11 @@ pub(crate) fn log(history: &History) -> OracleResult {
             };
             let aborted = attempts == 0 && of().next().is_some();
             enter("aborted read", seen && aborted);
-            let timely = returning()
-                .all(|poll| of().any(|op| !op.failed() && op.call.invoked < poll.call.completed));
+            let timely = returning().all(|poll| {
+                of().any(|op| {
+                    op.call.completion != Completion::Fail && op.call.invoked < poll.call.completed
+                })
+            });
             enter("value from nowhere", seen && !aborted && !timely);
             let sent = || acknowledged.iter().filter(|(_, one)| one == value);
             let due = sent().filter(|(offset, _)| top.is_some_and(|top| *offset <= top)).count();
@@ -102,7 +117,7 @@ pub(crate) fn log(history: &History) -> OracleResult {
         "nonmonotonic send",
     ];
     let worst = order.into_iter().find(|name| figures.get(name).is_some_and(|count| *count > 0));
-    let any = polls().any(|op| !op.items().is_empty());
+    let any = polls().any(|op| !items(op).is_empty());
     let figures = figures.into_iter().collect();
     match worst {
         Some(name) => (Verdict::Invalid, name, figures),

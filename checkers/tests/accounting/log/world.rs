@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_history::{Random, Value};
 
-use super::{NIL, Object};
+use crate::world::{NIL, Object};
 
 /// Log with two partitions. Each client continues to poll at its own position.
 #[derive(Default)]
