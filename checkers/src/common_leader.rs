@@ -21,6 +21,10 @@ impl Checker for CommonLeader {
         "common-leader"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["different leaders in the end"]
+    }
+
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
         let healed = match last_heal(&record.faults) {
             Ok(healed) => healed.unwrap_or_default(),

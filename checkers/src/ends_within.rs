@@ -119,6 +119,10 @@ impl Checker for EndsWithin {
         "ends-within"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["blocked"]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         let history = &record.history;
         let outages = Outages::of(record);

@@ -100,6 +100,10 @@ impl Checker for FailureDetector {
         "failure-detector"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["missed crash", "wrong suspicions"]
+    }
+
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
         let outages = Outages::of(record);
         let monitorings = monitorings(record, outages.end);

@@ -99,6 +99,10 @@ impl Checker for WordCount {
         Counted::NAME
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["lost task", "job never ends", "count too high", "count too low"]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         let ends = record.faults.iter().filter_map(|fault| fault.healed.or(fault.begun));
         check(&Counted(ends.max().unwrap_or_default()), record, budget)
@@ -225,6 +229,10 @@ fn wrong_count(
 impl Checker for DeadWorkers {
     fn name(&self) -> &'static str {
         Held::NAME
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["task held by the dead"]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

@@ -129,6 +129,10 @@ impl Checker for Exclusive {
         Exclusive::NAME
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["two holders"]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
@@ -196,6 +200,10 @@ fn two_holders(key_calls: KeyCalls<'_>, first: &Hold, second: &Hold) -> KeyViola
 impl Checker for Fenced {
     fn name(&self) -> &'static str {
         Fenced::NAME
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["token went back", "lost update"]
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

@@ -32,6 +32,10 @@ impl Checker for NonBlocking {
         NonBlocking::NAME
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["blocked"]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }

@@ -44,6 +44,10 @@ impl Checker for OneAtATime {
         "one-at-a-time"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["two leaders"]
+    }
+
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
         let overlaps = self.overlaps(record);
         let Some(worst) = overlaps.first() else { return Vec::new() };

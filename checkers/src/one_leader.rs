@@ -21,6 +21,10 @@ impl Checker for OneLeader {
         "one-leader"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["two leaders in one term"]
+    }
+
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
         let mut first: BTreeMap<u64, Leadership> = BTreeMap::new();
         let mut conflicts = Vec::new();

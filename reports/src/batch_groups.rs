@@ -14,7 +14,7 @@ use crate::text::{clean, counted, thousands};
 type Subject = (String, Vec<String>);
 
 /// Identity of a group: severity, subject, kind of failure, and the error of the harness.
-pub(crate) type GroupKey = (u8, Subject, String, String);
+pub(crate) type GroupKey = (usize, Subject, String, String);
 
 /// Identity of a run. Its name is unique only in its store, and a batch may have several stores.
 type RunKey<'a> = (&'a str, [&'a str; 3], &'a [String]);

@@ -1,6 +1,6 @@
 //! Standing of a run or a batch: its status, or a missed threshold if the status is *valid*.
 
-use tribunal_history::RunLine;
+use tribunal_history::{RunLine, Status};
 
 use crate::run_status::RunStatus;
 
@@ -29,10 +29,10 @@ impl Standing {
     }
 
     /// Sort key: the worst standing has the lowest number.
-    pub(crate) const fn severity(self) -> u8 {
+    pub(crate) fn severity(self) -> usize {
         match self {
-            Standing::Status(run_status) => 2 * run_status.severity(),
-            Standing::Missed => 2 * RunStatus::Valid.severity() - 1,
+            Standing::Status(run_status) => run_status.severity(),
+            Standing::Missed => Status::Threshold.rank(),
         }
     }
 

@@ -1,6 +1,6 @@
 //! Status of a run: one of the three verdicts, or a harness error.
 
-use tribunal_history::{RunLine, RunState, Trial, Verdict};
+use tribunal_history::{RunLine, Status, Trial};
 
 /// Status that every report shows first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -11,40 +11,38 @@ pub(crate) enum RunStatus {
     HarnessError,
 }
 
-impl RunStatus {
-    /// Status of a trial. A violation takes precedence over a harness error, and both take
-    /// precedence over all others.
-    pub(crate) fn of(trial: &Trial) -> RunStatus {
-        let broken = trial.state == RunState::HarnessError || trial.harness_error.is_some();
-        match trial.verdict {
-            Verdict::Invalid => RunStatus::Invalid,
-            _ if broken => RunStatus::HarnessError,
-            _ if trial.state != RunState::Finished => RunStatus::Unknown,
-            Verdict::Unknown => RunStatus::Unknown,
-            Verdict::Valid => RunStatus::Valid,
+impl From<Status> for RunStatus {
+    fn from(status: Status) -> RunStatus {
+        match status {
+            Status::Invalid => RunStatus::Invalid,
+            Status::Bug | Status::Harness | Status::History | Status::Environment => {
+                RunStatus::HarnessError
+            }
+            // A missed threshold does not change the verdict.
+            Status::Valid | Status::Threshold => RunStatus::Valid,
+            _ => RunStatus::Unknown,
         }
     }
+}
 
-    /// Status of a run of which only the summary is left. Its exit code can show failures that
-    /// happened after the verdict: a full disk, a panic or an interrupt.
+impl RunStatus {
+    pub(crate) fn of(trial: &Trial) -> RunStatus {
+        Status::of_trial(trial).into()
+    }
+
     pub(crate) fn of_line(line: &RunLine) -> RunStatus {
-        match (line.verdict, line.state, line.exit) {
-            (Verdict::Invalid, _, _) => RunStatus::Invalid,
-            (_, RunState::HarnessError, _) | (_, _, 3 | 69 | 70) => RunStatus::HarnessError,
-            (_, RunState::Running, _) | (Verdict::Unknown, _, _) => RunStatus::Unknown,
-            (_, RunState::Interrupted, _) | (_, _, 130) => RunStatus::Unknown,
-            (Verdict::Valid, RunState::Finished, _) => RunStatus::Valid,
-        }
+        Status::of_line(line).into()
     }
 
     /// Sort key: the worst status has the lowest number.
-    pub(crate) const fn severity(self) -> u8 {
-        match self {
-            RunStatus::Invalid => 0,
-            RunStatus::HarnessError => 1,
-            RunStatus::Unknown => 2,
-            RunStatus::Valid => 3,
-        }
+    pub(crate) fn severity(self) -> usize {
+        let status = match self {
+            RunStatus::Invalid => Status::Invalid,
+            RunStatus::HarnessError => Status::Harness,
+            RunStatus::Unknown => Status::Unknown,
+            RunStatus::Valid => Status::Valid,
+        };
+        status.rank()
     }
 
     pub(crate) const fn mark(self) -> &'static str {

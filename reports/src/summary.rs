@@ -111,6 +111,7 @@ impl Summary {
             RunStatus::Valid => summary.describe_valid(trial, faults),
         }
         summary.add_measurements(trial);
+        summary.add_not_judged(trial);
         summary.add_expected_violations(trial);
         if trial.state != RunState::Running {
             summary.paragraph.extend(summary.partitions.sentence());
@@ -188,7 +189,8 @@ impl Summary {
     }
 
     fn describe_harness_error(&mut self, trial: &Trial) {
-        let error = trial.harness_error.as_deref().unwrap_or("the cause is unknown");
+        let defect = trial.findings.iter().find(|it| it.is_defect()).map(|it| it.summary.as_str());
+        let error = trial.harness_error.as_deref().or(defect).unwrap_or("the cause is unknown");
         self.sentence = "The harness broke: this says nothing about the system".into();
         self.paragraph.push(format!("{}.", capitalised(&clean(error, SENTENCE_MAX))));
     }
@@ -221,6 +223,18 @@ impl Summary {
         for finding in trial.findings.iter().filter(is_measured) {
             let figures = capitalised(&clean(&finding.summary, SENTENCE_MAX));
             self.paragraph.push(format!("{figures}."));
+        }
+    }
+
+    /// Adds what the checkers that found no violation did not judge.
+    fn add_not_judged(&mut self, trial: &Trial) {
+        let passed = trial.findings.iter().filter(|it| it.verdict != Verdict::Invalid);
+        let lines = passed.flat_map(|it| it.details.iter().map(move |line| (&it.checker, line)));
+        let parts =
+            lines.filter_map(|(by, line)| Some((by, line.strip_prefix(Finding::NOT_JUDGED)?)));
+        for (checker, part) in parts.take(ROWS_MAX) {
+            let (checker, part) = (clean(checker, 60), clean(part, SENTENCE_MAX));
+            self.paragraph.push(format!("Not judged by {checker}: {part}."));
         }
     }
 

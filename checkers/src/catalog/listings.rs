@@ -57,6 +57,15 @@ impl Checker for Listings {
         DeadInstances::NAME
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec![
+            "dead instance listed",
+            "listed after failover",
+            "living instance removed",
+            "black hole",
+        ]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         let outages = &Outages::of(record);
         let restarts = timer_restarts(record);

@@ -30,6 +30,10 @@ impl Checker for CatalogOrder {
         CatalogOrder::NAME
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["stale read", "lost event", "two values", "instance came back", "wrong list"]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }

@@ -25,6 +25,7 @@ use tribunal_history::{CoverageMark, Nanos, RunLine};
 use tribunal_reports::{Batch, BatchRun, run_words};
 
 use crate::args::Cli;
+use crate::claims::warn_of_unknown_anomalies;
 use crate::exit::{Exit, Failure};
 use crate::interrupts::InterruptCounter;
 use crate::plan::Settled;
@@ -43,6 +44,7 @@ const PAGE_WRITE_STEP: u64 = 100;
 /// Runs `tribunal run --runs N`.
 pub(crate) fn command(cli: &Cli, args: &RunArgs) -> Result<Exit, Failure> {
     let planned = PlannedBatch::new(cli, args)?;
+    warn_of_unknown_anomalies(planned.first.system);
     if args.dry_run {
         output::progress("plan of the first run; the other runs differ in their seeds");
         let mut first = planned.first;
@@ -98,6 +100,7 @@ pub(crate) fn perform(
     interrupt_counter: &InterruptCounter,
 ) -> Result<EndedBatch, Failure> {
     let planned = PlannedBatch::new(cli, args)?;
+    warn_of_unknown_anomalies(planned.first.system);
     let jobs = planned.jobs()?;
     environment::require_room(&cli.store, 0)?;
     let mut batch = match checkpoint::begun(&cli.store) {

@@ -7,26 +7,25 @@ pub(crate) use applied_twice::note_applied_twice;
 pub(crate) use removals::removals;
 
 use tribunal_checkers::{Budget, Checker};
-use tribunal_history::{Finding, Promise, Trial};
+use tribunal_history::{FaultFamily, FaultProfile, Finding, Trial};
 use tribunal_workloads::Workload;
 
-use crate::clusters::report_delay;
-use crate::failure_detectors::detector_checker;
+use crate::claims::obligations;
 
 /// Limits of one check. They count states, so that a seed always gives the same report.
 const BUDGET: Budget<'static> = Budget { states: 50_000, ..Budget::DEFAULT };
 
 /// Checker that made a finding; `None` for findings of the simulator itself.
 fn checker_of(finding: &Finding, trial: &Trial, workload: &Workload) -> Option<Box<dyn Checker>> {
-    let promises: Vec<Promise> = trial.claim.rungs.iter().map(|rung| rung.promise).collect();
-    let checkers = workload.checkers_with(&promises, report_delay(&trial.plan.cluster));
-    let mut checkers = checkers.into_iter().chain(detector_checker(&trial.plan));
-    checkers.find(|checker| checker.name() == finding.checker)
+    // Under all faults at once, no level stands in for another.
+    let faults = FaultProfile { families: FaultFamily::ALL.to_vec(), ..FaultProfile::default() };
+    let checkers = obligations(&trial.plan, trial.claim.clone(), workload, faults).into_checkers();
+    checkers.into_iter().find(|checker| checker.name() == finding.checker)
 }
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::Nanos;
+    use tribunal_history::{Nanos, Promise};
     use tribunal_systems::SYSTEMS;
     use tribunal_workloads::WORKLOADS;
 

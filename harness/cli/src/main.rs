@@ -11,6 +11,7 @@ mod causes;
 mod chatter;
 mod check;
 mod ci;
+mod claims;
 mod clean;
 mod clusters;
 mod completions;

@@ -3,7 +3,7 @@
 use crate::exit::{Exit, Failure};
 
 /// Known name most similar to `typed`, if one is similar enough.
-fn nearest<'a>(typed: &str, known: &[&'a str]) -> Option<&'a str> {
+pub(crate) fn nearest<'a>(typed: &str, known: &[&'a str]) -> Option<&'a str> {
     let score = |name: &&str| strsim::jaro_winkler(typed, name);
     known
         .iter()

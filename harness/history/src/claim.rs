@@ -4,8 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{FaultFamily, FaultLimit, FaultProfile, Promise};
 
-/// Promises of a system, each with the faults under which it holds. A run is judged by the first
-/// level that covers all faults that took effect in the run.
+/// Promises of a system, each with the faults under which it holds. A run must keep the promise of
+/// every level that covers all faults that took effect in the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claim {
     /// The levels, strongest promise first.
@@ -78,13 +78,14 @@ impl Claim {
         Claim { rungs: vec![ClaimLevel::new(faults, promise)] }
     }
 
-    /// Returns a claim with only the strongest promise, which must hold under every fault. Promises
-    /// about time stay together with the strongest one about data.
+    /// Returns a claim in which every promise holds under every fault, and nothing is allowed.
     pub fn strict(self) -> Claim {
-        let about_time = self.rungs.iter().take_while(|rung| rung.promise.is_about_time()).count();
-        let strict = |rung: &ClaimLevel| ClaimLevel::new(FaultFamily::ALL.to_vec(), rung.promise);
-        let mut rungs: Vec<_> = self.rungs.iter().take(about_time + 1).map(strict).collect();
-        rungs.dedup();
+        let mut rungs: Vec<ClaimLevel> = Vec::new();
+        for promise in self.rungs.iter().map(|rung| rung.promise) {
+            if rungs.iter().all(|rung| rung.promise != promise) {
+                rungs.push(ClaimLevel::new(FaultFamily::ALL.to_vec(), promise));
+            }
+        }
         Claim { rungs }
     }
 
@@ -112,30 +113,29 @@ impl Claim {
         self.rungs.iter().find(|rung| rung.covers(faults))
     }
 
-    /// Returns the promises that are checked after a run with these faults, strongest first: the
-    /// promise of the first level that covers the faults, and all stronger ones, whose violations
-    /// may be expected. A weaker level that covers the faults adds its promise, unless a stronger
-    /// promise implies it. If no level covers the faults, returns all promises.
+    /// Returns the promises that are checked after a run with these faults, in the order of the
+    /// levels. These are all promises of the claim, except those that an earlier level guarantees:
+    /// it covers the faults, allows no anomaly, and its promise [implies](Promise::implies) them.
     pub fn promises(&self, faults: &FaultProfile) -> Vec<Promise> {
-        let rung = self.rung(faults);
-        let until = self.rungs.iter().position(|other| Some(other) == rung);
-        let (judged, weaker) = self.rungs.split_at(until.map_or(self.rungs.len(), |last| last + 1));
-        let weaker = weaker.iter().filter(|rung| rung.covers(faults));
+        self.promises_by(faults, Promise::implies)
+    }
+
+    /// As [`Claim::promises`], with the caller's rule for which promise implies which.
+    pub fn promises_by(
+        &self,
+        faults: &FaultProfile,
+        implies: impl Fn(Promise, Promise) -> bool,
+    ) -> Vec<Promise> {
         let mut promises: Vec<Promise> = Vec::new();
-        for promise in judged.iter().map(|rung| rung.promise) {
-            if !promises.contains(&promise) {
-                promises.push(promise);
-            }
-        }
-        // An invented value must not pass as an allowed anomaly of a stronger promise.
-        let allows_anomalies = rung.is_some_and(|rung| !rung.allows.is_empty());
-        for promise in weaker.map(|rung| rung.promise) {
-            let is_needed = match promise {
-                Promise::NothingInvented if allows_anomalies => !promises.contains(&promise),
-                _ => !promises.iter().any(|judged| judged.implies(promise)),
+        for (place, level) in self.rungs.iter().enumerate() {
+            // An allowed anomaly may hide a violation of the weaker promise.
+            let guarantees = |earlier: &ClaimLevel| {
+                earlier.covers(faults)
+                    && earlier.allows.is_empty()
+                    && implies(earlier.promise, level.promise)
             };
-            if is_needed {
-                promises.push(promise);
+            if !promises.contains(&level.promise) && !self.rungs[..place].iter().any(guarantees) {
+                promises.push(level.promise);
             }
         }
         promises
@@ -171,7 +171,7 @@ mod tests {
         let both = vec![FaultFamily::Kill, FaultFamily::Partition];
         claim.rungs.push(ClaimLevel::new(both.clone(), Promise::Convergent));
         claim.rungs.push(ClaimLevel::new(both, Promise::AtLeastOnce));
-        let promises = vec![Promise::OneAtATime, Promise::Convergent];
+        let promises = vec![Promise::OneAtATime, Promise::Convergent, Promise::AtLeastOnce];
         assert_eq!(claim.promises(&under(&[FaultFamily::Kill])), promises);
         assert_eq!(claim.promises(&under(&[FaultFamily::Partition])), promises);
     }

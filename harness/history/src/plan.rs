@@ -52,7 +52,7 @@ pub struct Plan {
     pub seed: Seed,
     /// The planned faults.
     pub schedule: Schedule,
-    /// Whether the system is judged by its strongest promise under every fault.
+    /// Whether the system must keep every promise of its claim under every fault.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub strict_claim: bool,
     /// Recorded operations to repeat. With a script the workload generates no operations, and the

@@ -199,16 +199,41 @@ impl Promise {
         matches!(self, Promise::NonBlocking | Promise::Exclusive | Promise::ListedWithin(_))
     }
 
-    /// Whether every system that keeps this promise also keeps `weaker`, the promise of a later
-    /// level of its claim. Promises about the number of leaders imply no other promise, because the
-    /// nodes may still disagree in the end. Only a time limit implies that operations end.
-    pub(crate) fn implies(self, weaker: Promise) -> bool {
-        let counts_leaders =
-            |promise| matches!(promise, Promise::OneAtATime | Promise::OnePerEpoch);
+    /// Whether every history that keeps this promise also keeps `weaker`, so that the checker of
+    /// `weaker` need not run. False for every pair that is not listed here.
+    pub fn implies(self, weaker: Promise) -> bool {
         match (self, weaker) {
-            (Promise::EndsWithin(limit), Promise::EndsWithin(longer)) => limit <= longer,
-            (Promise::EndsWithin(_), _) | (_, Promise::EndsWithin(_)) => false,
-            _ => self == weaker || !(counts_leaders(self) || self.is_about_time()),
+            (Promise::EndsWithin(limit), Promise::EndsWithin(longer))
+            | (Promise::ListedWithin(limit), Promise::ListedWithin(longer)) => limit <= longer,
+            _ => self == weaker || self.next_weaker().iter().any(|next| next.implies(weaker)),
+        }
+    }
+
+    /// Promises that follow directly from this one. Only linearizability says both how operations
+    /// are ordered and that copies agree in the end.
+    const fn next_weaker(self) -> &'static [Promise] {
+        use Promise::*;
+        match self {
+            Linearizable => &[
+                Sequential,
+                StrictSerializable,
+                AllOrNothing,
+                ExactlyOnce,
+                Convergent,
+                Agreement,
+                NothingLost,
+            ],
+            Sequential => &[Causal],
+            ExactlyOnce => &[AtLeastOnce],
+            Agreement => &[NothingInvented],
+            StrictSerializable => &[StrongSessionSerializable, StrongSnapshotIsolation],
+            StrongSessionSerializable => &[Serializable, Causal],
+            Serializable => &[SnapshotIsolation, RepeatableRead],
+            StrongSnapshotIsolation => &[SnapshotIsolation],
+            SnapshotIsolation => &[ReadAtomic],
+            RepeatableRead | ReadAtomic => &[ReadCommitted],
+            ReadCommitted => &[ReadUncommitted, NothingInvented],
+            _ => &[],
         }
     }
 }
@@ -286,5 +311,14 @@ mod tests {
         assert!(!Promise::Linearizable.implies(Promise::EndsWithin(10)));
         assert!(!Promise::EndsWithin(5).implies(Promise::NothingInvented));
         assert!(Promise::Linearizable.implies(Promise::NothingInvented));
+    }
+
+    #[test]
+    fn order_implies_neither_convergence_nor_durability() {
+        for order in [Promise::Sequential, Promise::Causal, Promise::Serializable] {
+            for end in [Promise::Convergent, Promise::NothingLost, Promise::AtLeastOnce] {
+                assert!(!order.implies(end) && !end.implies(order), "{order} {end}");
+            }
+        }
     }
 }

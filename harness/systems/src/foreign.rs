@@ -25,10 +25,15 @@ pub trait Foreign: Debug + Sync {
     /// Promises of the system, and the faults under which the system keeps them.
     fn claim(&self) -> Claim;
 
-    /// The part of [`Foreign::claim`] that applies with the options of this plan.
-    fn claim_of(&self, plan: &Plan) -> Claim {
-        let _ = plan;
+    /// The part of [`Foreign::claim`] that is about the workload with this name.
+    fn claim_about(&self, workload: &str) -> Claim {
+        let _ = workload;
         self.claim()
+    }
+
+    /// The part of [`Foreign::claim`] that applies with the workload and options of this plan.
+    fn claim_of(&self, plan: &Plan) -> Claim {
+        self.claim_about(&plan.workload)
     }
 
     /// Ports that the system's nodes use. `None` if they use the addresses for peers and clients

@@ -20,6 +20,12 @@ pub enum Status {
     Valid,
 }
 
+impl From<tribunal_history::Status> for Status {
+    fn from(status: tribunal_history::Status) -> Status {
+        Status::of(status.into())
+    }
+}
+
 impl Status {
     /// All statuses, in the order in which lists name them.
     pub const ALL: [Status; 6] = [

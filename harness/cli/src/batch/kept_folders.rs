@@ -74,7 +74,7 @@ impl KeptFolders {
         if self.kept.len() <= self.limit {
             return None;
         }
-        let rank = |exit| Exit::PRECEDENCE.iter().position(|known| *known == exit);
+        let rank = Exit::rank;
         let mut kinds = BTreeSet::new();
         let runs = self.kept.iter().enumerate();
         let (_, _, position) = runs

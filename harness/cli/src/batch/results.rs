@@ -136,7 +136,7 @@ impl RunningBatch<'_> {
         }
         let worst = self.batch.runs.iter().filter(|run| run.line.exit != 0).min_by_key(|run| {
             let exit = Exit::of_code(run.line.exit);
-            let rank = Exit::PRECEDENCE.iter().position(|known| *known == exit);
+            let rank = exit.rank();
             // An interrupted run says less about the system than a failed one.
             (exit == Exit::Interrupted, rank)
         });

@@ -61,8 +61,8 @@ impl<'a> Experiments<'a> {
     ) -> Option<(Experiments<'a>, Plan)> {
         let is_suited =
             trial.state == RunState::Finished && record.history.len() / 2 <= OPERATIONS_MAX;
-        let finding =
-            first_violation(trial).filter(|it| is_suited && it.anomaly != sim::PROGRESS)?;
+        let finding = first_violation(trial)
+            .filter(|it| is_suited && it.anomaly != tribunal_engine::PROGRESS)?;
         let load = trial.phases.iter().find(|span| span.phase == Phase::Load)?.began;
         let mut plan = record_plan(&settled.plan, record, &trial.phases)?;
         if let Some(at) = finding.at {

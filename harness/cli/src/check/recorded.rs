@@ -70,7 +70,7 @@ impl Recorded {
     /// such as a panic or a simulation that was not reproducible.
     fn apply_run_log(&mut self, warnings: &mut Warnings<'_>) {
         let Some(line) = logged(self.folder.path()) else { return };
-        let (described, logged) = (Exit::of_trial(&self.trial), Exit::of_code(line.exit));
+        let (described, logged) = (Exit::of_trial(&self.trial), Exit::of_line(&line));
         if described.merge(logged) == described {
             return;
         }
@@ -78,7 +78,6 @@ impl Recorded {
         warnings.add(format!("the run ended with exit code {code}: {}", line.sentence));
         let figure = format!("with exit code {code}");
         self.doubts.push(gate("how the run ended", &figure, "see `tribunal show`"));
-        self.trial.verdict = self.trial.verdict.max(line.verdict);
         self.exit = Some(logged);
     }
 
@@ -107,8 +106,10 @@ impl Recorded {
     /// Failure for a run that is not checked again because of this `change` to a file. Its exit is
     /// never less severe than that of the run.
     pub(super) fn refusal(&self, change: &str) -> Failure {
-        let found = match self.trial.verdict {
-            Verdict::Invalid => ", which had found a violation (see `tribunal show`)",
+        let found = match (self.trial.verdict, self.exit) {
+            (Verdict::Invalid, _) | (_, Some(Exit::Invalid)) => {
+                ", which had found a violation (see `tribunal show`)"
+            }
             _ => "",
         };
         let history = self.folder.path().join(HISTORY_FILE);

@@ -3,25 +3,20 @@
 use std::collections::BTreeSet;
 
 use tribunal_checkers::Checker;
-use tribunal_engine::set_expected_apart;
-use tribunal_history::{Check, EventKind, FaultProfile, Finding, Record, RunState, Trial, Verdict};
+use tribunal_engine::{claim_gate_if_failed, give_verdict, set_expected_apart, success_gates};
+use tribunal_history::{Check, EventKind, FaultProfile, Finding, Record, RunState, Verdict};
 use tribunal_workloads::Workload;
 
 use super::doubts::gate;
 use super::subject::Subject;
-use crate::clusters::report_delay;
-use crate::failure_detectors::detector_checker;
-
-/// Name in `run.json` of the gate that checks the faults against the system's claim.
-const CLAIM_GATE: &str = "faults inside the claim";
+use crate::claims::obligations;
+use crate::exit::Exit;
 
 /// Checkers that judged the run.
 pub(super) fn checkers_of_run(subject: &Subject, workload: &Workload) -> Vec<Box<dyn Checker>> {
     let Subject { trial, record, .. } = subject;
-    let promises = trial.claim.promises(&FaultProfile::recorded(&record.faults));
-    let mut checkers = workload.checkers_with(&promises, report_delay(&trial.plan.cluster));
-    checkers.extend(detector_checker(&trial.plan));
-    checkers
+    let faults = FaultProfile::recorded(&record.faults);
+    obligations(&trial.plan, trial.claim.clone(), workload, faults).into_checkers()
 }
 
 /// Moves the violations that the run's claim allows into the subject, and returns the other
@@ -37,11 +32,8 @@ pub(super) fn without_expected(subject: &mut Subject, found: Vec<Finding>) -> Ve
 /// Stores the findings and the verdict in the subject. For a run, keeps the run's findings that are
 /// more severe than those of this check, so the verdict is never better than that of the run.
 pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) {
-    let Subject { trial, record, losses, doubts, folder, lines, notes, .. } = subject;
+    let Subject { trial, record, losses, doubts, folder, lines, notes, exit, .. } = subject;
     let found: Vec<Finding> = found.into_iter().map(|it| losses.qualify(it, model)).collect();
-    let checked = found.iter().map(|finding| finding.verdict).collect();
-    let checked = if folder.is_some() { claimed(checked, trial, record) } else { checked };
-    let of_run = if folder.is_some() { trial.verdict } else { Verdict::Valid };
     let kept = kept_run_findings(&found, std::mem::take(&mut trial.findings));
     if !kept.is_empty() {
         let checkers: BTreeSet<&str> = kept.iter().map(|finding| &*finding.checker).collect();
@@ -49,28 +41,28 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
         notes.push(format!("the run itself found: {}", checkers.join(", ")));
     }
     trial.findings = [found, kept].concat();
-    trial.gates.extend(no_success_gate(record, lines.is_some()));
+    match no_success_gate(record, lines.is_some()) {
+        Some(gate) => trial.gates.push(gate),
+        // A run has gates of its own for this.
+        None if folder.is_none() => trial.gates.extend(success_gates(&record.history)),
+        None => {}
+    }
     trial.gates.extend(losses.gates());
     trial.gates.append(doubts);
-    let has_failed_gate = trial.gates.iter().any(|gate| gate.passed == Some(false));
-    let of_gates = if has_failed_gate { Verdict::Unknown } else { Verdict::Valid };
-    trial.verdict = checked.max(of_run).max(of_gates);
+    let of_run = match folder {
+        None => Verdict::Valid,
+        Some(_) if *exit == Some(Exit::Invalid) => Verdict::Invalid,
+        Some(_) => trial.verdict,
+    };
+    if folder.is_some() {
+        trial.gates.extend(claim_gate_if_failed(trial, record));
+    }
+    give_verdict(trial, of_run);
     // In state `Running`, the pages would show the run as not checked. A failed gate already
     // reports that the end of its history is missing.
     if trial.state == RunState::Running {
         trial.state = RunState::Finished;
     }
-}
-
-/// Verdict under the system's claim, by the same rule as in the run: a violation under faults
-/// outside the claim is *unknown*, unless bugs were planted.
-fn claimed(found: Verdict, trial: &Trial, record: &Record) -> Verdict {
-    let is_claimed = match trial.gates.iter().find(|gate| gate.name == CLAIM_GATE) {
-        Some(gate) => gate.passed != Some(false),
-        None => trial.claim.rung(&FaultProfile::recorded(&record.faults)).is_some(),
-    };
-    let is_planted = !trial.plan.bugs.is_empty();
-    if is_claimed || is_planted { found } else { found.min(Verdict::Unknown) }
 }
 
 /// Findings of the run that are more severe than those of the same checker in this check, or whose

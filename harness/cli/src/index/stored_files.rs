@@ -140,13 +140,8 @@ impl BatchFile {
 
     /// Status by the exit code, which `--fail-on` may have lowered, and by missing runs.
     pub(super) fn status(&self) -> Status {
-        match Exit::of_code(self.exit) {
-            Exit::Invalid => Status::Invalid,
-            Exit::Harness | Exit::Environment => Status::HarnessError,
-            Exit::Unknown | Exit::NothingRan | Exit::Interrupted => Status::Unknown,
-            _ if self.missing.is_some() => Status::Unknown,
-            _ => Status::Valid,
-        }
+        let missing = if self.missing.is_some() { Exit::Unknown } else { Exit::Valid };
+        Exit::of_code(self.exit).merge(missing).into()
     }
 
     /// Workload and nemesis, from a title such as `register × kill, seeds 1–400`.

@@ -6,6 +6,7 @@ use tribunal_nodes::Config;
 use tribunal_systems::System;
 use tribunal_workloads::Workload;
 
+use crate::claims::obligations;
 use crate::threshold::Threshold;
 
 /// Plan that is ready to run.
@@ -45,12 +46,9 @@ impl Settled {
         if self.plan.strict_claim { claim.strict() } else { claim }
     }
 
-    /// Monitors that check the history during the run. They check the weakest promise under the
-    /// planned faults, because violations of a stronger one may be expected.
+    /// Monitors that check the history during the run.
     pub(crate) fn monitors(&self) -> Vec<Box<dyn Monitor>> {
-        let promises = self.claim().promises(&FaultProfile::planned(&self.plan.schedule.faults));
-        let weakest = promises.split_at(promises.len().saturating_sub(1)).1;
-        let checkers = self.workload.checkers(weakest);
-        checkers.iter().filter_map(|checker| checker.monitor()).collect()
+        let planned = FaultProfile::planned(&self.plan.schedule.faults);
+        obligations(&self.plan, self.claim(), self.workload, planned).monitors()
     }
 }

@@ -165,13 +165,12 @@ pub(crate) fn load(folder: &str) -> Result<&'static System, Failure> {
 /// If a definition is invalid, or no checker can judge the workload.
 fn own_workloads(system: &System) -> Result<Vec<&'static Workload>, Failure> {
     let mixes = system.programs().map(Foreign::own_workloads).unwrap_or_default();
-    let claim = system.claim();
     let workload = |(name, mix): &(String, UserMix)| {
         let failed = |reason: String| {
             usage(format!("workload '{name}' of system.toml: {reason}"), WORKLOAD_HELP)
         };
         let workload = user_workload(name, mix).map_err(|error| failed(error.to_string()))?;
-        match workload.can_judge(&claim) {
+        match workload.can_judge(&system.claim_about(name)) {
             true => Ok(workload),
             false => Err(failed("no checker decides whether it keeps the claim".into())),
         }
@@ -187,14 +186,13 @@ pub(super) fn own_mix(system: &System, name: &str) -> Option<UserMix> {
 
 /// Workloads that a system supports and for whose promises there are checkers.
 pub(crate) fn served(system: &System) -> impl Iterator<Item = &'static Workload> {
-    let claim = system.claim();
     let named = system.programs().and_then(Foreign::workloads);
     WORKLOADS.iter().filter(move |workload| {
         if named.is_some_and(|names| !names.iter().any(|name| name == workload.name)) {
             return false;
         }
         system.serves(workload.object, workload.functions)
-            && workload.can_judge(&claim)
+            && workload.can_judge(&system.claim_about(workload.name))
             && (has_detectors(system) || !workload.judges_detectors())
     })
 }

@@ -60,7 +60,7 @@ pub(crate) struct RunArgs {
     /// Set an option of the system, workload or cluster; can be repeated
     #[arg(long = "option", value_name = "NAME=VALUE")]
     pub options: Vec<String>,
-    /// Judge the system by its strongest promise, whatever the faults
+    /// Require every promise of the claim, whatever the faults
     #[arg(long)]
     pub strict_claim: bool,
     /// Let faults overlap in time

@@ -11,7 +11,7 @@ use tribunal_cluster::ClusterError;
 use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, drive_on_this_thread};
 use tribunal_history::{Plan, RunState, StoredTrace, Trial};
 
-use super::{FinishedRun, post_run, run_options, sim_summary, trial};
+use super::{FinishedRun, post_run, run_options, trial};
 use crate::exit::{Exit, Failure};
 use crate::plan::Settled;
 use crate::progress::BatchPosition;
@@ -125,7 +125,7 @@ fn perform_simulated(
     let (mut trial, mut record) =
         post_run::judged(begun, settled.workload, run_output, &interrupts);
     if settled.shares_gates {
-        sim_summary::excuse_shared_gates(&mut trial);
+        tribunal_engine::leave_gates_to_batch(&mut trial);
     }
     if trial.violations().next().is_some() {
         record.messages = sim::messages(folder, settled, (&trial, &record), &interrupts);

@@ -142,7 +142,7 @@ mod tests {
         trial.plan.script = Some(Script { operations: Vec::new(), weather: None });
         suggests(&trial, " replay latest");
         trial.plan.script = None;
-        trial.findings[0].anomaly = crate::sim::PROGRESS.into();
+        trial.findings[0].anomaly = tribunal_engine::PROGRESS.into();
         suggests(&trial, " replay latest");
         trial.state = RunState::Interrupted;
         suggests(&trial, " run --plan latest");

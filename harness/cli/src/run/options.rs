@@ -1,7 +1,6 @@
 //! Options of the engine for a settled plan.
 
-use tribunal_engine::{RunOptions, SetUp};
-use tribunal_history::{Object, Promise};
+use tribunal_engine::{Load, Obligations, RunOptions, SetUp};
 use tribunal_workloads::GeneratorOptions;
 
 use crate::plan::Settled;
@@ -12,12 +11,13 @@ pub(crate) fn run_options(settled: &Settled, start_nodes: bool) -> RunOptions {
     let mut options = GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
         .expect("invariant: settling the plan read these options");
     options.mix = plan.mix.clone();
-    options.has_one_key = has_stale_reads(settled);
-    options.has_stale_polls = settled.workload.object == Object::Log && is_never_exact(settled);
+    let load = Obligations::load(&settled.claim(), settled.workload);
+    options.has_one_key = load.has_one_key;
+    options.has_stale_polls = load.has_stale_polls;
     RunOptions {
         plan: plan.clone(),
         object: settled.workload.object,
-        must_agree: must_agree(settled),
+        must_agree: must_agree(settled, load),
         generator: (settled.workload.generator)(&options),
         start_nodes,
         set_up: match settled.system.programs() {
@@ -36,29 +36,7 @@ pub(crate) fn run_options(settled: &Settled, start_nodes: bool) -> RunOptions {
 
 /// Whether all nodes must give the same answer some time after the last heal. The answers can be
 /// compared if the clients ask for the leader, or use a single key whose copies must converge.
-fn must_agree(settled: &Settled) -> bool {
+fn must_agree(settled: &Settled, load: Load) -> bool {
     let has_one_key = settled.plan.mix.as_ref().is_some_and(|mix| mix.operations == 0);
-    let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
-    settled.workload.object.is_eventual()
-        || has_stale_reads(settled)
-        || has_one_key && promises.any(is_eventual)
-}
-
-/// Whether reads may be stale even without faults. The run then uses one key, because it waits for
-/// the copies of only one key to agree, and a checker takes each node's last read of a key as
-/// final.
-fn has_stale_reads(settled: &Settled) -> bool {
-    matches!(settled.workload.object, Object::Register | Object::Set | Object::Counter)
-        && is_never_exact(settled)
-}
-
-/// Whether the strongest promise about data allows stale reads.
-fn is_never_exact(settled: &Settled) -> bool {
-    let mut promises = settled.claim().rungs.into_iter().map(|rung| rung.promise);
-    let strongest = promises.find(|promise| !promise.is_about_time());
-    strongest.is_some_and(|promise| is_eventual(promise) || promise == Promise::AtLeastOnce)
-}
-
-const fn is_eventual(promise: Promise) -> bool {
-    matches!(promise, Promise::Convergent | Promise::NothingLost)
+    settled.workload.object.is_eventual() || load.has_one_key || has_one_key && load.has_agreement
 }

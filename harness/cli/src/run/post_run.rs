@@ -7,24 +7,17 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::Budget;
 use tribunal_cluster::{ClusterError, DISK_IS_FULL};
-use tribunal_engine::{
-    JudgeContext, OnlineViolation, RunFolder, RunOutput, judge, log_matches, set_expected_apart,
-};
-use tribunal_history::{
-    Check, Cost, FaultFamily, FaultProfile, Finding, Nanos, Phase, Record, RunState, Trial, Verdict,
-};
+use tribunal_engine::{Evidence, Obligations, RunFolder, RunOutput, judge_run, log_matches};
+use tribunal_history::{FaultFamily, Nanos, Phase, Record, RunState, Trial};
 use tribunal_reports::{junit, summary_markdown};
-use tribunal_systems::RIGHTS;
 use tribunal_workloads::Workload;
 
 use super::FinishedRun;
 use super::message_diagram::routed_messages;
 use crate::args::{Cli, Format};
-use crate::clusters::report_delay;
+use crate::claims::obligations;
 use crate::exit::{Exit, Failure};
-use crate::failure_detectors::detector_checker;
 use crate::output;
-use crate::sim::PROGRESS;
 
 /// Time limit for all checkers together.
 const CHECK_LIMIT: Duration = Duration::from_secs(60);
@@ -78,126 +71,39 @@ pub(super) fn judged(
         (None, false) => RunState::Finished,
     };
     trial.gates = summary.gates;
-    let began = trial.phases.iter().any(|span| span.phase == Phase::Load);
-    let (of_rights, findings): (Vec<_>, Vec<_>) =
-        run_output.findings.into_iter().partition(|finding| finding.checker == RIGHTS);
-    // Without a load there is nothing to check.
-    if began && !run_output.cut_short {
-        let mut effective = summary.effective;
-        let were_paused = run_output.longest_gap > GAP_LIMIT && run_output.has_nodes;
-        if were_paused {
-            effective.insert(FaultFamily::Pause);
-        }
-        excuse_gates(&mut trial, &record, &findings);
-        run_checkers(&mut trial, &record, workload, &effective, interrupts);
-        add_findings(&mut trial, &record, findings, &effective);
-        let expected = trial.expected.iter().map(|expected| &expected.finding);
-        let findings = trial.findings.iter().chain(expected);
-        if let Some(finding) = checker_defect(findings, run_output.violation.as_ref()) {
-            trial.findings.push(finding);
-            trial.verdict = trial.verdict.max(Verdict::Unknown);
-        }
+    let mut effective = summary.effective;
+    let were_paused = run_output.longest_gap > GAP_LIMIT && run_output.has_nodes;
+    if were_paused {
+        effective.insert(FaultFamily::Pause);
     }
-    // A missing right is a violation whatever the faults, and also in a run that was cut short.
-    for finding in of_rights {
-        trial.verdict = trial.verdict.max(finding.verdict);
-        trial.findings.push(finding);
-    }
+    let has_load = trial.phases.iter().any(|span| span.phase == Phase::Load);
+    let mut evidence = Evidence::default();
+    evidence.observed = run_output.findings;
+    evidence.alarm = run_output.violation;
+    evidence.is_cut_short = !has_load || run_output.cut_short;
+    let obligations = obligations(&trial.plan, trial.claim.clone(), workload, effective);
+    judge_in_time(&mut trial, &record, &obligations, evidence, interrupts);
     (trial, record)
 }
 
-/// Makes the gates that need every node informative, if the claim allows that nodes never recover.
-/// Otherwise the run would be *unknown* because of a violation that is expected.
-fn excuse_gates(trial: &mut Trial, record: &Record, findings: &[Finding]) {
-    let planted = !trial.plan.bugs.is_empty();
-    let (_, expected) = set_expected_apart(findings.to_vec(), record, &trial.claim, planted);
-    if !expected.iter().any(|expected| expected.finding.anomaly == PROGRESS) {
-        return;
-    }
-    let needs_nodes = |name: &str| {
-        [Check::RECOVERY, Check::FINAL_READS].contains(&name)
-            || name.starts_with(Check::OPERATIONS_UNDER)
-    };
-    for gate in trial.gates.iter_mut().filter(|gate| needs_nodes(&gate.name)) {
-        gate.passed = None;
-    }
-}
-
-/// Runs the checkers, and combines their findings with the gates.
-///
-/// Another interrupt, after those that ended the run, stops the checkers.
-fn run_checkers(
+/// Judges the run within the time limit of the checkers. Another interrupt, after those that ended
+/// the run, stops them too.
+fn judge_in_time(
     trial: &mut Trial,
     record: &Record,
-    workload: &Workload,
-    effective: &FaultProfile,
+    obligations: &Obligations,
+    evidence: Evidence,
     interrupts: &AtomicU32,
 ) {
     let began = Instant::now();
     let interrupts_before = interrupts.load(Ordering::Relaxed);
     let stop =
         || began.elapsed() > CHECK_LIMIT || interrupts.load(Ordering::Relaxed) > interrupts_before;
-    let budget = Budget { stop: &stop, ..Budget::DEFAULT };
-    let gates = std::mem::take(&mut trial.gates);
-    let mut checkers =
-        workload.checkers_with(&trial.claim.promises(effective), report_delay(&trial.plan.cluster));
-    checkers.extend(detector_checker(&trial.plan));
-    let context =
-        JudgeContext { claim: &trial.claim, effective, planted: !trial.plan.bugs.is_empty() };
-    let judgement = judge(record, &checkers, &budget, context, gates);
-    trial.findings = judgement.findings;
-    trial.expected = judgement.expected;
-    trial.gates = judgement.gates;
-    trial.verdict = judgement.verdict;
-    if trial.state == RunState::HarnessError {
-        trial.verdict = trial.verdict.max(Verdict::Unknown);
+    let is_checked = !evidence.is_cut_short;
+    judge_run(trial, record, obligations, evidence, &Budget { stop: &stop, ..Budget::DEFAULT });
+    if is_checked {
+        trial.timings.push(("check".into(), began.elapsed().into()));
     }
-    trial.timings.push(("check".into(), began.elapsed().into()));
-}
-
-/// Adds the findings that come from observing the nodes, such as violated invariants. As for the
-/// checkers, a violation under faults outside the system's claim makes the run *unknown*, and a
-/// violation that the claim allows is expected.
-fn add_findings(
-    trial: &mut Trial,
-    record: &Record,
-    findings: Vec<Finding>,
-    effective: &FaultProfile,
-) {
-    let planted = !trial.plan.bugs.is_empty();
-    let (findings, expected) = set_expected_apart(findings, record, &trial.claim, planted);
-    trial.expected.extend(expected);
-    let most = JudgeContext { claim: &trial.claim, effective, planted }.worst_verdict();
-    for finding in findings {
-        trial.verdict = trial.verdict.max(finding.verdict.min(most));
-        trial.findings.push(finding);
-    }
-}
-
-/// Defect of a checker: its monitor reported a violation during the run, but the checker finds none
-/// afterwards. Only the same checker can confirm the violation.
-fn checker_defect<'a>(
-    findings: impl IntoIterator<Item = &'a Finding>,
-    online_violation: Option<&OnlineViolation>,
-) -> Option<Finding> {
-    let OnlineViolation { checker, event, words, time } = online_violation?;
-    let confirms = |one: &Finding| one.checker == *checker && one.verdict != Verdict::Valid;
-    let confirmed = findings.into_iter().any(confirms);
-    (!confirmed).then(|| Finding {
-        checker: "monitor".to_owned(),
-        verdict: Verdict::Unknown,
-        anomaly: Finding::DEFECT.to_owned(),
-        subject: String::new(),
-        summary: format!(
-            "during the run, checker {checker} reported a violation at event {event} ({words}), but \
-             it does not find the violation afterwards; this is a bug in the checker"
-        ),
-        details: Vec::new(),
-        at: Some(*time),
-        misfit: None,
-        witness: None,
-        cost: Cost::default(),
-    })
 }
 
 /// Measures the thresholds of a checked run, writes its remaining files, and renders the report.
@@ -360,35 +266,6 @@ mod tests {
         assert_eq!(line.sentence, "tribunal panicked: of 3");
         assert!(store.path().join(line.report.unwrap()).is_file());
         assert_eq!(folder.trial().unwrap().state, RunState::HarnessError);
-    }
-
-    #[test]
-    fn only_the_same_checker_confirms_an_online_violation() {
-        let finding = |checker: &str, verdict| Finding {
-            checker: checker.to_owned(),
-            verdict,
-            anomaly: String::new(),
-            subject: String::new(),
-            summary: String::new(),
-            details: Vec::new(),
-            at: None,
-            misfit: None,
-            witness: None,
-            cost: Cost::default(),
-        };
-        let words = "key 5: a stale read".to_owned();
-        let online_violation =
-            OnlineViolation { checker: "linearizable", time: Nanos(7), event: 3, words };
-        let crash = finding("no-crash", Verdict::Invalid);
-        for (own, confirmed) in
-            [(Verdict::Valid, false), (Verdict::Unknown, true), (Verdict::Invalid, true)]
-        {
-            let findings = [crash.clone(), finding("linearizable", own)];
-            let defect = checker_defect(&findings, Some(&online_violation));
-            assert_eq!(defect.is_none(), confirmed, "{defect:?}");
-            assert!(defect.is_none_or(|defect| defect.is_defect()));
-        }
-        assert_eq!(checker_defect(&[crash], None), None);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicU32;
 
+use tribunal_engine::leave_gates_to_batch;
 use tribunal_history::{
     Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
     Record, RunState, Seed, Trial, Verdict,
@@ -86,17 +87,21 @@ fn summarize(settled: &Settled, measures_partitions: bool, interrupts: &AtomicU3
     let agreed =
         trial.findings.iter().find(|it| it.checker == "converges" && it.verdict == Verdict::Valid);
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
+    let converged = agreed.and_then(|it| Some(it.at?.since(load?.ended?)));
+    let shared_gates = trial.gates.iter().filter(|gate| gate.shared).cloned().collect();
+    let verdict = Some(trial.verdict);
+    leave_gates_to_batch(&mut trial);
     SimSummary {
-        converged: agreed.and_then(|it| Some(it.at?.since(load?.ended?))),
+        converged,
         partitions: match measures_partitions {
             true => partition_totals(&trial, &record),
             false => PartitionTotals::default(),
         },
         seed: settled.plan.seed,
-        exit: exit_without_shared_gates(&trial),
+        exit: Exit::of_trial(&trial),
         is_missed: threshold::is_missed(&trial),
         is_cut: trial.state == RunState::Interrupted,
-        verdict: Some(trial.verdict),
+        verdict,
         expected: expected_failure_kinds(&trial).into_iter().collect(),
         operations: events.iter().filter(|event| is_end(event.kind)).count() as u64,
         faults: record.faults.iter().filter(|fault| FaultRecord::is_installed(fault)).count()
@@ -104,7 +109,7 @@ fn summarize(settled: &Settled, measures_partitions: bool, interrupts: &AtomicU3
         marks: details.marks,
         trace: details.trace.hash(),
         lasted: details.lasted,
-        shared_gates: trial.gates.into_iter().filter(|gate| gate.shared).collect(),
+        shared_gates,
     }
 }
 
@@ -159,7 +164,7 @@ impl FailureKind {
 
     /// Whether the failure concerns the recovery after the load, not the load itself.
     pub(crate) fn is_about_recovery(&self) -> bool {
-        self.anomaly == sim::PROGRESS
+        self.anomaly == tribunal_engine::PROGRESS
     }
 }
 
@@ -244,37 +249,6 @@ pub(crate) fn examine(settled: &Settled, interrupts: &AtomicU32) -> Examined {
         }
     }
     Examined { failing, times, record, phases: trial.phases, events: details.events }
-}
-
-/// Exit for a run, ignoring failed gates that only one run of a batch must pass.
-fn exit_without_shared_gates(trial: &Trial) -> Exit {
-    match lacks_only_shared_gates(trial) {
-        true if threshold::is_missed(trial) => Exit::Threshold,
-        true => Exit::Valid,
-        false => Exit::of_trial(trial),
-    }
-}
-
-/// Whether a run is *unknown* only because of gates that one run of a batch must pass.
-fn lacks_only_shared_gates(trial: &Trial) -> bool {
-    let judged = trial.findings.iter().all(|finding| finding.verdict == Verdict::Valid);
-    let only_shared_failed =
-        trial.gates.iter().filter(|gate| gate.passed == Some(false)).all(|it| it.shared);
-    let is_whole = trial.state == RunState::Finished && !trial.findings.is_empty();
-    Exit::of_trial(trial) == Exit::Unknown && is_whole && judged && only_shared_failed
-}
-
-/// Gives a run the verdict that it has in its batch, which judges the shared gates of all runs
-/// together. Otherwise a valid run would become *unknown* when it is stored for a missed threshold.
-pub(super) fn excuse_shared_gates(trial: &mut Trial) {
-    if !lacks_only_shared_gates(trial) {
-        return;
-    }
-    for gate in trial.gates.iter_mut().filter(|gate| gate.passed == Some(false)) {
-        gate.passed = None;
-        gate.figure.push_str("; judged for the whole batch");
-    }
-    trial.verdict = Verdict::Valid;
 }
 
 #[cfg(test)]

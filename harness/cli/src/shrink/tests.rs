@@ -34,7 +34,8 @@ fn run(settled: &Settled) -> RunEvents {
         format!("{:?} from {begun:?} to {healed:?}: {:?}", fault.resolved, fault.injection)
     }));
     // A recorded plan has no recovery phase, so ignore findings about progress.
-    let findings = run_output.findings.iter().filter(|finding| finding.anomaly != sim::PROGRESS);
+    let findings =
+        run_output.findings.iter().filter(|finding| finding.anomaly != tribunal_engine::PROGRESS);
     lines.extend(findings.map(|finding| finding.summary.clone()));
     // A recorded plan needs no requests for the current leader, so the number of events and the
     // trace differ.

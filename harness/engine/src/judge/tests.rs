@@ -1,6 +1,9 @@
+mod claims;
+
+use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{
-    At, ClaimLevel, FaultId, FaultRecord, Injection, Nanos, PlannedFault, PlannedKind, Promise,
-    Targets,
+    At, Check, Claim, ClaimLevel, FaultFamily, FaultId, FaultProfile, FaultRecord, Finding,
+    Injection, Nanos, PlannedFault, PlannedKind, Promise, Record, Targets, Verdict,
 };
 
 use super::*;
@@ -87,9 +90,8 @@ fn two_level_claim() -> Claim {
     claim
 }
 
-/// Returns true if the claim allows a violation after 2 s, in a run whose partition began after
-/// `begun` seconds.
-fn is_expected(anomaly: &str, begun: u64, planted: bool) -> bool {
+/// Record of a run whose partition began after `begun` seconds.
+fn partitioned(begun: u64) -> Record {
     let planned = PlannedFault {
         id: FaultId(1),
         family: FaultFamily::Partition,
@@ -103,7 +105,13 @@ fn is_expected(anomaly: &str, begun: u64, planted: bool) -> bool {
         injection: Some(Injection::Installed(String::new())),
         ..FaultRecord::planned(planned)
     };
-    let record = Record { faults: vec![fault], ..Record::default() };
+    Record { faults: vec![fault], ..Record::default() }
+}
+
+/// Returns true if the claim allows a violation after 2 s, in a run whose partition began after
+/// `begun` seconds.
+fn is_expected(anomaly: &str, begun: u64, planted: bool) -> bool {
+    let record = partitioned(begun);
     let mut found = FixedVerdict(Verdict::Invalid).check(&record, &Budget::DEFAULT);
     found[0].anomaly = anomaly.into();
     found[0].at = Some(Nanos::from_secs(2));

@@ -6,9 +6,10 @@ use std::path::Path;
 
 use toml::Spanned;
 use tribunal_cluster::{ExistingNodes, SystemPorts};
-use tribunal_history::{ClaimLevel, FaultFamily, Nanos, Promise, UserMix};
+use tribunal_history::{Nanos, UserMix};
 use tribunal_nodes::NodeCount;
 
+use super::claim::{self, Level};
 use super::file::{self, On, SystemFile};
 use super::problem::{FolderError, Source};
 use super::template::{Names, NodeList, Placeholder, Template};
@@ -16,16 +17,6 @@ use crate::builtin_client::BuiltinClient;
 
 /// Maximum number of nodes. A process cluster has addresses for no more.
 pub(super) const NODES_MAX: u16 = 64;
-
-/// Faults that a system without `[[claim]]` is expected to survive.
-const USUAL_FAULTS: &[FaultFamily] = &[
-    FaultFamily::Partition,
-    FaultFamily::Client,
-    FaultFamily::Kill,
-    FaultFamily::Pause,
-    FaultFamily::Clock,
-    FaultFamily::Packet,
-];
 
 /// Description of a system.
 #[derive(Clone, Debug)]
@@ -48,14 +39,6 @@ pub(super) struct Description {
     /// Levels of the claim, strongest first.
     pub(super) claim: Vec<Level>,
     pub(super) start_timeout: Nanos,
-}
-
-/// Level of the claim: a promise, and the faults under which the system keeps it.
-#[derive(Clone, Debug)]
-pub(super) struct Level {
-    pub(super) level: ClaimLevel,
-    /// Options, with the values for which this level applies. All other options may have any value.
-    pub(super) options: Vec<(String, String)>,
 }
 
 /// File in a node's data directory.
@@ -155,7 +138,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         existing,
         client: reader.client(&file)?,
         fatal: processes.get_ref().iter().flat_map(|it| it.fatal.clone()).collect(),
-        claim: reader.claim(&file.claims)?,
+        claim: claim::levels(&file, source, &options)?,
         start_timeout: reader.start_timeout(processes)?,
         ports: SystemPorts { numbers: ports.clone(), client: client_port },
         options: options.clone(),
@@ -354,26 +337,6 @@ impl Reader<'_> {
             }
         }
     }
-
-    fn claim(&self, levels: &[Spanned<file::Claim>]) -> Result<Vec<Level>, FolderError> {
-        if levels.is_empty() {
-            let level = ClaimLevel::new(USUAL_FAULTS.to_vec(), Promise::Linearizable);
-            return Ok(vec![Level { level, options: Vec::new() }]);
-        }
-        let read = |claim: &Spanned<file::Claim>| {
-            let file::Claim { faults, promise, allows, options } = claim.get_ref();
-            let is_known = |name: &String| self.names.options.iter().any(|(it, _)| it == name);
-            if let Some(name) = options.keys().find(|name| !is_known(name)) {
-                let message = format!("the claim depends on the option '{name}', which is missing");
-                return Err(self.error(claim.span(), message, "add it to [options]"));
-            }
-            let level = ClaimLevel::new(faults.clone(), *promise);
-            let options = options.iter().map(|(name, value)| (name.clone(), value.to_text()));
-            let options = options.collect();
-            Ok(Level { level: ClaimLevel { allows: allows.clone(), ..level }, options })
-        };
-        levels.iter().map(read).collect()
-    }
 }
 
 #[cfg(test)]
@@ -406,7 +369,7 @@ program = "python3"
         let described = parse("s.toml".as_ref(), SMALL).unwrap();
         assert_eq!((described.nodes.min, described.nodes.default), (1, 3));
         assert_eq!(described.start_timeout, Nanos::from_secs(15));
-        assert_eq!(described.claim[0].level.promise, Promise::Linearizable);
+        assert_eq!(described.claim[0].level.promise, tribunal_history::Promise::Linearizable);
     }
 
     #[test]

@@ -202,6 +202,9 @@ pub(super) struct Claim {
     pub(super) promise: Promise,
     #[serde(default)]
     pub(super) allows: Vec<String>,
+    /// Workloads that this level is about; all if there are none.
+    #[serde(default)]
+    pub(super) workloads: Vec<Text>,
     /// Options, with the values for which this level applies. All other options may have any value.
     #[serde(default)]
     pub(super) options: BTreeMap<String, OptionValue>,

@@ -9,7 +9,8 @@ use tribunal_cluster::{
 };
 use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, UserMix};
 
-use super::description::{Client, Description, Level, Process};
+use super::claim::Level;
+use super::description::{Client, Description, Process};
 use super::example_context::example_context;
 use super::new_keys::NewKeys;
 use super::node_spec::{node_spec, secrets};
@@ -149,9 +150,16 @@ impl Foreign for FolderSystem {
         Claim { rungs: self.described.claim.iter().map(|it| it.level.clone()).collect() }
     }
 
+    fn claim_about(&self, workload: &str) -> Claim {
+        let levels = self.described.claim.iter().filter(|level| level.is_about(workload));
+        Claim { rungs: levels.map(|it| it.level.clone()).collect() }
+    }
+
     fn claim_of(&self, plan: &Plan) -> Claim {
         let values = self.option_values(plan);
-        let holds = |level: &&Level| level.options.iter().all(|option| values.contains(option));
+        let holds = |level: &&Level| {
+            level.is_about(&plan.workload) && level.options.iter().all(|it| values.contains(it))
+        };
         let levels = self.described.claim.iter().filter(holds);
         Claim { rungs: levels.map(|it| it.level.clone()).collect() }
     }

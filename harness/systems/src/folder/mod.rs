@@ -1,5 +1,6 @@
 //! Systems that a folder describes: `system.toml` and a client in any language.
 
+mod claim;
 mod description;
 mod example_context;
 mod existing_nodes;

@@ -16,7 +16,8 @@ use tribunal_cluster::{
     Control, MessageNetwork, NodeContext, NodeSpec, PROTOCOL_ERROR, Probe, SpecFn,
 };
 use tribunal_history::{
-    Claim, Digest, FaultFamily, Nanos, NodeId, Object, Plan, PlannedFault, Promise, UserMix,
+    Claim, ClaimLevel, Digest, FaultFamily, Nanos, NodeId, Object, Plan, PlannedFault, Promise,
+    UserMix,
 };
 use tribunal_nodes::NodeCount;
 
@@ -106,6 +107,17 @@ fn level(name: &str) -> Option<Promise> {
     LEVELS.into_iter().find(|level| level.as_str() == name)
 }
 
+/// Claim with this promise under every fault: the user chooses those that the program should
+/// survive.
+fn claim(promise: Promise) -> Claim {
+    let mut claim = Claim::one(FaultFamily::ALL.to_vec(), promise);
+    // The checkers of this promise judge the end, but no read may return what nobody wrote.
+    if promise == Promise::NothingLost {
+        claim.rungs.push(ClaimLevel::new(FaultFamily::ALL.to_vec(), Promise::NothingInvented));
+    }
+    claim
+}
+
 /// Name of a node in messages. Maelstrom counts from 0.
 fn name_of(node: NodeId) -> String {
     format!("n{}", node.slot())
@@ -150,13 +162,12 @@ impl Foreign for MaelstromSystem {
     }
 
     fn claim(&self) -> Claim {
-        // The user chooses the faults that the program should survive.
-        Claim::one(FaultFamily::ALL.to_vec(), self.workload.promise)
+        claim(self.workload.promise)
     }
 
     fn claim_of(&self, plan: &Plan) -> Claim {
         let chosen = plan.options.get(LEVEL_OPTION).and_then(|name| level(name));
-        Claim::one(FaultFamily::ALL.to_vec(), chosen.unwrap_or(self.workload.promise))
+        claim(chosen.unwrap_or(self.workload.promise))
     }
 
     fn messages(&self) -> Option<MessageNetwork> {

@@ -1,1 +1,166 @@
-//! Verdicts of runs under claims with several levels.
+//! Verdicts of runs under claims with several levels, and of files in which too little succeeded.
+
+use std::fs;
+use std::path::PathBuf;
+
+use crate::support::{Ended, Tribunal, has_program};
+
+const ENDS: &str = "[[claim]]\npromise = 'ends-within 10s'\n";
+const EXACT: &str = "[[claim]]\npromise = 'linearizable'\n";
+
+/// The system of `tribunal new system` with another claim.
+struct Toy {
+    tribunal: Tribunal,
+    folder: PathBuf,
+}
+
+impl Toy {
+    fn claiming(levels: &[&str]) -> Toy {
+        let tribunal = Tribunal::new();
+        let folder = tribunal.store().with_file_name("toy");
+        let beside = folder.parent().unwrap();
+        Ended::of(tribunal.command(&["new", "system", "toy"]).current_dir(beside)).exits(0);
+        let text = fs::read_to_string(folder.join("system.toml")).unwrap();
+        let (described, _) = text.split_once("[[claim]]").unwrap();
+        fs::write(folder.join("system.toml"), described.to_owned() + &levels.concat()).unwrap();
+        Toy { tribunal, folder }
+    }
+
+    fn replace(&self, file: &str, from: &str, to: &str) {
+        let text = fs::read_to_string(self.folder.join(file)).unwrap();
+        assert!(text.contains(from), "{from}");
+        fs::write(self.folder.join(file), text.replace(from, to)).unwrap();
+    }
+
+    fn run(&self, flags: &str) -> Ended {
+        let fixed = ["run", "--system", self.folder.to_str().unwrap(), "--nemesis", "none"];
+        let flags = ["--seed", "3"].into_iter().chain(flags.split_whitespace());
+        self.tribunal.call(&fixed.into_iter().chain(flags).collect::<Vec<_>>())
+    }
+}
+
+#[test]
+fn a_strict_claim_keeps_the_promise_behind_a_time_limit() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[ENDS, EXACT]);
+        toy.run("--time-limit 2s --option local-reads=1 --strict-claim").exits(1).prints("stale");
+    }
+}
+
+#[test]
+fn causal_nodes_that_never_replicate_do_not_converge() {
+    if has_program("python3") {
+        let levels = ["[[claim]]\npromise = 'causal'\n", "[[claim]]\npromise = 'convergent'\n"];
+        let toy = Toy::claiming(&levels);
+        toy.replace("server.py", r#"if NODE == "n1":"#, "if NODE:");
+        toy.run("--time-limit 2s --recovery-limit 2s").exits(1).prints("convergence");
+    }
+}
+
+#[test]
+fn an_anomaly_is_allowed_behind_a_time_limit_in_the_run_and_in_its_check() {
+    if has_program("python3") {
+        let allows = "allows = ['stale read', 'not linearizable', 'lost write', 'lost update']\n";
+        let toy = Toy::claiming(&[ENDS, EXACT, allows]);
+        toy.run("--time-limit 2s --option local-reads=1").exits(0).prints("This is expected");
+        toy.tribunal.call(&["check", "latest"]).exits(0).prints("This is expected");
+    }
+}
+
+#[test]
+fn a_monitor_ends_the_load_although_a_time_limit_follows() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[EXACT, ENDS]);
+        let flags = "--time-limit 30s --option local-reads=1 --stop-on-violation --format json";
+        let trial: serde_json::Value =
+            serde_json::from_str(&toy.run(flags).exits(1).stdout).unwrap();
+        let load = &trial["phases"][1];
+        let lasted = load["ended"].as_u64().unwrap() - load["began"].as_u64().unwrap();
+        assert!(load["phase"] == "load" && lasted < 20_000_000_000, "{load}");
+    }
+}
+
+#[test]
+fn a_misspelt_anomaly_gets_a_warning_with_the_right_name() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[EXACT, "allows = ['stale-read', 'linearisable: lost write']\n"]);
+        toy.run("--dry-run")
+            .exits(0)
+            .prints("allows 'stale-read', but no checker reports this anomaly; did you mean 'stale read'?")
+            .prints("did you mean 'linearizable: lost write'?");
+    }
+}
+
+#[test]
+fn a_level_applies_only_to_the_workloads_that_it_names() {
+    if !has_program("python3") {
+        return;
+    }
+    let of_queues = "[[claim]]\npromise = 'at-least-once'\nworkloads = ['queue']\n";
+    let toy = Toy::claiming(&[of_queues, EXACT, "workloads = ['register']\n"]);
+    toy.run("--dry-run").exits(64).prints("does not serve the workload 'queue'");
+    toy.replace("system.toml", r#"["register"]"#, r#"["register", "queue", "set"]"#);
+    toy.run("--dry-run").exits(64).prints("no [[claim]] is about the workload 'set'");
+    toy.replace("system.toml", r#", "set"]"#, "]");
+    toy.run("--workload queue --dry-run").exits(0);
+    let ended = toy.run("--time-limit 1s --format json").exits(0);
+    let trial: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
+    assert_eq!(
+        trial["claim"]["rungs"],
+        serde_json::json!([{"faults": [], "promise": "linearizable"}])
+    );
+}
+
+#[test]
+fn a_maelstrom_node_may_not_invent_an_element_even_for_a_moment() {
+    if !has_program("python3") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let node = r#"
+import json, sys
+elements, reads = [], 0
+for line in sys.stdin:
+    message = json.loads(line)
+    body = message["body"]
+    answer = {"type": body["type"] + "_ok", "in_reply_to": body["msg_id"]}
+    if body["type"] == "add":
+        elements.append(body["element"])
+    if body["type"] == "read":
+        reads += 1
+        answer["value"] = elements + [-77] * (reads == 5)
+    print(json.dumps({"src": message["dest"], "dest": message["src"], "body": answer}), flush=True)
+"#;
+    let program = format!("python3 {}", tribunal.file("node.py", node).display());
+    let flags = ["--workload", "g-set", "--nodes", "1", "--time-limit", "1s", "--seed", "3"];
+    tribunal.call(&[&["run", "--maelstrom", &program][..], &flags].concat()).exits(1).prints("-77");
+}
+
+#[test]
+fn a_file_needs_a_write_and_a_read_that_succeeded() {
+    let check = |model: &str, operations: &[&str]| {
+        let lines = operations.iter().enumerate().map(|(process, operation)| {
+            let [function, argument, kind, result] = operation.split('|').collect::<Vec<_>>()[..]
+            else {
+                panic!("{operation}")
+            };
+            format!(
+                "{process} :invoke :{function} {argument}\n{process} :{kind} :{function} {result}\n"
+            )
+        });
+        let tribunal = Tribunal::new();
+        let file = tribunal.file("history.log", &lines.collect::<String>());
+        tribunal.call(&["check", file.to_str().unwrap(), "--model", model])
+    };
+    let (no_writes, no_reads) = ("writes that ended ok", "reads that ended ok");
+    check("register", &["write|1|fail|1", "write|2|info|2", "read|nil|ok|nil"])
+        .exits(2)
+        .prints(no_writes);
+    check("register", &["write|1|ok|1", "read|nil|info|nil"]).exits(2).prints(no_reads);
+    check("stack", &["push|1|ok|1", "pop|nil|fail|nil"]).exits(2).prints(no_reads);
+    let append = "txn|[[:append 1 5]]|info|[[:append 1 5]]";
+    check("list-append", &[append, "txn|[[:r 1 nil]]|ok|[[:r 1 []]]"]).exits(2).prints(no_writes);
+    // A read proves that a write of unknown outcome succeeded.
+    check("list-append", &[append, "txn|[[:r 1 nil]]|ok|[[:r 1 [5]]]"]).exits(0);
+    check("register", &["write|2|info|2", "read|nil|ok|2"]).exits(0);
+}

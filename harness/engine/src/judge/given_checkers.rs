@@ -1,0 +1,99 @@
+//! Judges a record with checkers that the caller chose. [`Obligations`](super::Obligations) chooses
+//! them from the claim.
+
+use tribunal_checkers::{Budget, Checker, judge_of};
+use tribunal_history::{
+    Check, Claim, ExpectedViolation, FaultProfile, Finding, Object, Promise, Record, Verdict,
+};
+
+use super::gates::claim_gate;
+use super::obligations::Sorted;
+use super::verdict::Grounds;
+
+/// Verdict of a run and its reasons.
+#[derive(Clone, Debug)]
+pub struct RunJudgement {
+    /// Findings of the checkers, in order of the checkers.
+    pub findings: Vec<Finding>,
+    /// Violations that the claim allows.
+    pub expected: Vec<ExpectedViolation>,
+    /// Gates, including the claim gate.
+    pub gates: Vec<Check>,
+    /// Combined verdict.
+    pub verdict: Verdict,
+}
+
+/// Claim of the system and the faults of the run.
+#[derive(Clone, Copy, Debug)]
+pub struct JudgeContext<'a> {
+    /// Promises of the system under each set of faults.
+    pub claim: &'a Claim,
+    /// Faults that had an effect.
+    pub effective: &'a FaultProfile,
+    /// True if bugs were planted. The claim then excuses only what the system has by design.
+    pub planted: bool,
+}
+
+impl JudgeContext<'_> {
+    /// Worst verdict of the run: *unknown* under faults outside the claim, unless bugs were
+    /// planted.
+    pub fn worst_verdict(&self) -> Verdict {
+        let is_promised = self.planted || self.claim.rung(self.effective).is_some();
+        if is_promised { Verdict::Invalid } else { Verdict::Unknown }
+    }
+}
+
+/// Judges a record. `checkers` must check the promises that [`Claim::promises`] returns for the
+/// effective faults.
+///
+/// A violation gives the verdict *invalid*, a failed gate gives *unknown*. Under faults outside the
+/// claim, a violation also gives only *unknown*, unless bugs were planted.
+pub fn judge(
+    record: &Record,
+    checkers: &[Box<dyn Checker>],
+    budget: &Budget<'_>,
+    context: JudgeContext<'_>,
+    mut gates: Vec<Check>,
+) -> RunJudgement {
+    let JudgeContext { claim, effective, planted } = context;
+    let found = checkers.iter().flat_map(|checker| checker.check(record, budget)).collect();
+    let (findings, expected) = set_expected_apart(found, record, claim, planted);
+    gates.push(claim_gate(claim, effective));
+    let grounds = Grounds {
+        findings: &findings,
+        has_expected: !expected.is_empty(),
+        gates: &gates,
+        is_planted: planted,
+        has_harness_error: false,
+    };
+    RunJudgement { verdict: grounds.verdict(), findings, expected, gates }
+}
+
+/// Separates the violations that the claim allows from the other findings. With planted bugs, only
+/// those that the system has by design are expected.
+pub fn set_expected_apart(
+    found: Vec<Finding>,
+    record: &Record,
+    claim: &Claim,
+    planted: bool,
+) -> (Vec<Finding>, Vec<ExpectedViolation>) {
+    let found = found.into_iter().map(|finding| (promise_of(&finding, claim), finding));
+    let Sorted { findings, expected } = Sorted::new(found, claim, record, planted);
+    (findings, expected)
+}
+
+/// First promise of the claim whose checker can have found this violation: by the checker's name,
+/// or else by the anomaly, because a checker may report under several names.
+fn promise_of(finding: &Finding, claim: &Claim) -> Option<Promise> {
+    if finding.verdict != Verdict::Invalid {
+        return None;
+    }
+    let first = |is_finder: &dyn Fn(&dyn Checker) -> bool| {
+        claim.rungs.iter().map(|level| level.promise).find(|promise| {
+            let mut checkers = Object::ALL.iter().filter_map(|object| judge_of(*object, *promise));
+            checkers.any(|checker| is_finder(&*checker))
+        })
+    };
+    first(&|checker| checker.name() == finding.checker)
+        .or_else(|| first(&|checker| checker.anomalies().contains(&finding.anomaly.as_str())))
+}

@@ -1,0 +1,167 @@
+//! What a claim obliges a run to check, and to provide.
+
+use tribunal_checkers::{Budget, Checker, Monitor};
+use tribunal_history::{
+    Check, Claim, ClaimLevel, ExpectedViolation, FaultProfile, Finding, Nanos, Object, Promise,
+    Record, Verdict,
+};
+use tribunal_workloads::Workload;
+
+use super::allowance::{Allowance, allowed_by};
+use super::gates::claim_gate;
+
+/// Checks that a claim requires of a workload under some faults. Everything that depends on the
+/// levels of a claim asks here: checkers, monitors, expected violations and the shape of the load.
+pub struct Obligations {
+    claim: Claim,
+    faults: FaultProfile,
+    is_planted: bool,
+    /// Each checker with its promise; `None` for checkers of the nodes.
+    checkers: Vec<(Option<Promise>, Box<dyn Checker>)>,
+}
+
+/// Findings, with the violations that the claim allows set apart.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Sorted {
+    /// Findings that count for the verdict, in order of the checkers.
+    pub findings: Vec<Finding>,
+    /// Violations that the claim allows.
+    pub expected: Vec<ExpectedViolation>,
+}
+
+/// What the load must provide so that the checkers can judge it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Load {
+    /// Whether reads may be stale even without faults, and a checker takes the last ones as final.
+    /// The run then uses one key, because it waits for the copies of only one key to agree.
+    pub has_one_key: bool,
+    /// Whether polls of a log may be stale even without faults.
+    pub has_stale_polls: bool,
+    /// Whether a level promises that copies agree in the end.
+    pub has_agreement: bool,
+}
+
+impl Obligations {
+    /// Obligations of a run with these faults, in which reports of nodes were at most
+    /// `report_delay` late. A promise for which the workload has no checker is left out
+    /// ([`Workload::can_judge`]).
+    pub fn new(
+        claim: Claim,
+        workload: &Workload,
+        faults: FaultProfile,
+        report_delay: Nanos,
+    ) -> Obligations {
+        let promises = promises(&claim, workload, &faults);
+        // Every run checks this promise, with a checker of the nodes.
+        let of_leaders = promises.iter().copied().find(|it| *it == Promise::OnePerEpoch);
+        let others = promises.into_iter().filter(|promise| Some(*promise) != of_leaders);
+        let of_promise = |promise| Some((Some(promise), workload.checker(promise, report_delay)?));
+        let [no_crash, one_leader] = Workload::node_checkers();
+        let of_nodes = [(None, no_crash), (of_leaders, one_leader)];
+        let checkers = others.filter_map(of_promise).chain(of_nodes).collect();
+        Obligations { claim, faults, is_planted: false, checkers }
+    }
+
+    /// Says whether bugs were planted. The claim then allows only what the system has by design.
+    #[must_use]
+    pub const fn planted(mut self, is_planted: bool) -> Obligations {
+        self.is_planted = is_planted;
+        self
+    }
+
+    /// Adds checkers of the nodes, which belong to no promise.
+    #[must_use]
+    pub fn with_checkers(mut self, more: impl IntoIterator<Item = Box<dyn Checker>>) -> Self {
+        self.checkers.extend(more.into_iter().map(|checker| (None, checker)));
+        self
+    }
+
+    /// What the load of this workload must provide for this claim.
+    pub fn load(claim: &Claim, workload: &Workload) -> Load {
+        let is_eventual = |promise| matches!(promise, Promise::Convergent | Promise::NothingLost);
+        let is_at_end = |promise| is_eventual(promise) || promise == Promise::AtLeastOnce;
+        let unharmed = promises(claim, workload, &FaultProfile::default());
+        let is_never_exact = unharmed.into_iter().any(is_at_end);
+        let has_copies =
+            matches!(workload.object, Object::Register | Object::Set | Object::Counter);
+        Load {
+            has_one_key: is_never_exact && has_copies,
+            has_stale_polls: is_never_exact && workload.object == Object::Log,
+            has_agreement: claim.rungs.iter().any(|level| is_eventual(level.promise)),
+        }
+    }
+
+    /// The checkers: those of the promises, strongest first, then those of the nodes.
+    pub fn into_checkers(self) -> Vec<Box<dyn Checker>> {
+        self.checkers.into_iter().map(|(_, checker)| checker).collect()
+    }
+
+    /// Monitors of the checkers whose every violation is a bug. An expected violation must not end
+    /// the load.
+    pub fn monitors(&self) -> Vec<Box<dyn Monitor>> {
+        let binding = self.checkers.iter().filter(|(promise, it)| self.is_binding(*promise, &**it));
+        binding.filter_map(|(_, checker)| checker.monitor()).collect()
+    }
+
+    fn is_binding(&self, promise: Option<Promise>, checker: &dyn Checker) -> bool {
+        let anomalies = checker.anomalies();
+        let allows_any = |level: &ClaimLevel| match anomalies.is_empty() {
+            true => !level.allows.is_empty() || !level.by_design.is_empty(),
+            false => anomalies.iter().any(|anomaly| level.permits(checker.name(), anomaly)),
+        };
+        match Allowance::of(&self.claim, promise, &self.faults) {
+            Allowance::Outside => !self.claim.rungs.iter().any(allows_any),
+            Allowance::Listed(levels) => !levels.into_iter().any(allows_any),
+            Allowance::NotPromised(_) => false,
+        }
+    }
+
+    /// Runs the checkers.
+    pub fn check(&self, record: &Record, budget: &Budget<'_>) -> Sorted {
+        let found = self.checkers.iter().flat_map(|(promise, checker)| {
+            checker.check(record, budget).into_iter().map(|finding| (*promise, finding))
+        });
+        Sorted::new(found, &self.claim, record, self.is_planted)
+    }
+
+    /// Sorts findings that come from observing the nodes, such as violated invariants.
+    pub(super) fn sort(&self, observed: Vec<Finding>, record: &Record) -> Sorted {
+        Sorted::new(observed.into_iter().map(|it| (None, it)), &self.claim, record, self.is_planted)
+    }
+
+    /// Gate: the claim covers the faults.
+    pub(super) fn gate(&self) -> Check {
+        claim_gate(&self.claim, &self.faults)
+    }
+}
+
+impl Sorted {
+    /// Sorts findings, each of which comes with the promise that its checker judges.
+    pub(super) fn new(
+        found: impl Iterator<Item = (Option<Promise>, Finding)>,
+        claim: &Claim,
+        record: &Record,
+        planted: bool,
+    ) -> Sorted {
+        let mut sorted = Sorted::default();
+        for (promise, finding) in found {
+            let is_violation = finding.verdict == Verdict::Invalid;
+            let reason = || allowed_by(claim, record, (promise, &finding), planted);
+            match is_violation.then(reason).flatten() {
+                Some(reason) => sorted.expected.push(ExpectedViolation { finding, reason }),
+                None => sorted.findings.push(finding),
+            }
+        }
+        sorted
+    }
+}
+
+/// Promises to check. A model of the user's choice may be weaker than linearizability, so it stands
+/// for no other promise.
+fn promises(claim: &Claim, workload: &Workload, faults: &FaultProfile) -> Vec<Promise> {
+    claim.promises_by(faults, |promise, weaker| {
+        promise.implies(weaker) && !(promise == Promise::Linearizable && workload.has_own_model())
+    })
+}

@@ -1,0 +1,83 @@
+//! The `[[claim]]` tables of `system.toml`.
+
+use toml::Spanned;
+use tribunal_history::{ClaimLevel, FaultFamily, Promise};
+
+use super::file::{self, SystemFile};
+use super::problem::{FolderError, Source};
+
+/// Faults that a system without `[[claim]]` is expected to survive.
+const USUAL_FAULTS: &[FaultFamily] = &[
+    FaultFamily::Partition,
+    FaultFamily::Client,
+    FaultFamily::Kill,
+    FaultFamily::Pause,
+    FaultFamily::Clock,
+    FaultFamily::Packet,
+];
+
+/// Level of the claim: a promise, and the faults under which the system keeps it.
+#[derive(Clone, Debug)]
+pub(super) struct Level {
+    pub(super) level: ClaimLevel,
+    /// Options, with the values for which this level applies. All other options may have any value.
+    pub(super) options: Vec<(String, String)>,
+    /// Workloads that this level is about; all if there are none.
+    workloads: Vec<String>,
+}
+
+impl Level {
+    pub(super) fn is_about(&self, workload: &str) -> bool {
+        self.workloads.is_empty() || self.workloads.iter().any(|name| name == workload)
+    }
+}
+
+/// Levels of the claim of a system that has these options.
+///
+/// # Errors
+/// If a level names an option or a workload that the system lacks, or a workload has no level.
+pub(super) fn levels(
+    file: &SystemFile,
+    source: Source<'_>,
+    known_options: &[(String, String)],
+) -> Result<Vec<Level>, FolderError> {
+    if file.claims.is_empty() {
+        let level = ClaimLevel::new(USUAL_FAULTS.to_vec(), Promise::Linearizable);
+        return Ok(vec![Level { level, options: Vec::new(), workloads: Vec::new() }]);
+    }
+    let own = file.own_workloads.iter().map(|workload| &workload.get_ref().name);
+    let served: Vec<&Spanned<String>> = file.workloads.iter().chain(own).collect();
+    let read = |claim: &Spanned<file::Claim>| {
+        let file::Claim { faults, promise, allows, options, workloads } = claim.get_ref();
+        let is_known = |name: &String| known_options.iter().any(|(it, _)| it == name);
+        if let Some(name) = options.keys().find(|name| !is_known(name)) {
+            let message = format!("the claim depends on the option '{name}', which is missing");
+            return Err(source.error(claim.span(), message, "add it to [options]"));
+        }
+        if let Some(name) = workloads.iter().find(|name| !served.contains(name)) {
+            let message = format!("the system does not serve the workload '{}'", name.get_ref());
+            let names: Vec<&str> = served.iter().map(|name| name.get_ref().as_str()).collect();
+            return Err(source.error(
+                name.span(),
+                message,
+                format!("it serves {}", names.join(", ")),
+            ));
+        }
+        Ok(Level {
+            level: ClaimLevel {
+                allows: allows.clone(),
+                ..ClaimLevel::new(faults.clone(), *promise)
+            },
+            options: options.iter().map(|(name, value)| (name.clone(), value.to_text())).collect(),
+            workloads: workloads.iter().map(|name| name.get_ref().clone()).collect(),
+        })
+    };
+    let levels: Vec<Level> = file.claims.iter().map(read).collect::<Result<_, _>>()?;
+    match served.iter().find(|name| !levels.iter().any(|level| level.is_about(name.get_ref()))) {
+        Some(name) => {
+            let message = format!("no [[claim]] is about the workload '{}'", name.get_ref());
+            Err(source.error(name.span(), message, "add it to `workloads` of a [[claim]]"))
+        }
+        None => Ok(levels),
+    }
+}
