@@ -14,6 +14,7 @@ use crate::decide::{Decision, Doubt, Ground, Ruling, decide_spaced, decide_with}
 use crate::engine::Aim;
 use crate::interval::{Interval, NEVER, moment};
 use crate::models::cell::Cell;
+use crate::notation::NOT_LINEARIZABLE;
 use crate::online::keys::Keys;
 use crate::start::{Begins, Start};
 use crate::weaker::ladder::{Subject, judge_all_models};
@@ -116,6 +117,10 @@ fn in_parallel(sizes: Vec<usize>, act: &(dyn Fn(usize) + Sync)) {
 impl<N: Notation> Checker for Linearizable<N> {
     fn name(&self) -> &'static str {
         LINEARIZABLE
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        [self.model.classes(), &[NOT_LINEARIZABLE]].concat()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

@@ -59,6 +59,11 @@ pub trait Notation: Model + Clone + 'static {
     ) -> Box<dyn Kind<Self>> {
         Box::new(Plain)
     }
+
+    /// Every [class](Kind::class) that [`Notation::classify`] can give, besides `not linearizable`.
+    fn classes(&self) -> &'static [&'static str] {
+        &[]
+    }
 }
 
 /// Kind of a contradiction, which determines how a finding explains it.
@@ -74,12 +79,15 @@ pub trait Kind<N: Notation> {
     fn argument(&self, speaker: &Speaker<'_, N>) -> Option<Vec<String>>;
 }
 
+/// Class of a contradiction that no other class describes.
+pub(crate) const NOT_LINEARIZABLE: &str = "not linearizable";
+
 /// Kind of a contradiction without a class of its own.
 struct Plain;
 
 impl<N: Notation> Kind<N> for Plain {
     fn class(&self) -> &'static str {
-        "not linearizable"
+        NOT_LINEARIZABLE
     }
 
     fn headline(&self) -> &'static str {

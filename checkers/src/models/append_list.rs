@@ -231,6 +231,10 @@ impl Notation for AppendList {
         }
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["value from nowhere", "duplicate append", "stale read", "lost write", "fork", "reordered"]
+    }
+
     fn classify(
         &self,
         conflict: &[Interval<AppendList>],

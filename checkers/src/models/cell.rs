@@ -359,6 +359,10 @@ impl Notation for Cell {
         Some(Box::new(Blocks::new()))
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["value from nowhere", "lost update", "duplicate append", "lost write", "stale read"]
+    }
+
     fn classify(&self, conflict: &[Interval<Cell>], all: &[Interval<Cell>]) -> Box<dyn Kind<Cell>> {
         Box::new(anomaly::classify(conflict, all))
     }

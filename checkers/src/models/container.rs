@@ -363,6 +363,10 @@ impl<D: Discipline> Notation for Container<D> {
         text::explain::<D>(why, state, operation, values)
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["value from nowhere", "taken twice", "empty while not", "out of order"]
+    }
+
     fn classify(&self, conflict: &[Interval<Self>], all: &[Interval<Self>]) -> Box<dyn Kind<Self>> {
         Box::new(anomaly::classify(conflict, all))
     }

@@ -171,6 +171,10 @@ impl Notation for Counter {
         text::remark(call, operation)
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["count too low", "count too high"]
+    }
+
     fn classify(
         &self,
         conflict: &[Interval<Counter>],

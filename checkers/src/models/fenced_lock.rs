@@ -156,6 +156,17 @@ impl Notation for FencedLock {
         }
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &[
+            "token went back",
+            "token given twice",
+            "refused for nothing",
+            "release without hold",
+            "held too often",
+            "two holders",
+        ]
+    }
+
     fn classify(
         &self,
         conflict: &[Interval<FencedLock>],

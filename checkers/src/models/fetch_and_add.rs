@@ -221,6 +221,10 @@ impl Notation for FetchAndAdd {
         }
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["lost update", "value from nowhere", "stale read"]
+    }
+
     fn classify(
         &self,
         conflict: &[Interval<FetchAndAdd>],

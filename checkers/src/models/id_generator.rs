@@ -158,6 +158,10 @@ impl Notation for IdGenerator<ValueId> {
         format!("{} given", state.len())
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["duplicate id"]
+    }
+
     fn classify(
         &self,
         conflict: &[Interval<Self>],

@@ -289,6 +289,18 @@ impl Notation for Log {
         }
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &[
+            "wrong offsets",
+            "lost update",
+            "two values",
+            "value from nowhere",
+            "stale read",
+            "reordered",
+            "missing offset",
+        ]
+    }
+
     fn classify(&self, conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Box<dyn Kind<Log>> {
         Box::new(text::classify(conflict, all))
     }

@@ -163,6 +163,10 @@ impl Notation for Mutex {
         }
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["refused for nothing", "release without hold", "held too often", "two holders"]
+    }
+
     fn classify(
         &self,
         conflict: &[Interval<Mutex>],

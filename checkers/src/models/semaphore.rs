@@ -203,6 +203,10 @@ impl Notation for Semaphore {
         format!("{state} of {} taken", self.permits)
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["release without hold", "too many permits"]
+    }
+
     fn classify(
         &self,
         conflict: &[Interval<Semaphore>],

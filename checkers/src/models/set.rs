@@ -306,6 +306,10 @@ impl Notation for Set<ValueId> {
         }
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["element from nowhere", "lost element", "removed element"]
+    }
+
     fn classify(&self, conflict: &[Interval<Self>], all: &[Interval<Self>]) -> Box<dyn Kind<Self>> {
         Box::new(kinds::classify(conflict, all))
     }

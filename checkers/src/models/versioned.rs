@@ -306,6 +306,10 @@ impl Notation for Versioned {
         format!("needs {needs}, but the state is {holds}")
     }
 
+    fn classes(&self) -> &'static [&'static str] {
+        &["lost update", "two values", "stale read", "value from nowhere", "missing revision"]
+    }
+
     fn classify(
         &self,
         conflict: &[Interval<Versioned>],

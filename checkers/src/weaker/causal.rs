@@ -19,6 +19,10 @@ use crate::{Budget, Checker};
 /// Number of accesses between two checks of the memory limit.
 const MEMORY_CHECK_INTERVAL: usize = 4_096;
 
+/// Anomalies of the four patterns that violate causal consistency.
+const CAUSAL_ANOMALIES: [&str; 4] =
+    ["causality cycle", "value from nowhere", "write not seen", "overwritten value seen"];
+
 /// Checker for causal consistency: the operations that causally precede a read explain its value.
 ///
 /// *Causal consistency* (CC): causality consists of session order and reads-from. A read returns a
@@ -51,6 +55,11 @@ impl CausalConsistency {
 impl Checker for CausalConsistency {
     fn name(&self) -> &'static str {
         if self.convergent { "causal-convergence" } else { "causal-consistency" }
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        let orders = self.convergent.then_some("writes in two orders");
+        CAUSAL_ANOMALIES.into_iter().chain(orders).collect()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

@@ -6,7 +6,7 @@ use super::blocks::Blocks;
 use super::meter::Meter;
 use super::phrase::{plural, with_thousands};
 use super::read_sources::ReadSources;
-use super::sequential::{Sequential, Stage, sequential};
+use super::sequential::{Sequential, SequentialConsistency, Stage, sequential};
 use super::trace::Trace;
 use super::verdict;
 use crate::checker::plain_finding;
@@ -32,6 +32,10 @@ pub(crate) const BYTES_PER_ACCESS: usize = 96;
 impl Checker for PerKeySequential {
     fn name(&self) -> &'static str {
         "sequential-per-key"
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        SequentialConsistency.anomalies()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

@@ -33,6 +33,10 @@ impl Checker for Pram {
         "pram"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["value from nowhere", "write not seen", "causality cycle", "writes in two orders"]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         self.check_from(record, &Start::NOTHING, budget)
     }
@@ -55,7 +59,8 @@ impl Begins for Pram {
                 let summary = format!(
                     "two ways to judge process {process} disagree; this is a defect of the checker"
                 );
-                plain_finding(self.name(), Verdict::Unknown, summary, meter.cost())
+                let finding = plain_finding(self.name(), Verdict::Unknown, summary, meter.cost());
+                Finding { anomaly: Finding::DEFECT.to_owned(), ..finding }
             }
             Pipelined::Contradiction(relation, contradiction, session) => {
                 let (read_sources, relation) = (&read_sources, &relation);

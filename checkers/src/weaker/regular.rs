@@ -33,6 +33,10 @@ impl Checker for Regular {
         "regular"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["value from nowhere", "stale read"]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         self.check_from(record, &Start::NOTHING, budget)
     }

@@ -4,7 +4,7 @@
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
-use super::causal::{Causal, causal};
+use super::causal::{Causal, CausalConsistency, causal};
 use super::interleave::{Interleaving, interleave, is_legal};
 use super::meter::Meter;
 use super::phrase::{plural, with_thousands};
@@ -38,6 +38,10 @@ const CLAIM: &str = "sequentially consistent";
 impl Checker for SequentialConsistency {
     fn name(&self) -> &'static str {
         "sequential-consistency"
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        [CausalConsistency::convergent().anomalies(), vec!["no common order"]].concat()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

@@ -1,5 +1,7 @@
 //! The checker for the four session guarantees, with a finding for each.
 
+use std::sync::LazyLock;
+
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -36,6 +38,18 @@ pub struct SessionGuarantees;
 impl Checker for SessionGuarantees {
     fn name(&self) -> &'static str {
         "session-guarantees"
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        static NAMES: LazyLock<Vec<String>> = LazyLock::new(|| {
+            let sets = |one: Guarantee| {
+                (1..=ALL_BITS)
+                    .filter(move |set| set & one.bit() != 0)
+                    .map(move |set| anomaly(one, set))
+            };
+            Guarantee::ALL.into_iter().flat_map(sets).collect()
+        });
+        NAMES.iter().map(String::as_str).chain(["value from nowhere"]).collect()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -284,6 +298,16 @@ fn names(set: u8) -> Vec<String> {
     members.map(|one| one.name().to_owned()).collect()
 }
 
+/// Anomaly of a guarantee that belongs to the contradictory `set`.
+fn anomaly(guarantee: Guarantee, set: u8) -> String {
+    let (name, others) = (guarantee.name(), names(set & !guarantee.bit()));
+    match guarantee {
+        _ if !others.is_empty() => format!("{name} or {} violated", others.join(" or ")),
+        Guarantee::ReadYourWrites => "read your own writes violated".to_owned(),
+        _ => format!("{name} violated"),
+    }
+}
+
 fn violated(
     guarantee: Guarantee,
     (set, cycle): (u8, &[Demand]),
@@ -320,11 +344,7 @@ fn violated(
         format!("{name} cannot hold together with {}", listed(&others))
     };
     let mut finding = plain_finding(guarantee.slug(), Verdict::Invalid, summary, meter.cost());
-    finding.anomaly = match guarantee {
-        _ if !alone => format!("{name} or {} violated", others.join(" or ")),
-        Guarantee::ReadYourWrites => "read your own writes violated".to_owned(),
-        _ => format!("{name} violated"),
-    };
+    finding.anomaly = anomaly(guarantee, set);
     finding.subject = read_sources.trace.key_name(read_sources.trace.accesses[last].key);
     finding.at = at;
     finding.witness = Some(witness);

@@ -49,6 +49,17 @@ impl Checker for BoundedStaleness {
         "bounded-staleness"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec![
+            "too stale",
+            "value from nowhere",
+            "value read before it was written",
+            "writes in an impossible order",
+            "lost update",
+            "causality cycle",
+        ]
+    }
+
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         self.check_from(record, &Start::NOTHING, budget)
     }
