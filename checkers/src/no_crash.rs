@@ -10,6 +10,9 @@ const LISTED_MAX: usize = 20;
 /// Maximum length of a log line in a finding, in characters.
 const TEXT_MAX: usize = 120;
 
+const EXIT: &str = "unasked exit";
+const FATAL_LINE: &str = "fatal log line";
+
 /// Checker for unexpected exits of nodes and fatal lines in their logs.
 ///
 /// A node that the nemesis kills is expected to exit. A node that panics, exits or aborts by itself
@@ -22,6 +25,10 @@ impl Checker for NoCrash {
         "no-crash"
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec![EXIT, FATAL_LINE]
+    }
+
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
         let mut first = None;
         let mut lines = Vec::new();
@@ -31,7 +38,7 @@ impl Checker for NoCrash {
             else {
                 continue;
             };
-            first.get_or_insert((*node, Some(*time), "unasked exit"));
+            first.get_or_insert((*node, Some(*time), EXIT));
             let seconds = time.as_millis() / 1_000;
             let millis = time.as_millis() % 1_000;
             let detail = match detail.as_str() {
@@ -41,7 +48,7 @@ impl Checker for NoCrash {
             lines.push(format!("{node} exited at {seconds}.{millis:03} s unexpectedly{detail}"));
         }
         for found in &record.log_matches {
-            first.get_or_insert((found.node, None, "fatal log line"));
+            first.get_or_insert((found.node, None, FATAL_LINE));
             let text = shorten(&found.text);
             lines.push(format!("{} logged in {}:{}: {text}", found.node, found.file, found.line));
         }
