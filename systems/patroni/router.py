@@ -19,6 +19,8 @@ from typing import Any
 INTERVAL = 0.3
 # Seconds until a silent server counts as unreachable.
 TIMEOUT = 2.0
+# Errors of such a server. Before Python 3.11, the timeout of asyncio is no OSError.
+UNREACHABLE = (OSError, asyncio.TimeoutError)
 # First message of a session with PostgreSQL.
 HELLO = b"user\0postgres\0\0"
 
@@ -74,7 +76,7 @@ class Router:
         while not self.primary:
             try:
                 ready = await asyncio.wait_for(is_ready(own), TIMEOUT)
-            except OSError:
+            except UNREACHABLE:
                 ready = False
             if ready:
                 self.role = {"role": "leader" if own == only else "follower", "term": 1}
@@ -87,7 +89,7 @@ class Router:
         while True:
             try:
                 found = await asyncio.wait_for(primary(patroni), TIMEOUT)
-            except (OSError, LookupError, ValueError):
+            except (*UNREACHABLE, LookupError, ValueError):
                 found = None
             if found:
                 leads = found["name"] == self.node

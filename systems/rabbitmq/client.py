@@ -22,7 +22,7 @@ CHANNEL_OPEN, CHANNEL_OPEN_OK, CHANNEL_CLOSE = (20, 10), (20, 11), (20, 40)
 DECLARE, DECLARE_OK = (50, 10), (50, 11)
 PUBLISH, RETURN, GET, GET_OK, GET_EMPTY = (60, 40), (60, 50), (60, 70), (60, 71), (60, 72)
 CONSUME, CONSUME_OK, CANCEL, CANCEL_OK = (60, 20), (60, 21), (60, 30), (60, 31)
-DELIVER, ACK = (60, 60), (60, 80)
+DELIVER, ACK, NACK = (60, 60), (60, 80), (60, 120)
 CONFIRM, CONFIRM_OK = (85, 10), (85, 11)
 
 # Keys that Tribunal uses: at most 32 at a time, and -1 to ask whether a node serves.
@@ -53,6 +53,8 @@ class Connection:
     def __init__(self, endpoint: str, timeout: float) -> None:
         host, port = endpoint.rsplit(":", 1)
         self.deadline = time.monotonic() + timeout
+        # The server numbers the messages of a channel from 1, and confirms them by number.
+        self.published = 0
         self.socket = socket.create_connection((host, int(port)), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.socket.sendall(b"AMQP\0\0\x09\x01")
@@ -122,8 +124,18 @@ class Connection:
         header = struct.pack(">HHQHB", 60, 0, len(body), 0x1000, 2)
         # The last argument demands the message back if there is no such queue.
         self.send(PUBLISH, b"\0\0" + short("") + short(queue) + b"\x01", header, body)
-        method, _ = self.method()
-        if method == RETURN:
+        self.published += 1
+        # A confirmation also follows a returned message, and must not count for the next one.
+        is_returned, confirmed = False, 0
+        while confirmed < self.published:
+            method, arguments = self.method()
+            if method == RETURN:
+                is_returned = True
+            elif method in (ACK, NACK):
+                (confirmed,) = struct.unpack(">Q", arguments[:8])
+            else:
+                raise ServerError(f"unexpected method {method}")
+        if is_returned:
             raise NoQueueError
         if method != ACK:
             raise ServerError("the server did not take the message")
