@@ -3,6 +3,7 @@
 
 mod cluster;
 mod cluster_set_up;
+mod primary;
 mod resp;
 
 use std::net::SocketAddr;
@@ -15,6 +16,7 @@ use tribunal_history::{
 
 use crate::foreign::{Caller, Callers, ClientSetUp};
 pub(crate) use cluster::ClusterCallers;
+use primary::Nodes;
 use resp::{Connection, Reply};
 
 /// First words of errors that the server returns before it executes the command.
@@ -35,7 +37,19 @@ const NO_EFFECT_ERRORS: &[&str] = &[
     "NOPERM",
     "WRONGTYPE",
     "EXECABORT",
-    "ERR",
+];
+
+/// Beginnings of errors with the word `ERR` after which the command has had no effect. Any other
+/// one may be that of a proxy, which has forwarded the command and lost the reply.
+const NO_EFFECT_MESSAGES: &[&str] = &[
+    "ERR unknown command",
+    "ERR wrong number of arguments",
+    "ERR syntax error",
+    "ERR value is not an integer",
+    "ERR increment or decrement would overflow",
+    "ERR max number of clients reached",
+    // Before Redis 7, also for a write on a replica. Our scripts write in their last command.
+    "ERR Error running script",
 ];
 
 /// Compare-and-set. Returns the value that it saw. A missing key counts as `null`.
@@ -47,37 +61,39 @@ const CAS: &str = "local seen = redis.call('GET', KEYS[1]) \
 const DRAIN: &str = "local all = redis.call('LRANGE', KEYS[1], 0, -1) \
                      redis.call('DEL', KEYS[1]) return all";
 
-/// Maximum number of nodes that a client connects to while it searches for the primary.
-const FOLLOWED_MAX: u32 = 3;
-
 /// Makes clients of Redis.
 #[derive(Debug)]
 pub(crate) struct RedisCallers {
     object: Object,
     /// Whether a client of a replica reads there instead of at the primary.
     local_reads: bool,
-    /// Addresses of all nodes. A replica's client connects to the primary only if the primary has
-    /// one of these addresses.
-    nodes: Arc<Mutex<Vec<SocketAddr>>>,
+    nodes: Mutex<Arc<Nodes>>,
 }
 
 impl RedisCallers {
     pub(crate) fn new(object: Object, local_reads: bool) -> RedisCallers {
-        RedisCallers { object, local_reads, nodes: Arc::default() }
+        RedisCallers { object, local_reads, nodes: Mutex::default() }
+    }
+
+    fn nodes(&self) -> Arc<Nodes> {
+        Arc::clone(&self.nodes.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
 impl Callers for RedisCallers {
     fn prepare(&self, set_up: ClientSetUp) -> BoxFuture<'static, Result<(), String>> {
         let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        *nodes = set_up.nodes.into_iter().map(|(_, endpoint)| endpoint).collect();
+        *nodes = Arc::new(Nodes::new(set_up.nodes.into_iter().map(|it| it.1).collect()));
         Box::pin(std::future::ready(Ok(())))
     }
 
     fn caller(&self, _process: ProcessId, _node: NodeId, endpoint: SocketAddr) -> Box<dyn Caller> {
-        let nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let (object, local_reads) = (self.object, self.local_reads);
+        let (object, local_reads, nodes) = (self.object, self.local_reads, self.nodes());
         Box::new(RedisCaller { object, endpoint, local_reads, nodes, connection: None })
+    }
+
+    fn close(&self) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(std::future::ready(self.nodes().errors()))
     }
 }
 
@@ -85,7 +101,7 @@ struct RedisCaller {
     object: Object,
     endpoint: SocketAddr,
     local_reads: bool,
-    nodes: Vec<SocketAddr>,
+    nodes: Arc<Nodes>,
     connection: Option<Connection>,
 }
 
@@ -93,18 +109,10 @@ impl RedisCaller {
     /// Connects to the node. If the node is a replica and clients do not read there, connects to
     /// the primary that the replica names.
     async fn open(&self) -> std::io::Result<Connection> {
-        let mut address = self.endpoint;
-        for _ in 0..FOLLOWED_MAX {
-            let mut connection = Connection::open(address).await?;
-            let role = connection.command(&["ROLE"]).await?;
-            match primary_of(&role) {
-                Some(primary) if !self.local_reads && self.nodes.contains(&primary) => {
-                    address = primary;
-                }
-                _ => return Ok(connection),
-            }
+        match self.local_reads {
+            true => Ok(primary::open(self.endpoint).await?.0),
+            false => self.nodes.open_primary(self.endpoint).await,
         }
-        Err(std::io::Error::other("no node says that it is the primary"))
     }
 }
 
@@ -137,17 +145,6 @@ impl Caller for RedisCaller {
                 Err(_) => Outcome::Info(ErrorClass::ConnectionLost),
             }
         })
-    }
-}
-
-/// Address of the primary in the reply to `ROLE` of a replica.
-fn primary_of(role: &Reply) -> Option<SocketAddr> {
-    let Reply::List(parts) = role else { return None };
-    match &parts[..] {
-        [Reply::Text(role), Reply::Text(host), Reply::Int(port), ..] if role == "slave" => {
-            Some(SocketAddr::new(host.parse().ok()?, u16::try_from(*port).ok()?))
-        }
-        _ => None,
     }
 }
 
@@ -189,7 +186,12 @@ fn command(object: Object, operation: &Operation) -> Option<Vec<String>> {
 fn outcome(object: Object, operation: &Operation, reply: Reply) -> Outcome {
     if let Reply::Error(error) = &reply {
         let word = error.split(' ').next().unwrap_or_default();
-        return match NO_EFFECT_ERRORS.contains(&word) {
+        let is_read =
+            matches!(operation.function, Function::Read | Function::Contains | Function::Peek);
+        let has_no_effect = NO_EFFECT_ERRORS.contains(&word)
+            || NO_EFFECT_MESSAGES.iter().any(|message| error.starts_with(message))
+            || (is_read && word == "ERR");
+        return match has_no_effect {
             true => Outcome::Fail(ErrorClass::Rejected),
             false => Outcome::Info(ErrorClass::Protocol),
         };
@@ -235,16 +237,15 @@ fn value(reply: Reply) -> Option<Value> {
 /// Asks a node for its role. Redis has no terms.
 pub(crate) fn role_source() -> RoleSource {
     async fn ask(endpoint: SocketAddr) -> Option<(Role, u64)> {
-        let reply = Connection::open(endpoint).await.ok()?.command(&["ROLE"]).await.ok()?;
-        let Reply::List(parts) = reply else { return None };
-        let is_primary = parts.first() == Some(&Reply::Text("master".into()));
-        Some((if is_primary { Role::Leader } else { Role::Follower }, 0))
+        let (_, role @ Reply::List(_)) = primary::open(endpoint).await.ok()? else { return None };
+        Some((if primary::is_primary(&role) { Role::Leader } else { Role::Follower }, 0))
     }
     RoleSource(Arc::new(|endpoint| -> BoxFuture<'static, _> { Box::pin(ask(endpoint)) }))
 }
 
 #[cfg(test)]
 mod tests {
+    use super::primary::primary_of;
     use super::*;
 
     #[test]
@@ -278,6 +279,8 @@ mod tests {
         let error = |word: &str| Reply::Error(format!("{word} because"));
         let write = |reply| of(Object::Register, Function::Write, Value::Int(1), reply);
         assert!(matches!(write(error("READONLY")), Outcome::Fail(_)));
+        assert!(matches!(write(error("ERR unknown command")), Outcome::Fail(_)));
+        assert!(matches!(write(error("ERR")), Outcome::Info(_)));
         assert!(matches!(write(error("UNBLOCKED")), Outcome::Info(_)));
     }
 
@@ -285,7 +288,7 @@ mod tests {
     fn a_replica_names_its_primary() {
         let text = |text: &str| Reply::Text(text.into());
         let role = vec![text("slave"), text("127.1.2.129"), Reply::Int(6379), text("connected")];
-        assert_eq!(primary_of(&Reply::List(role)), "127.1.2.129:6379".parse().ok());
+        assert_eq!(primary_of(&Reply::List(role)), Some(("127.1.2.129", 6379)));
         assert_eq!(primary_of(&Reply::List(vec![text("master"), Reply::Int(0)])), None);
     }
 

@@ -1,0 +1,110 @@
+//! Finds the primary for the client of a replica.
+
+use std::collections::BTreeMap;
+use std::io::{Error, Result};
+use std::net::SocketAddr;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use futures_util::future::select_ok;
+use tokio::net::lookup_host;
+
+use super::resp::{Connection, Reply};
+
+/// Maximum number of nodes that a client connects to while it searches for the primary.
+const FOLLOWED_MAX: u32 = 3;
+
+/// Nodes of a run. Clients connect to no other address, whatever a replica names.
+#[derive(Debug, Default)]
+pub(super) struct Nodes {
+    addresses: Vec<SocketAddr>,
+    /// For each node whose clients have searched, the primary outside the run that it names; `None`
+    /// once they have reached a primary.
+    strangers: Mutex<BTreeMap<SocketAddr, Option<String>>>,
+}
+
+impl Nodes {
+    pub(super) fn new(addresses: Vec<SocketAddr>) -> Nodes {
+        Nodes { addresses, strangers: Mutex::default() }
+    }
+
+    fn strangers(&self) -> MutexGuard<'_, BTreeMap<SocketAddr, Option<String>>> {
+        self.strangers.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Connects to the node at `endpoint` or, if it is a replica, to its primary. Never stays on a
+    /// replica, whose reads may be stale.
+    pub(super) async fn open_primary(&self, endpoint: SocketAddr) -> Result<Connection> {
+        let mut address = endpoint;
+        for _ in 0..FOLLOWED_MAX {
+            let (connection, role) = open(address).await?;
+            let Some((host, port)) = primary_of(&role) else {
+                self.strangers().insert(endpoint, None);
+                return Ok(connection);
+            };
+            // The replica repeats its configuration, which may have a host name, or an address of
+            // another network than that of the clients.
+            let mut named = lookup_host((host, port)).await.into_iter().flatten();
+            address = match named.find(|it| self.addresses.contains(it)) {
+                Some(listed) => listed,
+                None => self.any_primary().await.inspect_err(|_| {
+                    self.strangers().entry(endpoint).or_insert(Some(format!("{host}:{port}")));
+                })?,
+            };
+        }
+        Err(no_primary())
+    }
+
+    /// The first node that says that it is a primary.
+    async fn any_primary(&self) -> Result<SocketAddr> {
+        if self.addresses.is_empty() {
+            return Err(no_primary());
+        }
+        let ask = |address: SocketAddr| {
+            Box::pin(async move {
+                let (_, role) = open(address).await?;
+                if is_primary(&role) { Ok(address) } else { Err(no_primary()) }
+            })
+        };
+        Ok(select_ok(self.addresses.iter().copied().map(ask)).await?.0)
+    }
+
+    /// Errors for replicas whose clients never reached a primary, because it is outside the run.
+    pub(super) fn errors(&self) -> Vec<String> {
+        let error = |(replica, primary): (&SocketAddr, &Option<String>)| {
+            Some(format!(
+                "the replica at {replica} follows {}, and no node of this run is a primary; name \
+                 the primary in a [[node]]",
+                primary.as_ref()?
+            ))
+        };
+        self.strangers().iter().filter_map(error).collect()
+    }
+}
+
+/// Connects to a node and asks for its role. The answer also shows that the node runs, because a
+/// proxy accepts connections for a dead one.
+pub(super) async fn open(address: SocketAddr) -> Result<(Connection, Reply)> {
+    let mut connection = Connection::open(address).await?;
+    let role = connection.command(&["ROLE"]).await?;
+    Ok((connection, role))
+}
+
+/// Whether this reply to `ROLE` is that of a primary.
+pub(super) fn is_primary(role: &Reply) -> bool {
+    matches!(role, Reply::List(parts) if parts.first() == Some(&Reply::Text("master".into())))
+}
+
+/// Host and port of the primary in the reply to `ROLE` of a replica.
+pub(super) fn primary_of(role: &Reply) -> Option<(&str, u16)> {
+    let Reply::List(parts) = role else { return None };
+    match &parts[..] {
+        [Reply::Text(role), Reply::Text(host), Reply::Int(port), ..] if role == "slave" => {
+            Some((host, u16::try_from(*port).unwrap_or(0)))
+        }
+        _ => None,
+    }
+}
+
+fn no_primary() -> Error {
+    Error::other("no node says that it is the primary")
+}
