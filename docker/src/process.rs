@@ -202,6 +202,10 @@ impl Launcher for ContainerLauncher {
             Ok(Box::new(process) as Box<dyn NodeProcess>)
         })
     }
+
+    fn logs(&self) -> Option<&Logs> {
+        Some(&self.logs)
+    }
 }
 
 /// Process of a node in its container.

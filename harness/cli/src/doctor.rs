@@ -39,6 +39,7 @@ pub(crate) fn command(cli: &Cli) -> Result<Exit, Failure> {
     let mut findings = vec![
         loopback(),
         proc_file_system(),
+        other_users(),
         open_files(&cli.store)?,
         threads(),
         processors(),
@@ -116,6 +117,25 @@ fn proc_file_system() -> Finding {
         found: if ok { format!("Linux {}", kernel.trim()) } else { "not mounted".into() },
         cost: "`tribunal clean` could not identify the nodes of a killed run",
         remedy: "mount it: mount -t proc proc /proc",
+    }
+}
+
+/// Checks that root can see the sockets of other users. The proxies find the sender of a connection
+/// by them, and only the servers that root starts can change their user.
+fn other_users() -> Finding {
+    const CAP_SYS_PTRACE: u32 = 19;
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let capabilities = status.lines().find_map(|line| line.strip_prefix("CapEff:"));
+    let capabilities = capabilities.and_then(|it| u64::from_str_radix(it.trim(), 16).ok());
+    let is_root = nix::unistd::geteuid().is_root();
+    let ok = !is_root || capabilities.is_none_or(|all| all & (1 << CAP_SYS_PTRACE) != 0);
+    Finding {
+        name: "sockets of servers",
+        ok,
+        required: false,
+        found: if ok { "visible" } else { "not those of other users: no CAP_SYS_PTRACE" }.into(),
+        cost: "no faults of links for servers that change their user, such as PostgreSQL",
+        remedy: "docker run --cap-add SYS_PTRACE, or run tribunal as the user of the servers",
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::pin::Pin;
 
 use tokio::sync::mpsc;
-use tribunal_history::{Fault, Nanos, NodeId};
+use tribunal_history::{Check, Fault, Nanos, NodeId};
 
 use crate::{ClusterError, Command, DriverEvent, NodeContext, NodeSpec};
 
@@ -37,6 +37,12 @@ pub enum HostState {
 ///
 /// The cluster owns the nodes, the links and the admin connections; the driver owns the clients.
 pub trait Cluster: Send {
+    /// Makes the logs of the nodes keep the lines with one of these texts, however long they grow.
+    /// Call it before [`Cluster::set_up`].
+    fn keep_log_lines_with(&mut self, texts: Vec<String>) {
+        let _ = texts;
+    }
+
     /// Creates everything except the nodes' processes, which [`Command::StartNode`] starts.
     fn set_up<'a>(
         &'a mut self,
@@ -46,7 +52,7 @@ pub trait Cluster: Send {
     ) -> BoxFuture<'a, Result<(), ClusterError>>;
 
     /// Checks whether this cluster can install `fault`. The answer depends on the fault's
-    /// parameters, not only on its kind.
+    /// parameters and targets, not only on its kind.
     ///
     /// # Errors
     /// Returns the reason if the cluster cannot install the fault.
@@ -67,6 +73,12 @@ pub trait Cluster: Send {
 
     /// Facts about the host for reports, as pairs of name and value.
     fn facts(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// Failed checks for traffic of the nodes that this cluster lost although no fault asked for
+    /// it. A longer run would not help. Call it while the nodes run.
+    fn obstacles(&self) -> Vec<Check> {
         Vec::new()
     }
 

@@ -41,9 +41,11 @@ pub use interpreter::Interpreter;
 pub use ledger::{LEDGER_FILE, Ledger, LedgerContent, LedgerEntry};
 pub use live::{
     DISK_IS_FULL, End, Host, HostSetup, Launcher, Links, LiveCluster, LiveOptions, LogCapture,
-    Logs, NodePlacement, NodeProcess, named_links, quantity, room,
+    Logs, NodePlacement, NodeProcess, Secrets, named_links, quantity, room,
 };
-pub use message_network::{Body, MESSAGE_FILE, MessageNetwork, MessageService, PROTOCOL_ERROR};
+pub use message_network::{
+    Body, MESSAGE_FILE, MessageNetwork, MessageService, PROTOCOL_ERROR, json_text, parse_json,
+};
 pub use node_spec::{
     Addresses, ClockOffset, Companion, Connection, Control, Handshake, HandshakeFn, NamedPort,
     NodeContext, NodeSpec, PortAddress, Probe, ReadyQuestion, RoleFn, RoleSource, SystemImage,

@@ -62,9 +62,8 @@ impl ExistingHost {
         let folder = self.folder.join("nodes").join(node.to_string());
         let data = folder.join("data");
         std::fs::create_dir_all(&data).map_err(file_error("create", &data))?;
-        // Create empty log files, because the logs of every node are copied after the run.
-        Logs::create(&folder)?;
-        let log = folder.join("stderr.log");
+        let (logs, commands) = (Logs::create(&folder)?, commands.clone());
+        let launcher = ExistingLauncher { address, commands, folder, logs, output: None };
         let nowhere = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         Ok(NodePlacement {
             data,
@@ -78,7 +77,7 @@ impl ExistingHost {
             admin: nowhere,
             endpoint: address,
             parent: None,
-            launcher: Box::new(ExistingLauncher { address, commands: commands.clone(), log }),
+            launcher: Box::new(launcher),
         })
     }
 }

@@ -3,13 +3,15 @@
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep};
 
-use super::commands::{NodeCommands, perform};
-use crate::live::{End, Launcher, NodeProcess};
+use super::commands::{CommandOutput, NodeCommands, perform};
+use crate::ledger::file_error;
+use crate::live::{End, Launcher, Logs, NodeProcess};
 use crate::{BoxFuture, ClusterError, NodeContext, NodeSpec};
 
 /// Time limit for the commands `start` and `kill`.
@@ -23,31 +25,50 @@ const PROBE_INTERVAL: Duration = Duration::from_millis(50);
 pub(super) struct ExistingLauncher {
     pub(super) address: SocketAddr,
     pub(super) commands: NodeCommands,
-    /// File for the output of the commands.
-    pub(super) log: PathBuf,
+    /// Folder of the node's logs.
+    pub(super) folder: PathBuf,
+    pub(super) logs: Logs,
+    /// `None` before the first start, which names the secrets.
+    pub(super) output: Option<Arc<CommandOutput>>,
+}
+
+impl ExistingLauncher {
+    fn output(&mut self, spec: &NodeSpec) -> io::Result<Arc<CommandOutput>> {
+        if let Some(output) = &self.output {
+            return Ok(Arc::clone(output));
+        }
+        let log = self.logs.stderr().without_secrets(&spec.secrets);
+        let output = Arc::new(CommandOutput::create(&self.folder, log)?);
+        Ok(Arc::clone(self.output.insert(output)))
+    }
 }
 
 impl Launcher for ExistingLauncher {
     fn launch<'a>(
         &'a mut self,
-        _spec: &'a NodeSpec,
+        spec: &'a NodeSpec,
         context: &'a NodeContext,
     ) -> BoxFuture<'a, Result<Box<dyn NodeProcess>, ClusterError>> {
         Box::pin(async move {
+            let output = self.output(spec).map_err(file_error("write to", &self.folder))?;
             if context.incarnation > 0
                 && let Some(start) = &self.commands.start
             {
                 let by = Instant::now() + COMMAND_TIMEOUT;
                 let failed = |reason| ClusterError::Start { node: context.node, reason };
-                perform(start, &self.log, by).await.map_err(failed)?;
+                perform(start, &output, by).await.map_err(failed)?;
             }
             Ok(Box::new(ExistingNode {
                 address: self.address,
                 commands: self.commands.clone(),
-                log: self.log.clone(),
+                output,
                 is_killed: false,
             }) as Box<dyn NodeProcess>)
         })
+    }
+
+    fn logs(&self) -> Option<&Logs> {
+        Some(&self.logs)
     }
 
     fn node_stays(&self) -> bool {
@@ -58,7 +79,7 @@ impl Launcher for ExistingLauncher {
 struct ExistingNode {
     address: SocketAddr,
     commands: NodeCommands,
-    log: PathBuf,
+    output: Arc<CommandOutput>,
     is_killed: bool,
 }
 
@@ -101,7 +122,7 @@ impl NodeProcess for ExistingNode {
                 return Err(io::Error::other("there is no command `kill`"));
             };
             let by = Instant::now() + COMMAND_TIMEOUT;
-            let evidence = perform(kill, &self.log, by).await.map_err(io::Error::other)?;
+            let evidence = perform(kill, &self.output, by).await.map_err(io::Error::other)?;
             self.is_killed = true;
             Ok(evidence)
         })
@@ -116,7 +137,7 @@ impl NodeProcess for ExistingNode {
             let command =
                 if stopped { &self.commands.pause } else { &self.commands.resume }.as_ref();
             let command = command.ok_or_else(|| io::Error::other("there is no command for it"))?;
-            perform(command, &self.log, by).await.map(Some).map_err(io::Error::other)
+            perform(command, &self.output, by).await.map(Some).map_err(io::Error::other)
         })
     }
 

@@ -6,8 +6,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use tokio::time::Instant;
-use tribunal_history::{Fault, Link, Nanos, NodeId};
+use tribunal_history::{Check, Fault, Link, Nanos, NodeId};
 
+use super::logs::Logs;
 use crate::{Addresses, BoxFuture, ClusterError, LinkState, NodeContext, NodeSpec, Unsupported};
 
 /// A place where nodes run: processes on this machine, or containers.
@@ -30,6 +31,11 @@ pub trait Host: Send + Sync {
 
     /// Facts about the host for reports, such as `docker engine` and `20.10.24`.
     fn facts(&self) -> Vec<(String, String)> {
+        Vec::new()
+    }
+
+    /// See [`crate::Cluster::obstacles`].
+    fn obstacles(&self) -> Vec<Check> {
         Vec::new()
     }
 
@@ -71,6 +77,11 @@ pub trait Launcher: Send {
         spec: &'a NodeSpec,
         context: &'a NodeContext,
     ) -> BoxFuture<'a, Result<Box<dyn NodeProcess>, ClusterError>>;
+
+    /// Logs that store the output of the node's processes.
+    fn logs(&self) -> Option<&Logs> {
+        None
+    }
 
     /// Whether the node ran before the test. Such a node must still run after the test.
     fn node_stays(&self) -> bool {

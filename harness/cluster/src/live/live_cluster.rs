@@ -11,10 +11,11 @@ use tokio::join;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
-use tribunal_history::{Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
+use tribunal_history::{Check, Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
 
 use super::host::{Host, NodePlacement};
 use super::link_supervisor::LinkSupervisor;
+use super::logs::Logs;
 use super::node_request::{NodeOutcome, RequestKind, merge};
 use super::node_supervisor::{NodeStatus, NodeSupervisor, NodeSupervisorOptions};
 use super::running::{Pending, Running, SupervisorHandle, collect, forget};
@@ -63,13 +64,23 @@ pub struct LiveCluster<H> {
     options: LiveOptions,
     active_faults: Arc<Mutex<ActiveFaults>>,
     running: Option<Running>,
+    /// Texts whose lines stay in a log that is cut.
+    kept_texts: Vec<String>,
+    logs: Vec<(NodeId, Logs)>,
 }
 
 impl<H: Host> LiveCluster<H> {
     /// Creates a cluster that is not set up yet.
     pub fn on(host: H, options: LiveOptions) -> LiveCluster<H> {
         let active_faults = Arc::new(Mutex::new(ActiveFaults::new()));
-        LiveCluster { host, options, active_faults, running: None }
+        LiveCluster {
+            host,
+            options,
+            active_faults,
+            running: None,
+            kept_texts: Vec::new(),
+            logs: Vec::new(),
+        }
     }
 
     /// Host of the nodes.
@@ -95,6 +106,11 @@ impl<H: Host> LiveCluster<H> {
         driver_events: DriverEvents,
     ) -> Result<Running, ClusterError> {
         let setup = self.host.open(nodes).await?;
+        for (node, place) in &setup.places {
+            let Some(logs) = place.launcher.logs() else { continue };
+            logs.keep_lines_with(&self.kept_texts);
+            self.logs.push((*node, logs.clone()));
+        }
         let endpoints = setup.places.iter().map(|(node, place)| (*node, place.endpoint)).collect();
         let links = LinkSupervisor::new(setup.links);
         let ending = watch::Sender::new(false);
@@ -328,6 +344,10 @@ async fn end_supervisors(supervisors: BTreeMap<NodeId, SupervisorHandle>, by: In
 }
 
 impl<H: Host> Cluster for LiveCluster<H> {
+    fn keep_log_lines_with(&mut self, texts: Vec<String>) {
+        self.kept_texts = texts;
+    }
+
     fn set_up<'a>(
         &'a mut self,
         nodes: u16,
@@ -376,7 +396,18 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn facts(&self) -> Vec<(String, String)> {
-        self.host.facts()
+        let mut facts = self.host.facts();
+        for (node, logs) in &self.logs {
+            facts.extend(logs.cuts().map(|(file, bytes)| {
+                let cut = format!("cut: {} MiB of its middle are left out", bytes >> 20);
+                (format!("nodes/{node}/{file}"), cut)
+            }));
+        }
+        facts
+    }
+
+    fn obstacles(&self) -> Vec<Check> {
+        self.host.obstacles()
     }
 
     fn timings(&self) -> Vec<(String, Nanos)> {

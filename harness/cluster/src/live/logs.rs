@@ -1,93 +1,27 @@
-//! Stores the output of a node up to a limit.
+//! Stores the output of a node up to a limit, without secrets.
 
 use std::collections::VecDeque;
-use std::fs::{File, OpenOptions};
-use std::io::Write;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::secrets::SecretFilter;
+use super::bounded_log::BoundedLog;
+use super::secrets::{SecretFilter, Secrets};
 use crate::ClusterError;
-use crate::ledger::file_error;
 
 /// Maximum number of bytes stored for one output stream of a node, over all its starts.
-const LOG_BYTES_MAX: u64 = 16 * 1024 * 1024;
+const LOG_BYTES_MAX: usize = 16 * 1024 * 1024;
 
-/// Shortest time between two lines of [`ArrivalTimes`].
-const TIMES_INTERVAL: Duration = Duration::from_millis(1);
-/// Maximum number of lines of [`ArrivalTimes`]. A full log with lines of 32 bytes has as many.
-const TIMES_MAX: u32 = 1 << 19;
-
-const CUT_NOTICE: &[u8] = b"\n[tribunal: output is cut here, because the log is full]\n";
+/// Maximum number of bytes of a line that wait for its end.
+const UNFINISHED_BYTES_MAX: usize = 64 * 1024;
 
 /// Number of last lines that are kept for messages.
 const TAIL_LINES_MAX: usize = 10;
 /// Maximum length of a line that is kept for messages, in characters. The rest of the line is
 /// dropped.
 const LINE_CHARS_MAX: usize = 500;
-
-/// A log file with a maximum size. A notice marks the place where it was cut.
-struct BoundedLog {
-    file: File,
-    /// Number of bytes that the file can still store.
-    left: u64,
-    /// Number of bytes that the file has.
-    written: u64,
-    times: Option<ArrivalTimes>,
-}
-
-/// File that says when the parts of a log arrived. Each line has a position in the log, in bytes,
-/// and the nanoseconds since the run began. Nodes write no times that the run could rely on.
-struct ArrivalTimes {
-    file: File,
-    origin: Instant,
-    last: Option<Duration>,
-    /// Number of lines that the file can still store.
-    left: u32,
-}
-
-impl ArrivalTimes {
-    fn add(&mut self, position: u64) {
-        let now = self.origin.elapsed();
-        if self.left > 0 && self.last.is_none_or(|last| now >= last + TIMES_INTERVAL) {
-            (self.last, self.left) = (Some(now), self.left - 1);
-            let _ = self.file.write_all(format!("{position} {}\n", now.as_nanos()).as_bytes());
-        }
-    }
-}
-
-impl BoundedLog {
-    /// Creates the file, or truncates an existing one.
-    fn create(path: &Path, bytes_max: u64) -> Result<BoundedLog, ClusterError> {
-        let file = OpenOptions::new().create(true).write(true).truncate(true).open(path);
-        let file = file.map_err(file_error("create", path))?;
-        Ok(BoundedLog { file, left: bytes_max, written: 0, times: None })
-    }
-
-    /// Appends `bytes`. Ignores errors, because a full disk then loses only log lines.
-    fn append(&mut self, bytes: &[u8]) {
-        if self.left == 0 {
-            return;
-        }
-        let kept = usize::try_from(self.left).unwrap_or(usize::MAX).min(bytes.len());
-        if let Some(times) = self.times.as_mut().filter(|_| kept > 0) {
-            times.add(self.written);
-        }
-        self.left -= kept as u64;
-        self.written += kept as u64;
-        let _ = self.file.write_all(&bytes[..kept]);
-        if kept < bytes.len() {
-            self.left = 0;
-        }
-        if self.left == 0 {
-            let _ = self.file.write_all(CUT_NOTICE);
-        }
-    }
-}
 
 /// Last lines of a stream, and whether a line began with the awaited text.
 struct LastLines {
@@ -139,59 +73,91 @@ impl LastLines {
     }
 }
 
-/// Stores one output stream of one incarnation of a node: in a log file, and as its last lines.
-#[derive(Clone)]
-pub struct LogCapture {
-    /// `None` if only the last lines are kept.
-    log: Option<Arc<Mutex<BoundedLog>>>,
-    lines: Arc<Mutex<LastLines>>,
-    /// Replaces secrets; `None` if the node has no secrets.
-    filter: Option<Arc<Mutex<SecretFilter>>>,
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// One output stream of a process.
+struct Stream {
+    filter: SecretFilter,
+    lines: LastLines,
+    /// `None` if only the last lines are kept.
+    log: Option<Arc<Mutex<BoundedLog>>>,
+    /// Beginning of a line that is not in the log yet. The processes of a node share its log, and
+    /// the output of another one must not split a fatal line.
+    unfinished: Vec<u8>,
+}
+
+impl Stream {
+    fn store(&mut self, bytes: &[u8], has_ended: bool) {
+        self.lines.take_in(bytes);
+        let Some(log) = &self.log else { return };
+        self.unfinished.extend_from_slice(bytes);
+        let rest = match bytes.iter().rev().position(|byte| *byte == b'\n') {
+            _ if has_ended => 0,
+            Some(rest) => rest,
+            None if self.unfinished.len() > UNFINISHED_BYTES_MAX => 0,
+            None => return,
+        };
+        let whole = self.unfinished.len() - rest;
+        lock(log).append(self.unfinished.drain(..whole).as_slice());
+    }
+
+    fn finish(&mut self) {
+        let rest = self.filter.finish();
+        self.store(&rest, true);
+    }
+}
+
+impl Drop for Stream {
+    fn drop(&mut self) {
+        // Not `finish`: a stream that is no longer read may stop in the middle of a secret.
+        self.store(&[], true);
+    }
+}
+
+/// Stores one output stream of one incarnation of a node: in a log file, and as its last lines.
+#[derive(Clone)]
+pub struct LogCapture(Arc<Mutex<Stream>>);
+
 impl LogCapture {
+    fn new(log: Option<Arc<Mutex<BoundedLog>>>, awaited: Option<String>) -> LogCapture {
+        let (filter, lines) = (SecretFilter::default(), LastLines::new(awaited));
+        LogCapture(Arc::new(Mutex::new(Stream { filter, lines, log, unfinished: Vec::new() })))
+    }
+
     /// Creates a capture that stores only the last lines, in memory.
     pub fn without_file() -> LogCapture {
-        LogCapture { log: None, lines: Arc::new(Mutex::new(LastLines::new(None))), filter: None }
+        LogCapture::new(None, None)
     }
 
     /// Replaces these secrets in everything that is stored from now on.
     #[must_use]
     pub fn without_secrets(self, secrets: &[String]) -> LogCapture {
-        if secrets.is_empty() {
-            return self;
+        {
+            let mut stream = lock(&self.0);
+            let kept = stream.log.iter().flat_map(|log| lock(log).kept_texts.clone());
+            let searched: Vec<String> = kept.chain(stream.lines.awaited.clone()).collect();
+            stream.filter = SecretFilter::new(Secrets::new(secrets).except(searched.iter()));
         }
-        LogCapture { filter: Some(Arc::new(Mutex::new(SecretFilter::new(secrets)))), ..self }
+        self
     }
 
     /// Stores `bytes` that the node printed.
     pub fn take_in(&self, bytes: &[u8]) {
-        match &self.filter {
-            Some(filter) => {
-                let mut filter = filter.lock().unwrap_or_else(PoisonError::into_inner);
-                self.store(&filter.take_in(bytes));
-            }
-            None => self.store(bytes),
-        }
+        let mut stream = lock(&self.0);
+        let masked = stream.filter.take_in(bytes);
+        stream.store(&masked, false);
     }
 
     /// Stores the rest of a stream that has ended.
     pub fn finish(&self) {
-        if let Some(filter) = &self.filter {
-            self.store(&filter.lock().unwrap_or_else(PoisonError::into_inner).finish());
-        }
-    }
-
-    fn store(&self, bytes: &[u8]) {
-        if let Some(log) = &self.log {
-            log.lock().unwrap_or_else(PoisonError::into_inner).append(bytes);
-        }
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner).take_in(bytes);
+        lock(&self.0).finish();
     }
 
     /// Completes when the awaited line has arrived. It may never complete.
     pub fn awaited(&self) -> impl Future<Output = ()> + Send + use<> {
-        let mut seen = self.lines.lock().unwrap_or_else(PoisonError::into_inner).seen();
+        let mut seen = lock(&self.0).lines.seen();
         async move {
             if seen.wait_for(|seen| *seen).await.is_err() {
                 // The stream is no longer read, so the line cannot arrive.
@@ -202,7 +168,7 @@ impl LogCapture {
 
     /// Last lines, including an unfinished one.
     pub fn tail(&self) -> String {
-        self.lines.lock().unwrap_or_else(PoisonError::into_inner).tail()
+        lock(&self.0).lines.tail()
     }
 }
 
@@ -215,7 +181,7 @@ pub struct Logs {
 
 impl Logs {
     /// Creates `stdout.log` and `stderr.log` in a node's folder, which must exist. Each file stores
-    /// at most 16 MiB of output, and a notice marks the place where it was cut.
+    /// at most 16 MiB: a longer log loses its middle, and a notice marks the place.
     ///
     /// # Errors
     /// If the files cannot be created.
@@ -233,26 +199,38 @@ impl Logs {
     /// If the files cannot be created.
     pub fn with_times(folder: &Path, origin: Instant) -> Result<Logs, ClusterError> {
         let logs = Logs::create(folder)?;
-        for (log, name) in [(&logs.stdout, "stdout.times"), (&logs.stderr, "stderr.times")] {
-            let path = folder.join(name);
-            let file = File::create(&path).map_err(file_error("create", &path))?;
-            let times = ArrivalTimes { file, origin, last: None, left: TIMES_MAX };
-            log.lock().unwrap_or_else(PoisonError::into_inner).times = Some(times);
+        for (name, log) in logs.both() {
+            lock(log).record_times(folder.join(name).with_extension("times"), origin)?;
         }
         Ok(logs)
+    }
+
+    fn both(&self) -> [(&'static str, &Mutex<BoundedLog>); 2] {
+        [("stdout.log", &self.stdout), ("stderr.log", &self.stderr)]
+    }
+
+    /// Keeps the lines with one of these texts when a log is cut.
+    pub(super) fn keep_lines_with(&self, texts: &[String]) {
+        for (_, log) in self.both() {
+            lock(log).kept_texts = texts.to_vec();
+        }
+    }
+
+    /// Names of the files that were cut, each with the number of removed bytes.
+    pub(super) fn cuts(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        let removed = self.both().map(|(name, log)| (name, lock(log).removed_bytes()));
+        removed.into_iter().filter(|(_, bytes)| *bytes > 0)
     }
 
     /// Capture for the standard output of one incarnation. It waits for a line that begins with
     /// `awaited`.
     pub fn stdout(&self, awaited: Option<String>) -> LogCapture {
-        let lines = Arc::new(Mutex::new(LastLines::new(awaited)));
-        LogCapture { log: Some(Arc::clone(&self.stdout)), lines, filter: None }
+        LogCapture::new(Some(Arc::clone(&self.stdout)), awaited)
     }
 
     /// Capture for the standard error of one incarnation.
     pub fn stderr(&self) -> LogCapture {
-        let lines = Arc::new(Mutex::new(LastLines::new(None)));
-        LogCapture { log: Some(Arc::clone(&self.stderr)), lines, filter: None }
+        LogCapture::new(Some(Arc::clone(&self.stderr)), None)
     }
 }
 
@@ -261,15 +239,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_full_log_ends_with_one_notice() {
+    fn processes_that_share_a_log_do_not_split_their_lines() {
         let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("log");
-        let mut log = BoundedLog::create(&path, 10).unwrap();
-        for _ in 0..5 {
-            log.append(b"1234");
-        }
-        let text = std::fs::read_to_string(&path).unwrap();
-        assert_eq!(text, format!("1234123412{}", String::from_utf8_lossy(CUT_NOTICE)));
+        let logs = Logs::create(folder.path()).unwrap();
+        let (server, companion) = (logs.stderr(), logs.stderr());
+        server.take_in(b"up\nPAN");
+        companion.take_in(b"other\n");
+        server.take_in(b"IC\nlast words");
+        drop(server);
+        let text = std::fs::read_to_string(folder.path().join("stderr.log")).unwrap();
+        assert_eq!(text, "up\nother\nPANIC\nlast words");
     }
 
     #[test]

@@ -6,6 +6,7 @@
 //! nodes.
 
 mod admin;
+mod bounded_log;
 mod clocks;
 mod full_disk;
 mod host;
@@ -25,6 +26,7 @@ pub use full_disk::{DISK_IS_FULL, room};
 pub use host::{End, Host, HostSetup, Launcher, Links, NodePlacement, NodeProcess};
 pub use live_cluster::{LiveCluster, LiveOptions};
 pub use logs::{LogCapture, Logs};
+pub use secrets::Secrets;
 pub use text::{named_links, quantity};
 
 #[cfg(test)]

@@ -290,9 +290,10 @@ impl NodeSupervisor {
             Err(error) => (true, format!("its end cannot be read: {error}")),
         };
         let mut detail = format!("{name} ended with {how}");
+        // Also after a kill: the log is complete only when the remaining output has been read.
+        let last_lines = current.process.last_lines().await;
         if !is_end_requested {
             let when = if current.is_ready() { "" } else { " before it was ready" };
-            let last_lines = current.process.last_lines().await;
             let is_full = full_disk::is_full(&self.options.folder, &last_lines);
             blames_host |= is_full;
             let why = if is_full { format!(", and {DISK_IS_FULL}") } else { String::new() };

@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::Body;
+use super::{Body, json_text, parse_json};
 
 /// Maximum length of a message's description in diagrams, in characters.
 const LABEL_CHARS_MAX: usize = 60;
@@ -25,7 +25,7 @@ impl Envelope {
     /// # Errors
     /// Returns the reason, with the beginning of the line.
     pub(super) fn parse(line: &[u8]) -> Result<Envelope, String> {
-        serde_json::from_slice(line).map_err(|error| {
+        parse_json(line).map_err(|error| {
             let text = String::from_utf8_lossy(line);
             let mut shown: String = text.trim().chars().take(SHOWN_CHARS_MAX).collect();
             if text.trim().chars().count() > SHOWN_CHARS_MAX {
@@ -43,7 +43,7 @@ impl Envelope {
     /// Message as a line of JSON, including the line break.
     pub(super) fn line(src: &str, dest: &str, body: &Body) -> Vec<u8> {
         let message = serde_json::json!({ "src": src, "dest": dest, "body": body });
-        let mut line = message.to_string().into_bytes();
+        let mut line = json_text(&message).into_bytes();
         line.push(b'\n');
         line
     }
@@ -67,7 +67,7 @@ impl Envelope {
             if label.len() > LABEL_CHARS_MAX {
                 break;
             }
-            label.push_str(&format!(" {name}={value}"));
+            label.push_str(&format!(" {name}={}", json_text(value)));
         }
         if label.chars().count() > LABEL_CHARS_MAX {
             label = label.chars().take(LABEL_CHARS_MAX - 1).chain(['…']).collect();

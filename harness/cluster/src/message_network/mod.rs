@@ -6,6 +6,7 @@
 
 mod client_port;
 mod envelope;
+mod exact_json;
 mod line_splitter;
 mod link;
 mod links;
@@ -19,13 +20,14 @@ use serde_json::{Map, Value};
 use tribunal_history::{NodeId, Seed};
 
 pub(crate) use client_port::ClientPort;
+pub use exact_json::{json_text, parse_json};
 pub(crate) use links::RoutedLinks;
 pub use message_log::MESSAGE_FILE;
 pub(crate) use node_pipes::NodePipes;
 pub use node_pipes::PROTOCOL_ERROR;
 pub(crate) use router::Router;
 
-/// Body of a message.
+/// Body of a message. [`parse_json`] and [`json_text`] keep its long numbers exact.
 pub type Body = Map<String, Value>;
 
 /// Names and services of a message network, which the system defines.

@@ -140,6 +140,10 @@ impl Launcher for ProcessLauncher {
             Ok(Box::new(NodeProcesses { node: context.node, started, trees }))
         })
     }
+
+    fn logs(&self) -> Option<&Logs> {
+        Some(&self.logs)
+    }
 }
 
 /// Specification of one process of a node.

@@ -23,6 +23,7 @@ mod spawner;
 #[cfg(test)]
 mod tests;
 mod trees;
+mod udp;
 
 pub use process_host::{ProcessCluster, ProcessHost, ProcessOptions};
 pub use proxied_links::ProxiedLinks;

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use tribunal_history::{Fault, FaultKind, LinkEnd, LinkFault, NodeId, Seed};
+use tribunal_history::{Check, Fault, FaultKind, LinkEnd, LinkFault, NodeId, Seed};
 
 use super::addresses::Block;
 use super::launch::ProcessLauncher;
@@ -16,8 +16,9 @@ use super::network::Network;
 use super::proxied_links::ProxiedLinks;
 use super::spawner::Spawner;
 use super::trees::ProcessTrees;
+use super::udp::UdpWatch;
 use crate::ledger::file_error;
-use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, Logs, NodePlacement};
+use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, Logs, NodePlacement, quantity};
 use crate::message_network::{ClientPort, OpenNetwork, RoutedLinks, Router};
 use crate::{
     Addresses, BoxFuture, ClusterError, Ledger, MessageNetwork, NamedPort, PortAddress,
@@ -82,6 +83,7 @@ impl ProcessCluster {
             proxied,
             network: None,
             trees: None,
+            udp: None,
         };
         LiveCluster::on(host, LiveOptions { folder, run_id, token, lossy, all_notes, origin })
     }
@@ -99,6 +101,8 @@ pub struct ProcessHost {
     network: Option<Arc<Network>>,
     /// Processes of the nodes; `None` before set-up.
     trees: Option<Arc<ProcessTrees>>,
+    /// `None` unless named ports are behind proxies.
+    udp: Option<UdpWatch>,
 }
 
 impl ProcessHost {
@@ -141,6 +145,7 @@ impl ProcessHost {
                     all.for_each(|port| port.address = port.listen);
                     Network::direct(open, self.seed)
                 } else {
+                    self.udp = Some(UdpWatch::new(named.clone()));
                     Network::open_named(open, nodes, self.seed, &trees)?
                 };
                 (network, None, named_addresses(&named, &ports.client, nodes))
@@ -150,6 +155,26 @@ impl ProcessHost {
         self.network = Some(Arc::clone(&network));
         let places = self.places(addresses, &trees, None)?;
         Ok(HostSetup { places, links: Box::new(ProxyLinks::new(network, block)) })
+    }
+
+    /// Number of connections that the proxies refused, because they found no sender.
+    fn refused(&self) -> u64 {
+        self.network.as_ref().map_or(0, |network| network.refused())
+    }
+
+    /// Failed check if the proxies refused connections whose senders they may not see.
+    fn hidden_senders(&self) -> Option<Check> {
+        let refused = self.refused();
+        (refused > 0 && self.trees.as_ref()?.has_hidden_sockets()).then(|| Check {
+            name: "senders of connections known".into(),
+            passed: Some(false),
+            figure: format!("not of {}, which were refused", quantity(refused, "connection")),
+            remedy: "a process of the run hides its sockets, as after a change of user: give \
+                     tribunal CAP_SYS_PTRACE (docker run --cap-add SYS_PTRACE), or run it as the \
+                     user of the servers"
+                .into(),
+            shared: false,
+        })
     }
 
     /// Placement of each node.
@@ -270,9 +295,14 @@ impl Host for ProcessHost {
     }
 
     fn facts(&self) -> Vec<(String, String)> {
-        let refused = self.network.as_ref().map_or(0, |network| network.refused());
+        let refused = self.refused();
         let name = "connections of programs outside the run, which were refused".to_owned();
         if refused > 0 { vec![(name, refused.to_string())] } else { Vec::new() }
+    }
+
+    fn obstacles(&self) -> Vec<Check> {
+        let udp = self.udp.as_ref().and_then(UdpWatch::obstacle);
+        self.hidden_senders().into_iter().chain(udp).collect()
     }
 
     fn sweep(&mut self) -> BoxFuture<'_, Vec<String>> {

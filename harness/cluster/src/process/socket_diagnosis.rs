@@ -23,11 +23,31 @@ const QUESTION_BYTES: usize = 56;
 const ANSWER_BYTES: usize = 72;
 
 /// Inode of the socket at `local` that is connected to `remote`; `None` if there is no such socket,
-/// or no process has it open.
+/// or no process has it open. A socket must listen at `remote`.
 ///
 /// # Errors
 /// If the kernel has no socket diagnosis.
 pub(super) fn inode(local: SocketAddrV4, remote: SocketAddrV4) -> io::Result<Option<u64>> {
+    inode_by(ask, local, remote)
+}
+
+/// As [`inode`], with `ask` for the kernel's answer about a socket and its remote address.
+fn inode_by(
+    ask: impl Fn(SocketAddrV4, SocketAddrV4) -> io::Result<Vec<u8>>,
+    local: SocketAddrV4,
+    remote: SocketAddrV4,
+) -> io::Result<Option<u64>> {
+    match read(&ask(local, remote)?, remote) {
+        // A kernel without `inet_diag` or `tcp_diag` gives this answer for every socket. So believe
+        // it only if the kernel finds the other side, where at least the listener exists.
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            read(&ask(remote, local)?, local).map(|_| None)
+        }
+        found => found,
+    }
+}
+
+fn ask(local: SocketAddrV4, remote: SocketAddrV4) -> io::Result<Vec<u8>> {
     let diagnosis = socket(
         AddressFamily::Netlink,
         SockType::Datagram,
@@ -38,7 +58,7 @@ pub(super) fn inode(local: SocketAddrV4, remote: SocketAddrV4) -> io::Result<Opt
     sendto(diagnosis.as_raw_fd(), &question, &NetlinkAddr::new(0, 0), MsgFlags::empty())?;
     let mut answer = [0; 512];
     let length = recv(diagnosis.as_raw_fd(), &mut answer, MsgFlags::empty())?;
-    read(&answer[..length], remote)
+    Ok(answer[..length].to_vec())
 }
 
 /// Request for the socket between these addresses: `inet_diag_req_v2` of `linux/inet_diag.h`.
@@ -72,8 +92,7 @@ fn read(answer: &[u8], remote: SocketAddrV4) -> io::Result<Option<u64>> {
     };
     let kind = answer.get(4..6).and_then(|bytes| bytes.try_into().ok()).map(u16::from_ne_bytes);
     if kind == Some(libc::NLMSG_ERROR as u16) {
-        let error = io::Error::from_raw_os_error(-(number(HEADER_BYTES)? as i32));
-        return if error.kind() == ErrorKind::NotFound { Ok(None) } else { Err(error) };
+        return Err(io::Error::from_raw_os_error(-(number(HEADER_BYTES)? as i32)));
     }
     // If there is no such connection, the kernel describes a socket that listens at the local
     // address. Its remote port differs.
@@ -81,4 +100,23 @@ fn read(answer: &[u8], remote: SocketAddrV4) -> io::Result<Option<u64>> {
         answer.get(HEADER_BYTES + 6..HEADER_BYTES + 8) == Some(&remote.port().to_be_bytes());
     let inode = u64::from(number(HEADER_BYTES + ANSWER_BYTES - 4)?);
     Ok((is_connection && inode != 0).then_some(inode))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    #[test]
+    fn a_kernel_without_diagnosis_differs_from_a_closed_socket() {
+        let [caller, called] = [40_000, 7_000].map(|it| SocketAddrV4::new(Ipv4Addr::LOCALHOST, it));
+        let mut not_found = vec![0; HEADER_BYTES];
+        not_found[4..6].copy_from_slice(&(libc::NLMSG_ERROR as u16).to_ne_bytes());
+        not_found.extend((-libc::ENOENT).to_ne_bytes());
+        assert!(inode_by(|_, _| Ok(not_found.clone()), caller, called).is_err());
+        let listener = vec![0; HEADER_BYTES + ANSWER_BYTES];
+        let kernel = |local, _| Ok(if local == called { &listener } else { &not_found }.clone());
+        assert_eq!(inode_by(kernel, caller, called).unwrap(), None);
+    }
 }

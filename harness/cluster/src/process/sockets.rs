@@ -1,4 +1,4 @@
-//! Inodes of TCP sockets.
+//! Sockets in the kernel's tables.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
@@ -6,6 +6,21 @@ use super::socket_diagnosis;
 
 /// Kernel's tables of TCP sockets. The second also contains IPv4 connections of IPv6 sockets.
 const TABLES: [&str; 2] = ["/proc/net/tcp", "/proc/net/tcp6"];
+
+/// Kernel's tables of UDP sockets.
+const UDP_TABLES: [&str; 2] = ["/proc/net/udp", "/proc/net/udp6"];
+
+/// Ports of the UDP sockets that are bound to this IPv4 address.
+pub(super) fn udp_ports(ip: IpAddr) -> Vec<u16> {
+    let IpAddr::V4(ip) = ip else { return Vec::new() };
+    let wanted = format!("{:08X}", native(ip));
+    let port = |line: &str| {
+        let (host, port) = line.split_ascii_whitespace().nth(1)?.split_once(':')?;
+        u16::from_str_radix(port, 16).ok().filter(|_| host.ends_with(&wanted))
+    };
+    let tables = UDP_TABLES.map(|table| std::fs::read_to_string(table).unwrap_or_default());
+    tables.iter().flat_map(|table| table.lines()).filter_map(port).collect()
+}
 
 /// Inode of the socket at `local` that is connected to `remote`; `None` if there is no such socket.
 /// Only IPv4 addresses are found.

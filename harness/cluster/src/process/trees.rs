@@ -179,6 +179,14 @@ impl ProcessTrees {
         Some(ProcessOwner::Harness)
     }
 
+    /// Whether this process may not see the open files of a process of the run, so that
+    /// [`ProcessTrees::owner_of_socket`] misses its connections.
+    pub(super) fn has_hidden_sockets(&self) -> bool {
+        let processes = processes();
+        let own = processes.keys().copied().filter(|pid| is_descendant(*pid, &processes));
+        self.scan().into_keys().map(|process| process.pid).chain(own).any(hides_files)
+    }
+
     /// Kills every living process of all nodes, also those that have left their parent.
     pub(super) fn kill_all(&self) {
         for process in self.scan().into_keys() {
@@ -220,6 +228,14 @@ fn has_open(pid: u32, link: &str) -> bool {
     let Ok(files) = std::fs::read_dir(format!("/proc/{pid}/fd")) else { return false };
     let is_link = |target: std::path::PathBuf| target.to_str() == Some(link);
     files.flatten().any(|file| std::fs::read_link(file.path()).is_ok_and(is_link))
+}
+
+fn hides_files(pid: u32) -> bool {
+    let is_denied = |error: io::Error| error.kind() == io::ErrorKind::PermissionDenied;
+    // Root can list the files of every process, but needs `CAP_SYS_PTRACE` to see what they are.
+    std::fs::read_dir(format!("/proc/{pid}/fd")).map_or_else(is_denied, |files| {
+        files.flatten().any(|file| std::fs::read_link(file.path()).is_err_and(is_denied))
+    })
 }
 
 #[cfg(test)]

@@ -12,7 +12,7 @@ use tokio::runtime::{Builder, Handle};
 use tribunal_cluster::{
     BoxFuture, Cluster, ClusterError, Command, DriverEvents, HostState, SpecFn, Unsupported,
 };
-use tribunal_history::{Fault, Nanos, NodeId};
+use tribunal_history::{Check, Fault, Nanos, NodeId};
 
 use super::{ClusterWithSpec, LiveOptions, RunOutput, drive};
 
@@ -59,6 +59,10 @@ fn within<'a, T: 'a>(
 }
 
 impl Cluster for Background {
+    fn keep_log_lines_with(&mut self, texts: Vec<String>) {
+        self.cluster.keep_log_lines_with(texts);
+    }
+
     fn set_up<'a>(
         &'a mut self,
         nodes: u16,
@@ -87,6 +91,10 @@ impl Cluster for Background {
 
     fn facts(&self) -> Vec<(String, String)> {
         self.cluster.facts()
+    }
+
+    fn obstacles(&self) -> Vec<Check> {
+        self.cluster.obstacles()
     }
 
     fn timings(&self) -> Vec<(String, Nanos)> {

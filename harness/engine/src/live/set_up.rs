@@ -1,10 +1,10 @@
 //! Set-up of a cluster, and the check for unsupported faults.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tokio::sync::mpsc;
-use tribunal_cluster::{Cluster, ClusterError, DriverEvents};
-use tribunal_history::{Fault, FaultId, Link, NodeId, Plan, PlannedKind};
+use tribunal_cluster::{Cluster, ClusterError, DriverEvents, Unsupported};
+use tribunal_history::{Fault, FaultId, Link, NodeId, Plan, PlannedFault, PlannedKind};
 
 use super::ClusterWithSpec;
 use crate::run::RunOptions;
@@ -39,7 +39,7 @@ pub(super) async fn set_up(
     Ok(cluster)
 }
 
-/// Faults that the system or the cluster does not support, with the reasons.
+/// Faults that the system does not support, or the cluster on no node, with the reasons.
 ///
 /// # Errors
 /// If none of the scheduled faults is supported, because the run would then test nothing.
@@ -51,20 +51,10 @@ fn unsupported(
     let faults = &plan.schedule.faults;
     let mut reasons = unsupported_by_system.clone();
     for planned in faults {
-        // The targets are not known yet. Any target will do, because support depends only on the
-        // kind of fault and its parameters.
-        let (links, nodes) = match planned.kind {
-            PlannedKind::Partition { .. } | PlannedKind::Packet { .. } => {
-                (vec![Link::between(NodeId(1), NodeId(2))], vec![])
-            }
-            PlannedKind::ClientCut { .. } | PlannedKind::ClientPacket { .. } => {
-                (vec![Link::requests(NodeId(1))], vec![])
-            }
-            PlannedKind::LoseReply => (vec![Link::replies(NodeId(1))], vec![]),
-            _ => (vec![], vec![NodeId(1)]),
-        };
-        let kind = planned.kind.installed();
-        if let Err(lack) = cluster.supports(&Fault { id: planned.id, kind, links, nodes }) {
+        let mut answers = NodeId::all(plan.nodes).map(|node| supports(cluster, planned, node));
+        if let Some(Err(lack)) = answers.next()
+            && answers.all(|answer| answer.is_err())
+        {
             reasons.insert(planned.id, lack.to_string());
         }
     }
@@ -75,4 +65,36 @@ fn unsupported(
         }),
         _ => Ok(reasons),
     }
+}
+
+/// For each fault, the nodes on which the cluster cannot install it.
+pub(super) fn spared_nodes(
+    plan: &Plan,
+    cluster: &dyn Cluster,
+) -> BTreeMap<FaultId, BTreeSet<NodeId>> {
+    let spared = |planned: &PlannedFault| {
+        let nodes = NodeId::all(plan.nodes).filter(|it| supports(cluster, planned, *it).is_err());
+        (planned.id, nodes.collect())
+    };
+    plan.schedule.faults.iter().map(spared).collect()
+}
+
+/// Asks the cluster for a fault whose target is `node`. All links of one kind support the same
+/// faults, so any link will do.
+fn supports(
+    cluster: &dyn Cluster,
+    planned: &PlannedFault,
+    node: NodeId,
+) -> Result<(), Unsupported> {
+    let (links, nodes) = match planned.kind {
+        PlannedKind::Partition { .. } | PlannedKind::Packet { .. } => {
+            (vec![Link::between(NodeId(1), NodeId(2))], vec![])
+        }
+        PlannedKind::ClientCut { .. } | PlannedKind::ClientPacket { .. } => {
+            (vec![Link::requests(node)], vec![])
+        }
+        PlannedKind::LoseReply => (vec![Link::replies(node)], vec![]),
+        _ => (vec![], vec![node]),
+    };
+    cluster.supports(&Fault { id: planned.id, kind: planned.kind.installed(), links, nodes })
 }

@@ -39,6 +39,8 @@ pub(super) struct FaultTracker {
     counting: Vec<usize>,
     /// Faults that the cluster does not support, with the reasons.
     pub(super) unsupported: BTreeMap<FaultId, String>,
+    /// For each fault, the nodes on which the cluster cannot install it.
+    spared: BTreeMap<FaultId, BTreeSet<NodeId>>,
     /// See [`super::SetUp::has_fault_commands`].
     pub(super) has_commands: bool,
 }
@@ -117,6 +119,7 @@ impl FaultTracker {
             idle_until: None,
             counting: Vec::new(),
             unsupported: BTreeMap::new(),
+            spared: BTreeMap::new(),
             has_commands: false,
         }
     }

@@ -19,6 +19,7 @@ const REASON_CHARS_MAX: usize = 200;
 const RAISE_TIME_LIMIT: &str = "raise --time-limit";
 const RAISE_TIME_LIMIT_OR_RATE: &str = "raise --time-limit or --rate";
 const RAISE_RATE_OR_TIME_LIMIT: &str = "raise --rate or --time-limit";
+const RAISE_RECOVERY_LIMIT: &str = "raise --recovery-limit";
 /// Remedies that do not apply to a scripted load.
 const LOAD_REMEDIES: [&str; 3] =
     [RAISE_TIME_LIMIT, RAISE_TIME_LIMIT_OR_RATE, RAISE_RATE_OR_TIME_LIMIT];
@@ -114,6 +115,26 @@ pub struct RunSummary {
     pub harness_error: Option<String>,
 }
 
+impl RunSummary {
+    /// Adds the [obstacles](tribunal_cluster::Cluster::obstacles) of a cluster. They explain why a
+    /// gate or the set-up failed, so their remedy replaces the advice to run longer.
+    pub(crate) fn explain_by(&mut self, obstacles: Vec<Check>) {
+        if let Some(Check { remedy, .. }) = obstacles.first() {
+            let asks_for_more = |gate: &Check| {
+                let mut advice = LOAD_REMEDIES.iter().chain([&RAISE_RECOVERY_LIMIT]);
+                gate.passed == Some(false) && advice.any(|it| gate.remedy.starts_with(it))
+            };
+            for gate in self.gates.iter_mut().filter(|gate| asks_for_more(gate)) {
+                gate.remedy.clone_from(remedy);
+            }
+            if let Some(error) = &mut self.harness_error {
+                error.push_str(&format!("; {remedy}"));
+            }
+        }
+        self.health.extend(obstacles);
+    }
+}
+
 impl Run {
     /// Summary of the run; preliminary before its end.
     pub fn summary(&self) -> RunSummary {
@@ -195,7 +216,7 @@ impl Run {
             name: Check::RECOVERY.into(),
             passed: Some(missing.is_empty() && healed.is_some()),
             figure,
-            remedy: "raise --recovery-limit".into(),
+            remedy: RAISE_RECOVERY_LIMIT.into(),
             shared: false,
         }
     }
@@ -212,7 +233,7 @@ impl Run {
             name: Check::FINAL_READS.into(),
             passed: Some(left == 0 && self.phases.healed_at.is_some()),
             figure: format!("{read} / {}", read + left as u64),
-            remedy: format!("raise --recovery-limit{or_lost}"),
+            remedy: format!("{RAISE_RECOVERY_LIMIT}{or_lost}"),
             shared: false,
         }
     }
@@ -300,7 +321,12 @@ fn family_gates(wanted: FaultFamily, entries: &[FaultEntry], has_commands: bool)
         entry.record.begun.is_some()
             && matches!(entry.record.injection, Some(Injection::Skipped(_)))
     });
-    let remedy = if installed.is_empty() && family_entries.iter().any(|entry| entry.unsupported) {
+    let is_unsupported = installed.is_empty() && family_entries.iter().any(|it| it.unsupported);
+    let can_have_commands =
+        has_commands && matches!(wanted, FaultFamily::Kill | FaultFamily::Pause);
+    let remedy = if is_unsupported && can_have_commands {
+        format!("give each [[node]] the commands for {wanted}, or leave it out of --nemesis")
+    } else if is_unsupported {
         format!("choose another --cluster, or leave {wanted} out of --nemesis")
     } else if indeterminate.is_some() {
         "see faults.jsonl: the cluster did not do what it was asked in time; see `tribunal doctor`"

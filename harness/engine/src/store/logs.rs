@@ -27,6 +27,14 @@ const FATAL_TEXTS: &[&str] = &["panicked at", "fatal:", "FATAL", "assertion fail
 /// File names of a node's logs.
 const LOGS: &[&str] = &["stderr.log", "stdout.log"];
 
+impl RunFolder {
+    /// Texts that indicate a crash in the logs of this run's nodes.
+    pub(crate) fn fatal_texts(&self) -> Vec<String> {
+        let named = self.trial().ok().and_then(|trial| trial.fatal_texts);
+        named.unwrap_or_else(|| FATAL_TEXTS.iter().map(|text| (*text).to_owned()).collect())
+    }
+}
+
 /// Last lines of every node's logs. Omits empty and missing files.
 pub fn log_excerpts(folder: &RunFolder, nodes: u16) -> Vec<LogExcerpt> {
     let mut excerpts = Vec::new();
@@ -93,7 +101,7 @@ pub fn timed_log_lines(
         each_line(&path, |line, bytes| {
             let arrived = times[..times.partition_point(|it| it.0 <= position)].last();
             position += bytes;
-            let Some((_, time)) = arrived.filter(|_| !line.is_empty()) else { return };
+            let Some((_, time)) = arrived.filter(|_| !line.trim_end().is_empty()) else { return };
             later += usize::from(*time > around);
             if kept.len() == TIMED_LINES_MAX {
                 if later > TIMED_LINES_MAX / 2 {
@@ -118,13 +126,13 @@ fn each_line(path: &Path, mut take: impl FnMut(&str, u64)) {
     let mut reader = BufReader::new(std::io::Read::take(file, LOG_BYTES_MAX));
     let mut line = Vec::new();
     while reader.read_until(b'\n', &mut line).is_ok_and(|read| read > 0) {
-        take(String::from_utf8_lossy(&line).trim_end(), line.len() as u64);
+        take(String::from_utf8_lossy(&line).trim_end_matches(['\n', '\r']), line.len() as u64);
         line.clear();
     }
 }
 
 fn cut(line: &str) -> String {
-    line.chars().take(LINE_CHARS_MAX).collect()
+    line.trim_end().chars().take(LINE_CHARS_MAX).collect()
 }
 
 #[cfg(test)]

@@ -174,13 +174,15 @@ impl Foreign for FolderSystem {
     }
 
     fn default_nemesis(&self, nodes: u16) -> &'static str {
-        let Some((_, commands)) = self.described.existing.first() else {
-            return usual_nemesis(nodes);
-        };
-        match (&commands.kill, &commands.pause) {
-            (Some(_), _) => "kill",
-            (None, Some(_)) => "pause",
-            (None, None) => "none",
+        let commands = || self.described.existing.iter().map(|(_, commands)| commands);
+        if self.described.existing.is_empty() {
+            usual_nemesis(nodes)
+        } else if commands().any(|it| it.kill.is_some()) {
+            "kill"
+        } else if commands().any(|it| it.pause.is_some()) {
+            "pause"
+        } else {
+            "none"
         }
     }
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
-use tribunal_cluster::{LogCapture, RUN_VARIABLE};
+use tribunal_cluster::{LogCapture, RUN_VARIABLE, Secrets};
 
 use super::ClientProgram;
 use super::message::{Answer, Request};
@@ -51,6 +51,7 @@ pub(super) struct Child {
     last_id: u64,
     exchange: Exchange,
     has_answered: bool,
+    secrets: Secrets,
     errors: LogCapture,
     reading_errors: tokio::task::JoinHandle<()>,
 }
@@ -101,6 +102,7 @@ impl Child {
             last_id: 0,
             exchange: Exchange::Done,
             has_answered: false,
+            secrets: Secrets::new(&program.secrets),
             errors,
             reading_errors,
         })
@@ -145,8 +147,9 @@ impl Child {
     pub(super) async fn answer(&mut self) -> std::io::Result<Answer> {
         let line = self.line().await?;
         let answer: Answer = serde_json::from_slice(&line).map_err(|error| {
-            let shown: String =
-                String::from_utf8_lossy(&line).chars().take(SHOWN_CHARS_MAX).collect();
+            // The driver masks this error, but would not recognise a secret that is cut off.
+            let masked = self.secrets.mask(&String::from_utf8_lossy(&line));
+            let shown: String = masked.chars().take(SHOWN_CHARS_MAX).collect();
             invalid(format!("it answered {shown:?}, which is no answer: {error}"))
         })?;
         if answer.id != self.last_id {

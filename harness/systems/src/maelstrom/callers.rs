@@ -12,7 +12,7 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
-use tribunal_cluster::{Body, BoxFuture};
+use tribunal_cluster::{Body, BoxFuture, parse_json};
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 
 use super::name_of;
@@ -170,7 +170,7 @@ impl Connection {
             if self.stream.read_until(b'\n', &mut line).await? == 0 {
                 return Err(ErrorKind::UnexpectedEof.into());
             }
-            let arrived: Arrived = serde_json::from_slice(&line).map_err(Error::other)?;
+            let arrived: Arrived = parse_json(&line).map_err(Error::other)?;
             // Ignore all other messages, such as a repeated answer to an earlier request.
             if arrived.body.get("in_reply_to").and_then(Json::as_u64) == Some(self.last_id) {
                 return Ok(arrived.body);

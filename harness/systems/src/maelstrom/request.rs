@@ -1,7 +1,7 @@
 //! Answers of a node, and values in its messages.
 
 use serde_json::Value as Json;
-use tribunal_cluster::Body;
+use tribunal_cluster::{Body, json_text};
 use tribunal_history::{ErrorClass, Outcome, Value};
 
 /// Codes of errors after which a request certainly has no effect: no such node, not supported,
@@ -12,7 +12,8 @@ const NO_EFFECT_CODES: [u64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
 /// Code of the error that a key does not exist.
 pub(super) const NO_SUCH_KEY: u64 = 20;
 
-/// Value in Tribunal's form. Numbers with fractions, objects and truth values become text.
+/// Value in Tribunal's form. Numbers with fractions or beyond 64 bits, objects
+/// and truth values become text.
 pub(super) fn from_json(value: &Json) -> Value {
     match value {
         Json::Null => Value::Nil,
@@ -21,7 +22,7 @@ pub(super) fn from_json(value: &Json) -> Value {
         Json::Number(number) => {
             number.as_i64().map_or_else(|| Value::text(number.to_string()), Value::Int)
         }
-        Json::Bool(_) | Json::Object(_) => Value::text(value.to_string()),
+        Json::Bool(_) | Json::Object(_) => Value::text(json_text(value)),
     }
 }
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::{Value as Json, json};
-use tribunal_cluster::{Body, MessageService};
+use tribunal_cluster::{Body, MessageService, json_text};
 use tribunal_history::{Random, Seed};
 
 /// Maximum number of states that a client of `seq-kv` may see, including the newest one.
@@ -57,7 +57,8 @@ fn perform(current: Option<&Json>, request: &Body) -> (Option<Json>, Json) {
         ("write", _) => (Some(field("value")), ok_answer(kind)),
         ("cas", Some(value)) if *value == field("from") => (Some(field("to")), ok_answer(kind)),
         ("cas", Some(value)) => {
-            (None, error_answer(22, &format!("the value is {value}, not {}", field("from"))))
+            let (value, from) = (json_text(value), json_text(&field("from")));
+            (None, error_answer(22, &format!("the value is {value}, not {from}")))
         }
         ("cas", None) if field("create_if_not_exists") == json!(true) => {
             (Some(field("to")), ok_answer(kind))

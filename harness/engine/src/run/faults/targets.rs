@@ -1,9 +1,9 @@
 //! Choice of a fault's target nodes when it is due, from the roles that the nodes report.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::Command;
-use tribunal_history::{Fault, Link, Nanos, NodeId};
+use tribunal_history::{Fault, FaultId, Link, Nanos, NodeId, Roles, Targets};
 use tribunal_nemesis::{Resolved, resolve, survivable};
 
 use super::{FaultTracker, RoleContext, Stage};
@@ -42,7 +42,20 @@ impl FaultTracker {
         let mapped = node_mapping.map(|node_mapping| node_mapping.of_fault(&entry.record.planned));
         let planned = mapped.as_ref().unwrap_or(&entry.record.planned);
         match resolve(planned, roles, self.nodes, &down, self.seed) {
-            Ok(Resolved { fault, survivable }) => {
+            Ok(Resolved { mut fault, mut survivable }) => {
+                let spared = self.spared.get(&fault.id);
+                if let Some(spared) = spared.filter(|it| fault.nodes.iter().any(|n| it.contains(n)))
+                {
+                    let free = NodeId::all(self.nodes).filter(|it| !down.contains(it)).collect();
+                    let others = without(spared, &fault.nodes, (&planned.targets, roles), free);
+                    if others.is_empty() {
+                        let reason = format!("{} has no commands for this fault", fault.nodes[0]);
+                        entry.unsupported = true;
+                        return entry.skip(reason, out);
+                    }
+                    // Fewer nodes may leave a majority; `update_survivable` decides.
+                    (fault.nodes, survivable) = (others, true);
+                }
                 entry.record.resolved = Some(fault.clone());
                 entry.record.survivable = survivable;
                 entry.change(Stage::Installing, out);
@@ -86,7 +99,35 @@ impl FaultTracker {
     }
 }
 
+/// The `chosen` nodes without the `spared` ones. If the choice was free, other nodes of `free` take
+/// their places, as far as there are any.
+fn without(
+    spared: &BTreeSet<NodeId>,
+    chosen: &[NodeId],
+    (targets, roles): (&Targets, &Roles),
+    mut free: Vec<NodeId>,
+) -> Vec<NodeId> {
+    let leader = roles.leader();
+    let is_fixed = targets.are_named() || (*targets == Targets::Leader && leader.is_some());
+    let is_excluded = |node: NodeId| *targets == Targets::Follower && leader == Some(node);
+    free.retain(|it| {
+        !is_fixed && !spared.contains(it) && !chosen.contains(it) && !is_excluded(*it)
+    });
+    // Begin after the chosen node, so that not every fault gets the same substitute.
+    free.sort_by_key(|node| Some(node) < chosen.first());
+    let kept = chosen.iter().copied().filter(|node| !spared.contains(node));
+    let mut nodes: Vec<NodeId> = kept.chain(free).take(chosen.len()).collect();
+    nodes.sort_unstable();
+    nodes
+}
+
 impl Run {
+    /// Keeps each fault away from the nodes on which the cluster cannot install it.
+    pub(crate) fn sparing(mut self, spared: BTreeMap<FaultId, BTreeSet<NodeId>>) -> Run {
+        self.faults.spared = spared;
+        self
+    }
+
     /// Resolves the targets of the faults that wait for the nodes' roles, with the roles known now.
     pub(in crate::run) fn resolve(&mut self, now: Nanos, out: &mut Vec<Command>) {
         let known = (self.roles.roles(), self.node_mapping.as_ref());
