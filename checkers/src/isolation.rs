@@ -20,6 +20,7 @@ mod explanation;
 mod finding;
 mod graph;
 mod groups;
+mod independent;
 mod inference;
 mod level;
 mod order_search;
@@ -39,6 +40,9 @@ use crate::{Budget, Checker};
 use transactions::Datatype;
 
 /// Checker of an isolation level. Every write to a key must have a value of its own.
+///
+/// A transaction is an operation `txn`, `read` or `write` with a list of steps. If operations have
+/// keys, the transactions of each key are judged apart from the others.
 ///
 /// Time and memory are linear in the history, including the lengths of the lists that were read,
 /// with these exceptions. *Causal* takes time proportional to steps × processes. For
@@ -98,6 +102,6 @@ impl Checker for Isolation {
 
 impl Begins for Isolation {
     fn check_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Vec<Finding> {
-        vec![finding::finding(self, &record.history, start.value, budget)]
+        independent::findings(self, &record.history, start.value, budget)
     }
 }

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 
-use tribunal_history::{History, ValueId};
+use tribunal_history::{Call, History, ValueId};
 
 use super::anomaly::Anomaly;
 use super::cycle::shortest_cycle;
@@ -105,13 +105,12 @@ impl std::fmt::Display for Obstacle {
 impl<'a> Analysis<'a> {
     pub(super) fn of(
         checker: &Isolation,
-        history: &'a History,
+        (history, calls): (&'a History, Vec<Call>),
         initial: ValueId,
         meter: &Meter<'_>,
     ) -> Result<Analysis<'a>, Obstacle> {
         meter.poll()?;
-        meter.reserve(history.len() as u64 / 2 * TRANSACTION_BYTES)?;
-        let calls = history.calls();
+        meter.reserve(calls.len() as u64 * TRANSACTION_BYTES)?;
         let lists = calls.iter().filter_map(|call| history.values().list(call.argument));
         let steps: u64 = lists.map(|steps| steps.len() as u64).sum();
         let is_too_long = steps + calls.len() as u64 > ITEMS_MAX;

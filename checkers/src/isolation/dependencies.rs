@@ -274,22 +274,20 @@ pub(super) fn process_predecessors(analysis: &Analysis<'_>) -> Vec<u32> {
 /// [`Dependencies::moments_of`], and the number of moments.
 fn moments(analysis: &Analysis<'_>) -> (Vec<(u32, u32)>, u32) {
     let all = &analysis.all;
-    let mut txn_of_event = vec![NONE; all.history.len()];
+    let ok = all.calls.iter().zip(0_u32..).filter(|(call, _)| call.result().is_some());
+    let mut ends: Vec<(u32, u32)> = ok.map(|(call, txn)| (call.completed, txn)).collect();
+    ends.sort_unstable();
+    let mut ends = ends.into_iter().peekable();
     let mut moments_of = vec![(NONE, NONE); all.calls.len()];
-    let (mut count, mut next_event) = (0_u32, 0);
-    for (txn, call) in (0..).zip(&all.calls) {
-        let ended = &txn_of_event[next_event..call.invoked as usize];
+    let mut count = 0_u32;
+    for (txn, call) in all.calls.iter().enumerate() {
         let mut has_ended = false;
-        for other in ended.iter().filter(|other| **other != NONE) {
-            moments_of[*other as usize].1 = count;
+        while let Some((_, other)) = ends.next_if(|(completed, _)| *completed < call.invoked) {
+            moments_of[other as usize].1 = count;
             has_ended = true;
         }
         count += u32::from(has_ended);
-        moments_of[txn as usize].0 = count.checked_sub(1).unwrap_or(NONE);
-        next_event = call.invoked as usize;
-        if call.result().is_some() {
-            txn_of_event[call.completed as usize] = txn;
-        }
+        moments_of[txn].0 = count.checked_sub(1).unwrap_or(NONE);
     }
     (moments_of, count)
 }

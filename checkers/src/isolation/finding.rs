@@ -1,6 +1,6 @@
 //! Finding of a check: the verdict on the level, and which other levels hold.
 
-use tribunal_history::{Cost, Finding, History, ValueId, Verdict};
+use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
 
 use super::decide::{Analysis, Meter, Obstacle, Violation};
 use super::explanation::explain;
@@ -15,46 +15,70 @@ use crate::{Budget, Checker};
 const OTHER_STATES: u64 = 1_000_000;
 const OTHER_STATES_PER_STEP: u64 = 100;
 
-pub(super) fn finding(
+/// Result for transactions that belong together.
+#[derive(Default)]
+pub(super) struct Judged {
+    /// Violations, and reasons why the level is not decided. Empty if the level holds.
+    pub findings: Vec<Finding>,
+    /// Number of committed transactions, if the level holds.
+    pub committed: u64,
+    pub cost: Cost,
+}
+
+/// Judges these calls of a history.
+pub(super) fn judged(
     checker: &Isolation,
-    history: &History,
+    calls: (&History, Vec<Call>),
     initial: ValueId,
     budget: &Budget<'_>,
-) -> Finding {
-    let meter = Meter::new(budget);
-    let mut finding =
-        plain_finding(checker.name(), Verdict::Unknown, String::new(), Cost::default());
-    let judged = Analysis::of(checker, history, initial, &meter).and_then(|analysis| {
-        finding.cost.operations = analysis.all.len().into();
-        finding.cost.keys = analysis.all.keys.len() as u64;
-        judge(&analysis, checker.level, &meter, &mut finding)
+) -> Judged {
+    let (meter, mut judged) = (Meter::new(budget), Judged::default());
+    let result = Analysis::of(checker, calls, initial, &meter).and_then(|analysis| {
+        judged.cost.operations = analysis.all.len().into();
+        judged.cost.keys = analysis.all.keys.len() as u64;
+        judge(&analysis, checker, &meter, &mut judged)
     });
-    if let Err(obstacle) = judged {
-        finding.summary = format!("{} is not decided: {obstacle}", checker.level);
+    if let Err(obstacle) = result {
+        let summary = format!("{} is not decided: {obstacle}", checker.level);
+        let mut finding = plain_finding(checker.name(), Verdict::Unknown, summary, Cost::default());
         if let Obstacle::Malformed(malformed) = obstacle {
             finding.misfit = Some(malformed.misfit());
         }
+        judged.findings.push(finding);
     }
-    (finding.cost.states, finding.cost.bytes) = (meter.states.get(), meter.bytes.get());
-    finding
+    (judged.cost.states, judged.cost.bytes) = (meter.states.get(), meter.bytes.get());
+    judged
+}
+
+/// Findings of a result, at least one. Each has the cost of the whole check.
+pub(super) fn summarised(checker: &Isolation, judged: Judged) -> Vec<Finding> {
+    let Judged { mut findings, committed, cost } = judged;
+    if findings.is_empty() {
+        let transactions = plural(committed, "committed transaction");
+        let (verdict, summary) = match committed {
+            0 => (Verdict::Unknown, "no transaction is known to have committed".to_owned()),
+            _ => (Verdict::Valid, format!("{} holds for {transactions}", checker.level)),
+        };
+        findings.push(plain_finding(checker.name(), verdict, summary, cost));
+    }
+    findings.iter_mut().for_each(|finding| finding.cost = cost);
+    findings
 }
 
 fn judge(
     analysis: &Analysis<'_>,
-    level: IsolationLevel,
+    checker: &Isolation,
     meter: &Meter<'_>,
-    finding: &mut Finding,
+    judged: &mut Judged,
 ) -> Result<(), Obstacle> {
-    let committed = analysis.reads.committed.iter().filter(|it| **it).count() as u64;
-    let shared_bytes = meter.bytes.get();
+    let (level, shared_bytes) = (checker.level, meter.bytes.get());
     let Some(violation) = analysis.violation(level, meter)? else {
-        finding.verdict = if committed == 0 { Verdict::Unknown } else { Verdict::Valid };
-        finding.summary = match committed {
-            0 => "no transaction is known to have committed".to_owned(),
-            _ => format!("{level} holds for {}", plural(committed, "committed transaction")),
-        };
+        judged.committed = analysis.reads.committed.iter().filter(|it| **it).count() as u64;
         return Ok(());
     };
+    judged.findings =
+        vec![plain_finding(checker.name(), Verdict::Unknown, String::new(), Cost::default())];
+    let finding = &mut judged.findings[0];
     let peak_bytes = meter.bytes.get();
     let levels = Levels::of(analysis, (level, violation), meter, shared_bytes);
     meter.bytes.set(peak_bytes);

@@ -108,6 +108,16 @@ impl IsolationLevel {
         self.name
     }
 
+    /// Whether the level orders transactions by real time, so that it needs their invocations.
+    pub const fn needs_real_time(self) -> bool {
+        matches!(self.order, Order::Realtime)
+    }
+
+    /// Whether the level keeps the order of each process's transactions. Real time includes it.
+    pub const fn needs_process_order(self) -> bool {
+        !matches!(self.order, Order::None)
+    }
+
     /// Whether every history of this level also has the level `other`.
     pub fn implies(self, other: IsolationLevel) -> bool {
         self.order >= other.order && self.base.implies(other.base)

@@ -123,11 +123,8 @@ impl<'a> Transactions<'a> {
 
     fn add(&mut self, txn: u32, call: &Call) -> Result<(), Malformed> {
         let (values, datatype) = (self.values, self.datatype);
-        if call.function != Function::Txn {
+        if !matches!(call.function, Function::Txn | Function::Read | Function::Write) {
             return Err(no_function(call, values, datatype.name()));
-        }
-        if !call.key.is_nil() {
-            return Err(bad_argument(call, values, "steps with keys, and no key of its own"));
         }
         let bad_argument = || bad_argument(call, values, datatype.form());
         let asked = values.list(call.argument).ok_or_else(bad_argument)?;
