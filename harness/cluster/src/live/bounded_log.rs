@@ -4,7 +4,7 @@
 //! why it stopped, and lines between them that decide the verdict stay too.
 
 use std::fs::{File, OpenOptions};
-use std::io::{self, Write};
+use std::io::{self, BufRead, Write};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
@@ -200,14 +200,15 @@ impl BoundedLog {
 
 /// Position of the first `text`, which is not empty, in `bytes`.
 fn find(bytes: &[u8], text: &[u8]) -> Option<usize> {
-    let mut from = 0;
-    loop {
-        from += bytes[from..].iter().position(|byte| *byte == text[0])?;
-        if bytes[from..].starts_with(text) {
-            return Some(from);
+    let mut rest = bytes;
+    // `skip_until` compares many bytes at a time.
+    while rest.skip_until(text[0]).is_ok_and(|skipped| skipped > 0) {
+        let at = bytes.len() - rest.len() - 1;
+        if bytes[at..].starts_with(text) {
+            return Some(at);
         }
-        from += 1;
     }
+    None
 }
 
 /// Start of the line that contains `position`; `position` itself in a very long line.

@@ -50,7 +50,15 @@ impl LastLines {
         lines[lines.len().saturating_sub(TAIL_LINES_MAX)..].join("\n")
     }
 
-    fn take_in(&mut self, bytes: &[u8]) {
+    fn take_in(&mut self, mut bytes: &[u8]) {
+        // A node waits while its output is read, so skip the lines that nobody needs.
+        if self.awaited.is_none() || *self.seen.borrow() {
+            let mut line_ends = (0..bytes.len()).rev().filter(|at| bytes[*at] == b'\n');
+            if let Some(end) = line_ends.nth(TAIL_LINES_MAX) {
+                self.current.clear();
+                bytes = &bytes[end + 1..];
+            }
+        }
         for part in bytes.split_inclusive(|byte| *byte == b'\n') {
             let text = String::from_utf8_lossy(part.strip_suffix(b"\n").unwrap_or(part));
             let room = LINE_CHARS_MAX.saturating_sub(self.current.chars().count());
@@ -266,5 +274,7 @@ mod tests {
         }
         assert_eq!(lines.tail().lines().count(), TAIL_LINES_MAX);
         assert!(lines.tail().ends_with("\n99"));
+        lines.take_in("a\n".repeat(50).as_bytes());
+        assert_eq!(lines.tail(), ["a"; TAIL_LINES_MAX].join("\n"));
     }
 }

@@ -117,7 +117,7 @@ fn faults_go_to_the_node_that_has_commands() {
         }
         tribunal.file("system.toml", &system);
         // These commands do nothing, so the run proves nothing.
-        let flags = "--workload unique-ids --nemesis pause --time-limit 2s --recovery-limit 1s";
+        let flags = "--workload unique-ids --nemesis pause --time-limit 2s --concurrency 3";
         Ended::of(&mut run(&tribunal, flags)).exits(2).prints("the nodes kept answering");
         assert!(!stored(&tribunal, "faults.jsonl").contains("skipped"));
         assert!(
