@@ -77,7 +77,17 @@ impl FaultView<'_> {
 pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultView<'a>> {
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
     let load = load.map_or(Nanos::ZERO, |span| span.began);
-    record.faults.iter().map(|fault| view(fault, load, trial.plan.nodes)).collect()
+    let mut views: Vec<_> =
+        record.faults.iter().map(|fault| view(fault, load, trial.plan.nodes)).collect();
+    if trial.plan.cluster == "none" {
+        // The kind of another tool's fault is only the closest one, so show the tool's own words.
+        for view in views.iter_mut().filter(|view| view.record.observed.is_none()) {
+            if let Some(injection) = &view.record.injection {
+                view.what = clean(injection.text(), 80);
+            }
+        }
+    }
+    views
 }
 
 fn view(record: &FaultRecord, load: Nanos, nodes: u16) -> FaultView<'_> {
@@ -95,6 +105,7 @@ fn view(record: &FaultRecord, load: Nanos, nodes: u16) -> FaultView<'_> {
     FaultView {
         record,
         name: match planned.family {
+            _ if planned.is_unknown() => format!("unknown fault #{}", planned.id),
             // `client #2` would read like the name of a client.
             FaultFamily::Client => format!("client fault #{}", planned.id),
             family => format!("{family} #{}", planned.id),

@@ -48,8 +48,9 @@ pub(crate) fn draw(canvas: &mut Canvas<'_>, cuts: &mut Vec<String>) {
 
 fn draw_family(canvas: &mut Canvas<'_>, family: FaultFamily) {
     let y = canvas.y;
-    canvas.name(y + 11.0, family.as_str(), "");
     let data = canvas.data;
+    let first = data.faults.iter().find(|fault| fault.family == family);
+    canvas.name(y + 11.0, first.map_or(family.as_str(), |it| it.record.planned.family_name()), "");
     let faults = data.faults.iter().take(FAULTS_MAX).filter(|fault| fault.family == family);
     let mut sides = String::new();
     for fault in faults {

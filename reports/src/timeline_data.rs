@@ -135,7 +135,7 @@ impl TimelineData<'_> {
             let id = fault.record.planned.id;
             Some(json!({
                 "id": id.to_string(),
-                "family": fault.family.as_str(),
+                "family": fault.record.planned.family_name(),
                 "what": fault.what,
                 "targets": fault.resolved,
                 "interval": span(began, fault.ended),

@@ -138,6 +138,13 @@ impl History {
         &mut self.events
     }
 
+    /// Gives every operation of the function `from` the function `to`. O(events).
+    pub fn rename_function(&mut self, from: Function, to: Function) {
+        for event in self.events.iter_mut().filter(|event| event.function == from) {
+            event.function = to;
+        }
+    }
+
     /// The table of values to which the events refer.
     pub const fn values(&self) -> &Values {
         &self.values

@@ -2,13 +2,13 @@
 
 use std::fmt::Display;
 
-use super::completion::repeats_its_argument;
+use super::completion::{echoed, repeats_its_argument};
 use super::entry::{Entry, Kind, ProcessField};
 use super::indexes::Indexes;
 use super::nemesis::{Axis, Nemesis};
+use super::steps::asked;
 use super::times::Times;
 use super::unnamed::{Clue, Unnamed};
-use super::whole::{correct_arguments, split_keys};
 use super::{Notes, Parsed, ReadError, ReadOptions};
 use crate::history::ByProcess;
 use crate::{
@@ -31,8 +31,17 @@ struct Client {
     current: ProcessId,
 }
 
+/// Whether a file must contain the invocations of its transactions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Invocations {
+    Required,
+    /// It may contain all of them, or none.
+    Optional,
+}
+
 /// A history under construction.
 pub(super) struct Assembler {
+    pub(super) invocations: Invocations,
     pub(super) history: History,
     pub(super) notes: Notes,
     options: ReadOptions,
@@ -52,9 +61,6 @@ pub(super) struct Assembler {
     is_named: bool,
     unnamed: Unnamed,
     nemesis: Nemesis,
-    /// True if a write, or another function whose result repeats its argument, returned another
-    /// value.
-    has_other_results: bool,
     process_max: u32,
     /// Processes that continued after an `info`, with their current numbers.
     renamed: ByProcess<ProcessId>,
@@ -65,6 +71,7 @@ impl Assembler {
     /// Creates an assembler with an empty history.
     pub(super) fn new(options: ReadOptions, notes: Notes) -> Assembler {
         Assembler {
+            invocations: Invocations::Required,
             history: History::new(),
             notes,
             options,
@@ -79,7 +86,6 @@ impl Assembler {
             is_named: false,
             unnamed: Unnamed::default(),
             nemesis: Nemesis::default(),
-            has_other_results: false,
             process_max: 0,
             renamed: ByProcess::default(),
             next_temporary: TEMPORARY_MIN,
@@ -147,7 +153,12 @@ impl Assembler {
         let current = self.renamed.get(&process).copied().unwrap_or(process);
         let client = Client { file: process, current };
         match entry.kind {
-            Kind::Known(EventKind::Invoke) => self.invoke(client, time, entry),
+            Kind::Known(EventKind::Invoke) => {
+                if self.notes.has_only_completions {
+                    self.require_invocations()?;
+                }
+                self.invoke(client, time, entry)
+            }
             Kind::Known(kind) => self.complete(client, time, kind, entry),
             Kind::Missing => self.without_kind(client, time, entry, "the entry has no type"),
             Kind::Unknown(ref name) => {
@@ -210,6 +221,11 @@ impl Assembler {
         };
         if self.is_named || self.is_ours {
             return Err("the entry has no process".to_owned());
+        }
+        if kind != EventKind::Invoke && self.may_lack_invocation() {
+            // Nothing says that two such transactions belong to one client.
+            self.process_max = (self.history.len() / 2) as u32;
+            return Ok(ProcessId(self.process_max));
         }
         let (key, value) = self.split(entry)?;
         let clue = Clue { kind, function: entry.function, key, value };
@@ -335,7 +351,7 @@ impl Assembler {
     ) -> Result<(), ReadError> {
         let line = entry.line;
         let Some(position) = self.history.outstanding(client.current) else {
-            return self.reject(line, None, &HistoryError::NotInvoked(client.file));
+            return self.complete_uninvoked(client, time, kind, entry);
         };
         let invocation = self.history.events()[position as usize];
         if entry.is_final {
@@ -371,15 +387,75 @@ impl Assembler {
             self.notes.has_read_with_value |= entry.value.is_some();
             self.notes.has_read_without_value |= entry.value.is_none();
         }
-        let result = value.filter(|value| !value.is_nil());
-        self.has_other_results |=
-            is_repeated && kind == EventKind::Ok && result.is_some_and(|it| it != invocation.value);
+        let (mut result, mut error) = (value.filter(|value| !value.is_nil()), entry.error);
+        let values = self.history.values();
+        if kind == EventKind::Ok {
+            if matches!(function, Function::Other(name) if values.text(name) == Some("echo")) {
+                result = result.map(|body| echoed(body, values));
+            }
+        } else if let Some(reason) = entry.value.filter(|it| *it != invocation.value)
+            && !self.is_ours
+            && values.text(reason).is_some()
+        {
+            // Clients of Jepsen put the error, such as `:timed-out`, in place of the value.
+            (result, error) = (None, if error.is_nil() { reason } else { error });
+        }
         let taken = result.is_none() && is_repeated && !invocation.value.is_nil();
         self.notes.values_taken += u64::from(taken);
         let value = if taken { invocation.value } else { result.unwrap_or(ValueId::NIL) };
         let (process, node) = (client.current, entry.node.or(invocation.node));
-        let error = entry.error;
         self.push(line, Event { time, process, node, kind, function, key, value, error })
+    }
+
+    /// Returns true if the file has had no invocation so far, and needs none.
+    fn may_lack_invocation(&self) -> bool {
+        self.invocations == Invocations::Optional
+            && !self.is_ours
+            && (self.history.is_empty() || self.notes.has_only_completions)
+    }
+
+    /// Handles a completion without an invocation. A transaction gets one, if no operation of the
+    /// file has one.
+    fn complete_uninvoked(
+        &mut self,
+        client: Client,
+        time: Nanos,
+        kind: EventKind,
+        entry: &Entry,
+    ) -> Result<(), ReadError> {
+        let is_transaction = |function| {
+            matches!(function, None | Some(Function::Txn | Function::Read | Function::Write))
+        };
+        let result = entry.value.filter(|_| self.may_lack_invocation());
+        let result = result.filter(|_| is_transaction(entry.function));
+        let Some(argument) = result.and_then(|result| asked(result, self.values())) else {
+            return self.reject(entry.line, None, &HistoryError::NotInvoked(client.file));
+        };
+        self.notes.has_only_completions = true;
+        let invocation = Entry {
+            kind: Kind::Known(EventKind::Invoke),
+            function: entry.function.or(Some(Function::Txn)),
+            key: entry.key,
+            value: Some(argument),
+            node: entry.node,
+            ..Entry::new(entry.line)
+        };
+        self.invoke(client, time, &invocation)?;
+        let current = self.renamed.get(&client.file).copied().unwrap_or(client.file);
+        match self.history.outstanding(current) {
+            Some(_) => self.complete(Client { current, ..client }, time, kind, entry),
+            None => Ok(()),
+        }
+    }
+
+    /// Reports the first completion of a file whose later operations have invocations.
+    fn require_invocations(&mut self) -> Result<(), ReadError> {
+        self.notes.has_only_completions = false;
+        self.invocations = Invocations::Required;
+        let Some((event, line)) = self.history.events().first().zip(self.lines.first()) else {
+            return Ok(());
+        };
+        self.reject(u64::from(*line), None, &HistoryError::NotInvoked(event.process))
     }
 
     /// Ends an operation with `info`.
@@ -411,10 +487,18 @@ impl Assembler {
             );
         }
         let is_invocation = matches!(entry.kind, Kind::Known(EventKind::Invoke));
+        let is_ok = matches!(entry.kind, Kind::Known(EventKind::Ok));
+        let is_crash =
+            || entry.function.is_some_and(|it| self.history.function_name(it) == "crash");
         match entry.value.filter(|value| !value.is_nil()) {
-            None if !is_invocation => Ok((None, None)),
+            None if !is_invocation || is_crash() => Ok((None, None)),
             value => match value.and_then(|value| self.history.values().pair(value)) {
                 Some((key, value)) => Ok((Some(key), Some(value))),
+                // An error or an acknowledgement, such as "OK", need not repeat the key.
+                None if !is_invocation && !is_ok => Ok((None, None)),
+                None if is_ok && entry.function.is_some_and(repeats_its_argument) => {
+                    Ok((None, value))
+                }
                 None => Err("the value is not a pair of key and value; omit the option keyed"),
             },
         }
@@ -451,14 +535,6 @@ impl Assembler {
         let is_only_of_others = self.notes.others > 0 && self.notes.lost == 0;
         if self.history.is_empty() && !is_only_of_others {
             return Err(ReadError::Empty { warnings: self.warnings });
-        }
-        if !self.is_ours {
-            if !self.options.keyed {
-                self.notes.keys = split_keys(&mut self.history);
-            }
-            if self.has_other_results {
-                correct_arguments(&mut self.history);
-            }
         }
         let faults = self.settle_times();
         self.history.renumber(ProcessId(TEMPORARY_MIN), ProcessId(self.process_max + 1));

@@ -6,6 +6,10 @@
 //! [`Notes`]. An invalid entry is a [`ReadError`] with its line. With [`ReadOptions::lenient`] it
 //! is a warning, and its operation gets an unknown outcome. See `docs/history-format.md`.
 //!
+//! A file of another tool may leave open whether its values contain keys ([`KeysInValues`]), and
+//! whether a write's answer is its value ([`Answers`]). [`read`] takes the likelier meaning.
+//! [`read_literally`] leaves both questions to its caller, who can judge each meaning.
+//!
 //! ```text
 //! bytes ─ unpack ─ Source ─┬─ Lexer (EDN, JSON) ─ Forms ── Entry ─┬─ Assembler ─ History, Notes
 //!                          ├─ Scanner (ordinary entries) ─ Entry ─┤
@@ -15,6 +19,7 @@
 //! Memory is bounded: besides the history, a reader stores one entry of at most [`FORM_BYTES_MAX`]
 //! bytes. No parser recurses more than 16 lists deep. Time is linear in the length of the input.
 
+mod answers;
 mod assemble;
 mod completion;
 mod decimal;
@@ -27,6 +32,7 @@ mod error;
 mod forms;
 mod indexes;
 mod json;
+mod keys;
 mod lexer;
 mod log;
 mod nemesis;
@@ -37,20 +43,23 @@ mod options;
 mod read;
 mod scanner;
 mod source;
+mod steps;
 mod stream;
 mod text;
 mod times;
 mod unnamed;
 mod unpack;
-mod whole;
 
+pub use answers::{Answers, Written, fill_in_elements};
 pub use detect::Format;
 pub use encoding::{TextError, decode_text};
 pub use error::ReadError;
+pub use keys::{KeysInValues, split_keys};
 pub use notes::Notes;
 pub use options::ReadOptions;
-pub use read::{Parsed, read};
+pub use read::{Parsed, read, read_literally};
 pub use source::FORM_BYTES_MAX;
+pub use steps::are_steps;
 pub use unpack::Packing;
 
 pub(crate) use read::read_ours;

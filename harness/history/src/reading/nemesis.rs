@@ -2,9 +2,9 @@
 //!
 //! Jepsen's nemesis is a process whose operations are all `info`. Each operation occurs twice: at
 //! its start and at its end. Every test names its operations itself, so this module searches for
-//! the words that Jepsen's own nemeses use.
+//! the words that Jepsen's own nemeses use. An operation without such a word is an unknown fault.
 
-use super::nemesis_action::{NemesisAction, family, kind, nodes};
+use super::nemesis_action::{NemesisAction, UNKNOWN, family, kind, nodes};
 use super::times::{TimeField, Times};
 use crate::{
     At, Fault, FaultFamily, FaultId, FaultRecord, Injection, Nanos, PlannedFault, Targets,
@@ -58,16 +58,18 @@ struct StartAndStop {
 }
 
 impl StartAndStop {
-    /// Determines the family from the values of `start` operations. If no value names a family, the
-    /// family is *partition*, because Jepsen's oldest nemesis, which cuts the network, uses these
-    /// names.
+    /// Determines the family from the values of these operations. It is unknown unless they name
+    /// exactly one.
     fn of(actions: &[NemesisAction]) -> StartAndStop {
-        let starts = actions.iter().filter(|action| action.function == "start");
-        let named = starts.filter_map(|action| family(&action.value.to_lowercase())).next();
-        StartAndStop {
-            family: named.unwrap_or(FaultFamily::Partition),
-            is_restart: actions.iter().any(|action| action.function == "kill"),
-        }
+        let named = |function: &str| {
+            let own = actions.iter().filter(|action| action.function == function);
+            let mut named = own.filter_map(|action| family(&action.value.to_lowercase()));
+            let first = named.next()?;
+            Some(if named.all(|other| other == first) { first } else { UNKNOWN })
+        };
+        let family = named("start").or_else(|| named("stop")).unwrap_or(UNKNOWN);
+        let is_restart = actions.iter().any(|action| action.function == "kill");
+        StartAndStop { family, is_restart }
     }
 
     fn effect(self, function: &str) -> ActionEffect {
@@ -75,19 +77,23 @@ impl StartAndStop {
             "start" if self.is_restart => return ActionEffect::End(FaultFamily::Kill),
             "start" => return ActionEffect::Begin(self.family),
             "stop" => return ActionEffect::End(self.family),
-            "resume" | "continue" => return ActionEffect::End(FaultFamily::Pause),
-            "restart" => return ActionEffect::End(FaultFamily::Kill),
             "heal" => return ActionEffect::End(FaultFamily::Partition),
             _ => {}
         }
-        let Some(family) = family(function) else { return ActionEffect::Other };
-        let mut words = function.split(|letter: char| !letter.is_alphanumeric());
-        if function.starts_with("check") {
-            ActionEffect::Other
-        } else if words.any(|word| matches!(word, "stop" | "reset" | "heal" | "end" | "fast")) {
-            ActionEffect::End(family)
-        } else {
-            ActionEffect::Begin(family)
+        let has = |wanted: &[&str]| {
+            let mut words = function.split(|letter: char| !letter.is_alphanumeric());
+            words.any(|word| wanted.contains(&word))
+        };
+        let ends = has(&["stop", "reset", "heal", "end", "fast"]);
+        match family(function) {
+            _ if function.starts_with("check") => ActionEffect::Other,
+            None if has(&["resume", "continue"]) => ActionEffect::End(FaultFamily::Pause),
+            None if has(&["restart"]) => ActionEffect::End(FaultFamily::Kill),
+            None if has(&["start"]) && has(&["node", "nodes", "db"]) => {
+                ActionEffect::End(FaultFamily::Kill)
+            }
+            family if ends => ActionEffect::End(family.unwrap_or(UNKNOWN)),
+            family => ActionEffect::Begin(family.unwrap_or(UNKNOWN)),
         }
     }
 }
@@ -156,7 +162,8 @@ impl<'a> FaultDraft<'a> {
         let begun = record.begun.unwrap_or(Nanos::ZERO);
         record.installed = record.installed.or(record.begun);
         let planned = &mut record.planned;
-        let is_instant = matches!(planned.family, FaultFamily::Power | FaultFamily::DiskLoss);
+        let is_instant = matches!(planned.family, FaultFamily::Power | FaultFamily::DiskLoss)
+            || (planned.is_unknown() && !self.begun.1.function.starts_with("start"));
         if record.healed.is_some() || !is_instant {
             planned.lasts = Some(record.healed.unwrap_or(end).since(begun));
         }
@@ -282,7 +289,9 @@ mod tests {
 
     #[test]
     fn the_value_of_a_start_determines_its_family() {
-        assert_eq!(faults(&[("start", "nil"), ("stop", "nil")]), [(Partition, 1, 1, Some(2))]);
+        assert_eq!(faults(&[("start", "nil"), ("stop", "nil")]), [(UNKNOWN, 1, 1, Some(2))]);
+        let healed = [("start", "nil"), ("stop", "network-healed")];
+        assert_eq!(faults(&healed), [(Partition, 1, 1, Some(2))]);
         let paused = [("start", "nil"), ("start", "[[\"n1\" \"paused\"]]"), ("stop", "nil")];
         assert_eq!(faults(&paused), [(Pause, 1, 2, Some(3))]);
     }
@@ -296,6 +305,9 @@ mod tests {
             ("reset-clock", "nil"),
             ("frobnicate", "nil"),
         ];
-        assert_eq!(faults(&entries), [(Clock, 2, 2, Some(4)), (Clock, 3, 3, Some(4))]);
+        assert_eq!(
+            faults(&entries),
+            [(Clock, 2, 2, Some(4)), (Clock, 3, 3, Some(4)), (UNKNOWN, 5, 5, None)]
+        );
     }
 }

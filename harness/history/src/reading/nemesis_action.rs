@@ -5,7 +5,7 @@ use std::fmt;
 use super::times::TimeField;
 use crate::{
     ClockKind, DiskFault, FaultFamily, LinkHeal, Nanos, NodeId, PacketFault, PartitionShape,
-    PlannedKind,
+    PlannedFault, PlannedKind,
 };
 
 /// An operation of the nemesis.
@@ -27,11 +27,14 @@ impl fmt::Display for NemesisAction {
     }
 }
 
-/// Words in the operations of Jepsen's nemeses, with their fault families.
-const FAMILY_WORDS: [(&str, FaultFamily); 24] = [
+/// Words in the operations of nemeses, with their fault families. The first word that occurs
+/// counts: `slow-disk` is a fault of the disk.
+const FAMILY_WORDS: [(&str, FaultFamily); 29] = [
     ("partition", FaultFamily::Partition),
     ("isolate", FaultFamily::Partition),
     ("cut off", FaultFamily::Partition),
+    ("network-healed", FaultFamily::Partition),
+    ("fully connected", FaultFamily::Partition),
     ("kill", FaultFamily::Kill),
     ("crash", FaultFamily::Kill),
     ("pause", FaultFamily::Pause),
@@ -39,29 +42,58 @@ const FAMILY_WORDS: [(&str, FaultFamily); 24] = [
     ("sigstop", FaultFamily::Pause),
     ("clock", FaultFamily::Clock),
     ("skew", FaultFamily::Clock),
-    ("bump", FaultFamily::Clock),
     ("strobe", FaultFamily::Clock),
-    ("reset", FaultFamily::Clock),
     ("packet", FaultFamily::Packet),
     ("netem", FaultFamily::Packet),
+    ("unfsynced", FaultFamily::Power),
+    ("power", FaultFamily::Power),
+    ("truncate", FaultFamily::DiskLoss),
+    ("wipe", FaultFamily::DiskLoss),
+    ("bitflip", FaultFamily::Disk),
+    ("corrupt", FaultFamily::Disk),
+    ("disk", FaultFamily::Disk),
+    ("fsync", FaultFamily::Disk),
     ("slow", FaultFamily::Packet),
     ("fast", FaultFamily::Packet),
     ("flaky", FaultFamily::Packet),
-    ("unfsynced", FaultFamily::Power),
-    ("power", FaultFamily::Power),
-    ("bitflip", FaultFamily::Disk),
-    ("corrupt", FaultFamily::Disk),
-    ("truncate", FaultFamily::DiskLoss),
-    ("wipe", FaultFamily::DiskLoss),
+    ("delay", FaultFamily::Packet),
+    ("latency", FaultFamily::Packet),
+    ("jitter", FaultFamily::Packet),
 ];
+
+/// Family that stands for faults whose kind is not known. [`FaultFamily`] cannot grow, and no fault
+/// of another tool is read as one of clients.
+pub(super) const UNKNOWN: FaultFamily = FaultFamily::Client;
+
+/// Kind of those faults. Tribunal's own faults of clients never have it.
+const UNKNOWN_KIND: PlannedKind =
+    PlannedKind::Packet { direction: None, fault: PacketFault::CLEAR };
+
+impl PlannedFault {
+    /// Returns true for a fault in another tool's history whose words name no family. Its fields
+    /// `family` and `kind` then mean nothing.
+    pub fn is_unknown(&self) -> bool {
+        self.family == UNKNOWN && self.kind == UNKNOWN_KIND
+    }
+
+    /// Name of the family in reports; `unknown` if [`PlannedFault::is_unknown`].
+    pub fn family_name(&self) -> &'static str {
+        if self.is_unknown() { "unknown" } else { self.family.as_str() }
+    }
+}
 
 /// Returns the fault family that a lower-case text names; `None` if it names no family.
 pub(super) fn family(words: &str) -> Option<FaultFamily> {
+    // Alone, these are operations of Jepsen's nemesis for clocks.
+    if matches!(words, "bump" | "reset") {
+        return Some(FaultFamily::Clock);
+    }
     FAMILY_WORDS.iter().find(|(word, _)| words.contains(word)).map(|(_, family)| *family)
 }
 
 /// Returns the kind of fault that is closest to an operation. A partition of unknown shape counts
-/// as halves, and every packet fault as a delay of 50 ms, the default of Jepsen's own nemesis.
+/// as halves, and every packet fault as a delay of 50 ms, the default of Jepsen's own nemesis. So
+/// reports show the operation's own words in place of the kind.
 pub(super) fn kind(family: FaultFamily, action: &NemesisAction) -> PlannedKind {
     let mentions = |word| action.value.contains(word) || action.function.contains(word);
     let millis = |name| number(&action.value, name).unwrap_or(0);
@@ -83,7 +115,8 @@ pub(super) fn kind(family: FaultFamily, action: &NemesisAction) -> PlannedKind {
         FaultFamily::Disk => PlannedKind::Disk(DiskFault::BitRot { bits: 1 }),
         FaultFamily::DiskLoss if mentions("wipe") => PlannedKind::Disk(DiskFault::Wipe),
         FaultFamily::DiskLoss => PlannedKind::Disk(DiskFault::LostWrite { skip: 0 }),
-        FaultFamily::Partition | FaultFamily::Client | FaultFamily::Membership => {
+        FaultFamily::Client | FaultFamily::Membership => UNKNOWN_KIND,
+        FaultFamily::Partition => {
             let shape = if mentions("ring") {
                 PartitionShape::MajoritiesRing
             } else if mentions("bridge") {

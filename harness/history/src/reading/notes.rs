@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::whole::KeyStyle;
-use super::{Format, Packing};
+use super::{Format, KeysInValues, Packing};
 use crate::with_thousands;
 
 /// Maximum number of process names to list.
@@ -45,6 +44,10 @@ pub struct Notes {
     /// All problems that lenient reading reported: [`Notes::lost`] and duplicate indexes, which
     /// have no effect.
     pub mended: u64,
+    /// Whether the file contains only the completions of its transactions. Each then has an
+    /// invocation just before it, so the history says nothing about real time. Only
+    /// [`super::read_literally`] accepts such a file.
+    pub has_only_completions: bool,
     /// Whether a read ended `ok` without the field `value`.
     pub(super) has_read_without_value: bool,
     /// Whether a read ended `ok` with the field `value`.
@@ -52,7 +55,7 @@ pub struct Notes {
     /// First ignored field that probably contains the key of an entry.
     pub(super) misnamed_key: Option<&'static str>,
     /// Whether the values of the history contain keys.
-    pub(super) keys: KeyStyle,
+    pub(super) keys: KeysInValues,
 }
 
 impl Notes {
@@ -71,10 +74,11 @@ impl Notes {
             values_taken: 0,
             lost: 0,
             mended: 0,
+            has_only_completions: false,
             has_read_without_value: false,
             has_read_with_value: false,
             misnamed_key: None,
-            keys: KeyStyle::None,
+            keys: KeysInValues::Absent,
         }
     }
 
@@ -112,6 +116,9 @@ impl Notes {
         if events > 0 && self.times_missing >= events as u64 {
             lines.push("no times in the file: line or event numbers are shown instead".into());
         }
+        if self.has_only_completions {
+            lines.push("no invocations in the file: real time is not judged".into());
+        }
         if self.has_read_without_value && !self.has_read_with_value {
             lines.push(
                 "no ok of a read has the field 'value', so every read returned nil; rename the \
@@ -125,12 +132,15 @@ impl Notes {
             )
         }));
         match self.keys {
-            KeyStyle::None => {}
-            KeyStyle::Split => lines.push(
+            KeysInValues::Absent => {}
+            KeysInValues::Shown => lines.push(
                 "values are split into key and value, because reads show that they contain keys"
                     .into(),
             ),
-            KeyStyle::Ambiguous => lines.push(
+            KeysInValues::Contradicted(_) => lines.push(
+                "some values are pairs of key and value, but not all; they are not split".into(),
+            ),
+            KeysInValues::Possible => lines.push(
                 "every value is a pair; if these are key and value, as jepsen.independent writes \
                  them, add --keyed"
                     .into(),

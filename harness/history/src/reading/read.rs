@@ -1,8 +1,8 @@
 //! Reads a history in any supported format.
 
-use std::io::Read;
+use std::io::{self, Read};
 
-use super::assemble::Assembler;
+use super::assemble::{Assembler, Invocations};
 use super::detect::{ZERO_BYTES, detect, spans_lines};
 use super::encoding::decode;
 use super::json::JsonState;
@@ -11,7 +11,10 @@ use super::log::read_log;
 use super::source::{ReadFailure, Source};
 use super::stream::{Readers, read_forms};
 use super::unpack::{explain, unpack};
-use super::{Format, Notes, ReadError, ReadOptions};
+use super::{
+    Answers, Format, KeysInValues, Notes, ReadError, ReadOptions, Written, fill_in_elements,
+    split_keys,
+};
 use crate::{FaultRecord, History};
 
 /// A history with the reader's observations.
@@ -35,13 +38,28 @@ pub struct Parsed {
     pub is_ours: bool,
 }
 
-/// Reads a history and detects its format. An unfinished end is cut with a warning.
+/// Reads a history and detects its format. An unfinished end is cut with a warning. Of the meanings
+/// that the values of another tool's history may have, it takes the likelier one.
 ///
 /// # Errors
 /// If the file cannot be read, has no supported format, is damaged, or contains an invalid entry.
 /// The error names the line. With [`ReadOptions::lenient`] an invalid entry is a warning instead.
 pub fn read(from: impl Read, options: &ReadOptions) -> Result<Parsed, ReadError> {
     read_as(None, Readers::Both, from, options)
+}
+
+/// Reads a history as [`read`] does, but leaves its values as the file has them: keys are split off
+/// only with [`ReadOptions::keyed`], and no answer replaces an argument. Also accepts transactions
+/// without invocations; see [`Notes::has_only_completions`]. Calls `stop` before each buffer.
+///
+/// # Errors
+/// As [`read`]. If `stop` returns true, [`ReadError::Io`] of the kind [`io::ErrorKind::TimedOut`].
+pub fn read_literally(
+    from: impl Read,
+    options: &ReadOptions,
+    stop: &dyn Fn() -> bool,
+) -> Result<Parsed, ReadError> {
+    assemble(None, Readers::Both, (from, stop), options, Invocations::Optional)
 }
 
 /// Reads a history that is known to be in JSON lines, as those of runs are.
@@ -56,8 +74,47 @@ pub(super) fn read_as(
     from: impl Read,
     options: &ReadOptions,
 ) -> Result<Parsed, ReadError> {
+    let mut parsed = assemble(format, readers, (from, &|| false), options, Invocations::Required)?;
+    if parsed.is_ours {
+        return Ok(parsed);
+    }
+    let history = &mut parsed.history;
+    parsed.notes.keys = KeysInValues::of(history);
+    if parsed.notes.keys == KeysInValues::Shown {
+        split_keys(history);
+    }
+    fill_in_elements(history);
+    if let Some(answers) = Answers::of(history, true)
+        && answers.meaning(history).0 == Written::Answer
+    {
+        answers.replace_arguments(history);
+    }
+    Ok(parsed)
+}
+
+/// Reader that fails as soon as `stop` returns true.
+struct Stoppable<'a> {
+    bytes: Box<dyn Read + 'a>,
+    stop: &'a dyn Fn() -> bool,
+}
+
+impl Read for Stoppable<'_> {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        if (self.stop)() { Err(io::ErrorKind::TimedOut.into()) } else { self.bytes.read(into) }
+    }
+}
+
+/// Builds the history of a file's entries.
+fn assemble(
+    format: Option<Format>,
+    readers: Readers,
+    (from, stop): (impl Read, &dyn Fn() -> bool),
+    options: &ReadOptions,
+    invocations: Invocations,
+) -> Result<Parsed, ReadError> {
     let (bytes, unpacking) = unpack(from, options.unpacked_bytes_max)?;
-    let mut source = Source::new(decode(bytes)?);
+    // After unpacking, because a few compressed bytes can take long to read.
+    let mut source = Source::new(decode(Box::new(Stoppable { bytes, stop }))?);
     source.limit_forms(options.unpacked_bytes_max);
     let begins = begin(&mut source).map_err(begin_error)?;
     let (format, has_lines) = match format {
@@ -73,6 +130,7 @@ pub(super) fn read_as(
         },
     };
     let mut assembler = Assembler::new(*options, Notes::new(format, unpacking.packing));
+    assembler.invocations = invocations;
     match format {
         Format::JsonLines | Format::JsonArray => {
             let lexer = Lexer::Json(JsonState::new(has_lines && format == Format::JsonLines));

@@ -1,6 +1,6 @@
 //! Files as users have them: saved by different editors, truncated, converted or written by hand.
 
-use tribunal_history::reading::{ReadOptions, read};
+use tribunal_history::reading::{Answers, ReadError, ReadOptions, Written, read, read_literally};
 use tribunal_history::{FaultFamily, Nanos, TimeBase};
 
 use crate::{describe, leniently, strictly};
@@ -310,6 +310,51 @@ fn acknowledgements_do_not_replace_arguments() {
     assert_eq!(arguments(&[[":put", "x", "[x 1]"], [":get", "nil", "[x 1]"]]), ["\"x\""]);
     // The result of an add or acquire never replaces the argument.
     assert_eq!(arguments(&[[":add", "5", "true"], [":acquire", "nil", "33"]]), ["5", "nil"]);
+}
+
+#[test]
+fn answers_are_plain_if_the_history_shows_their_meaning() {
+    use Written::{Answer, Argument};
+    for (text, expected) in [
+        ("[0 :invoke :write 4] [0 :ok :write :OK]", (Argument, true)),
+        (
+            "[0 :invoke :write 4] [0 :ok :write 1] [0 :invoke :write 5] [0 :ok :write 1]",
+            (Argument, true),
+        ),
+        ("[0 :invoke :write nil] [0 :ok :write 4]", (Answer, true)),
+        (
+            "[0 :invoke :write a] [0 :ok :write A] [0 :invoke :read] [0 :ok :read A]",
+            (Answer, false),
+        ),
+        // A write that failed explains no read.
+        (
+            "[0 :invoke :write a] [0 :ok :write 7] [0 :invoke :write a] [0 :fail :write a]
+             [0 :invoke :read] [0 :ok :read a]",
+            (Argument, true),
+        ),
+    ] {
+        let parsed = read_literally(text.as_bytes(), &ReadOptions::default(), &|| false).unwrap();
+        let answers = Answers::of(&parsed.history, true).expect("they differ");
+        assert_eq!(answers.meaning(&parsed.history), expected, "{text}");
+    }
+}
+
+#[test]
+fn only_literal_reading_accepts_completions_alone() {
+    let text = "[3 :ok :txn [[:r x 1] [:w x 2 9] [:commit 9]]] [3 :info :txn [[:w y 1]]]";
+    assert!(strictly(text.as_bytes()).unwrap_err().to_string().contains("never invoked"));
+    let parsed = read_literally(text.as_bytes(), &ReadOptions::default(), &|| false).unwrap();
+    assert!(parsed.notes.has_only_completions);
+    let events = describe(&parsed);
+    assert_eq!((events.len(), &*events[0]), (4, r#"3 invoke txn [["r" "x" nil] ["w" "x" 2]]"#));
+}
+
+#[test]
+fn literal_reading_ends_when_it_is_stopped() {
+    let calls = std::cell::Cell::new(0);
+    let stop = || calls.replace(calls.get() + 1) > 20;
+    let error = read_literally(std::io::repeat(b'\n'), &ReadOptions::default(), &stop).unwrap_err();
+    assert!(matches!(error, ReadError::Io(it) if it.kind() == std::io::ErrorKind::TimedOut));
 }
 
 #[test]
