@@ -377,6 +377,13 @@ pub const CHECKERS: &[Named] = &[
         make: || Box::new(accounting::UniqueIds),
     },
     Named {
+        name: "echo",
+        about: "Maelstrom's echo: every answer repeats its request",
+        operations: form::ECHO,
+        rather_than: &[],
+        make: || Box::new(accounting::Echo),
+    },
+    Named {
         name: "counter",
         about: "Jepsen's counter: every read is within the bounds that the additions allow",
         operations: form::COUNTER,

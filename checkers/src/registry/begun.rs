@@ -43,6 +43,10 @@ impl Checker for Begun {
         findings
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        self.checker.anomalies()
+    }
+
     fn verdict(&self, record: &Record, budget: &Budget<'_>) -> Verdict {
         let steps = (self.opening)(&self.value, &record.history).unwrap_or_default();
         let (record, start) = Start::of(record, &self.value, &steps);

@@ -113,6 +113,8 @@ pub(super) const COUNTER: &[Form] = &[form("add", Number, Any), form("read", Any
 
 pub(super) const IDS: &[Form] = &[form("generate", Any, Element)];
 
+pub(super) const ECHO: &[Form] = &[form("echo", Any, Any)];
+
 pub(super) const LOCK: &[Form] = &[form("acquire", Nil, Any), form("release", Nil, Any)];
 
 pub(super) const FENCED_LOCK: &[Form] = &[form("acquire", Nil, Token), form("release", Count, Any)];

@@ -23,17 +23,39 @@ impl Named {
     /// the first change. For a log, it tries the messages before the first one sent, with `"?"` for
     /// those that no operation polled. It tries at most four values, each within `budget`.
     pub fn other_start(&self, record: &Record, budget: &Budget<'_>) -> Option<Value> {
+        let start = self.possible_start(record, &Settings::default(), budget);
+        start.filter(|(_, verdict)| *verdict == Verdict::Valid).map(|(value, _)| value)
+    }
+
+    /// As [`Named::other_start`], for a checker with the options of `settings`, and with the
+    /// verdict from that value. The verdict is *unknown* if no value makes the history *valid*, but
+    /// the history shows this one and is not *invalid* from it.
+    pub fn possible_start(
+        &self,
+        record: &Record,
+        settings: &Settings,
+        budget: &Budget<'_>,
+    ) -> Option<(Value, Verdict)> {
         let calls = record.history.calls();
         let values = record.history.values();
-        let candidates = match kind(self.name)? {
+        let (candidates, are_shown) = match kind(self.name)? {
             Kind::Written => seen_unwritten(&calls, values),
-            Kind::Changed => seen_first(&calls, values),
-            Kind::Sent => vec![seen_unsent(&calls, values)?],
+            Kind::Unique => (vec![seen_everywhere(&calls, values)?], true),
+            Kind::Changed => (seen_first(&calls, values), true),
+            Kind::Sent => (vec![seen_unsent(&calls, values)?], true),
         };
-        candidates.into_iter().take(TRIED_MAX).find(|candidate| {
-            let settings = Settings { initial: Some(candidate.clone()), ..Settings::default() };
-            self.make_with(&settings).is_ok_and(|it| it.verdict(record, budget) == Verdict::Valid)
-        })
+        let mut undecided = None;
+        for candidate in candidates.into_iter().take(TRIED_MAX) {
+            let settings = Settings { initial: Some(candidate.clone()), ..settings.clone() };
+            match self.make_with(&settings).map(|checker| checker.verdict(record, budget)) {
+                Ok(Verdict::Valid) => return Some((candidate, Verdict::Valid)),
+                Ok(Verdict::Unknown) if are_shown => {
+                    undecided.get_or_insert((candidate, Verdict::Unknown));
+                }
+                _ => {}
+            }
+        }
+        undecided
     }
 }
 
@@ -41,6 +63,8 @@ impl Named {
 enum Kind {
     /// Writes replace values: the initial value was read, but no operation wrote it.
     Written,
+    /// As [`Kind::Written`], for a model that names the read of an unwritten value as an anomaly.
+    Unique,
     /// Operations change the state: a read before all changes shows the initial state.
     Changed,
     /// Messages have offsets: those before the first one sent were there initially.
@@ -62,6 +86,7 @@ fn kind(name: &str) -> Option<Kind> {
         | "set-full-linearizable"
         | "counter"
         | "pn-counter" => Kind::Changed,
+        "rw-register" => Kind::Unique,
         "log-linearizable" => Kind::Sent,
         // Histories of other models do not show the initial value. For example, an element that
         // leaves a queue without entering it is a violation, not an initial element.
@@ -113,8 +138,8 @@ fn micro(step: ValueId, call: &Call, values: &Values) -> Option<ReadWrite> {
 /// Possible initial values of registers, taken from the results of reads: the value that no
 /// operation wrote. If reads returned several such values, the list is empty, because all keys have
 /// the same initial value. If they returned none, the list contains the first value read from each
-/// key. O(n log n).
-fn seen_unwritten(calls: &[Call], values: &Values) -> Vec<Value> {
+/// key. Also returns true if a read can be explained only by the initial value. O(n log n).
+fn seen_unwritten(calls: &[Call], values: &Values) -> (Vec<Value>, bool) {
     let mut order: Vec<&Call> =
         calls.iter().filter(|call| call.completion != Completion::Fail).collect();
     let mut written: BTreeSet<(ValueId, ValueId)> = BTreeSet::new();
@@ -133,25 +158,45 @@ fn seen_unwritten(calls: &[Call], values: &Values) -> Vec<Value> {
             if written.contains(&(key, seen)) {
                 // A value that an operation writes can be the initial value only if it is the first
                 // one that was read from the key.
-                if known.insert(key) && !possible.contains(&seen) {
+                if known.insert(key) && possible.len() < TRIED_MAX && !possible.contains(&seen) {
                     possible.push(seen);
                 }
                 continue;
             }
             known.insert(key);
             if *unwritten.entry(key).or_insert(seen) != seen {
-                return Vec::new();
+                return (Vec::new(), false);
             }
-            if !certain.contains(&seen) {
+            if certain.len() < 2 && !certain.contains(&seen) {
                 certain.push(seen);
             }
         }
     }
     match &certain[..] {
-        [] => possible.into_iter().map(|seen| values.get(seen)).collect(),
-        [only] => vec![values.get(*only)],
-        _ => Vec::new(),
+        [] => (possible.into_iter().map(|seen| values.get(seen)).collect(), false),
+        [only] => (vec![values.get(*only)], true),
+        _ => (Vec::new(), false),
     }
+}
+
+/// The only value that reads returned although no operation tried to write it, if it is 0 or was
+/// read from several keys. Another such value is garbage. O(n log n).
+fn seen_everywhere(calls: &[Call], values: &Values) -> Option<Value> {
+    let sights = || {
+        let of = |call: &Call| {
+            let object = call.key;
+            reads_and_writes(call, values).into_iter().map(move |it| (object, it))
+        };
+        calls.iter().flat_map(of)
+    };
+    let written: BTreeSet<_> =
+        sights().filter_map(|(object, it)| Some((object, it.key, it.written?))).collect();
+    let seen = sights().filter_map(|(object, it)| Some((object, it.key, it.seen?)));
+    let unwritten: BTreeSet<_> =
+        seen.filter(|it| !it.2.is_nil() && !written.contains(it)).collect();
+    let only = unwritten.first()?.2;
+    let value = unwritten.iter().all(|it| it.2 == only).then(|| values.get(only))?;
+    (unwritten.len() > 1 || value == Value::Int(0)).then_some(value)
 }
 
 /// Results of reads that ended before any operation that may change their key began. O(n log n).
@@ -166,7 +211,13 @@ fn seen_first(calls: &[Call], values: &Values) -> Vec<Value> {
     }
     let mut candidates = Vec::new();
     for call in calls.iter().filter(is_read) {
-        let Some(seen) = call.result().filter(|seen| !seen.is_nil()) else { continue };
+        // The model's own initial value was tried already.
+        let is_usual = |seen: ValueId| {
+            seen.is_nil()
+                || Some(seen) == ValueId::small(0)
+                || values.list(seen).is_some_and(<[_]>::is_empty)
+        };
+        let Some(seen) = call.result().filter(|seen| !is_usual(*seen)) else { continue };
         let is_first = changed.get(&call.key).is_none_or(|changed| call.completed < *changed);
         if is_first && !candidates.contains(&seen) {
             candidates.push(seen);

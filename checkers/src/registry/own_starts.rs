@@ -38,17 +38,33 @@ impl Named {
     ///
     /// The cost is at most five checks of the history, each key within `budget`.
     pub fn own_starts(&self, record: &Record, budget: &Budget<'_>) -> Option<Vec<(Value, Value)>> {
+        let (starts, verdict) = self.possible_own_starts(record, &Settings::default(), budget)?;
+        (verdict == Verdict::Valid).then_some(starts)
+    }
+
+    /// As [`Named::own_starts`], for a checker with the options of `settings`, and with the verdict
+    /// from those values: *valid* or *unknown*, as in [`Named::possible_start`].
+    pub fn possible_own_starts(
+        &self,
+        record: &Record,
+        settings: &Settings,
+        budget: &Budget<'_>,
+    ) -> Option<(Vec<(Value, Value)>, Verdict)> {
         if !BY_KEY.contains(&self.name) {
             return None;
         }
-        let checker = self.make_with(&Settings::default()).ok()?;
-        let mut starts = Vec::new();
+        let checker = self.make_with(settings).ok()?;
+        let (mut starts, mut worst) = (Vec::new(), Verdict::Valid);
         for (key, record) in by_key(&record.history)? {
-            if checker.verdict(&record, budget) == Verdict::Invalid {
-                starts.push((key, self.other_start(&record, budget)?));
+            let mut verdict = checker.verdict(&record, budget);
+            if verdict == Verdict::Invalid {
+                let start;
+                (start, verdict) = self.possible_start(&record, settings, budget)?;
+                starts.push((key, start));
             }
+            worst = worst.max(verdict);
         }
-        (!starts.is_empty()).then_some(starts)
+        (!starts.is_empty()).then_some((starts, worst))
     }
 }
 
@@ -56,13 +72,16 @@ impl Named {
 /// function.
 fn by_key(history: &History) -> Option<BTreeMap<Value, Record>> {
     let mut parts: BTreeMap<ValueId, History> = BTreeMap::new();
-    for event in history.events() {
+    for (position, event) in (0..).zip(history.events()) {
         if matches!(event.function, Function::Other(_)) {
             return None;
         }
         let part = parts.entry(event.key).or_default();
         let value = part.values_mut().intern(&history.value(event.value));
         let event = Event { key: ValueId::NIL, value, error: ValueId::NIL, ..*event };
+        if history.is_marked_final(position) {
+            part.mark_final(part.len() as u32);
+        }
         part.push(event).expect("invariant: the operations of one key are well-formed");
     }
     let record = |history| Record { history, ..Record::default() };

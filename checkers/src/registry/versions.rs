@@ -27,6 +27,10 @@ impl Checker for Versions {
         unknown_if_store_allows(findings, record, StoreRevisions::new(), budget)
     }
 
+    fn anomalies(&self) -> Vec<&'static str> {
+        REGISTERS.anomalies()
+    }
+
     fn monitor(&self) -> Option<Box<dyn Monitor>> {
         REGISTERS.monitor()
     }

@@ -1,19 +1,27 @@
 //! `tribunal check`: checks recorded histories, of Tribunal's runs or of other tools.
 
+mod alternatives;
 mod args;
 mod destination;
+mod dialect;
 mod doubts;
+mod guess;
 mod infer;
+mod jepsen;
 mod judge;
 mod many;
 mod recorded;
 mod row;
 mod settings;
+mod start;
 mod subject;
 mod targets;
 mod transactions;
+mod values;
 mod verdict;
 mod warnings;
+
+use std::path::Path;
 
 use tribunal_checkers::{CHECKERS, IsolationLevel, Named, find_checker};
 use tribunal_history::reading::ReadOptions;
@@ -43,7 +51,19 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
     let print_line = &|text: String| output::progress(text);
     let flags = ModelFlags::of(args)?;
     let (states, bytes) = (args.states, args.memory.saturating_mul(1 << 20));
-    let judge = Judge { cli, options, model, flags, limit, states, bytes, print_line };
+    let judge = Judge {
+        cli,
+        options,
+        is_unkeyed: args.no_keyed,
+        written: args.written.map(Into::into),
+        is_initial_shown: args.initial_from_history,
+        model,
+        flags,
+        limit,
+        states,
+        bytes,
+        print_line,
+    };
     let targets = targets(&args.targets)?;
     if let Some(report) = &args.report {
         destination::refuse_overwrite(&targets, report, &cli.store)?;
@@ -51,7 +71,7 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
     match &targets[..] {
         // For a pattern that matches one file, print a list with one result, so that the form of
         // the JSON output does not depend on the number of matches.
-        [target] if args.targets.len() == 1 && args.targets[0] == argument_of(target) => {
+        [target] if args.targets.len() == 1 && names(&args.targets[0], target) => {
             check_one(&judge, target, args)
         }
         _ if args.report.is_some() => {
@@ -62,11 +82,11 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
     }
 }
 
-/// Argument that names exactly this target.
-fn argument_of(target: &Target) -> String {
+/// Whether the argument names exactly this target, or its folder.
+fn names(argument: &str, target: &Target) -> bool {
     match target {
-        Target::Input => "-".into(),
-        other => other.name(),
+        Target::Input => true,
+        other => other.name() == argument || Path::new(argument).is_dir(),
     }
 }
 

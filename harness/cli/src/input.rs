@@ -1,11 +1,11 @@
 //! Reads files that the user names, with limits on time and size.
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, Cursor, Read};
 use std::os::unix::fs::FileTypeExt;
 use std::path::Path;
-use std::sync::mpsc::{RecvTimeoutError, channel};
-use std::time::Duration;
+use std::sync::mpsc::{Receiver, RecvTimeoutError, channel, sync_channel};
+use std::time::{Duration, Instant};
 
 use tribunal_history::reading::decode_text;
 
@@ -13,6 +13,87 @@ use crate::exit::{Exit, Failure};
 
 /// Time limit for another program to open a named pipe for writing.
 const WRITER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Number of bytes that the thread of a [`Guarded`] reader reads at once, and number of such chunks
+/// that may wait.
+const CHUNK_BYTES: usize = 1 << 16;
+const CHUNKS_MAX: usize = 16;
+
+/// Time limit that has begun to run.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct TimeLimit {
+    pub began: Instant,
+    pub length: Duration,
+}
+
+impl TimeLimit {
+    /// Whether the time has run out.
+    pub(crate) fn is_over(self) -> bool {
+        self.left().is_zero()
+    }
+
+    fn left(self) -> Duration {
+        self.length.saturating_sub(self.began.elapsed())
+    }
+
+    /// Reader of a pipe or terminal that fails with `TimedOut` when the time runs out, also while
+    /// the writer is silent.
+    pub(crate) fn guard(self, mut from: impl Read + Send + 'static) -> Box<dyn Read> {
+        let (send, chunks) = sync_channel(CHUNKS_MAX);
+        let failed = send.clone();
+        // Nothing interrupts a blocked read, so another thread does it.
+        let pump = move || {
+            loop {
+                let mut chunk = vec![0; CHUNK_BYTES];
+                let read = match from.read(&mut chunk) {
+                    Ok(0) => return,
+                    Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
+                    read => read,
+                };
+                let is_failed = read.is_err();
+                chunk.truncate(*read.as_ref().unwrap_or(&0));
+                if send.send(read.map(|_| chunk)).is_err() || is_failed {
+                    return;
+                }
+            }
+        };
+        if let Err(error) = std::thread::Builder::new().name("read".into()).spawn(pump) {
+            // The receiver exists and its queue is empty, so sending cannot fail.
+            let _ = failed.send(Err(error));
+        }
+        Box::new(Guarded { chunks, chunk: Cursor::default(), limit: self })
+    }
+}
+
+/// Reader of the chunks that another thread reads.
+struct Guarded {
+    chunks: Receiver<io::Result<Vec<u8>>>,
+    chunk: Cursor<Vec<u8>>,
+    limit: TimeLimit,
+}
+
+impl Read for Guarded {
+    fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
+        if self.chunk.position() == self.chunk.get_ref().len() as u64 {
+            match self.chunks.recv_timeout(self.limit.left()) {
+                Ok(chunk) => self.chunk = Cursor::new(chunk?),
+                Err(RecvTimeoutError::Timeout) => return Err(io::ErrorKind::TimedOut.into()),
+                Err(RecvTimeoutError::Disconnected) => return Ok(0),
+            }
+        }
+        self.chunk.read(into)
+    }
+}
+
+/// Opens a file as [`open`] does. Neither opening nor reading waits beyond the limit.
+///
+/// # Errors
+/// As [`open`].
+pub(crate) fn open_until(path: &Path, limit: TimeLimit) -> Result<Box<dyn Read>, Failure> {
+    let file = open_within(path, WRITER_TIMEOUT.min(limit.left()))?;
+    let is_regular = file.metadata().is_ok_and(|it| it.is_file());
+    Ok(if is_regular { Box::new(file) } else { limit.guard(file) })
+}
 
 /// Opens a file that the user named. Pipes, `/dev/stdin` and process substitution work. A named
 /// pipe must get a writer within 10 s.

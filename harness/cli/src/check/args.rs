@@ -2,7 +2,8 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
+use tribunal_history::reading::Written;
 
 /// Flags of `check`.
 #[derive(Debug, Args)]
@@ -19,6 +20,9 @@ against the model of its workload. For a file, the model follows from the functi
 only one is likely (acquire and release: a mutex), and a note names it. If several are possible,
 the error lists them.
 
+\x1b[1mGuesses\x1b[0m fill in what a file leaves open: the model, keys, written values, the initial value.
+If an alternative changes the verdict, the result is unknown and names the flag that settles it.
+
 \x1b[1mRuns\x1b[0m keep their findings: the result of a check is never better than that of its run.
 To check a history without its run, pass it on standard input:
   tribunal check - < store/latest/history.jsonl
@@ -28,7 +32,8 @@ elle-cli and Porcupine, optionally compressed with gzip or zstd. Each file is ch
 several files, the exit code is that of the worst result, and --format json prints a list."
 )]
 pub(crate) struct CheckArgs {
-    /// History files, file patterns, `-` for standard input, run folders or names, or `latest`.
+    /// History files, file patterns, `-` for standard input, run folders (also Jepsen's) or names,
+    /// or `latest`.
     #[arg(value_name = "FILE|RUN", required = true)]
     pub targets: Vec<String>,
     /// Model to check against [default: inferred from the operations]
@@ -44,16 +49,25 @@ pub(crate) struct CheckArgs {
     /// Initial value of every object, written as in the file: 0, "text", [1 2], nil
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     pub initial: Option<String>,
+    /// Let each object begin with a value that the history shows.
+    #[arg(long, conflicts_with = "initial")]
+    pub initial_from_history: bool,
     /// Set an option of the model, as permits=3; `tribunal list models` lists them
     #[arg(long = "option", value_name = "NAME=VALUE")]
     pub options: Vec<String>,
     /// Split the values in files, `[k v]`, into key and value.
     #[arg(long)]
     pub keyed: bool,
+    /// Never split the values in files.
+    #[arg(long, conflicts_with = "keyed")]
+    pub no_keyed: bool,
+    /// Value that a write wrote, if its answer differs from its argument [default: inferred]
+    #[arg(long, value_name = "PART")]
+    pub written: Option<WrittenPart>,
     /// Skip invalid entries of a file with a warning; the result is then never a pass.
     #[arg(long)]
     pub lenient: bool,
-    /// Longest time the check of one history may take.
+    /// Longest time for reading and checking one history.
     #[arg(long, value_name = "TIME", default_value = "60s")]
     pub time_limit: String,
     /// Largest number of states to explore for each key.
@@ -65,4 +79,22 @@ pub(crate) struct CheckArgs {
     /// Write a report; for a single history only.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
+}
+
+/// Values of `--written`.
+#[derive(Clone, Copy, Debug, ValueEnum)]
+pub(crate) enum WrittenPart {
+    /// The answer is only an acknowledgement.
+    Argument,
+    /// The answer is the value, as in Knossos.
+    Answer,
+}
+
+impl From<WrittenPart> for Written {
+    fn from(part: WrittenPart) -> Written {
+        match part {
+            WrittenPart::Argument => Written::Argument,
+            WrittenPart::Answer => Written::Answer,
+        }
+    }
 }

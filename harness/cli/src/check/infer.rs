@@ -2,9 +2,26 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_checkers::{CHECKERS, Named};
+use tribunal_checkers::{CHECKERS, Named, find_checker};
 use tribunal_history::{Call, Function, History};
 use tribunal_reports::clean;
+
+use super::dialect::Dialect;
+
+/// Models with which Maelstrom judges objects that need only be right in the end.
+const EVENTUAL_MODELS: [&str; 2] = ["pn-counter", "set-full"];
+
+/// Model that is inferred, another object with the same operations, and a clause for it. The other
+/// object is less common, so a history that is legal for the first one is taken as its history.
+const RARER_OBJECTS: [(&str, &str, &str); 3] = [
+    ("mutex", "reentrant-mutex", "the holder of the lock may acquire it again"),
+    ("mutex", "semaphore", "any process may release the lock"),
+    ("versioned", "versioned-store", "one revision counts the writes of all keys"),
+];
+
+/// As [`RARER_OBJECTS`], for other objects that allow less.
+const STRICTER_OBJECTS: [(&str, &str, &str); 1] =
+    [("long-fork", "rw-register", "the transactions must be strictly serializable")];
 
 /// Part of the operations that determined the checker.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -13,6 +30,8 @@ pub(super) enum Evidence {
     Functions,
     /// The functions, with the kinds of their arguments and results.
     Values,
+    /// The marks of final reads, or a function that only Maelstrom has.
+    Maelstrom,
 }
 
 /// Error for a history whose operations do not determine a checker.
@@ -29,7 +48,10 @@ pub(super) struct Ambiguous {
 /// Infers the checker from the operations: the only one that has their functions and accepts their
 /// values. Among several, a preferred checker ([`Named::rather_than`]) wins. O(operations and the
 /// lengths of their values, for each checker that has their functions).
-pub(super) fn infer(history: &History) -> Result<(&'static Named, Evidence), Ambiguous> {
+pub(super) fn infer(
+    history: &History,
+    dialect: Dialect,
+) -> Result<(&'static Named, Evidence), Ambiguous> {
     let calls = history.calls();
     let functions: BTreeSet<Function> = calls.iter().map(|call| call.function).collect();
     let names: BTreeSet<&str> =
@@ -41,6 +63,19 @@ pub(super) fn infer(history: &History) -> Result<(&'static Named, Evidence), Amb
         _ => None,
     };
     let fitting = fitting(&supporting, &calls, history);
+    let is_meant = |named: &&&'static Named| match named.name {
+        "pn-counter" if dialect.is_broadcast => false,
+        "long-fork" => dialect.has_labels,
+        name => {
+            EVENTUAL_MODELS.contains(&name) && (dialect.is_broadcast || history.has_final_marks())
+        }
+    };
+    if let [meant] = fitting.iter().filter(is_meant).collect::<Vec<_>>()[..] {
+        return Ok((
+            *meant,
+            if dialect.has_labels { Evidence::Values } else { Evidence::Maelstrom },
+        ));
+    }
     match (&preferred(&fitting)[..], by_functions) {
         ([only], Some(known)) if only.name == known.name => Ok((known, Evidence::Functions)),
         ([only], _) => Ok((*only, Evidence::Values)),
@@ -50,6 +85,16 @@ pub(super) fn infer(history: &History) -> Result<(&'static Named, Evidence), Amb
         ([], None) => Err(Ambiguous::new(&names, &supporting, false)),
         (several, _) => Err(Ambiguous::new(&names, several, true)),
     }
+}
+
+/// Other objects that could change the verdict of an inferred model, each with a clause for it.
+pub(super) fn other_objects(
+    inferred: &Named,
+    is_violated: bool,
+) -> impl Iterator<Item = (&'static Named, &'static str)> {
+    let others: &[_] = if is_violated { &RARER_OBJECTS } else { &STRICTER_OBJECTS };
+    let own = others.iter().filter(move |(model, ..)| *model == inferred.name);
+    own.filter_map(|(_, other, clause)| Some((find_checker(other)?, *clause)))
 }
 
 fn fitting(
@@ -85,11 +130,13 @@ impl Evidence {
         let by = match self {
             Evidence::Functions => "its functions",
             Evidence::Values => "its functions and values",
+            Evidence::Maelstrom => "its final reads or broadcasts, as Maelstrom does",
         };
         let note = format!("checked as {model}, inferred from {by}; --model selects another");
         match model {
             "counter" => {
-                note + ". It tests only bounds; counter-linearizable tests every read exactly"
+                note + ". It tests only bounds; counter-linearizable tests every read exactly, \
+                    pn-counter only the final ones"
             }
             _ => note,
         }
@@ -154,13 +201,15 @@ mod tests {
 
     #[track_caller]
     fn inferred(model: &str, by: Evidence, operations: &[[&str; 3]]) {
-        let (named, evidence) = infer(&history(operations)).expect("a checker is inferred");
+        let (named, evidence) =
+            infer(&history(operations), Dialect::default()).expect("a checker is inferred");
         assert_eq!((named.name, evidence), (model, by));
     }
 
     #[track_caller]
     fn ambiguous(candidates: &[&str], operations: &[[&str; 3]]) -> Ambiguous {
-        let ambiguous = infer(&history(operations)).expect_err("no checker is inferred");
+        let ambiguous =
+            infer(&history(operations), Dialect::default()).expect_err("no checker is inferred");
         assert_eq!(ambiguous.candidates, candidates, "{}", ambiguous.message());
         ambiguous
     }

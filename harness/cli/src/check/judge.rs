@@ -2,39 +2,45 @@
 
 use std::time::Instant;
 
-use tribunal_checkers::{Budget, Checker, Named};
-use tribunal_engine::{KeyEvents, RunFolder, counterexample_key};
-use tribunal_history::reading::ReadOptions;
-use tribunal_history::{Finding, Nanos, Value, Verdict};
-use tribunal_workloads::user_workload;
+use tribunal_checkers::{Budget, Checker, Named, Settings};
+use tribunal_engine::RunFolder;
+use tribunal_history::reading::{ReadOptions, Written};
+use tribunal_history::{Finding, History, Nanos, Value, Verdict};
+use tribunal_workloads::{Workload, user_workload};
 
+use super::dialect::Dialect;
+use super::guess::Guess;
 use super::infer::{Evidence, infer};
 use super::row::Row;
-use super::settings::{ModelFlags, initial_argument};
+use super::settings::ModelFlags;
 use super::subject::Subject;
 use super::targets::Target;
-use super::transactions::{isolation_model, with_unique_writes};
+use super::transactions::{isolation_model, needs_real_time, with_unique_writes};
 use super::verdict::{checkers_of_run, conclude, without_expected};
 use super::warnings::Warnings;
 use crate::args::Cli;
 use crate::exit::{Exit, Failure};
+use crate::input::TimeLimit;
 
 /// Largest number of corrections of one history, each for an operation that does not fit the model.
 /// If the model does not support a function, one correction removes all its operations.
 const MISFITS_MAX: usize = 100;
 
-/// Largest number of keys whose initial values a message lists.
-const STARTS_SHOWN_MAX: usize = 3;
-
 /// Settings for checking histories.
 pub(super) struct Judge<'a> {
     pub cli: &'a Cli,
     pub options: ReadOptions,
+    /// Whether `--no-keyed` was given.
+    pub is_unkeyed: bool,
+    /// Value of `--written`.
+    pub written: Option<Written>,
+    /// Whether `--initial-from-history` was given.
+    pub is_initial_shown: bool,
     /// Model given with `--model`.
     pub model: Option<&'static Named>,
     /// Settings of the model, from `--initial` and `--option`.
     pub flags: ModelFlags,
-    /// Longest time for each history.
+    /// Longest time for reading and checking each history.
     pub limit: Nanos,
     pub states: u64,
     pub bytes: u64,
@@ -42,15 +48,13 @@ pub(super) struct Judge<'a> {
     pub print_line: &'a dyn Fn(String),
 }
 
-/// Checkers selected for a history.
-struct ModelChoice {
-    /// Name of the model or workload.
-    model: String,
-    /// Entry of the model in the registry; `None` for the checkers of a workload.
-    named: Option<&'static Named>,
-    checkers: Vec<Box<dyn Checker>>,
-    /// Note for the user that the model was inferred; `None` if `--model` or the workload gave it.
-    note: Option<String>,
+/// Model that a history is checked against.
+pub(super) struct Model {
+    pub named: &'static Named,
+    pub settings: Settings,
+    pub checker: Box<dyn Checker>,
+    /// Note for the user that the model was inferred; `None` if a flag gave it.
+    pub note: Option<String>,
 }
 
 /// Checked history with its result.
@@ -74,23 +78,25 @@ impl Judge<'_> {
     /// Reads and checks a history. For the history of a run, keeps the run's other findings.
     fn judge(&self, target: &Target, warnings: &mut Warnings<'_>) -> Result<Judged, Failure> {
         let began = Instant::now();
-        let mut subject = Subject::read(target, &self.cli.store, &self.options, warnings)?;
+        let limit = TimeLimit { began, length: self.limit.to_duration() };
+        let mut subject = Subject::read(target, &self.cli.store, (&self.options, limit), warnings)?;
         let (mut model, mut found) = (None, Vec::new());
         if !subject.record.history.is_empty() {
-            let choice = self.choice(&subject)?;
-            subject.notes.extend(choice.note);
-            let (judging, limit) = (Instant::now(), self.limit.to_duration());
-            let stop = move || judging.elapsed() > limit;
+            let stop = move || limit.is_over();
             let budget = Budget { states: self.states, bytes: self.bytes, stop: &stop };
-            found = self.findings(&mut subject, &choice.checkers, &budget, warnings)?;
-            found = match choice.named {
-                Some(named) => self.doubt_initial_values(found, named, &subject, &budget),
-                None => without_expected(&mut subject, found),
+            let name;
+            (name, found) = match self.workload(&subject)? {
+                Some(workload) => {
+                    let checkers = checkers_of_run(&subject, workload);
+                    let found = self.findings(&mut subject, &checkers, &budget, warnings)?;
+                    (workload.name, without_expected(&mut subject, found))
+                }
+                None => self.against_model(&mut subject, &budget, warnings)?,
             };
             if let Some(folder) = &subject.folder {
                 record_recheck(folder, &found, warnings);
             }
-            model = Some(choice.model);
+            model = Some(name.to_owned());
         }
         conclude(&mut subject, found, model.as_deref().unwrap_or_default());
         subject.trial.timings.push(("check".into(), began.elapsed().into()));
@@ -138,38 +144,43 @@ impl Judge<'_> {
         Err(Failure::new(Exit::History, message, "name another model with --model"))
     }
 
-    /// Selects the checker: that of `--model`, else those of the run's workload, else the inferred
-    /// one.
-    fn choice(&self, subject: &Subject) -> Result<ModelChoice, Failure> {
-        let trial = &subject.trial;
-        let name = &trial.plan.workload;
-        let own = trial.plan.mix.as_ref().and_then(|mix| user_workload(name, mix).ok());
-        let workload = own.or_else(|| tribunal_workloads::find(name));
-        let (named, note) = match (self.model, workload) {
-            (Some(model), _) => (model, None),
-            (None, _) if self.flags.is_about_transactions() => {
-                let named = isolation_model(&subject.record.history);
-                (named, Some(Evidence::Values.note(named.name)))
+    /// Workload whose checkers judge the history; `None` if it has none, or flags choose a model.
+    fn workload(&self, subject: &Subject) -> Result<Option<&'static Workload>, Failure> {
+        if self.model.is_some() || self.flags.is_about_transactions() {
+            return Ok(None);
+        }
+        let plan = &subject.trial.plan;
+        let own = plan.mix.as_ref().and_then(|mix| user_workload(&plan.workload, mix).ok());
+        let workload = own.or_else(|| tribunal_workloads::find(&plan.workload));
+        if workload.is_some() && !self.flags.is_empty() {
+            let message = "--initial and --option need a model";
+            return Err(Failure::new(Exit::Usage, message, "choose it with --model"));
+        }
+        Ok(workload)
+    }
+
+    /// Makes the checker for a reading of the subject's history: `named`, or else the inferred one.
+    pub(super) fn model_of(
+        &self,
+        (subject, history): (&Subject, &History),
+        named: Option<&'static Named>,
+        dialect: Dialect,
+    ) -> Result<Model, Failure> {
+        let (named, evidence) = match named {
+            Some(named) => (named, None),
+            None if self.flags.is_about_transactions() => {
+                (isolation_model(history), Some(Evidence::Values))
             }
-            (None, Some(workload)) => {
-                if !self.flags.is_empty() {
-                    let message = "--initial and --option need a model";
-                    return Err(Failure::new(Exit::Usage, message, "choose it with --model"));
-                }
-                let checkers = checkers_of_run(subject, workload);
-                let model = workload.name.into();
-                return Ok(ModelChoice { model, named: None, checkers, note: None });
-            }
-            (None, None) => {
-                let (named, evidence) = infer(&subject.record.history).map_err(|ambiguous| {
-                    let message = format!("{}: {}", trial.run_id, ambiguous.message());
+            None => {
+                let (named, evidence) = infer(history, dialect).map_err(|ambiguous| {
+                    let message = format!("{}: {}", subject.trial.run_id, ambiguous.message());
                     Failure::new(Exit::Usage, message, ambiguous.help())
                 })?;
-                let named = match self.flags.has_initial() {
-                    true => named,
-                    false => with_unique_writes(named, &subject.record.history),
-                };
-                (named, Some(evidence.note(named.name)))
+                let has_initial = self.flags.has_initial();
+                (
+                    if has_initial { named } else { with_unique_writes(named, history) },
+                    Some(evidence),
+                )
             }
         };
         let mut settings = self.flags.settings(subject.format)?;
@@ -181,74 +192,51 @@ impl Judge<'_> {
         let checker = named.make_with(&settings).map_err(|error| {
             Failure::new(Exit::Usage, error.to_string(), "see `tribunal list models`")
         })?;
-        let model = named.name.into();
-        Ok(ModelChoice { model, named: Some(named), checkers: vec![checker], note })
+        Ok(Model { named, settings, checker, note: evidence.map(|it| it.note(named.name)) })
     }
 
-    /// Changes a violation to *unknown* if another initial value than nil would make the history
-    /// legal. Applies only to histories of other tools, and only without `--initial`.
-    fn doubt_initial_values(
+    /// Checks a history against a model, and weighs the guesses that this needs.
+    fn against_model(
         &self,
-        found: Vec<Finding>,
-        named: &Named,
-        subject: &Subject,
+        subject: &mut Subject,
         budget: &Budget<'_>,
-    ) -> Vec<Finding> {
-        let is_violated = found.iter().any(|it| it.verdict == Verdict::Invalid);
-        if !is_violated || !subject.is_foreign || self.flags.has_initial() {
-            return found;
+        warnings: &mut Warnings<'_>,
+    ) -> Result<(&'static str, Vec<Finding>), Failure> {
+        if subject.has_only_completions && needs_real_time(self.model, &self.flags) {
+            return Err(without_invocations(subject));
         }
-        let Some(doubt) = doubt_of_start(named, subject, &found, budget) else { return found };
-        let doubted = |finding: Finding| match finding.verdict {
-            Verdict::Invalid => Finding {
-                verdict: Verdict::Unknown,
-                anomaly: String::new(),
-                details: std::iter::once(finding.summary).chain(finding.details).collect(),
-                summary: doubt.clone(),
-                ..finding
-            },
-            _ => finding,
+        let reading = self.interpret(subject);
+        let with_keys = |failure: Failure| match reading.may_have_keys() {
+            true => {
+                let help = format!("{}; if values are key and value, add --keyed", failure.help);
+                Failure { help, ..failure }
+            }
+            false => failure,
         };
-        found.into_iter().map(doubted).collect()
+        let history = &subject.record.history;
+        let model = self.model_of((subject, history), self.model, reading.dialect);
+        let model = model.map_err(with_keys)?;
+        let found = self.findings(subject, std::slice::from_ref(&model.checker), budget, warnings);
+        let found = found.map_err(with_keys)?;
+        let (found, guesses) =
+            self.weigh((subject, &subject.record), (reading, &model), found, budget);
+        subject.notes.extend(guesses.iter().filter_map(Guess::note));
+        subject.guesses = guesses;
+        Ok((model.named.name, found))
     }
 }
 
-/// Initial values that would make the history legal, with advice for `--initial`. `None` if no
-/// initial values would.
-fn doubt_of_start(
-    named: &Named,
-    subject: &Subject,
-    found: &[Finding],
-    budget: &Budget<'_>,
-) -> Option<String> {
-    if let Some(start) = named.other_start(&subject.record, budget) {
-        let start = initial_argument(&start);
-        return Some(format!(
-            "legal if every key began with {start}: give `--initial {start}`, or `--initial nil` if \
-             not"
-        ));
-    }
-    let events = subject.record.history.events();
-    // With one key, its own value is that of every key.
-    events.windows(2).find(|pair| pair[0].key != pair[1].key)?;
-    // If no value helps the key of the counterexample, the other keys need not be searched again.
-    let history = &subject.record.history;
-    let record_of_key = |it| KeyEvents::new(&counterexample_key(it, history)?, history).record();
-    if let Some(key) = found.iter().find_map(record_of_key) {
-        named.other_start(&key, budget)?;
-    }
-    let starts = named.own_starts(&subject.record, budget)?;
-    let shown = starts.iter().take(STARTS_SHOWN_MAX);
-    let shown: Vec<_> = shown.map(|(key, start)| format!("{start} in key {key}")).collect();
-    let more = match starts.len().saturating_sub(STARTS_SHOWN_MAX) {
-        0 => String::new(),
-        more => format!(", and of {more} more keys"),
-    };
-    let shown = shown.join(", ");
-    Some(format!(
-        "legal if keys had initial values ({shown}{more}): give `--initial nil` if every key \
-         began with nil"
-    ))
+/// Error for a file without invocations whose check needs them.
+fn without_invocations(subject: &Subject) -> Failure {
+    let line = subject.lines.as_ref().and_then(|lines| lines.first().copied()).unwrap_or(1);
+    let message = format!(
+        "{}: line {line}: the file has no invocations, and this check needs them to know which \
+         transactions ran at the same time",
+        subject.trial.run_id
+    );
+    let help = "record the invocations, or choose a level without real time, as \
+        --consistency-model serializable";
+    Failure::new(Exit::History, message, help)
 }
 
 /// Stores the findings in the run's folder, in the first unused `recheck-N.json`.

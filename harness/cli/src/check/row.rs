@@ -4,6 +4,7 @@ use serde::Serialize;
 use tribunal_history::{Check, Finding, Nanos, Verdict};
 use tribunal_reports::{Checked, FileJudgement};
 
+use super::guess::Guess;
 use super::judge::Judged;
 use super::targets::Target;
 use crate::exit::{Exit, Failure};
@@ -15,7 +16,7 @@ pub(super) struct Row {
     history: String,
     /// Model or workload that the history was checked against; null if it was not checked.
     model: Option<String>,
-    /// Verdict; null if the history was not checked.
+    /// Verdict; null if the history was refused.
     verdict: Option<Verdict>,
     /// Exit code for this history alone.
     exit: u8,
@@ -33,6 +34,8 @@ pub(super) struct Row {
     warnings: Vec<String>,
     /// Notes on entries that the reader completed or skipped.
     notes: Vec<String>,
+    /// Assumptions that neither the file nor a flag stated, with their alternatives.
+    guesses: Vec<Guess>,
     findings: Vec<Finding>,
 }
 
@@ -57,12 +60,13 @@ impl Row {
                 reasons: reasons(&subject.trial.gates),
                 warnings,
                 notes: subject.notes.clone(),
+                guesses: subject.guesses.clone(),
                 findings: subject.trial.findings.clone(),
             },
             Err(failure) => Row {
                 history,
                 model: None,
-                verdict: None,
+                verdict: (failure.exit == Exit::Unknown).then_some(Verdict::Unknown),
                 exit: failure.exit.code(),
                 error: Some(failure.message.clone()),
                 operations: 0,
@@ -70,6 +74,7 @@ impl Row {
                 reasons: Vec::new(),
                 warnings,
                 notes: Vec::new(),
+                guesses: Vec::new(),
                 findings: Vec::new(),
             },
         }

@@ -68,6 +68,17 @@ impl ModelFlags {
         self.options.contains_key(LEVEL) || self.options.contains_key(INFER)
     }
 
+    /// Isolation level of transactions.
+    pub(super) fn level(&self) -> IsolationLevel {
+        let given = self.options.get(LEVEL).and_then(|name| IsolationLevel::named(name));
+        given.unwrap_or(IsolationLevel::STRICT_SERIALIZABLE)
+    }
+
+    /// Whether `--infer` names this promise.
+    pub(super) fn infers(&self, promise: &str) -> bool {
+        self.options.get(INFER).is_some_and(|promises| promises.contains(promise))
+    }
+
     /// Whether `--initial` was given.
     pub(super) const fn has_initial(&self) -> bool {
         self.initial.is_some()

@@ -1,6 +1,7 @@
 //! History to check, with its origin.
 
-use std::io::Read;
+use std::collections::BTreeSet;
+use std::io::{ErrorKind, Read};
 use std::path::Path;
 
 use tribunal_engine::{RunFolder, StoreError};
@@ -12,11 +13,13 @@ use tribunal_history::{
 use tribunal_reports::clean;
 
 use super::doubts::{Cut, Losses};
+use super::guess::Guess;
+use super::jepsen::RESULTS_FILE;
 use super::recorded::{self, HISTORY_FILE, Recorded};
 use super::targets::Target;
 use super::warnings::Warnings;
 use crate::exit::{Exit, Failure};
-use crate::input;
+use crate::input::{self, TimeLimit};
 
 /// Largest number of characters of a name in a message.
 const NAME_MAX: usize = 200;
@@ -40,6 +43,10 @@ pub(super) struct Subject {
     pub format: Format,
     /// Whether another tool wrote the file. Its objects may then have initial values.
     pub is_foreign: bool,
+    /// Whether the file has no invocations, so that the history says nothing about real time.
+    pub has_only_completions: bool,
+    /// Assumptions that neither the file nor a flag stated.
+    pub guesses: Vec<Guess>,
     /// Differences between the recorded events and the history.
     pub losses: Losses,
     /// Gates that failed before the check.
@@ -58,6 +65,8 @@ impl Subject {
             lines: None,
             format: Format::JsonLines,
             is_foreign: false,
+            has_only_completions: false,
+            guesses: Vec::new(),
             losses: Losses::default(),
             doubts: Vec::new(),
         }
@@ -100,6 +109,11 @@ impl Subject {
                 self.losses.left_out += count(history) - count(&amended);
             }
         }
+        self.replace_history((amended, kept));
+    }
+
+    /// Replaces the history by a result of [`History::amended`].
+    pub(super) fn replace_history(&mut self, (amended, kept): (History, Vec<u32>)) {
         self.record.history = amended;
         if let Some(lines) = &mut self.lines {
             *lines = kept.iter().map(|event| lines[*event as usize]).collect();
@@ -113,15 +127,15 @@ impl Subject {
     pub(super) fn read(
         target: &Target,
         store: &Path,
-        options: &ReadOptions,
+        reading @ (options, limit): (&ReadOptions, TimeLimit),
         warnings: &mut Warnings<'_>,
     ) -> Result<Subject, Failure> {
         let name = clean(&target.name(), NAME_MAX);
         match target {
-            Target::Input => of_bytes(std::io::stdin().lock(), &name, options, warnings),
+            Target::Input => of_bytes(limit.guard(std::io::stdin()), &name, reading, warnings),
             Target::File(path) => match recorded::folder_of(path) {
-                Some(folder) => of_run(folder, options, warnings),
-                None => of_file(path, &name, options, warnings),
+                Some(folder) => of_run(folder, reading, warnings),
+                None => of_file(path, &name, reading, warnings),
             },
             Target::Run(run) => {
                 if options.keyed || options.lenient {
@@ -131,14 +145,14 @@ impl Subject {
                     return Err(Failure::new(Exit::Usage, message, help));
                 }
                 match find_folder(store, run) {
-                    Ok(folder) => of_run(folder, options, warnings),
+                    Ok(folder) => of_run(folder, reading, warnings),
                     // The run may have lost its `run.json`, or the folder contains only a history.
                     Err(failure) => match RunFolder::find_history(store, run) {
                         Some(folder) if recorded::is_run(&folder) => {
-                            of_run(folder, options, warnings)
+                            of_run(folder, reading, warnings)
                         }
                         Some(folder) => {
-                            of_file(&folder.path().join(HISTORY_FILE), &name, options, warnings)
+                            of_file(&folder.path().join(HISTORY_FILE), &name, reading, warnings)
                         }
                         None => Err(failure),
                     },
@@ -159,20 +173,39 @@ fn unreadable(message: String, help: &str) -> Failure {
 fn of_file(
     path: &Path,
     name: &str,
-    options: &ReadOptions,
+    reading @ (_, limit): (&ReadOptions, TimeLimit),
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
-    let file = input::open(path).map_err(|failure| Failure { exit: Exit::History, ..failure })?;
-    of_bytes(file, name, options, warnings)
+    let file = input::open_until(path, limit).map_err(|failure| match limit.is_over() {
+        true => out_of_time(name),
+        false => Failure { exit: Exit::History, ..failure },
+    })?;
+    of_bytes(file, name, reading, warnings).map_err(|failure| match failure.exit {
+        Exit::History if path.ends_with(RESULTS_FILE) => unreadable(
+            format!("{name}: it holds Jepsen's results, not a history"),
+            "give its folder, or the history.edn in it",
+        ),
+        _ => failure,
+    })
+}
+
+fn out_of_time(name: &str) -> Failure {
+    let message = format!("{name}: the verdict is unknown, because --time-limit ended the reading");
+    Failure::new(Exit::Unknown, message, "give more time, as --time-limit 10m")
 }
 
 fn of_bytes(
     from: impl Read,
     name: &str,
-    options: &ReadOptions,
+    (options, limit): (&ReadOptions, TimeLimit),
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
-    let parsed = reading::read(from, options).map_err(|error| {
+    let parsed = reading::read_literally(from, options, &|| limit.is_over()).map_err(|error| {
+        if matches!(&error, ReadError::Io(error) if error.kind() == ErrorKind::TimedOut)
+            && limit.is_over()
+        {
+            return out_of_time(name);
+        }
         // The error itself contains the first warning.
         if let ReadError::Empty { warnings: messages } = &error {
             messages.iter().skip(1).for_each(|warning| warnings.add(warning.clone()));
@@ -189,17 +222,23 @@ fn of_bytes(
         is_changed: false,
     };
     let (format, is_foreign) = (notes.format, !parsed.is_ours);
+    let has_only_completions = notes.has_only_completions;
     let notes = notes.describe(parsed.history.len());
     let record = Record { history: parsed.history, faults: parsed.faults, ..Record::default() };
     let lines = Some(parsed.lines);
-    let trial = bare_trial(name);
+    let mut trial = bare_trial(name);
+    let families: BTreeSet<_> = record.faults.iter().map(|it| it.planned.family_name()).collect();
+    if !families.is_empty() {
+        let word = |family| if family == "unknown" { "unknown faults" } else { family };
+        trial.plan.nemesis = families.into_iter().map(word).collect::<Vec<_>>().join(",");
+    }
     let bare = Subject::of_record(record);
-    Ok(Subject { trial, notes, lines, format, is_foreign, losses, ..bare })
+    Ok(Subject { trial, notes, lines, format, is_foreign, has_only_completions, losses, ..bare })
 }
 
 fn of_run(
     folder: RunFolder,
-    options: &ReadOptions,
+    reading @ (options, _): (&ReadOptions, TimeLimit),
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
     let mut run = Recorded::of(folder, warnings);
@@ -215,7 +254,7 @@ fn of_run(
     }
     let subject = if options.keyed || options.lenient {
         let history = folder.path().join(HISTORY_FILE);
-        let of_file = of_file(&history, &history.display().to_string(), options, warnings)?;
+        let of_file = of_file(&history, &history.display().to_string(), reading, warnings)?;
         // If the run's other files cannot be read, check the history without faults and node
         // events.
         let record = folder.record().map(|(record, _)| record).unwrap_or_default();

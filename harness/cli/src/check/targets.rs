@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::jepsen::{history_in, without_byproducts};
 use crate::exit::{Exit, Failure};
 
 /// Source of one history to check.
@@ -35,7 +36,8 @@ impl Target {
 }
 
 /// Targets in the order of the arguments; files that match a pattern are sorted by name. `-` is
-/// standard input. An argument with `*`, `?` or `[` is a pattern unless a file has that name.
+/// standard input. An argument with `*`, `?` or `[` is a pattern unless a file has that name. The
+/// folder of a Jepsen run stands for its history.
 ///
 /// # Errors
 /// If standard input is given twice.
@@ -49,6 +51,8 @@ pub(crate) fn targets(words: &[String]) -> Result<Vec<Target>, Failure> {
             found.push(Target::File(path.to_path_buf()));
         } else if !path.exists() && word.contains(['*', '?', '[']) {
             found.extend(files_of(word));
+        } else if let Some(history) = history_in(path).filter(|_| !is_ours(path)) {
+            found.push(Target::File(history));
         } else {
             found.push(Target::Run(word.clone()));
         }
@@ -57,7 +61,11 @@ pub(crate) fn targets(words: &[String]) -> Result<Vec<Target>, Failure> {
         let message = "standard input is given twice";
         return Err(Failure::new(Exit::Usage, message, "it can be read only once: give one '-'"));
     }
-    Ok(found)
+    Ok(without_byproducts(found))
+}
+
+fn is_ours(folder: &Path) -> bool {
+    folder.join("history.jsonl").exists()
 }
 
 /// Files and run folders that match a pattern. Skips other folders.
@@ -72,10 +80,10 @@ fn files_of(pattern: &str) -> Vec<Target> {
     // Keep a folder that cannot be read as a target, so that the check reports it.
     let found: Vec<Target> = paths
         .filter_map(|path| match path {
-            Ok(path) if path.join("history.jsonl").exists() => {
-                Some(Target::Run(path.display().to_string()))
-            }
-            Ok(path) if path.is_dir() => None,
+            Ok(path) if is_ours(&path) => Some(Target::Run(path.display().to_string())),
+            // Such a pattern finds the history in the folder itself.
+            Ok(path) if path.is_dir() && pattern.contains("**") => None,
+            Ok(path) if path.is_dir() => history_in(&path).map(Target::File),
             Ok(path) => Some(Target::File(path)),
             Err(error) => Some(Target::File(error.path().to_path_buf())),
         })

@@ -5,12 +5,21 @@ use std::collections::HashSet;
 use tribunal_checkers::{Named, find_checker};
 use tribunal_history::{EventKind, History, ValueId};
 
+use super::settings::ModelFlags;
+
 /// Model of isolation levels for these transactions: `list-append` if a step appends, otherwise
 /// `rw-register`.
 pub(super) fn isolation_model(history: &History) -> &'static Named {
     let appends = steps(history, EventKind::Invoke).any(|(name, ..)| name == "append");
     let name = if appends { "list-append" } else { "rw-register" };
     find_checker(name).expect("invariant: both models exist")
+}
+
+/// Whether a check with these flags depends on which operations ran at the same time. Only some
+/// isolation levels do not.
+pub(super) fn needs_real_time(model: Option<&Named>, flags: &ModelFlags) -> bool {
+    let has_levels = model.is_none_or(|it| matches!(it.name, "list-append" | "rw-register"));
+    !has_levels || flags.level().needs_real_time() || flags.infers("linearizable-keys")
 }
 
 /// Replaces the model `multi-register` by `rw-register` if every write has a value of its own and
@@ -26,17 +35,22 @@ pub(super) fn with_unique_writes(named: &'static Named, history: &History) -> &'
     let are_unique = writes.all(|(_, key, value)| !value.is_nil() && written.insert((key, value)));
     let mut reads = steps(history, EventKind::Ok).filter(|(name, ..)| is_read(name));
     let were_written = reads.all(|(_, key, it)| it.is_nil() || written.contains(&(key, it)));
-    // Only `multi-register` judges each key of an operation apart from the others.
-    let have_no_key = history.events().iter().all(|event| event.key.is_nil());
-    if are_unique && were_written && have_no_key { isolation_model(history) } else { named }
+    if are_unique && were_written { isolation_model(history) } else { named }
 }
 
-/// Name, key and value of each step in the events of one kind.
-fn steps(history: &History, kind: EventKind) -> impl Iterator<Item = (&str, ValueId, ValueId)> {
+/// Name, key and value of each step in the events of one kind. The key includes that of the
+/// operation, because transactions with different keys are independent.
+fn steps(
+    history: &History,
+    kind: EventKind,
+) -> impl Iterator<Item = (&str, [ValueId; 2], ValueId)> {
     let values = history.values();
     let events = history.events().iter().filter(move |event| event.kind == kind);
-    events.filter_map(|event| values.list(event.value)).flatten().filter_map(|step| {
-        let [name, key, rest @ ..] = values.list(*step)? else { return None };
-        Some((values.text(*name)?, *key, rest.first().copied().unwrap_or(ValueId::NIL)))
+    events.flat_map(move |event| {
+        values.list(event.value).into_iter().flatten().filter_map(move |step| {
+            let [name, key, rest @ ..] = values.list(*step)? else { return None };
+            let value = rest.first().copied().unwrap_or(ValueId::NIL);
+            Some((values.text(*name)?, [event.key, *key], value))
+        })
     })
 }

@@ -138,7 +138,8 @@ fn keyed_and_lenient_reading_need_their_flags() {
     let keyed = both("write", "[a 1]") + &both("write", "[b 2]") + &both("read", "[a 1]");
     let file = tribunal.file("keyed.edn", &keyed);
     let file = file.to_str().expect("UTF-8");
-    tribunal.call(&["check", file]).exits(1).prints("add --keyed");
+    tribunal.call(&["check", file]).exits(2).prints("give `--keyed`");
+    tribunal.call(&["check", file, "--no-keyed"]).exits(1);
     tribunal.call(&["check", file, "--keyed"]).exits(0);
     tribunal
         .call(&["check", &foreign("etcd_002.log"), "--keyed"])

@@ -21,7 +21,7 @@ const ROWS: &[Row] = &[
         "starts-differ.edn",
         &["--model", "register"],
         2,
-        &["legal if keys had initial values (5 in key 1, 6 in key 2): give `--initial nil`"],
+        &["legal if keys had initial values (5 in key 1, 6 in key 2): give `--initial-from"],
     ),
     ("starts-differ.edn", &["--model", "register", "--initial", "nil"], 1, &["INVALID"]),
     // Numbers, maps and answers in the formats of other programs.

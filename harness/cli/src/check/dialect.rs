@@ -1,0 +1,61 @@
+//! Names that other tools give to the functions of Tribunal's models.
+
+use tribunal_checkers::Named;
+use tribunal_history::reading::are_steps;
+use tribunal_history::{Amendment, Event, EventKind, Function, History, Value};
+
+use super::subject::Subject;
+
+/// Evidence about the model that a history's own names gave.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Dialect {
+    /// Whether the history is one of Maelstrom's workload `broadcast`.
+    pub is_broadcast: bool,
+    /// Whether some transactions had the function `read` or `write`.
+    pub has_labels: bool,
+}
+
+fn function_named(name: &str, history: &History) -> Option<Function> {
+    let function = Function::Other(history.values().find(&Value::text(name))?);
+    history.events().iter().any(|event| event.function == function).then_some(function)
+}
+
+/// Removes the operations `crash`, by which Jepsen ends a client. Only logs, whose clients have
+/// positions, give them a meaning.
+pub(super) fn drop_crashes(subject: &mut Subject) {
+    let history = &subject.record.history;
+    let Some(crash) = function_named("crash", history) else { return };
+    let events = history.events();
+    let is_of_log = |event: &Event| matches!(event.function, Function::Send | Function::Poll);
+    if events.iter().any(is_of_log) || events.iter().all(|event| event.function == crash) {
+        return;
+    }
+    let is_crash = |event: u32| events[event as usize].function == crash;
+    let amended =
+        history.amended(|event| if is_crash(event) { Amendment::Drop } else { Amendment::Keep });
+    subject.replace_history(amended);
+    subject.notes.push("operations named crash are ignored: they only end a client".into());
+}
+
+/// Reads Maelstrom's `broadcast` as `add`, and returns true if the history has this function.
+pub(super) fn rename_broadcasts(history: &mut History) -> bool {
+    let broadcast = function_named("broadcast", history);
+    broadcast.map(|broadcast| history.rename_function(broadcast, Function::Add)).is_some()
+}
+
+/// Gives transactions that are labelled `read` or `write` the function `txn`, unless `model` has no
+/// transactions. Returns true if there were such.
+pub(super) fn rename_transactions(history: &mut History, model: Option<&Named>) -> bool {
+    let has_transactions = |it: &Named| it.operations.iter().any(|form| form.function == "txn");
+    let is_labelled = |event: &&Event| matches!(event.function, Function::Read | Function::Write);
+    let invocations = history.events().iter().filter(|event| event.kind == EventKind::Invoke);
+    let mut labelled = invocations.filter(is_labelled).peekable();
+    let are_transactions = model.is_none_or(has_transactions)
+        && labelled.peek().is_some()
+        && labelled.all(|event| are_steps(event.value, history.values()));
+    if are_transactions {
+        history.rename_function(Function::Read, Function::Txn);
+        history.rename_function(Function::Write, Function::Txn);
+    }
+    are_transactions
+}
