@@ -1,5 +1,7 @@
 //! Texts that describe one run. The page, the terminal output and the Markdown all contain them.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::{
     Check, EventKind, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial,
     Verdict,
@@ -226,13 +228,17 @@ impl Summary {
         }
     }
 
-    /// Adds what the checkers that found no violation did not judge.
+    /// Adds what the checkers did not judge, unless a violation decides the result anyway.
     fn add_not_judged(&mut self, trial: &Trial) {
-        let passed = trial.findings.iter().filter(|it| it.verdict != Verdict::Invalid);
-        let lines = passed.flat_map(|it| it.details.iter().map(move |line| (&it.checker, line)));
-        let parts =
-            lines.filter_map(|(by, line)| Some((by, line.strip_prefix(Finding::NOT_JUDGED)?)));
-        for (checker, part) in parts.take(ROWS_MAX) {
+        if self.run_status == RunStatus::Invalid {
+            return;
+        }
+        let findings = trial.findings.iter().chain(trial.expected.iter().map(|it| &it.finding));
+        let lines = findings.flat_map(|it| it.details.iter().map(move |line| (&it.checker, line)));
+        let parts: BTreeSet<_> = lines
+            .filter_map(|(by, line)| Some((by, line.strip_prefix(Finding::NOT_JUDGED)?)))
+            .collect();
+        for (checker, part) in parts.into_iter().take(ROWS_MAX) {
             let (checker, part) = (clean(checker, 60), clean(part, SENTENCE_MAX));
             self.paragraph.push(format!("Not judged by {checker}: {part}."));
         }

@@ -43,8 +43,8 @@ impl Finding {
     /// wrong when it was verified. The program then exits with code 70.
     pub const DEFECT: &str = "defect of the checker";
 
-    /// Start of a line in [`Finding::details`] that says what the checker did not judge. Every
-    /// output shows these lines, also those of a *valid* finding.
+    /// Start of a line in [`Finding::details`] that says what the checker did not judge. The
+    /// summary of a result shows these lines, unless it is *invalid*.
     pub const NOT_JUDGED: &str = "not judged: ";
 
     /// Returns true if the finding reports a bug in the checker itself.

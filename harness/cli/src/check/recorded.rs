@@ -70,7 +70,8 @@ impl Recorded {
     /// such as a panic or a simulation that was not reproducible.
     fn apply_run_log(&mut self, warnings: &mut Warnings<'_>) {
         let Some(line) = logged(self.folder.path()) else { return };
-        let (described, logged) = (Exit::of_trial(&self.trial), Exit::of_line(&line));
+        let described = Exit::of_trial(&self.trial);
+        let logged = Exit::of_line(&line).merge(Exit::of_code(line.exit));
         if described.merge(logged) == described {
             return;
         }

@@ -37,7 +37,7 @@ pub struct Load {
     /// Whether reads may be stale even without faults, and a checker takes the last ones as final.
     /// The run then uses one key, because it waits for the copies of only one key to agree.
     pub has_one_key: bool,
-    /// Whether polls of a log may be stale even without faults.
+    /// Whether polls of a log may be stale, so that the last ones must wait for every message.
     pub has_stale_polls: bool,
     /// Whether a level promises that copies agree in the end.
     pub has_agreement: bool,
@@ -86,10 +86,11 @@ impl Obligations {
         let is_never_exact = unharmed.into_iter().any(is_at_end);
         let has_copies =
             matches!(workload.object, Object::Register | Object::Set | Object::Counter);
+        let has_agreement = claim.rungs.iter().any(|level| is_eventual(level.promise));
         Load {
             has_one_key: is_never_exact && has_copies,
-            has_stale_polls: is_never_exact && workload.object == Object::Log,
-            has_agreement: claim.rungs.iter().any(|level| is_eventual(level.promise)),
+            has_stale_polls: has_agreement && workload.object == Object::Log,
+            has_agreement,
         }
     }
 

@@ -48,7 +48,8 @@ impl Access {
 /// succeeded if reads show a change. O(events).
 pub fn success_gates(history: &History) -> Vec<Check> {
     let values = history.values();
-    let (mut tried, mut has_write, mut has_read) = ([0u64; 2], false, false);
+    let mut tried = [0u64; 2];
+    let (mut has_write, mut has_read, mut has_failed_read) = (false, false, false);
     for event in history.events() {
         let access = Access::of(event, values);
         match event.kind {
@@ -60,7 +61,8 @@ pub fn success_gates(history: &History) -> Vec<Check> {
                 has_write |= access.writes;
                 has_read |= access.reads;
             }
-            EventKind::Fail | EventKind::Info => {}
+            EventKind::Fail => has_failed_read |= access.reads,
+            EventKind::Info => {}
         }
         if has_write && has_read {
             return Vec::new();
@@ -74,7 +76,8 @@ pub fn success_gates(history: &History) -> Vec<Check> {
         shared: false,
     };
     let lacks_writes = tried[0] > 0 && !has_write && !shows_uncertain_write(history);
-    let lacks_reads = tried[1] > 0 && !has_read;
+    // One read without an answer leaves a history of writes, like one in which no read was tried.
+    let lacks_reads = !has_read && (tried[1] > 1 || has_failed_read);
     let gates = [(lacks_writes, "writes", tried[0]), (lacks_reads, "reads", tried[1])];
     gates.into_iter().filter(|it| it.0).map(|(_, what, tried)| gate(what, tried)).collect()
 }
