@@ -1,18 +1,21 @@
-//! Anomaly classes of a log, and the number of cases of each.
+//! Anomaly classes of a log, their cases, and the number of cases of each class.
 
 use tribunal_history::ValueId;
 
-use super::index::NONE;
+use super::walk::Span;
 
 /// Anomaly classes of a log, the most severe first. The last three are counted, but are no
 /// violations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Class {
+pub(super) enum Class {
     LostWrite,
     InconsistentOffsets,
     Duplicate,
     AbortedRead,
     Nowhere,
+    PrecommittedRead,
+    Cycle,
+    RealTimeCycle,
     InternalNonmonotonicPoll,
     InternalPollSkip,
     NonmonotonicPoll,
@@ -24,105 +27,113 @@ pub(crate) enum Class {
     RebalancedPollSkip,
 }
 
+/// Names in findings, in the order of [`Class`].
+const NAMES: [&str; 17] = [
+    "lost write",
+    "inconsistent offsets",
+    "duplicate",
+    "aborted read",
+    "value from nowhere",
+    "precommitted read",
+    "G1c",
+    "G1c-realtime",
+    "internal nonmonotonic poll",
+    "internal poll skip",
+    "nonmonotonic poll",
+    "poll skip",
+    "internal nonmonotonic send",
+    "nonmonotonic send",
+    "internal send skip (no violation)",
+    "nonmonotonic poll after subscribe (no violation)",
+    "poll skip after subscribe (no violation)",
+];
+
 impl Class {
-    /// Number of all classes.
-    pub(crate) const COUNT: usize = 14;
-    /// Number of classes that are violations. They come first in [`Class::ALL`].
-    pub(crate) const VIOLATIONS: usize = 11;
+    /// Names of the classes that are violations.
+    pub(super) const VIOLATIONS: &[&str] = NAMES.split_at(Class::InternalSendSkip as usize).0;
 
-    pub(crate) const ALL: [Class; Class::COUNT] = [
-        Class::LostWrite,
-        Class::InconsistentOffsets,
-        Class::Duplicate,
-        Class::AbortedRead,
-        Class::Nowhere,
-        Class::InternalNonmonotonicPoll,
-        Class::InternalPollSkip,
-        Class::NonmonotonicPoll,
-        Class::PollSkip,
-        Class::InternalNonmonotonicSend,
-        Class::NonmonotonicSend,
-        Class::InternalSendSkip,
-        Class::RebalancedNonmonotonicPoll,
-        Class::RebalancedPollSkip,
-    ];
-
-    /// Name in findings.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Class::LostWrite => "lost write",
-            Class::InconsistentOffsets => "inconsistent offsets",
-            Class::Duplicate => "duplicate",
-            Class::AbortedRead => "aborted read",
-            Class::Nowhere => "value from nowhere",
-            Class::InternalNonmonotonicPoll => "internal nonmonotonic poll",
-            Class::InternalPollSkip => "internal poll skip",
-            Class::NonmonotonicPoll => "nonmonotonic poll",
-            Class::PollSkip => "poll skip",
-            Class::InternalNonmonotonicSend => "internal nonmonotonic send",
-            Class::NonmonotonicSend => "nonmonotonic send",
-            Class::InternalSendSkip => "internal send skip (no violation)",
-            Class::RebalancedNonmonotonicPoll => "nonmonotonic poll after subscribe (no violation)",
-            Class::RebalancedPollSkip => "poll skip after subscribe (no violation)",
-        }
+    pub(super) const fn name(self) -> &'static str {
+        NAMES[self as usize]
     }
 }
 
-/// Name with its article, such as `an aborted read`.
-pub(crate) fn with_article(name: &str) -> String {
-    if name == Class::InconsistentOffsets.name() {
-        return name.to_owned();
-    }
-    let article = if name.starts_with(['a', 'i']) { "an" } else { "a" };
-    format!("{article} {name}")
-}
-
-/// One case of an anomaly. Calls are indices into `KeyCalls::calls`.
+/// A call that shows a value at an offset.
 #[derive(Clone, Copy)]
-pub(crate) struct Example {
+pub(super) struct Sighting {
+    pub call: u32,
+    pub offset: i64,
+    pub value: ValueId,
+}
+
+/// A call that polled a message, and the call that sent it.
+#[derive(Clone, Copy)]
+pub(super) struct Dependency {
+    pub reader: u32,
+    pub writer: u32,
+    pub value: ValueId,
+}
+
+/// Facts that prove an anomaly. Sends are indices into `Steps::sends`.
+#[derive(Clone)]
+pub(super) enum Case {
+    /// No poll returned a send, whose offset lies in a span.
+    Passed { send: u32, offset: i64, span: Span },
+    /// No poll returned a send, and no offset is free below that of a later send of its process.
+    NoRoom { send: u32, later: Sighting },
+    /// Two sends have one offset, two values have one offset, or one value has two.
+    Clash(Sighting, Sighting),
+    /// No send explains a polled value. `call` sent it, but failed or began too late.
+    Unsent { value: ValueId, call: Option<u32> },
+    /// Each reader is the writer of the dependency before it.
+    Chain(Vec<Dependency>),
+    /// The process went from the offset `from` in the call `before` to the offset `to`.
+    Step { before: u32, from: i64, to: i64 },
+    /// A poll from an offset, or from the start, began at `to`.
+    Asked { from: Option<i64>, to: i64 },
+}
+
+/// One case of an anomaly.
+#[derive(Clone)]
+pub(super) struct Example {
+    pub class: Class,
     pub partition: u32,
     /// Call that revealed the anomaly.
     pub culprit: u32,
-    /// Calls that the culprit contradicts; [`NONE`] if there are fewer than two.
-    pub others: [u32; 2],
-    pub offsets: [i64; 2],
-    pub values: [ValueId; 2],
+    pub case: Case,
 }
 
-impl Example {
-    /// Case without other calls, offsets and values.
-    pub(crate) const fn new(partition: u32, culprit: u32) -> Example {
-        let (others, values) = ([NONE; 2], [ValueId::NIL; 2]);
-        Example { partition, culprit, others, offsets: [0; 2], values }
-    }
-}
-
-/// Number of cases of each class, and the case that was revealed first.
-#[derive(Default)]
-pub(crate) struct Tallies {
-    counts: [u64; Class::COUNT],
-    first: [Option<(u32, Example)>; Class::COUNT],
+/// Number of cases of each class, and its case with the first culprit.
+#[derive(Clone, Default)]
+pub(super) struct Tallies {
+    counts: [u64; NAMES.len()],
+    first: [Option<Example>; NAMES.len()],
 }
 
 impl Tallies {
-    /// Counts a case that was revealed at the event `shown`.
-    pub(crate) fn enter(&mut self, class: Class, shown: u32, example: Example) {
-        let place = class as usize;
-        self.counts[place] += 1;
-        if self.first[place].as_ref().is_none_or(|(before, _)| shown < *before) {
-            self.first[place] = Some((shown, example));
+    pub(super) fn enter(&mut self, class: Class, partition: u32, culprit: u32, case: Case) {
+        self.add(class);
+        let first = &mut self.first[class as usize];
+        if first.as_ref().is_none_or(|first| culprit < first.culprit) {
+            *first = Some(Example { class, partition, culprit, case });
         }
     }
 
-    pub(crate) const fn count(&self, class: Class) -> u64 {
+    /// Counts a case that needs no example.
+    pub(super) const fn add(&mut self, class: Class) {
+        self.counts[class as usize] += 1;
+    }
+
+    pub(super) const fn count(&self, class: Class) -> u64 {
         self.counts[class as usize]
     }
 
-    /// Most severe violation, and its first case.
-    pub(crate) fn gravest(&self) -> Option<(Class, &Example)> {
-        Class::ALL[..Class::VIOLATIONS].iter().find_map(|class| {
-            let (_, example) = self.first[*class as usize].as_ref()?;
-            Some((*class, example))
-        })
+    /// Name and count of each class that has a case.
+    pub(super) fn figures(&self) -> impl Iterator<Item = (&'static str, u64)> {
+        NAMES.into_iter().zip(self.counts).filter(|(_, count)| *count > 0)
+    }
+
+    /// First case of the most severe violation.
+    pub(super) fn gravest(&self) -> Option<&Example> {
+        self.first[..Class::VIOLATIONS.len()].iter().flatten().next()
     }
 }

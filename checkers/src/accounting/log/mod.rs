@@ -1,72 +1,92 @@
-//! The checker `log`: a partitioned log keeps each message once, at a fixed offset.
+//! The checker `log`: a partitioned log keeps each message once, at a fixed offset, and delivers it.
 
 mod class;
-mod index;
-mod losses;
-mod operation;
+mod commit_order;
+mod contents;
+mod replay;
+mod senders;
+mod slots;
+mod steps;
+#[cfg(test)]
+mod tests;
 mod text;
 mod walk;
 
-use tribunal_history::{Finding, Record};
+use tribunal_history::{Finding, Record, Verdict};
 
-use self::class::{Class, Example, Tallies};
-use self::index::{LogIndex, MessageSighting, NONE};
-use self::losses::{Losses, find_losses};
+use self::class::{Class, Tallies};
+use self::contents::{Contents, Facts};
+use self::replay::{Evidence, replay};
+use self::senders::{Best, Senders};
+use self::slots::Slots;
+use self::steps::{NONE, Steps};
 use self::text::violation;
-use self::walk::{Lag, walk};
+use self::walk::{may_resume, walk};
 use crate::accounting::key_calls::{KeyCalls, is_ok};
-use crate::accounting::key_result::KeyResult;
+use crate::accounting::key_result::{Figures, KeyResult};
 use crate::accounting::key_totals::{Account, check};
 use crate::accounting::listed::listed;
 use crate::accounting::unknown_reason::UnknownReason;
+use crate::count::plural;
 use crate::{Budget, Checker};
 
 /// Checks a log of partitions such as Kafka. Each partition is a list of messages at ascending
-/// offsets.
+/// offsets, which may have gaps.
 ///
-/// Operations: `send` of a value to the partition that is its key, which returns `[offset value]`;
-/// `poll` of a partition (its key), which returns `[[offset value] …]`, or of all partitions, which
+/// Operations: `send` of a value to the partition that is its key, which returns the offset or
+/// `[offset value]`; `poll` of a partition (its key) from an offset or from the start, which
+/// returns `[[offset value] …]`; `poll` of all partitions from the positions of its process, which
 /// returns `[[partition [[offset value] …]] …]`; and Jepsen's operations `txn`, `assign`,
-/// `subscribe`, `crash` and `debug-topic-partitions`. Violations, the most severe first:
+/// `subscribe`, `crash` and `debug-topic-partitions`.
 ///
-/// - *lost write*: a value was acknowledged at an offset and never polled, although a poll returned
-///   the same or a higher offset of the partition. A repeated value must be polled at as many
-///   offsets as it has such sends.
-/// - *inconsistent offsets*: two values at one offset. *Duplicate*: a value at more offsets than it
-///   has sends that did not fail.
-/// - *aborted read*: a value was polled, and all its sends failed. *Value from nowhere*: a value
-///   was polled before any send of it was invoked.
-/// - *nonmonotonic poll*, *poll skip*: a process polls a partition at an offset that is not above
-///   the last one it polled there, or skips an offset at which a send or poll showed a message.
-///   *Internal*: both offsets belong to one operation.
-/// - *nonmonotonic send*: a later send of a process to a partition did not get a higher offset.
+/// A history is valid if there is a log such that:
 ///
-/// `assign` keeps the positions in the partitions that it names; `subscribe` and `crash` clear all
-/// positions, and a poll that asks for another offset than the next one clears its own. After
-/// `subscribe` the consumer group may move positions at any time, so skips and backward polls
-/// between operations are counted, but are no violations. With [`Log::subscribed`] this holds for
-/// all processes. Acknowledged messages above every polled offset are *unseen*, and only counted
-/// too. The verdict is unknown if nothing was polled, or if a group's poll of unknown outcome may
-/// have taken a missing message.
+/// 1. it holds each message of the operations that committed once, at the offset that was reported.
+///    These are all that ended `ok`, and any of unknown outcome;
+/// 2. the messages of a process ascend in each partition;
+/// 3. each poll returns consecutive messages, from the place at which it had to begin;
+/// 4. each operation commits while it runs, and after those whose messages it polled;
+/// 5. every message was polled.
 ///
-/// O(n log n) in messages sent and polled; memory proportional to them. Source: Jepsen's
-/// `tests/kafka`, without its search for cycles of transactions.
+/// A poll may be stale or short. So the verdict is unknown if only the last rule fails, for
+/// messages that no poll had to return. Separate code replays the log before the verdict is valid.
+/// `docs/checkers/log.md` has the anomalies.
+///
+/// O(n log n) in messages sent and polled, with a search within the budget if sends without known
+/// offsets repeat a value; memory proportional to the messages. Source: Jepsen's `tests/kafka`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Log {
     subscribed: bool,
+    /// [`Rules::resumes`]; `None` if the user did not say.
+    resumes: Option<bool>,
+}
+
+/// Rules for the place at which a poll begins.
+#[derive(Clone, Copy)]
+struct Rules {
+    /// Whether all processes are in consumer groups.
+    subscribed: bool,
+    /// Whether a poll with a key and no offset begins at the position of its process.
+    resumes: bool,
 }
 
 impl Log {
-    /// Checker which expects that a process continues in each partition from its last position,
-    /// unless an operation such as `subscribe` moves that position.
+    /// Checker which expects that a poll of all partitions continues from the last positions of its
+    /// process, unless an operation such as `subscribe` moves them.
     pub const fn new() -> Log {
-        Log { subscribed: false }
+        Log { subscribed: false, resumes: None }
     }
 
     /// Checker for processes that all belong to consumer groups, which may move their positions at
-    /// any time.
+    /// any time. A poll of one partition still begins where it asks to.
     pub const fn subscribed() -> Log {
-        Log { subscribed: true }
+        Log { subscribed: true, resumes: None }
+    }
+
+    /// Sets whether a poll with a key and no offset continues from the position of its process,
+    /// instead of the start.
+    pub(crate) const fn resuming(self, resumes: Option<bool>) -> Log {
+        Log { resumes, ..self }
     }
 }
 
@@ -76,9 +96,21 @@ impl Checker for Log {
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
-        check(self, record, budget)
+        let mut findings = check(self, record, budget);
+        for finding in findings.iter_mut().filter(|it| it.verdict == Verdict::Unknown) {
+            if finding.summary.contains(NOT_REPLAYED) {
+                Finding::DEFECT.clone_into(&mut finding.anomaly);
+            }
+        }
+        findings
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        Class::VIOLATIONS.to_vec()
     }
 }
+
+const NOT_REPLAYED: &str = "the contents that the checker found do not explain the history";
 
 impl Account for Log {
     const NAME: &'static str = "log";
@@ -90,119 +122,103 @@ impl Account for Log {
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        let index = LogIndex::new(key_calls)?;
-        let mut tallies = Tallies::default();
-        check_offsets(&index, &mut tallies);
-        check_polled(&index, &mut tallies);
-        let losses = find_losses(&index, self.subscribed, &mut tallies);
-        let lag = walk(&index, self.subscribed, &mut tallies);
-        Ok(key_result(&index, &tallies, &losses, lag))
+        let rules = Rules { subscribed: self.subscribed, resumes: self.resumes == Some(true) };
+        let steps = Steps::read(key_calls, rules)?;
+        let result = judge_steps(&steps);
+        if result.verdict != Verdict::Invalid || self.resumes.is_some() || !may_resume(&steps) {
+            return Ok(result);
+        }
+        drop(steps);
+        let resumed = judge_steps(&Steps::read(key_calls, Rules { resumes: true, ..rules })?);
+        if resumed.verdict == Verdict::Invalid {
+            return Ok(result);
+        }
+        let reason = "polls without an offset skip messages if they read from the start (--option \
+                      resume=false), but not if each goes on where its process stopped (--option \
+                      resume=true)";
+        Ok(KeyResult::unknown(reason, result.figures).with(Vec::new(), result.bytes))
     }
 }
 
-/// Finds offsets with two values, and values at more offsets than they have sends that did not
-/// fail.
-fn check_offsets(index: &LogIndex<'_>, tallies: &mut Tallies) {
-    let mut sightings = index.sightings.clone();
-    sightings.sort_unstable();
-    sightings.dedup_by_key(|one| (one.partition, one.offset, one.message));
-    let shown = |one: &MessageSighting| index.key_calls.calls[one.call as usize].completed;
-    for two in sightings.windows(2) {
-        let [one, other] = [&two[0], &two[1]];
-        if (one.partition, one.offset) == (other.partition, other.offset) {
-            enter_pair(index, Class::InconsistentOffsets, (one, other), tallies);
-        }
+fn judge_steps(steps: &Steps<'_>) -> KeyResult {
+    let mut tallies = Tallies::default();
+    let slots = Slots::of(steps, &mut tallies);
+    let walk = walk(steps, &slots, &mut tallies);
+    let facts = Facts { steps, slots: &slots, walk: &walk };
+    let best = Senders::of(facts, &mut tallies).best(facts, &tallies);
+    let (Best::Certain(contents) | Best::OneOfAll(contents) | Best::Undecided(contents)) = &best;
+    let (figures, mut lines) = (figures(facts, contents), details(facts, contents));
+    if matches!(best, Best::OneOfAll(_)) {
+        let line = "values repeat; each other way to match polled messages with sends fails too";
+        lines.insert(0, line.to_owned());
     }
-    sightings.sort_unstable_by_key(|one| (one.message, shown(one), one.offset));
-    for group in sightings.chunk_by(|one, other| one.message == other.message) {
-        let allowed = index.messages[group[0].message as usize].attempts.max(1) as usize;
-        if let Some(extra) = group.get(allowed) {
-            enter_pair(index, Class::Duplicate, (&group[0], extra), tallies);
+    let result = if let Some(example) = contents.tallies.gravest() {
+        let count = contents.tallies.count(example.class);
+        KeyResult::invalid(violation(steps, example, count), figures)
+    } else if matches!(best, Best::Undecided(_)) {
+        let reason = "values repeat, and the budget ended before their sends were found";
+        KeyResult::unknown(reason, figures)
+    } else if steps.polled.is_empty() {
+        let any = steps.key_calls.calls.iter().any(is_ok);
+        KeyResult::unknown(if any { "nothing was polled" } else { "nothing ended ok" }, figures)
+    } else if !contents.unseen.is_empty() {
+        let reason = format!(
+            "no poll shows {}, which may be late or lost; end the history with polls of each \
+             whole partition",
+            plural(contents.unseen.len() as u64, "committed message")
+        );
+        KeyResult::unknown(reason, figures)
+    } else {
+        match replay(steps, &evidence(&slots, contents)) {
+            Ok(()) => KeyResult::valid(figures),
+            Err(rule) => KeyResult::unknown(format!("{NOT_REPLAYED}: {rule}"), figures),
         }
-    }
-}
-
-fn enter_pair(
-    index: &LogIndex<'_>,
-    class: Class,
-    (one, other): (&MessageSighting, &MessageSighting),
-    tallies: &mut Tallies,
-) {
-    let shown = |one: &MessageSighting| index.key_calls.calls[one.call as usize].completed;
-    let (first, second) = if shown(one) <= shown(other) { (one, other) } else { (other, one) };
-    let mut example = Example::new(one.partition, second.call);
-    example.others[0] = first.call;
-    example.offsets = [first.offset, second.offset];
-    example.values =
-        [first, second].map(|sighting| index.messages[sighting.message as usize].value);
-    tallies.enter(class, shown(second), example);
-}
-
-/// Finds polled values that no send can explain.
-fn check_polled(index: &LogIndex<'_>, tallies: &mut Tallies) {
-    let calls = index.key_calls.calls;
-    for message in index.messages.iter().filter(|message| message.polled != NONE) {
-        let mut example = Example::new(message.partition, message.polled);
-        example.values[0] = message.value;
-        let ended = calls[message.polled as usize].completed;
-        if message.attempts == 0 && message.failed != NONE {
-            example.others[0] = message.failed;
-            tallies.enter(Class::AbortedRead, ended, example);
-        } else if message.attempts == 0 || calls[message.attempt as usize].invoked > ended {
-            example.others[0] = message.attempt;
-            tallies.enter(Class::Nowhere, ended, example);
-        }
-    }
-}
-
-fn key_result(
-    index: &LogIndex<'_>,
-    tallies: &Tallies,
-    Losses { unseen, is_unsure }: &Losses,
-    lag: Option<Lag>,
-) -> KeyResult {
-    let key_calls = index.key_calls;
-    let polled = index.messages.iter().filter(|message| message.polled != NONE).count() as u64;
-    let acknowledged = index.messages.iter().filter(|one| one.is_acknowledged).count() as u64;
-    let mut figures = vec![
-        ("partitions", index.partitions.len() as u64),
-        ("values", index.messages.len() as u64),
-        ("acknowledged", acknowledged),
-        ("polled", polled),
-        ("unseen at the end", unseen.len() as u64),
-    ];
-    let counts = Class::ALL.iter().map(|class| (class.name(), tallies.count(*class)));
-    figures.extend(counts.filter(|(_, count)| *count > 0));
-    let result = match tallies.gravest() {
-        Some((class, example)) => {
-            KeyResult::invalid(violation(index, class, example, tallies.count(class)), figures)
-        }
-        None if polled == 0 => {
-            let any = key_calls.calls.iter().any(is_ok);
-            let reason = if any { "nothing was polled" } else { "nothing ended ok" };
-            KeyResult::unknown(reason, figures)
-        }
-        None if *is_unsure => {
-            let reason =
-                "a message was never polled, but a poll of unknown outcome may have taken it";
-            KeyResult::unknown(reason, figures)
-        }
-        None => KeyResult::valid(figures),
     };
-    let names = unseen.iter().map(|number| {
-        let message = &index.messages[*number as usize];
-        let partition = key_calls.show(index.partitions.id(message.partition as usize));
-        format!("{} in partition {partition}", key_calls.show(message.value))
+    result.with(lines, steps.bytes())
+}
+
+fn evidence(slots: &Slots, contents: &Contents) -> Evidence {
+    let offsets = slots.all.iter().map(|slot| slot.offset);
+    let log = offsets.zip(contents.senders.iter().copied()).collect();
+    Evidence { log, seen: slots.of_polled.clone(), order: contents.order.clone() }
+}
+
+fn figures(Facts { steps, slots, .. }: Facts<'_>, contents: &Contents) -> Figures {
+    let acknowledged = steps.sends.iter().filter(|send| is_ok(steps.call(send.call))).count();
+    let partitions = slots.all.chunk_by(|one, other| one.partition == other.partition).count();
+    let counts = [
+        ("partitions", partitions),
+        ("sends", steps.sends.len()),
+        ("acknowledged", acknowledged),
+        ("polled", slots.all.iter().filter(|slot| slot.poll != NONE).count()),
+        ("unseen at the end", contents.unseen.len()),
+    ];
+    let counts = counts.into_iter().map(|(name, count)| (name, count as u64));
+    counts.chain(contents.tallies.figures()).collect()
+}
+
+fn details(Facts { steps, walk, .. }: Facts<'_>, contents: &Contents) -> Vec<String> {
+    let partition = |number: u32| steps.key_calls.show(steps.partitions.id(number as usize));
+    let unseen = contents.unseen.iter().map(|send| {
+        let send = &steps.sends[*send as usize];
+        format!("{} in partition {}", steps.key_calls.show(send.value), partition(send.partition))
     });
-    let lag = lag.map(|lag| {
+    let unseen = listed("unseen at the end", unseen, contents.unseen.len() as u64);
+    let lag = walk.worst_lag.as_ref().map(|lag| {
+        let (poll, partition) = (steps.call(lag.call), partition(lag.partition));
+        let (millis, process, event) = (lag.time.as_millis(), poll.process, poll.completed);
         format!(
-            "worst real-time lag: {} ms, of process {} in partition {}, event {}",
-            lag.time.as_millis(),
-            key_calls.calls[lag.call as usize].process,
-            key_calls.show(index.partitions.id(lag.partition as usize)),
-            key_calls.calls[lag.call as usize].completed
+            "worst real-time lag: {millis} ms, of process {process} in partition {partition}, \
+             event {event}"
         )
     });
-    let unseen = listed("unseen at the end", names, unseen.len() as u64);
-    result.with(unseen.into_iter().chain(lag).collect(), index.bytes())
+    let has_transactions = steps.sends.windows(2).any(|two| two[0].call == two[1].call);
+    let not_judged = [
+        (true, "how fresh and how long polls are, and the order of sends of different processes"),
+        (has_transactions, "whether transactions interleave their messages (G0)"),
+        (walk.has_group, "where a consumer group lets its members go on"),
+    ];
+    let not_judged = not_judged.into_iter().filter(|(applies, _)| *applies);
+    let not_judged = not_judged.map(|(_, what)| format!("{}{what}", Finding::NOT_JUDGED));
+    unseen.into_iter().chain(lag).chain(not_judged).collect()
 }

@@ -1,143 +1,234 @@
 //! Texts of the violations that the checker `log` reports.
 
-use super::class::{Class, Example, with_article};
-use super::index::{LogIndex, Message, NONE};
-use crate::accounting::key_calls::is_fail;
+use super::class::{Case, Class, Dependency, Example, Sighting};
+use super::steps::Steps;
+use crate::accounting::key_calls::is_ok;
 use crate::accounting::key_result::KeyViolation;
 use crate::accounting::proof::Proof;
 use crate::count::with_thousands;
 
+/// Maximum number of dependencies that a proof lists.
+const CHAIN_MAX: usize = 20;
+
+/// Short description of a case, and the lines of its proof.
+type Described = (String, Vec<String>);
+
 /// Violation for a class with `count` cases, proved by one of them.
-pub(crate) fn violation(
-    index: &LogIndex<'_>,
-    class: Class,
-    example: &Example,
-    count: u64,
-) -> KeyViolation {
-    let key_calls = index.key_calls;
-    let culprit = example.culprit as usize;
-    let others = example.others.iter().filter(|call| **call != NONE).map(|call| *call as usize);
-    let proof = Proof::new(key_calls, culprit, others);
-    let partition = key_calls.show(index.partitions.id(example.partition as usize));
-    let (fact, argument) = describe(index, class, example, &proof);
+pub(super) fn violation(steps: &Steps<'_>, example: &Example, count: u64) -> KeyViolation {
+    let key_calls = steps.key_calls;
+    let others = calls_of(steps, &example.case).into_iter().map(|call| call as usize);
+    let proof = Proof::new(key_calls, example.culprit as usize, others);
+    let (fact, argument) = Speaker { steps, proof: &proof, example }.describe();
+    let partition = key_calls.show(steps.partitions.id(example.partition as usize));
     let times = match count {
         1 => String::new(),
         more => format!(", one of {}", with_thousands(more)),
     };
+    let name = example.class.name();
+    let article = match example.class {
+        Class::InconsistentOffsets | Class::Cycle | Class::RealTimeCycle => "",
+        _ if name.starts_with(['a', 'i']) => "an ",
+        _ => "a ",
+    };
+    let culprit = steps.call(example.culprit);
     KeyViolation {
-        anomaly: class.name(),
+        anomaly: name,
         subject: format!("partition {partition}"),
-        headline: format!(
-            "has {} in partition {partition}{times}: {fact}",
-            with_article(class.name())
-        ),
-        at: key_calls.calls[culprit].completed_at,
+        headline: format!("has {article}{name} in partition {partition}{times}: {fact}"),
+        at: culprit.completed_at.or(Some(culprit.invoked_at)),
         witness: proof.witness(fact, argument),
     }
 }
 
-/// Short description of the case, and the lines of its proof.
-fn describe(
-    index: &LogIndex<'_>,
-    class: Class,
-    example: &Example,
-    proof: &Proof<'_>,
-) -> (String, Vec<String>) {
-    let show = |place: usize| index.key_calls.show(example.values[place]);
-    let z = proof.name(example.culprit as usize);
-    let other = example.others[0];
-    let a = if other == NONE { String::new() } else { proof.name(other as usize) };
-    let [from, to] = example.offsets;
-    let is_polled = |it: &Message| {
-        (it.partition, it.value) == (example.partition, example.values[0]) && it.polled != NONE
-    };
-    let there = if index.messages.iter().any(is_polled) { " there" } else { "" };
-    match class {
-        Class::LostWrite if example.others[1] != NONE => (
-            format!("two sends of {} were acknowledged at offset {from}", show(0)),
-            vec![
-                format!("{a} was acknowledged: {} is at offset {from}", show(0)),
-                format!("so was {}", proof.name(example.others[1] as usize)),
-                "an offset holds one message".to_owned(),
-            ],
-        ),
-        Class::LostWrite => (
-            format!("{} was acknowledged at offset {from}, and no poll shows it{there}", show(0)),
-            vec![
-                format!("{a} was acknowledged: {} is at offset {from}", show(0)),
-                format!("{z} polled up to offset {to}, which is no lower"),
-                format!("no poll shows {}{there}", show(0)),
-            ],
-        ),
-        Class::InconsistentOffsets => (
-            format!("offset {from} holds {} and {}", show(0), show(1)),
-            vec![
-                "an offset holds one value".to_owned(),
-                format!("{a} shows {} at offset {from}", show(0)),
-                format!("{z} shows {} there", show(1)),
-            ],
-        ),
-        Class::Duplicate => (
-            format!("{} is at offsets {from} and {to}", show(0)),
-            vec![
-                format!("{a} shows {} at offset {from}", show(0)),
-                format!("{z} shows it at offset {to}"),
-                "so the log holds it more often than it was sent".to_owned(),
-            ],
-        ),
-        Class::AbortedRead => (
-            format!("{} was polled, and its send failed", show(0)),
-            vec![
-                format!("{a} sends {}, but failed, as did every other send of it", show(0)),
-                format!("{z} polled {}", show(0)),
-            ],
-        ),
-        Class::Nowhere => nowhere(index, example, proof),
-        _ => describe_step(class, (from, to), (&a, &z)),
+/// Calls that the proof of a case names.
+fn calls_of(steps: &Steps<'_>, case: &Case) -> Vec<u32> {
+    match case {
+        Case::Passed { send, .. } | Case::NoRoom { send, .. } => {
+            vec![steps.sends[*send as usize].call]
+        }
+        Case::Clash(first, _) => vec![first.call],
+        Case::Unsent { call, .. } => call.iter().copied().collect(),
+        Case::Chain(chain) => {
+            chain.iter().take(CHAIN_MAX).chain(chain.last()).map(|it| it.writer).collect()
+        }
+        Case::Step { before, .. } => vec![*before],
+        Case::Asked { .. } => Vec::new(),
     }
 }
 
-fn nowhere(index: &LogIndex<'_>, example: &Example, proof: &Proof<'_>) -> (String, Vec<String>) {
-    let value = index.key_calls.show(example.values[0]);
-    let z = proof.name(example.culprit as usize);
-    let mut argument = vec![format!("{z} polled {value}")];
-    let sender = example.others[0];
-    if sender != NONE && !is_fail(&index.key_calls.calls[sender as usize]) {
-        argument.push(format!("{} began after {z} had ended", proof.name(sender as usize)));
-    }
-    argument.push(format!("no operation can have sent {value} before {z} ended"));
-    (format!("{value} was polled, and no operation had sent it"), argument)
+struct Speaker<'a> {
+    steps: &'a Steps<'a>,
+    proof: &'a Proof<'a>,
+    example: &'a Example,
 }
 
-/// Short description and proof of a violation in which a process went from one offset to another.
-fn describe_step(
-    class: Class,
-    (from, to): (i64, i64),
-    (a, z): (&str, &str),
-) -> (String, Vec<String>) {
-    let sends = matches!(class, Class::InternalNonmonotonicSend | Class::NonmonotonicSend);
-    let verb = if sends { "sent to" } else { "polled" };
-    let back = matches!(
-        class,
-        Class::InternalNonmonotonicPoll
-            | Class::NonmonotonicPoll
-            | Class::InternalNonmonotonicSend
-            | Class::NonmonotonicSend
-    );
-    let before = match a == z {
-        true => format!("{z} {verb} offset {from} first, and offset {to} next"),
-        false => format!("{a} {verb} offset {from}, and {z} of the same process offset {to} next"),
-    };
-    let rule = match (back, sends) {
-        (true, true) => "a later send of a process gets a higher offset",
-        (true, false) => "a later poll of a process returns a higher offset",
-        (false, _) => "there is a message between the two offsets, and a poll must not skip it",
-    };
-    let fact = match back {
-        true => format!("offset {to} came after offset {from}"),
-        false => format!(
-            "offset {to} came after offset {from}, and the messages between them were skipped"
-        ),
-    };
-    (fact, vec![rule.to_owned(), before])
+impl Speaker<'_> {
+    fn name(&self, call: u32) -> String {
+        self.proof.name(call as usize)
+    }
+
+    fn describe(&self) -> Described {
+        let z = self.name(self.example.culprit);
+        match &self.example.case {
+            Case::Passed { send, offset, span } => {
+                let (value, how, committed) = self.committed(*send);
+                let passed = match span.from {
+                    i64::MIN => format!("{z} polled up to offset {}, which is no lower", span.to),
+                    from => format!("{z} polled from offset {from} up to offset {}", span.to),
+                };
+                let (held, missing) = (format!("{value} is at offset {offset}"), "no poll shows");
+                (
+                    format!("{value} was {how} at offset {offset}, and {missing} it there"),
+                    vec![
+                        format!("{committed}: {held}"),
+                        passed,
+                        format!("{missing} {value} there"),
+                    ],
+                )
+            }
+            Case::NoRoom { send, later } => {
+                let (value, how, committed) = self.committed(*send);
+                let (next, offset) = (self.steps.key_calls.show(later.value), later.offset);
+                (
+                    format!("{value} was {how} before offset {offset}, and no poll shows it"),
+                    vec![
+                        format!("{committed}: {value} is in the log"),
+                        format!(
+                            "its process sent {next} later, in {z}, and that is at offset {offset}"
+                        ),
+                        format!(
+                            "every offset that {value} can have is taken, or was polled without it"
+                        ),
+                    ],
+                )
+            }
+            Case::Clash(first, second) => self.clash(first, second),
+            Case::Unsent { value, call } => self.unsent(self.steps.key_calls.show(*value), *call),
+            Case::Chain(chain) => self.chain(chain),
+            Case::Step { before, from, to } => self.step(*before, *from, *to),
+            Case::Asked { from, to } => {
+                let from = from.map_or("the start".to_owned(), |from| format!("offset {from}"));
+                let (end, rule) = match self.example.class {
+                    Class::PollSkip => {
+                        (", and skipped a message", "there is a message before that")
+                    }
+                    _ => ("", "a poll returns no offset below the one that it asks for"),
+                };
+                (
+                    format!("a poll from {from} began at offset {to}{end}"),
+                    vec![
+                        format!("{z} polls from {from}"),
+                        format!("it returned offset {to} first"),
+                        rule.to_owned(),
+                    ],
+                )
+            }
+        }
+    }
+
+    /// Value of a committed send, the word for its state, and the reason why it committed.
+    fn committed(&self, send: u32) -> (String, &'static str, String) {
+        let send = &self.steps.sends[send as usize];
+        let (value, a) = (self.steps.key_calls.show(send.value), self.name(send.call));
+        match is_ok(self.steps.call(send.call)) {
+            true => (value, "acknowledged", format!("{a} was acknowledged")),
+            false => {
+                (value, "committed", format!("{a} committed, as a poll shows a message of it"))
+            }
+        }
+    }
+
+    fn clash(&self, first: &Sighting, second: &Sighting) -> Described {
+        let (a, z) = (self.name(first.call), self.name(second.call));
+        let [one, other] = [first, second].map(|it| self.steps.key_calls.show(it.value));
+        let (from, to) = (first.offset, second.offset);
+        let shows = format!("{a} shows {one} at offset {from}");
+        match self.example.class {
+            Class::LostWrite => (
+                format!("two sends of {one} got offset {from}"),
+                vec![
+                    shows,
+                    format!("{z} put another {one} there"),
+                    "an offset holds one message".to_owned(),
+                ],
+            ),
+            Class::Duplicate => (
+                format!("{one} is at offsets {from} and {to}"),
+                vec![
+                    shows,
+                    format!("{z} shows it at offset {to}"),
+                    "so the log holds it more often than it was sent".to_owned(),
+                ],
+            ),
+            _ => (
+                format!("offset {from} holds {one} and {other}"),
+                vec![
+                    "an offset holds one value".to_owned(),
+                    shows,
+                    format!("{z} shows {other} there"),
+                ],
+            ),
+        }
+    }
+
+    fn unsent(&self, value: String, sender: Option<u32>) -> Described {
+        let (a, z) = (sender.map(|call| self.name(call)), self.name(self.example.culprit));
+        let mut argument = vec![format!("{z} polled {value}")];
+        if let (Class::AbortedRead, Some(a)) = (self.example.class, &a) {
+            argument
+                .insert(0, format!("{a} sends {value}, but failed, as did every other send of it"));
+            return (format!("{value} was polled, and its send failed"), argument);
+        }
+        argument.extend(a.map(|a| format!("{a} began after {z} had ended")));
+        argument.push(format!("no operation can have sent {value} before {z} ended"));
+        (format!("{value} was polled, and no operation had sent it"), argument)
+    }
+
+    fn chain(&self, chain: &[Dependency]) -> Described {
+        let z = self.name(self.example.culprit);
+        let last = chain.last().map_or_else(String::new, |it| self.name(it.writer));
+        let mut argument = vec!["a poll shows only messages that have committed".to_owned()];
+        argument.extend(chain.iter().take(CHAIN_MAX).map(|it| {
+            let (reader, writer) = (self.name(it.reader), self.name(it.writer));
+            format!("{reader} polled {}, which {writer} sent", self.steps.key_calls.show(it.value))
+        }));
+        if chain.len() > CHAIN_MAX {
+            argument.push(format!("{} more such polls lead to {last}", chain.len() - CHAIN_MAX));
+        }
+        let fact = match self.example.class {
+            Class::PrecommittedRead => "a transaction polled its own message before it committed",
+            Class::Cycle => "transactions polled each other's messages in a cycle",
+            _ => "a polled message depends on a transaction that began after the poll",
+        };
+        argument.push(match self.example.class {
+            Class::RealTimeCycle => {
+                format!("so {last} committed before {z} ended, but it began later")
+            }
+            _ => format!("so {z} committed before itself"),
+        });
+        (fact.to_owned(), argument)
+    }
+
+    /// Violation in which a process went from one offset to another.
+    fn step(&self, before: u32, from: i64, to: i64) -> Described {
+        let (a, z) = (self.name(before), self.name(self.example.culprit));
+        let class = self.example.class;
+        let sends = matches!(class, Class::InternalNonmonotonicSend | Class::NonmonotonicSend);
+        let verb = if sends { "sent to" } else { "polled" };
+        let went = match a == z {
+            true => format!("{z} {verb} offset {from} first, and offset {to} next"),
+            false => {
+                format!("{a} {verb} offset {from}, and {z} of the same process offset {to} next")
+            }
+        };
+        let (end, rule) = match (to <= from, sends) {
+            (true, true) => ("", "a later send of a process gets a higher offset"),
+            (true, false) => ("", "a later poll of a process returns a higher offset"),
+            (false, _) => (
+                ", and the messages between them were skipped",
+                "there is a message between the two offsets, and a poll must not skip it",
+            ),
+        };
+        (format!("offset {to} came after offset {from}{end}"), vec![rule.to_owned(), went])
+    }
 }

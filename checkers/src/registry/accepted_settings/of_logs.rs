@@ -5,13 +5,19 @@ use crate::accounting;
 
 const SUBSCRIBED: Parameter =
     Parameter::new("subscribed", "whether groups move the positions of processes", "false");
+const RESUME: Parameter = Parameter::new(
+    "resume",
+    "whether a poll with a key and no offset goes on where its process stopped",
+    "false",
+);
 
 pub(super) const LOG: AcceptedSettings = AcceptedSettings {
     name: "log",
-    parameters: &[SUBSCRIBED],
+    parameters: &[SUBSCRIBED, RESUME],
     make: Make::Fixed(|options| {
         let subscribed = options.flag(SUBSCRIBED.name)?;
-        let log = accounting::Log::new();
-        Ok(Box::new(if subscribed { accounting::Log::subscribed() } else { log }))
+        let log = if subscribed { accounting::Log::subscribed() } else { accounting::Log::new() };
+        let is_given = options.settings.options.contains_key(RESUME.name);
+        Ok(Box::new(log.resuming(is_given.then_some(options.flag(RESUME.name)?))))
     }),
 };

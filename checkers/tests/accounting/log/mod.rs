@@ -1,94 +1,257 @@
 //! Tests of the checker `log`.
 
+mod defects;
+mod operation;
 mod oracle;
 mod world;
 
+use std::collections::BTreeMap;
+
 use tribunal_checkers::accounting::Log;
-use tribunal_history::{EventKind, Seed, Value, Verdict};
+use tribunal_checkers::{Budget, Checker, Settings, find_checker};
+use tribunal_history::{EventKind, Finding, History, Random, Record, Seed, Value, Verdict};
 
-use self::world::LogObject;
-use crate::script::{Line, history, judge, lines};
-use crate::world::{NIL, Object, Shape, run};
+use self::defects::{DEFECTS, plant};
+use self::operation::{Asked, Notation, Op, PARTITIONS, Step, list};
+use self::oracle::Rules;
+use self::world::{Setup, push, simulate};
+use crate::oracle_report::report_counts;
+use crate::script::{Line, history, judge, judge_script, lines};
 
-const COUNT: u64 = 4_000;
+const NUMBERS: Notation = Notation { name: |partition| Value::Int(partition as i64), map: list };
+
+fn history_of(ops: &[Op]) -> History {
+    let line = |(process, kind, function, key, value): operation::Event| Line {
+        process,
+        kind,
+        function: function.to_owned(),
+        key,
+        value,
+    };
+    history(&NUMBERS.events(ops).into_iter().map(line).collect::<Vec<_>>())
+}
+
+fn checker(rules: Rules) -> Box<dyn Checker> {
+    let mut settings = Settings::default();
+    settings.options.insert("subscribed".to_owned(), rules.subscribed.to_string());
+    settings.options.insert("resume".to_owned(), rules.resume.to_string());
+    find_checker("log").unwrap().make_with(&settings).unwrap()
+}
+
+/// Changes one thing in one operation, which may or may not break a rule.
+fn change(random: &mut Random, ops: &mut [Op]) {
+    let steps = || ops.iter().flat_map(|op| &op.steps);
+    let sent = steps().filter_map(|step| match step {
+        Step::Send { partition, value, offset } => {
+            Some((*partition, (offset.unwrap_or(0), *value)))
+        }
+        _ => None,
+    });
+    let (partition, message) =
+        random.pick(&sent.collect::<Vec<_>>()).copied().unwrap_or((0, (0, 7)));
+    let op = &mut ops[random.below(ops.len() as u64) as usize];
+    let (is_ok, at) = (op.outcome == EventKind::Ok, random.below(op.steps.len() as u64) as usize);
+    let (number, kind) = (random.below(4) as i64, random.below(8));
+    match (&mut op.steps[at], kind) {
+        (Step::Send { .. }, 0) if is_ok => op.outcome = EventKind::Fail,
+        (Step::Send { .. }, 1 | 2) => op.steps.reverse(),
+        (Step::Send { offset, .. }, 3) => *offset = None,
+        (Step::Send { offset, .. }, _) => *offset = Some(number),
+        (Step::Poll { asked: Some(asked), .. }, 0) => asked.from = Some(number),
+        (Step::Poll { asked: None, answer: Some(answer) }, 0..4) => {
+            *answer = vec![(partition, vec![message])];
+        }
+        (Step::Poll { answer: Some(answer), .. }, _) => {
+            let Some((_, messages)) = answer.iter_mut().find(|it| !it.1.is_empty()) else { return };
+            let at = number as usize % messages.len();
+            match kind {
+                1 => messages[at].0 = random.below(4) as i64,
+                2 => messages[at].1 = message.1,
+                3 => messages.truncate(at),
+                4 => messages.reverse(),
+                5 => messages.push((messages[messages.len() - 1].0 + 1, message.1)),
+                _ => drop(messages.remove(at)),
+            }
+        }
+        _ => {}
+    }
+}
+
+/// A small run with up to three changes, and perhaps without its last polls.
+fn small_run(random: &mut Random, is_linearizable: bool) -> Vec<Op> {
+    let (operations, repeats_values) = (random.between(1, 6) as u32, random.chance(1, 3));
+    let mut ops = simulate(random, Setup { operations, repeats_values, is_linearizable });
+    ops.truncate(ops.len() - random.below(5).saturating_sub(2) as usize);
+    for _ in 0..random.below(4) {
+        change(random, &mut ops);
+    }
+    ops
+}
+
+/// Returns the number of findings of each anomaly or other verdict.
+fn compare_with_oracle(count: u64) -> BTreeMap<String, u64> {
+    let mut met: BTreeMap<String, u64> = BTreeMap::new();
+    for number in 0..count {
+        let mut random = Seed(2).child_at("log", number).random();
+        let ops = small_run(&mut random, false);
+        let rules = Rules { subscribed: random.chance(1, 5), resume: random.chance(1, 5) };
+        let finding = judge(&*checker(rules), history_of(&ops));
+        let which = || format!("{number}, {rules:?}: {finding:#?}\n{:#?}", NUMBERS.events(&ops));
+        assert_eq!(finding.verdict, oracle::verdict(&ops, rules), "{}", which());
+        assert!(!finding.is_defect(), "{}", which());
+        let is_invalid = finding.verdict == Verdict::Invalid;
+        *met.entry(if is_invalid { finding.anomaly } else { finding.verdict.to_string() })
+            .or_default() += 1;
+    }
+    report_counts("log", count, met["valid"], count - met["valid"] - met["unknown"]);
+    met
+}
 
 #[test]
 fn logs_agree_with_the_oracle() {
-    for number in 0..2 * COUNT {
-        let mut random = Seed(2).child_at("log", number).random();
-        let lie_every = [10, 20, 0][number as usize % 3];
-        let mut object = LogObject { slips: number % 2 == 0, ..LogObject::default() };
-        let shape = Shape { operations: 20, lie_every, ..Shape::LIAR };
-        let made = history(&run(&mut random, shape, &mut object));
-        let (verdict, anomaly, _) = oracle::log(&made);
-        let finding = judge(&Log::new(), made);
-        assert_eq!((finding.verdict, &*finding.anomaly), (verdict, anomaly), "{number}");
-        assert!(lie_every > 0 || object.slips || verdict != Verdict::Invalid, "{number}");
-    }
-}
-
-/// Events of the same run as Jepsen would record them: micro-operations in transactions.
-fn in_jepsen_notation(lines: &[Line]) -> Vec<Line> {
-    let list = |items: &[Value]| Value::List(items.to_vec().into());
-    let translate = |line: &Line| {
-        let (key, ok) = (line.key.clone(), line.kind == EventKind::Ok);
-        let micro = match (line.function.as_str(), ok) {
-            ("poll", true) => {
-                let batch = Value::pair(key, line.value.clone());
-                list(&[Value::text("poll"), list(&[batch])])
-            }
-            ("poll", false) => list(&[Value::text("poll")]),
-            _ => list(&[Value::text("send"), key, line.value.clone()]),
-        };
-        let function = if line.process.is_multiple_of(2) { "txn" } else { &*line.function };
-        Line { function: function.to_owned(), key: NIL, value: list(&[micro]), ..line.clone() }
-    };
-    lines.iter().map(translate).collect()
-}
-
-#[test]
-fn a_log_in_either_notation_is_judged_alike() {
-    for number in 0..COUNT {
-        let mut random = Seed(2).child_at("notation", number).random();
-        let shape = Shape { operations: 16, lie_every: 20, ..Shape::LIAR };
-        let mut object = LogObject { slips: number % 2 == 0, ..LogObject::default() };
-        let lines = run(&mut random, shape, &mut object);
-        let theirs = in_jepsen_notation(&lines);
-        let (ours, theirs) =
-            (judge(&Log::new(), history(&lines)), judge(&Log::new(), history(&theirs)));
-        assert_eq!((ours.verdict, &ours.anomaly), (theirs.verdict, &theirs.anomaly), "{lines:#?}");
-        assert_eq!(ours.details, theirs.details, "{lines:#?}");
+    let met = compare_with_oracle(8_000);
+    // Planted defects cover the cycles, which need more luck.
+    for name in Log::new().anomalies().into_iter().filter(|name| !name.starts_with("G1c")) {
+        assert!(met.contains_key(name), "{name}: {met:?}");
     }
 }
 
 #[test]
-fn defects_of_logs_are_classified() {
-    let log = || -> Box<dyn Object> { Box::new(LogObject::default()) };
-    let sent = "90091 invoke send@9 [9 1]
-        90091 ok send@9 [0 [9 1]]
-        90091 invoke send@9 [9 2]
-        90091 ok send@9 [5 [9 2]]
-        90091 invoke send@9 [9 3]
-        90091 ok send@9 [7 [9 3]]\n";
-    let cases = [
-        ("lost write", "90092 ok poll@9 [[5 [9 2]] [7 [9 3]]]"),
-        ("inconsistent offsets", "90092 ok poll@9 [[0 [9 1]] [5 [9 1]] [7 [9 3]]]"),
-        ("duplicate", "90092 ok poll@9 [[0 [9 1]] [5 [9 2]] [7 [9 3]] [8 [9 2]]]"),
-        ("value from nowhere", "90092 ok poll@9 [[0 [9 1]] [5 [9 2]] [7 [9 3]] [8 [9 4]]]"),
-        ("internal nonmonotonic poll", "90092 ok poll@9 [[0 [9 1]] [7 [9 3]] [5 [9 2]]]"),
-    ];
-    for (anomaly, answer) in cases {
-        for number in 0..50 {
-            let mut random = Seed(8).child_at(anomaly, number).random();
-            let mut events = run(&mut random, Shape::HONEST, &mut *log());
-            events.extend(lines(&format!("{sent}90092 invoke poll@9 nil\n{answer}")));
-            let finding = judge(&Log::new(), history(&events));
-            assert!(
-                finding.anomaly == anomaly
-                    || anomaly == "inconsistent offsets" && finding.anomaly == "lost write",
-                "{finding:#?}"
-            );
-            assert_eq!(finding.subject, "partition 9");
+#[ignore = "minutes in release mode"]
+fn a_million_logs_agree_with_the_oracle() {
+    let met = compare_with_oracle(1_000_000);
+    assert!(Log::new().anomalies().iter().all(|name| met.contains_key(*name)), "{met:?}");
+}
+
+#[test]
+fn a_correct_log_is_valid() {
+    for number in 0..1_000 {
+        let mut random = Seed(4).child_at("log", number).random();
+        // Long runs repeat values only as those of a workload do.
+        let (repeats_values, is_linearizable) = (number % 2 == 0, number % 3 == 0);
+        let most = if repeats_values && !is_linearizable { 10 } else { 80 };
+        let operations = random.between(1, most) as u32;
+        let ops = simulate(&mut random, Setup { operations, repeats_values, is_linearizable });
+        let has_message = ops.iter().flat_map(|op| &op.steps).any(|step| {
+            matches!(step, Step::Poll { answer: Some(it), .. } if it.iter().any(|it| !it.1.is_empty()))
+        });
+        for log in [Log::new(), Log::subscribed()] {
+            let finding = judge(&log, history_of(&ops));
+            let expected = if has_message { Verdict::Valid } else { Verdict::Unknown };
+            assert_eq!(finding.verdict, expected, "{number}: {finding:#?}");
         }
     }
+}
+
+#[test]
+fn planted_defects_are_classified() {
+    for (at, defect) in DEFECTS.into_iter().enumerate() {
+        let mut planted = 0;
+        for number in 0..40 {
+            let mut random = Seed(8).child_at(defect.0, number).random();
+            let mut ops = simulate(&mut random, Setup { operations: 12, ..Setup::default() });
+            if plant(&mut ops, defect) {
+                let finding = judge(&Log::new(), history_of(&ops));
+                assert_ne!(finding.verdict, Verdict::Valid, "defect {at}: {finding:#?}");
+                assert_eq!(finding.anomaly, defect.0, "defect {at}: {finding:#?}");
+                planted += 1;
+            }
+        }
+        assert!(planted >= 10, "defect {at} was planted {planted} times");
+    }
+    let is_planted = |name: &&str| DEFECTS.iter().any(|defect| defect.0 == *name);
+    assert!(Log::new().anomalies().iter().all(is_planted));
+}
+
+#[test]
+fn a_linearizable_log_is_never_invalid() {
+    let stronger = (find_checker("log-linearizable").unwrap().make)();
+    let mut linearizable = 0;
+    for number in 0..3_000 {
+        let ops = small_run(&mut Seed(5).child_at("log", number).random(), true);
+        let record = Record { history: history_of(&ops), ..Record::default() };
+        let is_known = |op: &Op| {
+            op.outcome != EventKind::Ok || !matches!(op.steps[0], Step::Send { offset: None, .. })
+        };
+        if ops.iter().all(is_known) && stronger.verdict(&record, &Budget::DEFAULT) == Verdict::Valid
+        {
+            linearizable += 1;
+            let finding = judge(&Log::new(), record.history);
+            assert_ne!(finding.verdict, Verdict::Invalid, "{number}: {finding:#?}");
+        }
+    }
+    assert!((1_000..2_900).contains(&linearizable), "{linearizable}");
+}
+
+#[test]
+fn failures_and_lost_answers_make_no_violation() {
+    for number in 0..1_500 {
+        let mut random = Seed(6).child_at("log", number).random();
+        let mut ops = small_run(&mut random, false);
+        let verdict = judge(&Log::new(), history_of(&ops)).verdict;
+        let partition = random.below(PARTITIONS as u64) as usize;
+        let asked = Some(Asked { partition, from: Some(0), most: None });
+        for step in
+            [Step::Send { partition, value: 101, offset: None }, Step::Poll { asked, answer: None }]
+        {
+            push(&mut ops, 2_000, vec![step]);
+            ops.last_mut().unwrap().outcome = EventKind::Fail;
+        }
+        assert_eq!(judge(&Log::new(), history_of(&ops)).verdict, verdict, "{number}");
+        // A process ends with an `info`, so its later operations go to a new one.
+        let at = random.below(ops.len() as u64) as usize;
+        let process = ops[at].process;
+        ops[at + 1..]
+            .iter_mut()
+            .filter(|op| op.process == process)
+            .for_each(|op| op.process = 3_000);
+        let is_subscribed = ops.iter().any(|op| matches!(op.steps[0], Step::Subscribe));
+        if verdict == Verdict::Valid && ops[at].outcome == EventKind::Ok {
+            ops[at].outcome = EventKind::Info;
+            for step in &mut ops[at].steps {
+                match step {
+                    Step::Send { offset, .. } => *offset = None,
+                    Step::Poll { asked: None, answer } => *answer = None,
+                    _ => {}
+                }
+            }
+            let is_write = ops[at].steps.iter().any(|step| matches!(step, Step::Send { .. }));
+            let log = if is_subscribed { Log::subscribed() } else { Log::new() };
+            let finding = judge(&log, history_of(&ops));
+            assert!(!is_write || finding.verdict != Verdict::Invalid, "{number}: {finding:#?}");
+        }
+    }
+}
+
+#[test]
+fn polls_that_may_resume_need_the_option() {
+    let script = "0 invoke txn [[send 3 a] [send 3 b]]
+        0 ok txn [[send 3 [0 a]] [send 3 [1 b]]]
+        1 invoke poll@3
+        1 ok poll@3 [[0 a]]
+        1 invoke poll@3
+        1 ok poll@3 [[1 b]]";
+    let finding = judge_script(&Log::new(), script);
+    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert!(finding.summary.contains("--option resume=true"), "{}", finding.summary);
+    for (resume, verdict) in [(true, Verdict::Valid), (false, Verdict::Invalid)] {
+        let log = checker(Rules { subscribed: false, resume });
+        assert_eq!(judge_script(&*log, script).verdict, verdict);
+    }
+}
+
+#[test]
+fn a_search_beyond_the_budget_is_unknown() {
+    // Each of the 12! ways to match the sends fails, because the last process sent 1 before 2.
+    let mut script: String = (0..11)
+        .map(|process| format!("{process} invoke send@0 1\n{process} ok send@0 1\n"))
+        .collect();
+    let polled: String = (1..=12).map(|offset| format!("[{offset} 1]")).collect();
+    script += "20 invoke txn [[send 0 1] [send 0 2]]\n20 info txn\n";
+    script += &format!("21 invoke poll@0\n21 ok poll@0 [[0 2] {polled}]");
+    let record = Record { history: history(&lines(&script)), ..Record::default() };
+    let finding = Log::new().check(&record, &Budget { states: 1_000, ..Budget::DEFAULT }).remove(0);
+    assert_eq!(finding.verdict, Verdict::Unknown);
+    assert!(finding.summary.contains("the budget ended"), "{}", finding.summary);
+    assert!(finding.details.iter().any(|line| line.starts_with(Finding::NOT_JUDGED)));
 }

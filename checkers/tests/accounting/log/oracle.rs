@@ -1,127 +1,204 @@
-//! Oracle for logs, which looks at every offset and every value.
+//! Oracle for logs: it tries every set of committed operations, every offset for each of their
+//! messages and every order of commits against the definition in `docs/checkers/log.md`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use tribunal_history::{EventKind, Verdict};
 
-use tribunal_history::{Completion, Function, History, Value, Verdict};
+use super::operation::{Op, Step};
 
-use crate::oracle::{Op, OracleResult, ops};
-
-fn done(op: &Op) -> bool {
-    op.result.is_some()
+/// Settings of the model.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Rules {
+    pub(crate) subscribed: bool,
+    pub(crate) resume: bool,
 }
 
-fn number(value: &Value) -> i64 {
-    if let Value::Int(number) = value { *number } else { 0 }
+#[derive(Clone, Copy)]
+struct Message {
+    op: usize,
+    partition: usize,
+    value: i64,
+    offset: i64,
 }
 
-fn items(op: &Op) -> Vec<Value> {
-    if let Some(Value::List(items)) = &op.result { items.to_vec() } else { Vec::new() }
+/// Answer of a poll for one partition.
+struct Read<'a> {
+    op: usize,
+    partition: usize,
+    messages: &'a [(i64, i64)],
+    /// Offset from which it must return the messages; `None` if it is free to choose.
+    from: Option<i64>,
 }
 
-/// Oracle for sends and polls that have a key.
-pub(crate) fn log(history: &History) -> OracleResult {
-    let ops = ops(history);
-    let key = |op: &Op| history.value(op.call.key);
-    let pair = |value: &Value| {
-        let (offset, value) = value.as_pair().unwrap();
-        (number(offset), value.clone())
-    };
-    let sends = || ops.iter().filter(|op| op.call.function == Function::Send);
-    let polls = || ops.iter().filter(|op| op.call.function == Function::Poll && done(op));
-    let batch = |op: &Op| -> Vec<(i64, Value)> { items(op).iter().map(pair).collect() };
-    let mut figures: BTreeMap<&'static str, u64> = BTreeMap::new();
-    let partitions: BTreeSet<Value> = ops.iter().map(key).collect();
-    for partition in &partitions {
-        let acknowledged: Vec<(i64, Value)> = sends()
-            .filter(|op| key(op) == *partition && done(op))
-            .map(|op| pair(op.result.as_ref().unwrap()))
-            .collect();
-        let polled: Vec<(u32, i64, Value)> = polls()
-            .filter(|op| key(op) == *partition)
-            .flat_map(|op| batch(op).into_iter().map(|(o, v)| (op.call.completed, o, v)))
-            .collect();
-        let top = polled.iter().map(|(_, offset, _)| *offset).max();
-        let shown: BTreeSet<(i64, Value)> = acknowledged
-            .iter()
-            .cloned()
-            .chain(polled.iter().map(|(_, offset, value)| (*offset, value.clone())))
-            .collect();
-        let offsets: BTreeSet<i64> = shown.iter().map(|(offset, _)| *offset).collect();
-        let mut enter = |name, is: bool| *figures.entry(name).or_default() += u64::from(is);
-        for offset in &offsets {
-            let values = shown.iter().filter(|(at, _)| at == offset).count();
-            (1..values).for_each(|_| enter("inconsistent offsets", true));
-        }
-        let values: BTreeSet<Value> = shown.iter().map(|(_, value)| value.clone()).collect();
-        for value in &values {
-            let of = || sends().filter(|op| key(op) == *partition && op.argument == *value);
-            let places = shown.iter().filter(|(_, one)| one == value).count();
-            let attempts = of().filter(|op| op.call.completion != Completion::Fail).count();
-            enter("duplicate", places > attempts.max(1));
-            let seen = polled.iter().any(|(_, _, one)| one == value);
-            let returning = || {
-                let polls = polls().filter(|op| key(op) == *partition);
-                polls.filter(|op| batch(op).iter().any(|(_, one)| one == value))
-            };
-            let aborted = attempts == 0 && of().next().is_some();
-            enter("aborted read", seen && aborted);
-            let timely = returning().all(|poll| {
-                of().any(|op| {
-                    op.call.completion != Completion::Fail && op.call.invoked < poll.call.completed
-                })
-            });
-            enter("value from nowhere", seen && !aborted && !timely);
-            let sent = || acknowledged.iter().filter(|(_, one)| one == value);
-            let due = sent().filter(|(offset, _)| top.is_some_and(|top| *offset <= top)).count();
-            let at = polled.iter().filter(|(_, _, one)| one == value).map(|(_, offset, _)| offset);
-            enter("lost write", due > at.collect::<BTreeSet<_>>().len());
-            enter("unseen at the end", !seen && due == 0 && sent().next().is_some());
-        }
-        let mut walk =
-            |moves: Vec<(u32, i64)>, inner: [&'static str; 2], outer: [&'static str; 2]| {
-                for two in moves.windows(2) {
-                    let names = if two[0].0 == two[1].0 { inner } else { outer };
-                    let (from, to) = (two[0].1, two[1].1);
-                    enter(names[0], to <= from);
-                    enter(names[1], offsets.iter().any(|offset| from < *offset && *offset < to));
-                }
-            };
-        let processes: BTreeSet<_> = ops.iter().map(|op| op.call.process).collect();
-        for process in processes {
-            let mine = |op: &&Op| key(op) == *partition && op.call.process == process;
-            let moves = polls()
-                .filter(mine)
-                .flat_map(|op| batch(op).into_iter().map(|(offset, _)| (op.call.invoked, offset)));
-            walk(
-                moves.collect(),
-                ["internal nonmonotonic poll", "internal poll skip"],
-                ["nonmonotonic poll", "poll skip"],
-            );
-            let moves = sends().filter(mine).filter(|op| done(op));
-            let moves = moves.map(|op| (op.call.invoked, pair(op.result.as_ref().unwrap()).0));
-            walk(moves.collect(), ["", ""], ["nonmonotonic send", ""]);
+struct Oracle<'a> {
+    ops: &'a [Op],
+    reads: Vec<Read<'a>>,
+    /// Invocations of the polls that may have consumed messages unnoticed.
+    blind: Vec<u32>,
+    /// Highest offset in the history.
+    top: i64,
+}
+
+/// Verdict on operations in the order of their invocations. Offsets are not negative.
+pub(crate) fn verdict(ops: &[Op], rules: Rules) -> Verdict {
+    let mut oracle = Oracle { ops, reads: reads(ops, rules), blind: Vec::new(), top: 0 };
+    for (op, step) in ops.iter().flat_map(|op| op.steps.iter().map(move |step| (op, step))) {
+        match step {
+            Step::Poll { asked, answer: None } if op.outcome == EventKind::Info => {
+                let moves = asked.is_none_or(|asked| rules.resume && asked.from.is_none());
+                oracle.blind.extend(moves.then_some(op.invoked));
+            }
+            Step::Send { offset, .. } => oracle.top = oracle.top.max(offset.unwrap_or(0)),
+            _ => {}
         }
     }
-    figures.remove("");
-    let order = [
-        "lost write",
-        "inconsistent offsets",
-        "duplicate",
-        "aborted read",
-        "value from nowhere",
-        "internal nonmonotonic poll",
-        "internal poll skip",
-        "nonmonotonic poll",
-        "poll skip",
-        "internal nonmonotonic send",
-        "nonmonotonic send",
-    ];
-    let worst = order.into_iter().find(|name| figures.get(name).is_some_and(|count| *count > 0));
-    let any = polls().any(|op| !items(op).is_empty());
-    let figures = figures.into_iter().collect();
-    match worst {
-        Some(name) => (Verdict::Invalid, name, figures),
-        None if any => (Verdict::Valid, "", figures),
-        None => (Verdict::Unknown, "", figures),
+    let polled = oracle.reads.iter().flat_map(|read| read.messages).map(|it| it.0).max();
+    oracle.top = oracle.top.max(polled.unwrap_or(0));
+    let crashed: Vec<usize> =
+        (0..ops.len()).filter(|op| ops[*op].outcome == EventKind::Info).collect();
+    let best = (0..1_u32 << crashed.len()).map(|subset| {
+        let commits = |op: &usize| match crashed.iter().position(|it| it == op) {
+            Some(bit) => subset >> bit & 1 == 1,
+            None => ops[*op].outcome == EventKind::Ok,
+        };
+        let steps = (0..ops.len())
+            .filter(commits)
+            .flat_map(|op| ops[op].steps.iter().map(move |it| (op, it)));
+        let sends: Vec<_> = steps.filter(|(_, step)| matches!(step, Step::Send { .. })).collect();
+        oracle.place(&sends, &mut Vec::new())
+    });
+    best.min().unwrap().max(if polled.is_some() { Verdict::Valid } else { Verdict::Unknown })
+}
+
+/// All reads. The position of a process is found by looking back through its steps.
+fn reads(ops: &[Op], rules: Rules) -> Vec<Read<'_>> {
+    let steps: Vec<(usize, &Step)> = ops
+        .iter()
+        .enumerate()
+        .flat_map(|(at, op)| op.steps.iter().map(move |it| (at, it)))
+        .collect();
+    let mut reads = Vec::new();
+    for (at, (op, step)) in steps.iter().copied().enumerate() {
+        let Step::Poll { asked, answer: Some(answer) } = step else { continue };
+        let earlier = (0..at).rev().filter(|other| {
+            let other = steps[*other].0;
+            let counts = other == op || ops[other].outcome != EventKind::Fail;
+            ops[other].process == ops[op].process && counts
+        });
+        let is_in_group = |at: usize| {
+            let mut before = earlier.clone().filter(|it| *it < at).map(|it| steps[it].1);
+            let joined = before.find(|it| matches!(it, Step::Subscribe | Step::Assign(_)));
+            rules.subscribed || matches!(joined, Some(Step::Subscribe))
+        };
+        for (partition, messages) in answer {
+            let mut own = earlier.clone().filter(|it| steps[*it].0 == op || !is_in_group(*it));
+            let position = own.find_map(|it| position_after(steps[it].1, *partition, rules));
+            let from = match asked.map(|asked| asked.from) {
+                Some(Some(from)) => Some(from),
+                Some(None) if !rules.resume => Some(0),
+                _ => position.flatten(),
+            };
+            reads.push(Read { op, partition: *partition, messages, from });
+        }
+    }
+    reads
+}
+
+/// Position that a step leaves, `Some(None)` for none; `None` if the step does not change it.
+fn position_after(step: &Step, partition: usize, rules: Rules) -> Option<Option<i64>> {
+    match step {
+        Step::Subscribe | Step::Crash => Some(None),
+        Step::Assign(kept) if !kept.contains(&partition) => Some(None),
+        Step::Poll { asked, answer: Some(answer) } => {
+            let (_, messages) = answer.iter().find(|batch| batch.0 == partition)?;
+            if asked.is_some() && !rules.resume {
+                return Some(None);
+            }
+            messages.last().map(|last| last.0 + 1).or(asked.and_then(|it| it.from)).map(Some)
+        }
+        _ => None,
+    }
+}
+
+impl Oracle<'_> {
+    /// Best verdict of all logs that have the messages of `log` and those of `sends`.
+    fn place(&self, sends: &[(usize, &Step)], log: &mut Vec<Message>) -> Verdict {
+        let Some((op, Step::Send { partition, value, offset })) = sends.first().copied() else {
+            return self.judge(log);
+        };
+        let (partition, value) = (*partition, *value);
+        // Above all known offsets only the order matters, so the next free one stands for all.
+        let fresh = log.iter().map(|it| it.offset).fold(self.top, i64::max) + 1;
+        let mut best = Verdict::Invalid;
+        for offset in offset.map_or(0..=fresh, |offset| offset..=offset) {
+            let is_own = |other: &Message| self.ops[other.op].process == self.ops[op].process;
+            let mut others = log.iter().filter(|other| other.partition == partition);
+            let mut polled =
+                self.reads.iter().filter(|it| it.partition == partition).flat_map(|it| it.messages);
+            if others.any(|other| other.offset == offset || is_own(other) && other.offset > offset)
+                || polled.any(|other| other.0 == offset && other.1 != value)
+            {
+                continue;
+            }
+            log.push(Message { op, partition, value, offset });
+            best = best.min(self.place(&sends[1..], log));
+            log.pop();
+        }
+        best
+    }
+
+    fn judge(&self, log: &[Message]) -> Verdict {
+        let returns = |read: &Read<'_>, message: &Message| {
+            read.partition == message.partition
+                && read.messages.iter().any(|it| it.0 == message.offset)
+        };
+        let is_polled = |message: &Message| self.reads.iter().any(|read| returns(read, message));
+        for read in self.reads.iter().filter(|read| !read.messages.is_empty()) {
+            let from = read.from.unwrap_or(read.messages[0].0);
+            let partition = || log.iter().filter(|it| it.partition == read.partition);
+            let mut next: Vec<_> = partition()
+                .filter(|it| it.offset >= from)
+                .map(|it| (it.offset, it.value))
+                .collect();
+            next.sort_unstable();
+            let is_excused = self.blind.iter().any(|invoked| *invoked < self.ops[read.op].ended);
+            let is_passed = partition().any(|it| it.offset < from && !is_polled(it));
+            if !next.starts_with(read.messages) || read.from.is_none() && is_passed && !is_excused {
+                return Verdict::Invalid;
+            }
+        }
+        let pairs = self.reads.iter().flat_map(|read| log.iter().map(move |it| (read, it)));
+        let before: Vec<_> = pairs
+            .filter(|(read, it)| returns(read, it))
+            .map(|(read, it)| (it.op, read.op))
+            .collect();
+        if !self.commit(&before, &mut Vec::new()) {
+            Verdict::Invalid
+        } else if log.iter().all(is_polled) {
+            Verdict::Valid
+        } else {
+            Verdict::Unknown
+        }
+    }
+
+    /// Whether the operations that are not in `done` can commit in an order that agrees with real
+    /// time and with the pairs of `before`. A crashed operation without answers has no end.
+    fn commit(&self, before: &[(usize, usize)], done: &mut Vec<usize>) -> bool {
+        let left: Vec<usize> = (0..self.ops.len()).filter(|op| !done.contains(op)).collect();
+        let has_end = |op: usize| {
+            self.ops[op].outcome != EventKind::Info || self.reads.iter().any(|read| read.op == op)
+        };
+        let is_ready = |op: &&usize| {
+            left.iter().all(|other| {
+                let is_earlier = has_end(*other) && self.ops[*other].ended < self.ops[**op].invoked;
+                !is_earlier && !before.contains(&(*other, **op))
+            })
+        };
+        left.is_empty()
+            || left.iter().filter(is_ready).any(|op| {
+                done.push(*op);
+                let is_possible = self.commit(before, done);
+                done.pop();
+                is_possible
+            })
     }
 }
