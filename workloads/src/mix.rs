@@ -1,16 +1,13 @@
 //! Workloads that are a random mix of functions.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
 
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
+use crate::final_polls::FinalPolls;
 use crate::key_slots::{KeySlots, UNUSED_KEY};
 use crate::register::value_after;
 use crate::{Generator, GeneratorOptions};
-
-/// Number of messages that a continued final poll asks for.
-const FINAL_POLL_MESSAGES: i64 = 1_000;
 
 /// Workload as a table of functions and their shares.
 #[derive(Clone, Debug)]
@@ -101,10 +98,8 @@ pub struct MixGenerator {
     touched: Vec<bool>,
     /// Value last seen in the register of each slot. Kept only for workloads with a cas.
     seen: Vec<Option<Value>>,
-    /// Whether a poll may return only a part of the messages.
-    has_partial_polls: bool,
-    /// Key and offset of each acknowledged message. Kept only with partial polls.
-    acknowledged: BTreeSet<(i64, i64)>,
+    /// `None` if one poll returns all messages of a log.
+    final_polls: Option<FinalPolls>,
 }
 
 impl MixGenerator {
@@ -118,17 +113,16 @@ impl MixGenerator {
             threads: (0..options.concurrency).map(thread).collect(),
             touched: vec![false; keys.count()],
             seen: vec![None; keys.count()],
-            has_partial_polls: options.has_stale_polls,
-            acknowledged: BTreeSet::new(),
+            final_polls: options.has_stale_polls.then(FinalPolls::default),
             keys,
         }
     }
 
     /// Continues each final poll from its last offset until a poll returns no message, and has
-    /// returned every acknowledged offset.
+    /// returned every acknowledged message.
     #[must_use]
     pub fn with_partial_polls(self) -> MixGenerator {
-        MixGenerator { has_partial_polls: true, ..self }
+        MixGenerator { final_polls: Some(FinalPolls::default()), ..self }
     }
 }
 
@@ -153,19 +147,17 @@ impl Generator for MixGenerator {
         if !self.touched[slot] {
             self.seen[slot] = None;
         }
+        if let (Function::Send, Some(polls)) = (function, &mut self.final_polls) {
+            polls.sending(number, key);
+        }
         Some(Operation::new(function, key, value))
     }
 
-    fn completed(&mut self, _thread: u32, operation: &Operation, outcome: &Outcome) {
+    fn completed(&mut self, thread: u32, operation: &Operation, outcome: &Outcome) {
         let has_cas = self.mix.shares.iter().any(|(function, _share)| *function == Function::Cas);
         let Value::Int(key) = operation.key else { return };
-        if let (Function::Send, Outcome::Ok(result)) = (operation.function, outcome)
-            && let Value::Int(offset) = result.as_pair().map_or(result, |(offset, _)| offset)
-            && self.has_partial_polls
-            // A client that does not know the offset repeats the message.
-            && *result != operation.value
-        {
-            self.acknowledged.insert((key, *offset));
+        if let Some(polls) = &mut self.final_polls {
+            polls.completed(thread, key, operation, outcome);
         }
         if has_cas
             && let Some(slot) = u64::try_from(key).ok().and_then(|key| self.keys.slot_of(key))
@@ -182,30 +174,7 @@ impl Generator for MixGenerator {
     }
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {
-        let (Value::Int(key), Value::List(messages)) = (&read.key, result) else { return None };
-        if !self.has_partial_polls || read.function != Function::Poll {
-            return None;
-        }
-        let from = match read.value.as_pair() {
-            Some((Value::Int(from), _most)) => *from,
-            _ => 0,
-        };
-        let offset = |message: &Value| match message.as_pair() {
-            Some((Value::Int(offset), _message)) => Some(*offset),
-            _ => None,
-        };
-        let polled: BTreeSet<i64> = messages.iter().filter_map(offset).collect();
-        // A node that ignores the offset returns earlier messages, forever.
-        let last = polled.last().copied().filter(|last| *last >= from);
-        let mut due = self.acknowledged.range((*key, from)..=(*key, last.unwrap_or(i64::MAX)));
-        if due.any(|(_, offset)| !polled.contains(offset)) {
-            return Some(read.clone());
-        }
-        let next = Value::Int(last?.saturating_add(1));
-        Some(Operation {
-            value: Value::pair(next, Value::Int(FINAL_POLL_MESSAGES)),
-            ..read.clone()
-        })
+        self.final_polls.as_ref()?.next_part(read, result)
     }
 
     fn probe(&self) -> Operation {
