@@ -10,12 +10,16 @@
 //! 2. `versions` and `inference` collect the known order of each key's writes.
 //! 3. `dependencies` lists the edges of a level's graph, and `cycle` finds a short cycle in it.
 //! 4. Where the order of writes is open, `visibility` and `order_search` decide it.
-//! 5. `proof` verifies every cycle against the history again, and `explanation` words it.
+//! 5. If the level holds, `execution` says how, and `replay` checks that against the history.
+//! 6. Otherwise `violations` collects one of each anomaly, with the help of `cycle_classes`.
+//!    `proof` verifies every cycle against the history again, and `explanation` words it.
 
 mod anomaly;
 mod cycle;
+mod cycle_classes;
 mod decide;
 mod dependencies;
+mod execution;
 mod explanation;
 mod finding;
 mod graph;
@@ -26,8 +30,10 @@ mod level;
 mod order_search;
 mod proof;
 mod reads;
+mod replay;
 mod transactions;
 mod versions;
+mod violations;
 mod visibility;
 
 pub use inference::Inference;
@@ -43,6 +49,9 @@ use transactions::Datatype;
 ///
 /// A transaction is an operation `txn`, `read` or `write` with a list of steps. If operations have
 /// keys, the transactions of each key are judged apart from the others.
+///
+/// A *valid* finding rests on an order of the commits that was replayed against every step. After
+/// a violation there is one finding for each anomaly, beginning with that of the weakest level.
 ///
 /// Time and memory are linear in the history, including the lengths of the lists that were read,
 /// with these exceptions. *Causal* takes time proportional to steps × processes. For
@@ -97,6 +106,10 @@ impl Checker for Isolation {
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         self.check_from(record, &Start::NOTHING, budget)
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        anomaly::NAMES.iter().chain(proof::NAMES.as_flattened()).copied().collect()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use tribunal_history::ValueId;
 
+use super::inference::Fact;
 use super::level::Base;
 
 /// Anomaly with the numbers of the steps that show it.
@@ -11,9 +12,9 @@ pub(super) enum Anomaly {
     GarbageRead { read: u32, value: ValueId },
     /// A list contains an element twice.
     DuplicateElements { read: u32, value: ValueId },
-    /// The promises about the order of a key's writes contradict each other. The numbers are those
-    /// of the facts that form a cycle, or of one fact that puts a write before the initial value.
-    CyclicVersions { facts: Vec<u32> },
+    /// The promises about the order of a key's writes contradict each other. The facts form a cycle,
+    /// or one fact puts a write before the initial value.
+    CyclicVersions { facts: Vec<Fact> },
     /// G1a: a read saw a write of a transaction that failed.
     AbortedRead { read: u32, write: u32 },
     /// A committed append follows one of a transaction that failed.
@@ -31,11 +32,11 @@ pub(super) enum Anomaly {
     /// A read disagrees with an earlier read or write of its own transaction.
     Internal { read: u32, earlier: u32 },
     /// Two transactions read the same version, and both wrote the key.
-    LostUpdate { first: u32, second: u32 },
+    LostUpdate { source: u32, first: u32, second: u32 },
 }
 
 /// Names of the anomalies, the most severe first.
-const NAMES: [&str; 10] = [
+pub(super) const NAMES: [&str; 10] = [
     "garbage-read",
     "duplicate-elements",
     "cyclic-versions",

@@ -4,12 +4,12 @@ use std::cell::Cell;
 
 use tribunal_history::{Call, History, ValueId};
 
-use super::anomaly::Anomaly;
 use super::cycle::shortest_cycle;
 use super::dependencies::{Dependencies, Hop};
+use super::execution::Execution;
 use super::graph::Graph;
 use super::groups::NONE;
-use super::inference::{self, Fact};
+use super::inference::{self, Fact, Inference};
 use super::level::{Base, IsolationLevel};
 use super::proof::{Basis, Edge, Proof, Reason, with_next};
 use super::reads::Reads;
@@ -32,6 +32,7 @@ pub(super) struct Analysis<'a> {
     pub all: Transactions<'a>,
     pub reads: Reads,
     pub versions: Versions,
+    pub inference: Inference,
     pub facts: Vec<Fact>,
 }
 
@@ -42,14 +43,12 @@ pub(super) enum Obstacle {
     Bytes(u64),
     States(u64),
     Stopped,
+    /// A result was wrong when it was verified. The text says how.
+    Defect(String),
 }
 
-/// Violation of a level.
-#[derive(Debug)]
-pub(super) enum Violation {
-    Direct(Anomaly),
-    Cycle(Proof),
-}
+/// Order of all vertices that satisfies a level, or the proof that none does.
+pub(super) type Sorted = Result<Vec<u32>, Proof>;
 
 /// Memory and states that a check has used, and their limits.
 pub(super) struct Meter<'a> {
@@ -57,12 +56,20 @@ pub(super) struct Meter<'a> {
     pub states: Cell<u64>,
     pub states_max: Cell<u64>,
     pub bytes: Cell<u64>,
+    /// Work that [`Meter::pass`] has counted.
+    passed: Cell<u64>,
 }
 
 impl<'a> Meter<'a> {
     pub(super) const fn new(budget: &'a Budget<'a>) -> Meter<'a> {
         let states_max = Cell::new(budget.states);
-        Meter { budget, states: Cell::new(0), states_max, bytes: Cell::new(0) }
+        Meter {
+            budget,
+            states: Cell::new(0),
+            states_max,
+            bytes: Cell::new(0),
+            passed: Cell::new(0),
+        }
     }
 
     /// Counts memory that the check is about to use.
@@ -84,6 +91,13 @@ impl<'a> Meter<'a> {
         if before >> 16 != self.states.get() >> 16 { self.poll() } else { Ok(()) }
     }
 
+    /// Counts work that is no search and needs no limit, and asks at intervals whether to stop.
+    #[inline]
+    pub(super) fn pass(&self, count: u64) -> Result<(), Obstacle> {
+        let before = self.passed.replace(self.passed.get() + count);
+        if before >> 18 != self.passed.get() >> 18 { self.poll() } else { Ok(()) }
+    }
+
     pub(super) fn poll(&self) -> Result<(), Obstacle> {
         if (self.budget.stop)() { Err(Obstacle::Stopped) } else { Ok(()) }
     }
@@ -98,6 +112,7 @@ impl std::fmt::Display for Obstacle {
                 write!(f, "{} were not enough to order the writes", plural(*states, "state"))
             }
             Obstacle::Stopped => f.write_str("the check was stopped"),
+            Obstacle::Defect(flaw) => f.write_str(flaw),
         }
     }
 }
@@ -122,39 +137,34 @@ impl<'a> Analysis<'a> {
         let facts = inference::facts(&all, &mut reads, checker.inference, meter)?;
         let versions = Versions::of(&all, &reads);
         meter.states_max.set(meter.states_max.get().saturating_mul(all.keys.len().max(1) as u64));
-        Ok(Analysis { all, reads, versions, facts })
+        Ok(Analysis { all, reads, versions, inference: checker.inference, facts })
     }
 
-    /// Violation of a level; `None` if the transactions have the level.
-    pub(super) fn violation(
+    /// Whether a transaction counts as committed. Levels that allow dirty reads prove nothing by
+    /// a read, unless the system promises that reads return versions of a key.
+    pub(super) fn commits(&self, txn: u32, level: IsolationLevel) -> bool {
+        match level.base.implies(Base::ReadCommitted) || self.inference != Inference::NONE {
+            true => self.reads.committed[txn as usize],
+            false => self.all.call(txn).result().is_some(),
+        }
+    }
+
+    /// Execution without a cycle that the level forbids, or the proof that there is none. The
+    /// execution has the level unless the level forbids one of [`Reads::anomalies`].
+    pub(super) fn execution(
         &self,
         level: IsolationLevel,
         meter: &Meter<'_>,
-    ) -> Result<Option<Violation>, Obstacle> {
-        if let Some((anomaly, _)) = self.reads.anomalies.forbidden_by(level.base).next() {
-            return Ok(Some(Violation::Direct(anomaly.clone())));
-        }
-        if level.base == Base::NothingInvented {
-            return Ok(None);
-        }
+    ) -> Result<Result<Execution<'_>, Proof>, Obstacle> {
         meter.poll()?;
         let dependencies = Dependencies::new(self, level);
-        let graph = graph_of(&dependencies, &|take| dependencies.each(take));
-        let proof = match cycle_in(&dependencies, &graph, &|take| dependencies.each(take)) {
-            Some(cycle) => Some(Proof { choices: Vec::new(), cycle }),
-            None => match level.base {
-                Base::NothingInvented | Base::ReadUncommitted | Base::ReadCommitted => None,
-                Base::ReadAtomic | Base::Causal => {
-                    visibility::refute(&dependencies, &graph, meter)?
-                }
-                Base::RepeatableRead | Base::Snapshot | Base::Serializable => {
-                    order_search::refute(&dependencies, &graph, meter)?
-                }
-            },
+        let sorted = match level.base {
+            Base::NothingInvented => Ok((0..self.all.len()).collect()),
+            _ => sort_level(&dependencies, meter)?,
         };
-        Ok(proof.map(|mut proof| {
+        Ok(sorted.map(|order| Execution::of(&dependencies, &order)).map_err(|mut proof| {
             self.simplify(&mut proof.cycle);
-            Violation::Cycle(proof)
+            proof
         }))
     }
 
@@ -210,23 +220,47 @@ pub(super) fn graph_of(dependencies: &Dependencies<'_>, edges: Edges<'_>) -> Gra
     Graph::new(dependencies.vertices(), &pairs)
 }
 
-/// Short cycle of `graph`, which has these `edges`; `None` if it has no cycle. The meanings of
-/// edges are stored only if there is one.
-pub(super) fn cycle_in(
+fn sort_level(dependencies: &Dependencies<'_>, meter: &Meter<'_>) -> Result<Sorted, Obstacle> {
+    let graph = graph_of(dependencies, &|take| dependencies.each(take));
+    let order = match sort(dependencies, &graph, &|take| dependencies.each(take)) {
+        Ok(order) => order,
+        Err(cycle) => return Ok(Err(Proof { choices: Vec::new(), cycle })),
+    };
+    match dependencies.level.base {
+        Base::NothingInvented | Base::ReadUncommitted | Base::ReadCommitted => Ok(Ok(order)),
+        Base::ReadAtomic | Base::Causal => visibility::sort(dependencies, order, meter),
+        Base::RepeatableRead | Base::Snapshot | Base::Serializable => {
+            order_search::sort(dependencies, (&graph, order), meter)
+        }
+    }
+}
+
+/// Topological order of `graph`, which has these `edges`.
+///
+/// # Errors
+/// A short cycle, if the graph has one. The meanings of edges are stored only then.
+pub(super) fn sort(
     dependencies: &Dependencies<'_>,
     graph: &Graph,
     edges: Edges<'_>,
-) -> Option<Vec<Edge>> {
-    let component = graph.components()?;
-    let mut inside: Vec<Hop> = Vec::new();
+) -> Result<Vec<u32>, Vec<Edge>> {
+    graph.sorted().map_err(|component| {
+        let inside = on_cycles(&component, edges);
+        let weighted: Vec<_> = inside.iter().map(|it| (it.from, it.to, it.link.weight())).collect();
+        let cycle = shortest_cycle(graph.len(), &weighted);
+        let hops: Vec<Hop> = cycle.into_iter().map(|place| inside[place as usize]).collect();
+        dependencies.edges(&hops)
+    })
+}
+
+/// Edges whose two ends are in one strongly connected component.
+pub(super) fn on_cycles(component: &[u32], edges: Edges<'_>) -> Vec<Hop> {
+    let mut inside = Vec::new();
     edges(&mut |hop| {
         let of_source = component[hop.from as usize];
         if of_source != NONE && of_source == component[hop.to as usize] {
             inside.push(hop);
         }
     });
-    let weighted: Vec<_> = inside.iter().map(|hop| (hop.from, hop.to, hop.link.weight())).collect();
-    let cycle = shortest_cycle(graph.len(), &weighted);
-    let hops: Vec<Hop> = cycle.into_iter().map(|place| inside[place as usize]).collect();
-    Some(dependencies.edges(&hops))
+    inside
 }

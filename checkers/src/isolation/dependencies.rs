@@ -106,8 +106,13 @@ impl<'a> Dependencies<'a> {
             for (read, &write) in (0..).zip(&reads.source).filter(|(_, it)| **it < INITIAL) {
                 self.direct(Reason::Wr { write, read }, take);
             }
+            for &(write, read) in &reads.also_seen {
+                self.direct(Reason::Wr { write, read }, take);
+            }
         }
-        if all.datatype == Datatype::List || base.has_rw_edges() {
+        if all.datatype == Datatype::List && base == Base::ReadUncommitted {
+            (0..all.keys.len() as u32).for_each(|key| self.of_certain_appends(key, take));
+        } else if all.datatype == Datatype::List || base.has_rw_edges() {
             let mut successor = vec![NONE; all.steps.len()];
             for key in 0..all.keys.len() as u32 {
                 self.of_versions(key, &mut successor, take);
@@ -145,6 +150,26 @@ impl<'a> Dependencies<'a> {
         }
     }
 
+    /// Edges of a list at read uncommitted, where lists may disagree and may show transactions that
+    /// did not commit. The order is known up to the first fork, and all other appends come later.
+    fn of_certain_appends(&self, key: u32, take: &mut dyn FnMut(Hop)) {
+        let Analysis { all, reads, versions, .. } = self.analysis;
+        let is_committed = |write: &&u32| self.analysis.commits(all.txn(**write), self.level);
+        let is_ordered =
+            |write: &&u32| reads.position[**write as usize] < reads.keys[key as usize].fork;
+        let mut last = None;
+        for &later in versions.listed(key).iter().filter(is_ordered).filter(is_committed) {
+            if let Some(earlier) = last.replace(later) {
+                self.direct(Reason::Ww { earlier, later, basis: Basis::Known }, take);
+            }
+        }
+        let Some(earlier) = last else { return };
+        let appends = all.by_key.get(key).iter().filter(|step| all.step(**step).is_write);
+        for &later in appends.filter(|write| !is_ordered(write)).filter(is_committed) {
+            self.direct(Reason::Ww { earlier, later, basis: Basis::Known }, take);
+        }
+    }
+
     /// Edges from the known order of a key's versions. `successor` gets the next version of each.
     fn of_versions(&self, key: u32, successor: &mut [u32], take: &mut dyn FnMut(Hop)) {
         let Analysis { all, reads, versions, .. } = self.analysis;
@@ -173,7 +198,8 @@ impl<'a> Dependencies<'a> {
                 INITIAL => first,
                 source => successor[source as usize],
             };
-            if later != NONE {
+            // The cycle of a lost update has its own name, under which a claim may allow it.
+            if later != NONE && !reads.is_in_lost_update(all, read) {
                 self.direct(Reason::Rw { read, later, basis }, take);
             }
         }
@@ -195,7 +221,8 @@ impl<'a> Dependencies<'a> {
         }
     }
 
-    fn of_processes(&self, take: &mut dyn FnMut(Hop)) {
+    /// Edges between the transactions of each process.
+    pub(super) fn of_processes(&self, take: &mut dyn FnMut(Hop)) {
         for (txn, before) in (0..).zip(process_predecessors(self.analysis)) {
             if before != NONE {
                 let link = Link::Direct(Reason::Process);

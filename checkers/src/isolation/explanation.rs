@@ -5,12 +5,13 @@ mod direct;
 
 use tribunal_history::{Nanos, ValueId, Witness, WitnessRole};
 
-use super::decide::{Analysis, Violation};
+use super::decide::Analysis;
 use super::inference::{Fact, Rule};
 use super::level::IsolationLevel;
 use super::proof::Verifier;
 use super::reads::INITIAL;
 use super::transactions::{Datatype, Ending};
+use super::violations::Violation;
 use crate::models::text::show;
 use crate::witness::shown_call::{SHOWN_MAX, entry, introduction};
 
@@ -54,7 +55,7 @@ struct Speaker<'a> {
 pub(super) fn explain(
     analysis: &Analysis<'_>,
     level: IsolationLevel,
-    violation: &Violation,
+    violation: &Violation<'_>,
 ) -> Explanation {
     let argue = |speaker: &Speaker<'_>| match violation {
         Violation::Direct(anomaly) => direct::argument(speaker, anomaly),
@@ -185,6 +186,7 @@ impl Speaker<'_> {
         match fact.rule {
             Rule::Reported => "the system reported this order".to_owned(),
             Rule::WritesFollowReads => format!("{first} before {second} (wfr-keys)"),
+            Rule::Rereads => format!("{first} before {second}, and keys do not go back"),
             Rule::Sequential => format!("{first}, then its process: {second} (sequential-keys)"),
             Rule::Linearizable => format!("{first} and ended before {second} (linearizable-keys)"),
         }

@@ -53,18 +53,21 @@ impl Graph {
         order
     }
 
-    /// Strongly connected component of each vertex, or [`NONE`] for vertices that no cycle reaches.
-    /// `None` if the graph has no cycle. O(vertices + edges).
-    pub(super) fn components(&self) -> Option<Vec<u32>> {
+    /// Topological order. O(vertices + edges).
+    ///
+    /// # Errors
+    /// If the graph has a cycle: the strongly connected component of each vertex, or [`NONE`] for
+    /// vertices that no cycle reaches.
+    pub(super) fn sorted(&self) -> Result<Vec<u32>, Vec<u32>> {
         // Kahn's algorithm removes every vertex of a graph without cycles, at less cost.
         let mut degrees = self.in_degrees();
-        let (mut free, mut removed) = (Vec::new(), 0);
+        let (mut free, mut order) = (Vec::new(), Vec::with_capacity(self.len()));
         for start in 0..self.len() as u32 {
             if degrees[start as usize] == 0 {
                 free.push(start);
             }
             while let Some(vertex) = free.pop() {
-                removed += 1;
+                order.push(vertex);
                 for &to in self.successors(vertex) {
                     degrees[to as usize] -= 1;
                     // The outer loop reaches the higher vertices, which keeps memory accesses
@@ -75,7 +78,7 @@ impl Graph {
                 }
             }
         }
-        (removed < self.len()).then(|| self.tarjan(&degrees))
+        if order.len() == self.len() { Ok(order) } else { Err(self.tarjan(&degrees)) }
     }
 
     /// Tarjan's algorithm (1972), without recursion, on the vertices whose degree is not 0.
@@ -124,16 +127,16 @@ mod tests {
     #[test]
     fn only_vertices_of_one_cycle_share_a_component() {
         let edges = [(0, 1), (1, 2), (2, 1), (2, 3), (3, 4), (4, 5), (5, 3), (5, 6)];
-        let component = Graph::new(7, &edges).components().unwrap();
+        let component = Graph::new(7, &edges).sorted().unwrap_err();
         assert_eq!(component, [NONE, 1, 1, 3, 3, 3, 6]);
-        assert_eq!(Graph::new(4, &[(3, 2), (2, 0), (0, 1), (3, 1)]).components(), None);
+        assert_eq!(Graph::new(4, &[(3, 2), (2, 0), (0, 1), (3, 1)]).sorted(), Ok(vec![3, 2, 0, 1]));
     }
 
     #[test]
     fn a_long_cycle_needs_no_deep_stack() {
         let count = 1_000_000;
         let edges: Vec<_> = (0..count).map(|vertex| (vertex, (vertex + 1) % count)).collect();
-        let component = Graph::new(count as usize, &edges).components().unwrap();
+        let component = Graph::new(count as usize, &edges).sorted().unwrap_err();
         assert!(component.iter().all(|it| *it == 0));
     }
 

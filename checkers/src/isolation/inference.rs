@@ -1,6 +1,6 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::ProcessId;
 
@@ -10,7 +10,7 @@ use super::decide::{Meter, Obstacle};
 use super::graph::Graph;
 use super::groups::NONE;
 use super::reads::{INITIAL, Reads};
-use super::transactions::{Ending, Transactions};
+use super::transactions::Transactions;
 
 /// Memory for each fact in bytes, including its edge in the graph.
 const FACT_BYTES: u64 = 64;
@@ -21,9 +21,9 @@ const FACT_BYTES: u64 = 64;
 /// Without them, a history is valid if any order of the writes satisfies the level.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Inference {
-    writes_follow_reads: bool,
-    sequential_keys: bool,
-    linearizable_keys: bool,
+    pub(super) writes_follow_reads: bool,
+    pub(super) sequential_keys: bool,
+    pub(super) linearizable_keys: bool,
 }
 
 impl Inference {
@@ -50,6 +50,16 @@ impl Inference {
         }
         Some(inference)
     }
+
+    /// Whether a promise orders versions by real time, so that it needs the invocations.
+    pub const fn needs_real_time(self) -> bool {
+        self.linearizable_keys
+    }
+
+    /// Whether a promise orders the versions that each process sees. Real time includes it.
+    pub const fn needs_process_order(self) -> bool {
+        self.sequential_keys || self.linearizable_keys
+    }
 }
 
 /// Reason for the order of two versions.
@@ -57,8 +67,10 @@ impl Inference {
 pub(super) enum Rule {
     /// The system reported a lower version or commit time for the earlier one.
     Reported,
-    /// One transaction read the earlier version and then wrote the later one.
+    /// One transaction read the earlier version and wrote the later one.
     WritesFollowReads,
+    /// One transaction read the earlier version and then the later one.
+    Rereads,
     /// One process saw the earlier version and then the later one.
     Sequential,
     /// A transaction saw the earlier version and ended before one that saw the later began.
@@ -75,7 +87,8 @@ pub(super) struct Fact {
     pub steps: (u32, u32),
 }
 
-/// Facts about all keys. Adds the anomalies among them to `reads`. O(steps × concurrency).
+/// Facts about the keys whose facts agree. Adds the anomalies of the other keys to `reads`.
+/// O(steps × concurrency).
 pub(super) fn facts(
     all: &Transactions<'_>,
     reads: &mut Reads,
@@ -90,9 +103,7 @@ pub(super) fn facts(
     }
     facts.sort_unstable();
     facts.dedup_by_key(|fact| (fact.earlier, fact.later));
-    if let Some(cycle) = contradiction(all, &facts) {
-        reads.anomalies.add(Anomaly::CyclicVersions { facts: cycle });
-    }
+    remove_contradictions(all, reads, &mut facts);
     Ok(facts)
 }
 
@@ -101,12 +112,25 @@ fn reported(all: &Transactions<'_>, reads: &mut Reads) -> Vec<Fact> {
     let mut writes: Vec<_> = finals.map(|&(it, version)| (all.step(it).key, version, it)).collect();
     writes.sort_unstable();
     let mut facts = Vec::new();
-    for pair in writes.windows(2).filter(|pair| pair[0].0 == pair[1].0) {
-        let ((_, version, earlier), (_, next, later)) = (pair[0], pair[1]);
-        if version == next {
-            reads.anomalies.add(Anomaly::SameVersion { first: earlier, second: later });
-        } else {
-            facts.push(Fact { earlier, later, rule: Rule::Reported, steps: (earlier, later) });
+    let mut add = |earlier: u32, later: u32| {
+        facts.push(Fact { earlier, later, rule: Rule::Reported, steps: (earlier, later) });
+    };
+    for of_key in writes.chunk_by(|one, other| one.0 == other.0) {
+        // Last write with a version of its own, and the writes after it that share theirs.
+        let (mut last, mut tied) = (None, Vec::new());
+        for same in of_key.chunk_by(|one, other| one.1 == other.1) {
+            if let Some(earlier) = last {
+                same.iter().for_each(|(.., later)| add(earlier, *later));
+            }
+            if let [(.., write)] = *same {
+                tied.drain(..).for_each(|earlier| add(earlier, write));
+                last = Some(write);
+                continue;
+            }
+            tied.extend(same.iter().map(|(.., write)| *write));
+            for pair in same.windows(2) {
+                reads.anomalies.add(Anomaly::SameVersion { first: pair[0].2, second: pair[1].2 });
+            }
         }
     }
     facts
@@ -136,15 +160,18 @@ fn infer(
     let mut ended: BTreeMap<u32, u32> = BTreeMap::new();
     let mut running: BTreeMap<u32, u32> = BTreeMap::new();
     for own in all.by_key.get(key).chunk_by(|one, other| all.txn(*one) == all.txn(*other)) {
-        let mut shown = own.iter().copied().filter(|step| version(*step) != NONE);
-        let Some(first) = shown.next().filter(|it| all.step(*it).ending == Ending::Ok) else {
-            continue;
-        };
-        let write = own.iter().copied().rfind(|step| all.step(*step).is_write);
-        let last = write.or(shown.next_back()).unwrap_or(first);
+        // A write takes effect at the commit, after all reads. A transaction with unknown outcome
+        // that was seen has only its write.
+        let seen = own.iter().copied().filter(|step| reads.source[*step as usize] != NONE);
+        let write = own.iter().copied().find(|step| reads.is_final_write(all, *step));
+        let Some(first) = seen.clone().next().or(write) else { continue };
+        let last = write.or(seen.clone().next_back()).unwrap_or(first);
         let call = all.call(all.txn(first));
-        if write.is_some() && inference.writes_follow_reads {
-            add(Rule::WritesFollowReads, (first, last))?;
+        if let Some(write) = write.filter(|_| inference.writes_follow_reads) {
+            seen.clone().try_for_each(|read| add(Rule::WritesFollowReads, (read, write)))?;
+        }
+        if inference.needs_process_order() {
+            seen.clone().zip(seen.skip(1)).try_for_each(|steps| add(Rule::Rereads, steps))?;
         }
         if let Some(before) = last_of_process.insert(call.process, last)
             && inference.sequential_keys
@@ -160,25 +187,40 @@ fn infer(
             ended.insert(completed, step);
         }
         ended.values().try_for_each(|before| add(Rule::Linearizable, (*before, first)))?;
-        running.insert(call.completed, last);
+        if call.result().is_some() {
+            running.insert(call.completed, last);
+        }
     }
     Ok(())
 }
 
-/// Numbers of facts that cannot all be true; `None` if the facts agree.
-fn contradiction(all: &Transactions<'_>, facts: &[Fact]) -> Option<Vec<u32>> {
-    if let Some(place) = facts.iter().position(|fact| fact.later == INITIAL) {
-        return Some(vec![place as u32]);
+/// Reports facts that cannot all be true, and removes the facts about their keys. Cycles through
+/// these facts would only repeat the anomaly.
+fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut Vec<Fact>) {
+    if facts.is_empty() {
+        return;
     }
-    facts.first()?;
+    let to_initial: Vec<Fact> = facts.iter().copied().filter(|it| it.later == INITIAL).collect();
+    facts.retain(|fact| fact.later != INITIAL);
     let edges: Vec<(u32, u32)> = facts.iter().map(|fact| (fact.earlier, fact.later)).collect();
-    let component = Graph::new(all.steps.len(), &edges).components()?;
-    let is_inside = |number: &u32| {
-        let (from, to) = edges[*number as usize];
-        component[from as usize] != NONE && component[from as usize] == component[to as usize]
+    let mut inside: Vec<Fact> = Vec::new();
+    if let Err(component) = Graph::new(all.steps.len(), &edges).sorted() {
+        inside.extend(facts.iter().filter(|fact| {
+            let of_earlier = component[fact.earlier as usize];
+            of_earlier != NONE && of_earlier == component[fact.later as usize]
+        }));
+    }
+    let shown = match to_initial.first() {
+        Some(fact) => vec![*fact],
+        None if inside.is_empty() => return,
+        None => {
+            let weighted: Vec<_> = inside.iter().map(|it| (it.earlier, it.later, 1)).collect();
+            let cycle = shortest_cycle(all.steps.len(), &weighted);
+            cycle.into_iter().map(|place| inside[place as usize]).collect()
+        }
     };
-    let inside: Vec<u32> = (0..edges.len() as u32).filter(is_inside).collect();
-    let weighted = inside.iter().map(|it| (edges[*it as usize].0, edges[*it as usize].1, 1));
-    let cycle = shortest_cycle(all.steps.len(), &weighted.collect::<Vec<_>>());
-    Some(cycle.into_iter().map(|place| inside[place as usize]).collect())
+    reads.anomalies.add(Anomaly::CyclicVersions { facts: shown });
+    let key = |fact: &Fact| all.step(fact.earlier).key;
+    let keys: BTreeSet<u32> = to_initial.iter().chain(&inside).map(key).collect();
+    facts.retain(|fact| !keys.contains(&key(fact)));
 }

@@ -108,6 +108,11 @@ impl IsolationLevel {
         self.name
     }
 
+    /// Level with these rules, for searches that users cannot ask for by name.
+    pub(super) const fn with(self, base: Base, order: Order) -> IsolationLevel {
+        level(self.name, base, order)
+    }
+
     /// Whether the level orders transactions by real time, so that it needs their invocations.
     pub const fn needs_real_time(self) -> bool {
         matches!(self.order, Order::Realtime)

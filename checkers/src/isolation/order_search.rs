@@ -13,12 +13,11 @@
 mod ordered_graph;
 mod to_proof;
 
-use super::decide::{Analysis, Meter, Obstacle};
+use super::decide::{Analysis, Meter, Obstacle, Sorted};
 use super::dependencies::Dependencies;
 use super::graph::Graph;
 use super::groups::{Groups, NONE};
 use super::level::Base;
-use super::proof::Proof;
 use ordered_graph::{Arrow, OrderedGraph};
 
 /// Memory in bytes for each vertex, and for each decision without its lists.
@@ -45,18 +44,19 @@ struct Search<'a> {
     revocable: Vec<u32>,
 }
 
-/// Proof that no order of the writes satisfies the level; `None` if one does. `graph` must have no
-/// cycle.
-pub(super) fn refute(
+/// Order of the vertices in which no chains overlap, or the proof that there is none. `order` is a
+/// topological order of `graph`.
+pub(super) fn sort(
     dependencies: &Dependencies<'_>,
-    graph: &Graph,
+    (graph, order): (&Graph, Vec<u32>),
     meter: &Meter<'_>,
-) -> Result<Option<Proof>, Obstacle> {
+) -> Result<Sorted, Obstacle> {
     let all = &dependencies.analysis.all;
     let open = open_chains(dependencies);
     if open.is_empty() {
-        return Ok(None);
+        return Ok(Ok(order));
     }
+    drop(order);
     meter.reserve(graph.len() as u64 * VERTEX_BYTES)?;
     let rank = |vertex| dependencies.txn_of(vertex).map_or(0, |txn| txn + 1);
     let graph = OrderedGraph::new(graph, graph.order_by(&rank));
@@ -77,7 +77,7 @@ pub(super) fn refute(
                 continue;
             }
             if let Some(cycle) = search.separate(before, chain)? {
-                return Ok(Some(to_proof::proof(dependencies, &search.decisions, &cycle)));
+                return Ok(Err(to_proof::proof(dependencies, &search.decisions, &cycle)));
             }
             position = position.min(search.graph.take_first_moved());
             while let Some((_, key, before)) = changes.pop_if(|(at, ..)| *at >= position) {
@@ -87,7 +87,7 @@ pub(super) fn refute(
         }
         position += 1;
     }
-    Ok(None)
+    Ok(Ok(search.graph.into_order()))
 }
 
 /// Chains whose order matters, each after the commit of its first writer.

@@ -101,8 +101,40 @@ impl Reason {
     }
 }
 
-/// Names of cycles, the most severe first.
-const NAMES: [&str; 5] = ["G0", "G1c", "G-single", "G-nonadjacent", "G2-item"];
+/// Class of a cycle by its edges, the most severe first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Class {
+    G0,
+    G1c,
+    Single,
+    Nonadjacent,
+    G2,
+}
+
+/// Names of cycles, by their [`Class`] and by the [`Order`] that they need.
+pub(super) const NAMES: [[&str; 3]; 5] = [
+    ["G0", "G0-process", "G0-realtime"],
+    ["G1c", "G1c-process", "G1c-realtime"],
+    ["G-single", "G-single-process", "G-single-realtime"],
+    ["G-nonadjacent", "G-nonadjacent-process", "G-nonadjacent-realtime"],
+    ["G2-item", "G2-item-process", "G2-item-realtime"],
+];
+
+impl Class {
+    pub(super) const fn name(self, order: Order) -> &'static str {
+        NAMES[self as usize][order as usize]
+    }
+
+    fn of(cycle: &[Edge]) -> Class {
+        match (count(cycle, "rw"), count(cycle, "wr")) {
+            (0, 0) => Class::G0,
+            (0, _) => Class::G1c,
+            (1, _) => Class::Single,
+            _ if has_adjacent_rw(cycle) => Class::G2,
+            _ => Class::Nonadjacent,
+        }
+    }
+}
 
 impl Proof {
     /// Cycles of all cases, the last one last.
@@ -113,26 +145,22 @@ impl Proof {
 
     /// Least severe cycle of all cases. Whichever order the writes had, the system did no better.
     pub(super) fn mildest_cycle(&self) -> &[Edge] {
-        let rank = |cycle: &&[Edge]| (severity(cycle), std::cmp::Reverse(cycle.len()));
+        let rank = |cycle: &&[Edge]| (Class::of(cycle), std::cmp::Reverse(cycle.len()));
         self.cycles().max_by_key(rank).unwrap_or(&self.cycle)
     }
 
-    /// Name of the anomaly, such as `G-single-realtime`.
-    pub(super) fn anomaly(&self) -> String {
-        let name = NAMES[severity(self.mildest_cycle())];
-        let is_needed = |kind: &&str| self.cycles().any(|cycle| count(cycle, kind) > 0);
-        let order = ["realtime", "process"].into_iter().find(is_needed);
-        order.map_or_else(|| name.to_owned(), |order| format!("{name}-{order}"))
-    }
-}
-
-/// Position of a cycle's name in [`NAMES`].
-fn severity(cycle: &[Edge]) -> usize {
-    match (count(cycle, "rw"), count(cycle, "wr")) {
-        (0, 0) => 0,
-        (0, _) => 1,
-        (1, _) => 2,
-        _ => 3 + usize::from(has_adjacent_rw(cycle)),
+    /// Name of the anomaly, such as `G-single-realtime`. `level` is the level that it refutes,
+    /// and a level above read committed is refuted only by what read committed allows.
+    pub(super) fn anomaly(&self, level: IsolationLevel) -> &'static str {
+        // Such a level orders writes on the assumption that no read missed one. A cycle of these
+        // orders shows that a read did.
+        let least = if Base::ReadCommitted.implies(level.base) { Class::G0 } else { Class::Single };
+        let is_needed = |kind: &str| self.cycles().any(|cycle| count(cycle, kind) > 0);
+        Class::of(self.mildest_cycle()).max(least).name(match is_needed("realtime") {
+            true => Order::Realtime,
+            false if is_needed("process") => Order::Process,
+            false => Order::None,
+        })
     }
 }
 
@@ -214,14 +242,14 @@ impl Verifier<'_> {
         let Analysis { all, reads, .. } = self.analysis;
         let (from, to) = (all.call(edge.from), all.call(edge.to));
         let is_committed = |txn: u32| {
-            reads.committed[txn as usize] && all.call(txn).completion != Completion::Fail
+            self.analysis.commits(txn, self.level) && all.call(txn).completion != Completion::Fail
         };
         let connects = edge.reason.steps().is_none_or(|(first, second)| {
             let (first, second) = (all.step(first), all.step(second));
             (first.txn, second.txn, first.key) == (edge.from, edge.to, second.key)
         });
         let is_reason = || match edge.reason {
-            Reason::Wr { write, read } => self.saw(read, write),
+            Reason::Wr { write, read } => self.returned(read, write),
             Reason::Ww { earlier, later, basis } => self.precedes(earlier, later, basis),
             Reason::Rw { read, later, basis } => {
                 let earlier = reads.source[read as usize];
@@ -234,19 +262,32 @@ impl Verifier<'_> {
         are_two && connects && is_reason()
     }
 
-    /// Whether `write` is the newest write of another transaction that `read` returned.
-    fn saw(&self, read: u32, write: u32) -> bool {
+    /// Whether the result of `read` is the value of `write`, or has it as an element.
+    fn returned(&self, read: u32, write: u32) -> bool {
         let all = &self.analysis.all;
         let step = all.step(read);
-        let own = all.steps_on(step.txn, step.key).iter().take_while(|own| **own < read);
-        let own_writes = own.filter(|own| all.step(**own).is_write).count();
-        let newest = match all.datatype {
-            Datatype::List => all.list(read).iter().rev().nth(own_writes).copied(),
-            Datatype::Register if own_writes > 0 => return false,
-            Datatype::Register => Some(step.value).filter(|value| *value != all.initial),
+        let has_value = || match (all.datatype, self.written(write)) {
+            (Datatype::List, value) => value.is_none_or(|it| all.list(read).contains(&it)),
+            (Datatype::Register, value) => step.value == value.unwrap_or(all.initial),
         };
-        let is_read = !step.is_write && step.ending == Ending::Ok;
-        is_read && write != NONE && newest == self.written(write)
+        !step.is_write && step.ending == Ending::Ok && write != NONE && has_value()
+    }
+
+    /// Whether `write` is the newest committed write of another transaction that `read` returned.
+    fn saw(&self, read: u32, write: u32) -> bool {
+        let all = &self.analysis.all;
+        let is_newest = || {
+            let (reader, list, value) = (all.step(read), all.list(read), self.written(write));
+            let place = list.iter().position(|it| Some(*it) == value);
+            let (before, after) = list.split_at(place.map_or(0, |place| place + 1));
+            let mut others = all.by_key.get(reader.key).iter().map(|step| all.step(*step));
+            after.is_empty()
+                || !others.any(|it| {
+                    let counts = it.is_write && it.txn != reader.txn && it.ending != Ending::Fail;
+                    counts && after.contains(&it.value) && !before.contains(&it.value)
+                })
+        };
+        self.returned(read, write) && (all.datatype == Datatype::Register || is_newest())
     }
 
     /// Value of a write; `None` for the initial value.
@@ -290,7 +331,8 @@ impl Verifier<'_> {
     fn update(&self, write: u32) -> Option<(u32, u32)> {
         let Analysis { all, reads, .. } = self.analysis;
         let step = all.step(write);
-        let read = *all.steps_on(step.txn, step.key).first()?;
+        let mut own = all.steps_on(step.txn, step.key).iter();
+        let read = *own.find(|step| reads.source[**step as usize] != NONE)?;
         let source = reads.source[read as usize];
         let counts = all.datatype == Datatype::Register && self.level.base.has_rw_edges();
         (counts && self.saw(read, source)).then_some((read, source))
@@ -315,7 +357,8 @@ impl Verifier<'_> {
         };
         let by_rule = match fact.rule {
             Rule::Reported => version(first).is_some() && version(first) < version(second),
-            Rule::WritesFollowReads => one == other && first < second,
+            Rule::WritesFollowReads => one == other && all.step(second).is_write,
+            Rule::Rereads => one == other && first < second,
             Rule::Sequential => one.process == other.process && one.invoked < other.invoked,
             Rule::Linearizable => one.completed < other.invoked,
         };

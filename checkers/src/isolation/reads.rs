@@ -11,14 +11,24 @@ use crate::models::text::bad_argument;
 /// Number that stands for the write of a key's initial value.
 pub(super) const INITIAL: u32 = NONE - 1;
 
+/// Largest number of [`Reads::also_seen`] from forked lists, for each step of the history.
+const SEEN_PER_STEP: usize = 2;
+
 /// Sources of all reads. A read is *external* if it tells which write of another transaction was
-/// the newest: every read of a list, and a read of a register before the transaction writes it.
+/// the newest: every read of a list, and a read of a register that returns no write of its own
+/// transaction. Whether the read agrees with its own transaction does not matter.
 pub(super) struct Reads {
-    /// For each external read, the write that it saw last, or [`INITIAL`]. Otherwise [`NONE`].
+    /// For each external read, the last committed write of another transaction that it saw, or
+    /// [`INITIAL`]. Otherwise [`NONE`].
     pub source: Vec<u32>,
+    /// Committed writes that were seen by reads without a source, each with the read. Such a read
+    /// returned an intermediate write, or a list that disagrees with the longest one.
+    pub also_seen: Vec<(u32, u32)>,
+    /// Version that was read and last write of each transaction in a lost update, sorted.
+    pub lost: Vec<(u32, u32)>,
     /// For each write, the next write of the same transaction to the same key, or [`NONE`].
     pub next_own: Vec<u32>,
-    /// For each write, the last write of the first transaction that read it and then wrote the key.
+    /// For each write, the last write of the first transaction that read it and wrote the key.
     /// Otherwise [`NONE`].
     pub updated_by: Vec<u32>,
     /// For each append, its position in the longest list of its key, or [`NONE`].
@@ -36,8 +46,8 @@ pub(super) struct KeyReads {
     pub initial_updated_by: u32,
     /// Read with the longest list, or [`NONE`].
     pub longest: u32,
-    /// Whether every list that was read is a prefix of the longest one.
-    pub has_one_order: bool,
+    /// First position at which two lists differ; [`NONE`] if each is a prefix of the longest one.
+    pub fork: u32,
 }
 
 /// State of the work on one key.
@@ -63,6 +73,8 @@ impl Reads {
         let each_append = || if all.datatype == Datatype::List { each_step() } else { Vec::new() };
         let reads = Reads {
             source: each_step(),
+            also_seen: Vec::new(),
+            lost: Vec::new(),
             next_own: each_step(),
             updated_by: each_step(),
             position: each_append(),
@@ -70,7 +82,7 @@ impl Reads {
             committed: all.calls.iter().map(|call| call.result().is_some()).collect(),
             anomalies: Anomalies::default(),
         };
-        let key = KeyReads { initial_updated_by: NONE, longest: NONE, has_one_order: true };
+        let key = KeyReads { initial_updated_by: NONE, longest: NONE, fork: NONE };
         let (writes, order, listed_by) = (Vec::new(), Vec::new(), each_append());
         let mut resolver = Resolver { all, reads, key, writes, order, listed_by };
         for number in 0..all.keys.len() as u32 {
@@ -78,7 +90,17 @@ impl Reads {
             resolver.resolve_key(all.by_key.get(number))?;
             resolver.reads.keys.push(resolver.key);
         }
+        resolver.reads.lost.sort_unstable();
         Ok(resolver.reads)
+    }
+
+    /// Whether the read is part of a lost update.
+    pub(super) fn is_in_lost_update(&self, all: &Transactions<'_>, read: u32) -> bool {
+        let update = || {
+            let step = all.step(read);
+            (self.source[read as usize], all.last_write(step.txn, step.key))
+        };
+        !self.lost.is_empty() && self.lost.binary_search(&update()).is_ok()
     }
 
     /// Whether the step is the last write of a committed transaction to its key.
@@ -158,29 +180,34 @@ impl Resolver<'_> {
         write
     }
 
-    /// Orders the appends of a key as its longest list has them.
-    fn order_appends(&mut self, steps: &[u32]) {
+    /// Write of each element of the list of `read`, as in [`Resolver::resolve_element`].
+    fn resolve_list(&mut self, read: u32) -> Vec<u32> {
         let all = self.all;
-        self.order.clear();
-        let is_read =
-            |step: &&u32| !all.step(**step).is_write && all.step(**step).ending == Ending::Ok;
-        let longest = steps.iter().rev().filter(is_read).max_by_key(|read| all.list(**read).len());
-        let Some(&read) = longest else { return };
-        self.key.longest = read;
+        let writes: Vec<u32> =
+            all.list(read).iter().map(|value| self.resolve_element(read, *value)).collect();
         let mut aborted = NONE;
-        for (position, value) in (0..).zip(all.list(read)) {
-            let write = self.resolve_element(read, *value);
-            self.order.push(write);
-            if write == NONE {
-                continue;
-            }
-            self.reads.position[write as usize] = position;
+        for &write in writes.iter().filter(|write| **write != NONE) {
             if all.step(write).ending == Ending::Fail {
                 aborted = write;
             } else if aborted != NONE {
                 self.reads.anomalies.add(Anomaly::DirtyUpdate { read, aborted, write });
                 aborted = NONE;
             }
+        }
+        writes
+    }
+
+    /// Orders the appends of a key as its longest list has them.
+    fn order_appends(&mut self, steps: &[u32]) {
+        let all = self.all;
+        let is_read =
+            |step: &&u32| !all.step(**step).is_write && all.step(**step).ending == Ending::Ok;
+        let longest = steps.iter().rev().filter(is_read).max_by_key(|read| all.list(**read).len());
+        let Some(&read) = longest else { return };
+        self.key.longest = read;
+        self.order = self.resolve_list(read);
+        for (position, &write) in (0..).zip(&self.order).filter(|(_, write)| **write != NONE) {
+            self.reads.position[write as usize] = position;
         }
         for &(.., earlier) in &self.writes {
             let (write, position) = (self.reads.next_own[earlier as usize], &self.reads.position);
@@ -193,36 +220,32 @@ impl Resolver<'_> {
     /// Resolves the reads among the steps of one transaction on the key.
     fn resolve_transaction(&mut self, own: &[u32]) {
         let all = self.all;
-        // First external read and its source, and whether a write came before it.
-        let mut first: Option<(u32, u32, bool)> = None;
-        let (mut written, mut last_write) = (Vec::new(), NONE);
-        for &step in own {
+        let is_list = all.datatype == Datatype::List;
+        // Position of the transaction's first element in the longest list.
+        let positions = own.iter().filter_map(|step| self.reads.position.get(*step as usize));
+        let first_own = positions.copied().min().unwrap_or(NONE) as usize;
+        let (mut updated, mut last_write) = (NONE, NONE);
+        for (place, &step) in own.iter().enumerate() {
             if all.step(step).is_write {
                 last_write = step;
-                if all.datatype == Datatype::List && own.len() > 1 {
-                    written.push(all.step(step).value);
-                }
                 continue;
             }
-            let source = match all.datatype {
-                Datatype::List => self.source_of_list(step, (&written, last_write), own),
-                Datatype::Register => self.source_of_register(step, last_write),
+            if place > 0 && !agrees(all, &own[..place], step) {
+                self.reads.anomalies.add(Anomaly::Internal { read: step, earlier: own[place - 1] });
+            }
+            let source = match is_list {
+                true => self.source_of_list(step, &own[place + 1..]),
+                false => self.source_of_register(step),
             };
             let source = self.final_source(step, source);
             self.reads.source[step as usize] = source;
-            match first {
-                _ if source == NONE => {}
-                None => first = Some((step, source, last_write != NONE)),
-                Some((earlier, seen, _)) if seen != source => {
-                    self.reads.anomalies.add(Anomaly::Internal { read: step, earlier });
-                }
-                Some(_) => {}
+            // A list with an append of its reader shows where this append is.
+            if updated == NONE && !(is_list && first_own < all.list(step).len()) {
+                updated = source;
             }
         }
-        if let Some((_, source, false)) = first
-            && last_write != NONE
-        {
-            self.record_update(source, last_write);
+        if updated != NONE && last_write != NONE {
+            self.record_update(updated, last_write);
         }
     }
 
@@ -233,92 +256,93 @@ impl Resolver<'_> {
         };
         match *updated_by {
             NONE => *updated_by = write,
-            first => self.reads.anomalies.add(Anomaly::LostUpdate { first, second: write }),
+            first => {
+                self.reads.anomalies.add(Anomaly::LostUpdate { source, first, second: write });
+                self.reads.lost.extend([(source, first), (source, write)]);
+            }
         }
     }
 
-    /// Returns `source` if a committed transaction left it behind, and otherwise [`NONE`].
+    /// Returns `source` unless it is an intermediate write, and then [`NONE`].
     fn final_source(&mut self, read: u32, source: u32) -> u32 {
-        if source >= INITIAL {
+        let later = self.reads.next_own.get(source as usize).copied().unwrap_or(NONE);
+        if later == NONE {
             return source;
         }
-        match self.reads.next_own[source as usize] {
-            _ if self.all.step(source).ending == Ending::Fail => NONE,
-            NONE => source,
-            later => {
-                self.reads.anomalies.add(Anomaly::IntermediateRead { read, write: source, later });
-                NONE
-            }
-        }
+        self.reads.anomalies.add(Anomaly::IntermediateRead { read, write: source, later });
+        self.reads.also_seen.push((source, read));
+        NONE
     }
 
-    /// Checks the source of a read that misses a write of its own transaction. Levels that allow
-    /// such a read still forbid an intermediate write of another transaction.
-    fn check_foreign(&mut self, read: u32, source: u32) {
-        if source < INITIAL && self.all.txn(source) != self.all.txn(read) {
-            self.final_source(read, source);
-        }
-    }
-
-    fn source_of_register(&mut self, read: u32, own_write: u32) -> u32 {
+    /// Whether `write` is a write of another transaction than that of `read`, which did not fail.
+    fn is_foreign(&self, read: u32, write: u32) -> bool {
         let all = self.all;
-        let value = all.step(read).value;
-        if own_write != NONE && all.step(own_write).value == value {
-            return NONE;
-        }
-        let source = match self.write_of(value) {
-            _ if value == all.initial => INITIAL,
-            None => {
-                self.reads.anomalies.add(Anomaly::GarbageRead { read, value });
-                NONE
-            }
-            Some(write) if all.txn(write) == all.txn(read) && write > read => {
-                self.reads.anomalies.add(Anomaly::FutureRead { read, write });
-                NONE
-            }
-            Some(write) => {
-                self.observe(read, write);
-                write
-            }
-        };
-        if own_write != NONE {
-            self.reads.anomalies.add(Anomaly::Internal { read, earlier: own_write });
-            self.check_foreign(read, source);
-            return NONE;
-        }
-        source
+        write != NONE && all.txn(write) != all.txn(read) && all.step(write).ending != Ending::Fail
     }
 
-    /// `written` are the elements that the transaction appended before the read, the last one in
-    /// the step `last_write`. `own` are all its steps on the key.
-    fn source_of_list(
-        &mut self,
-        read: u32,
-        (written, last_write): (&[ValueId], u32),
-        own: &[u32],
-    ) -> u32 {
-        let (list, longest) = (self.all.list(read), self.key.longest);
-        if !self.all.list(longest).starts_with(list) {
-            self.key.has_one_order = false;
-            self.reads.anomalies.add(Anomaly::IncompatibleOrder { read, longest });
-            for value in list {
-                self.resolve_element(read, *value);
-            }
+    fn check_not_future(&mut self, read: u32, write: u32) {
+        if write != NONE && write > read && self.all.txn(write) == self.all.txn(read) {
+            self.reads.anomalies.add(Anomaly::FutureRead { read, write });
+        }
+    }
+
+    fn source_of_register(&mut self, read: u32) -> u32 {
+        let value = self.all.step(read).value;
+        if value == self.all.initial {
+            return INITIAL;
+        }
+        let Some(write) = self.write_of(value) else {
+            self.reads.anomalies.add(Anomaly::GarbageRead { read, value });
+            return NONE;
+        };
+        self.observe(read, write);
+        self.check_not_future(read, write);
+        if self.is_foreign(read, write) { write } else { NONE }
+    }
+
+    /// `later` are the later steps of the reader on the key.
+    fn source_of_list(&mut self, read: u32, later: &[u32]) -> u32 {
+        let list = self.all.list(read);
+        if !self.all.list(self.key.longest).starts_with(list) {
+            self.resolve_fork(read);
             return NONE;
         }
         let is_listed =
             |write: &&u32| (self.reads.position[**write as usize] as usize) < list.len();
-        if let Some(&write) = own[own.partition_point(|it| *it <= read)..].iter().find(is_listed) {
-            self.reads.anomalies.add(Anomaly::FutureRead { read, write });
-            return NONE;
-        }
-        let Some(external) = list.strip_suffix(written) else {
-            self.reads.anomalies.add(Anomaly::Internal { read, earlier: last_write });
-            let is_foreign = |write: &&u32| own.binary_search(write).is_err();
-            let foreign = self.order[..list.len()].iter().rfind(is_foreign);
-            self.check_foreign(read, foreign.copied().unwrap_or(NONE));
-            return NONE;
-        };
-        external.len().checked_sub(1).map_or(INITIAL, |last| self.order[last])
+        self.check_not_future(read, later.iter().find(is_listed).copied().unwrap_or(NONE));
+        let foreign = self.order[..list.len()].iter().rfind(|write| self.is_foreign(read, **write));
+        foreign.copied().unwrap_or(INITIAL)
     }
+
+    /// Resolves a list that is no prefix of the longest one.
+    fn resolve_fork(&mut self, read: u32) {
+        let (all, longest) = (self.all, self.key.longest);
+        let pairs = all.list(read).iter().zip(all.list(longest));
+        let common = pairs.take_while(|(one, other)| one == other).count();
+        self.key.fork = self.key.fork.min(common as u32);
+        self.reads.anomalies.add(Anomaly::IncompatibleOrder { read, longest });
+        let mut writes = self.resolve_list(read);
+        writes.iter().for_each(|write| self.check_not_future(read, *write));
+        // The order of the longest list leads from the common elements to the last of them.
+        let last_common = writes[..common].iter().rposition(|it| self.is_foreign(read, *it));
+        writes.drain(..last_common.unwrap_or(common));
+        writes.retain(|write| self.is_foreign(read, *write));
+        self.final_source(read, writes.last().copied().unwrap_or(NONE));
+        // Levels that need these edges are refuted already, so their memory may be bounded.
+        let room = (SEEN_PER_STEP * all.steps.len()).saturating_sub(self.reads.also_seen.len());
+        self.reads.also_seen.extend(writes.iter().rev().take(room).map(|write| (*write, read)));
+    }
+}
+
+/// Whether a read returned what follows from the `earlier` steps of its transaction on the key.
+fn agrees(all: &Transactions<'_>, earlier: &[u32], read: u32) -> bool {
+    let value = |step: &u32| all.step(*step).value;
+    if all.datatype == Datatype::Register {
+        return earlier.last().is_none_or(|last| value(last) == value(&read));
+    }
+    let last_read = earlier.iter().rposition(|step| !all.step(*step).is_write);
+    let (list, appends) = (all.list(read), &earlier[last_read.map_or(0, |place| place + 1)..]);
+    let (before, end) = list.split_at(list.len().saturating_sub(appends.len()));
+    end.iter().copied().eq(appends.iter().map(value))
+        && last_read.is_none_or(|place| all.list(earlier[place]) == before)
 }

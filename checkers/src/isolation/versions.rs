@@ -11,7 +11,8 @@ use super::transactions::{Datatype, Transactions};
 ///
 /// The first chain of a list has the elements of the longest read; every append that no read saw is
 /// a chain of its own. In a chain of a register, each transaction read the version before its own.
-/// This puts the two next to each other only at levels that forbid lost updates.
+/// This puts the two next to each other only at levels that forbid lost updates. Of the
+/// transactions that updated one version, only the first is in a chain.
 pub(super) struct Versions {
     /// Writes of all chains, one chain after the other.
     writes: Vec<u32>,
@@ -30,6 +31,7 @@ impl Versions {
         let mut versions =
             Versions { writes, chain_starts: Vec::new(), key_starts: Vec::new(), last_reads };
         let mut is_update = vec![false; all.steps.len()];
+        reads.lost.iter().for_each(|(_, write)| is_update[*write as usize] = true);
         // For each write, the chain that it ends.
         let mut ends = vec![NONE; all.steps.len()];
         let mut last_reads = Vec::new();
@@ -55,7 +57,7 @@ impl Versions {
                     INITIAL => initial_ends,
                     write => ends[write as usize],
                 };
-                if chain != NONE {
+                if chain != NONE && !reads.is_in_lost_update(all, read) {
                     last_reads.push((chain, read));
                 }
             }
@@ -84,7 +86,7 @@ impl Versions {
         self.writes.extend(appends.clone().filter(|write| position(write) != NONE));
         self.writes[start..].sort_unstable_by_key(position);
         // If lists disagree, an append that the longest one lacks need not come after it.
-        if !reads.keys[key as usize].has_one_order {
+        if reads.keys[key as usize].fork != NONE {
             return;
         }
         let mut last_txn = NONE;
@@ -135,6 +137,11 @@ impl Versions {
         &self.writes[self.chain_starts[chain] as usize..self.chain_starts[chain + 1] as usize]
     }
 
+    /// Committed appends to a list that the longest read has, in order.
+    pub(super) fn listed(&self, key: u32) -> &[u32] {
+        &self.writes(self.chains(key).start)[1..]
+    }
+
     pub(super) fn first(&self, chain: u32) -> u32 {
         self.writes[self.chain_starts[chain as usize] as usize]
     }
@@ -143,7 +150,7 @@ impl Versions {
         self.writes[self.chain_starts[chain as usize + 1] as usize - 1]
     }
 
-    /// External reads that saw the last version of a chain.
+    /// External reads that saw the last version of a chain, except those in lost updates.
     pub(super) fn last_reads(&self, chain: u32) -> &[u32] {
         self.last_reads.get(chain)
     }

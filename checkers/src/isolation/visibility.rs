@@ -3,12 +3,14 @@
 //! If a transaction reads a key from one write and must see another write of this key, the other
 //! write comes first. The level holds if these orders and the dependencies have no cycle (Biswas
 //! and Enea, *On the Complexity of Checking Transactional Consistency*, OOPSLA 2019).
+//!
+//! A transaction that reads a list sees the transactions of all its elements.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::mem::replace;
 
-use super::decide::{Analysis, Meter, Obstacle, cycle_in, graph_of};
+use super::decide::{self, Analysis, Meter, Obstacle, Sorted, graph_of};
 use super::dependencies::{Dependencies, Hop, process_predecessors};
-use super::graph::Graph;
 use super::groups::{Groups, NONE};
 use super::level::Base;
 use super::proof::{Basis, Choice, Edge, Proof, Reason};
@@ -40,23 +42,27 @@ struct Visibility<'a> {
     missed: Option<Hidden>,
 }
 
-/// Proof that the level does not hold; `None` if it does. `graph` must have no cycle.
-pub(super) fn refute(
+/// Order of the vertices that includes the forced orders, or the proof that there is none. `order`
+/// is a topological order of the dependencies. Causal judges only the transactions in it.
+pub(super) fn sort(
     dependencies: &Dependencies<'_>,
-    graph: &Graph,
+    order: Vec<u32>,
     meter: &Meter<'_>,
-) -> Result<Option<Proof>, Obstacle> {
+) -> Result<Sorted, Obstacle> {
     let analysis = dependencies.analysis;
     let mut search =
         Visibility { analysis, meter, before: Vec::new(), forced: Vec::new(), missed: None };
     if dependencies.level.base == Base::Causal {
         search.before = process_predecessors(analysis);
-        search.follow_causes(graph)?;
+        search.follow_causes(order.clone())?;
     } else {
         search.follow_reads()?;
     }
     if let Some(hidden) = search.missed {
-        return Ok(Some(Proof { choices: Vec::new(), cycle: search.cycle(hidden, Basis::Known) }));
+        return Ok(Err(Proof { choices: Vec::new(), cycle: search.cycle(hidden, Basis::Known) }));
+    }
+    if search.forced.is_empty() {
+        return Ok(Ok(order));
     }
     let edges = |take: &mut dyn FnMut(Hop)| {
         dependencies.each(take);
@@ -65,8 +71,13 @@ pub(super) fn refute(
             dependencies.direct(Reason::Ww { earlier, later, basis: Basis::Choice(number) }, take);
         }
     };
-    let cycle = cycle_in(dependencies, &graph_of(dependencies, &edges), &edges);
-    Ok(cycle.map(|cycle| search.proof(cycle)))
+    let sorted = decide::sort(dependencies, &graph_of(dependencies, &edges), &edges);
+    Ok(sorted.map_err(|cycle| search.proof(cycle)))
+}
+
+/// Adds the past of another clock to `clock`.
+fn join(clock: &mut [u32], other: &[u32]) {
+    clock.iter_mut().zip(other).for_each(|(own, its)| *own = (*its).max(*own));
 }
 
 impl Visibility<'_> {
@@ -94,28 +105,43 @@ impl Visibility<'_> {
         all.steps_of(txn).filter(|step| reads.source[*step as usize] != NONE)
     }
 
-    /// Transactions that `txn` read from, each with the read.
-    fn sources_of(&self, txn: u32) -> impl Iterator<Item = (u32, u32)> + use<'_> {
-        let Analysis { all, reads, .. } = self.analysis;
-        let source = |read: u32| Some(reads.source[read as usize]).filter(|it| *it != INITIAL);
-        self.reads_of(txn).filter_map(move |read| Some((all.txn(source(read)?), read)))
+    /// Writes of other transactions that `txn` saw, each with the read. The newest come first.
+    fn seen_by(&self, txn: u32) -> impl Iterator<Item = (u32, u32)> + use<'_> {
+        let Analysis { all, reads, versions, .. } = self.analysis;
+        let writes = move |read: u32| match &reads.source[read as usize] {
+            &INITIAL => &[][..],
+            source if all.datatype == Datatype::Register => std::slice::from_ref(source),
+            source => {
+                let listed = versions.listed(all.step(read).key);
+                let position = |write: &u32| reads.position[*write as usize];
+                &listed[..listed.partition_point(|write| position(write) <= position(source))]
+            }
+        };
+        let pairs = move |read| writes(read).iter().rev().map(move |write| (*write, read));
+        self.reads_of(txn).flat_map(pairs).filter(move |(write, _)| all.txn(*write) != txn)
     }
 
-    /// Read atomic: a transaction sees all writes of those that it read from. O(steps^1.5 × log).
+    /// Read atomic: a transaction sees all writes of those that it saw. O(steps^1.5 × log), where
+    /// each element of a list that was read counts as a step.
     fn follow_reads(&mut self) -> Result<(), Obstacle> {
         let Analysis { all, reads, .. } = self.analysis;
         let (mut writers, mut own) = (Vec::new(), Vec::new());
+        // For each transaction, the last one that saw it.
+        let mut seen_by = vec![NONE; all.calls.len()];
         for txn in 0..all.len() {
-            writers.clear();
-            writers.extend(self.sources_of(txn).map(|(writer, _)| writer));
-            writers.sort_unstable();
-            writers.dedup();
             own.clear();
             own.extend(self.reads_of(txn).map(|read| (all.step(read).key, read)));
+            // One read has every write to its key of the transactions that it saw.
+            if own.len() < 2 {
+                continue;
+            }
             own.sort_unstable();
+            writers.clear();
+            let seen = self.seen_by(txn).map(|(write, _)| all.txn(write));
+            writers.extend(seen.filter(|it| replace(&mut seen_by[*it as usize], txn) != txn));
             for &writer in &writers {
                 let steps = all.steps_of(writer);
-                self.meter.visit(steps.len().min(own.len()) as u64)?;
+                self.meter.pass(steps.len().min(own.len()) as u64)?;
                 // Go through the shorter of the two transactions.
                 if steps.len() > 4 * own.len() {
                     for &(key, read) in &own {
@@ -138,9 +164,8 @@ impl Visibility<'_> {
 
     /// Causal: a transaction sees all writes that reads and processes connect to it. Of each
     /// process only the last such write to a key matters. O(steps × processes × log steps).
-    fn follow_causes(&mut self, graph: &Graph) -> Result<(), Obstacle> {
+    fn follow_causes(&mut self, mut order: Vec<u32>) -> Result<(), Obstacle> {
         let Analysis { all, reads, .. } = self.analysis;
-        let mut order = graph.order_by(&|vertex| vertex);
         order.retain(|txn| reads.committed.get(*txn as usize) == Some(&true));
         let (mut process_of, mut processes) = (vec![NONE; all.calls.len()], 0);
         for txn in (0..all.calls.len()).filter(|txn| reads.committed[*txn]) {
@@ -149,40 +174,61 @@ impl Visibility<'_> {
             processes += u32::from(known.is_none());
         }
         let width = CLOCK_WIDTH.min(processes as usize).max(1);
-        self.meter.reserve((all.calls.len() * width * size_of::<u32>()) as u64)?;
-        // For each transaction and process: one more than the last transaction in its past.
-        let mut clocks = vec![0; all.calls.len() * width];
+        let (row_of, rows) = self.rows();
+        self.meter.reserve((rows * width * size_of::<u32>()) as u64)?;
+        // For each row and process: one more than the last transaction in the row's past.
+        let mut clocks = vec![0; rows * width];
+        let row = |row: u32| row as usize * width..(row as usize + 1) * width;
         for first in (0..processes).step_by(width) {
             let column = |txn: u32| process_of[txn as usize].wrapping_sub(first) as usize;
             let writes = self.writes_by_column(&column, width);
+            // For each list, the row of its last append so far. Appends come in their order.
+            let mut newest = vec![NONE; all.keys.len()];
             for &txn in &order {
                 let mut clock = [0; CLOCK_WIDTH];
-                let before = Some(self.before[txn as usize]).filter(|it| *it != NONE);
-                for cause in self.sources_of(txn).map(|(writer, _)| writer).chain(before) {
-                    let past = &clocks[cause as usize * width..][..width];
-                    clock.iter_mut().zip(past).for_each(|(own, its)| *own = (*its).max(*own));
+                let sources = self.reads_of(txn).map(|read| reads.source[read as usize]);
+                let causes = sources.filter(|it| *it != INITIAL).map(|it| row_of[it as usize]);
+                for cause in causes.chain([self.before[txn as usize]]).filter(|it| *it != NONE) {
+                    join(&mut clock, &clocks[row(cause)]);
                 }
                 for read in all.steps_of(txn).filter(|it| reads.source[*it as usize] != NONE) {
-                    let source = reads.source[read as usize];
-                    let of_source = match source {
+                    let of_source = match reads.source[read as usize] {
                         INITIAL => &[0; CLOCK_WIDTH][..width],
-                        _ => &clocks[all.txn(source) as usize * width..][..width],
+                        source => &clocks[row(row_of[source as usize])],
                     };
-                    self.see_newest(
-                        read,
-                        writes.get(all.step(read).key),
-                        (&clock, of_source),
-                        &column,
-                    )?;
+                    let writes = writes.get(all.step(read).key);
+                    self.see_newest(read, writes, (&clock, of_source), &column)?;
                 }
                 if column(txn) < width {
                     clock[column(txn)] = txn + 1;
                 }
-                clocks[txn as usize * width..][..width].copy_from_slice(&clock[..width]);
+                clocks[row(txn)].copy_from_slice(&clock[..width]);
+                for append in all.steps_of(txn).filter(|step| row_of[*step as usize] != txn) {
+                    let (own, mut of_list) = (row_of[append as usize], clock);
+                    let before = replace(&mut newest[all.step(append).key as usize], own);
+                    if before != NONE {
+                        join(&mut of_list, &clocks[row(before)]);
+                    }
+                    clocks[row(own)].copy_from_slice(&of_list[..width]);
+                }
             }
             self.meter.poll()?;
         }
         Ok(())
+    }
+
+    /// For each step, the row of the clock that a read gets if the step is its source; and the
+    /// number of rows. The first rows are those of the transactions. An append in the longest list
+    /// has its own row, which includes all elements before it.
+    fn rows(&self) -> (Vec<u32>, usize) {
+        let Analysis { all, reads, .. } = self.analysis;
+        let mut row_of: Vec<u32> = all.steps.iter().map(|step| step.txn).collect();
+        let mut rows = all.len();
+        for (row, _) in row_of.iter_mut().zip(&reads.position).filter(|(_, it)| **it != NONE) {
+            *row = rows;
+            rows += 1;
+        }
+        (row_of, rows as usize)
     }
 
     /// Final writes of each key by the processes with a column below `width`, sorted by column.
@@ -222,17 +268,15 @@ impl Visibility<'_> {
 
     /// Cycle that exists if the hidden write comes after the source of the read.
     fn cycle(&self, hidden: Hidden, basis: Basis) -> Vec<Edge> {
-        let Analysis { all, reads, .. } = self.analysis;
+        let all = &self.analysis.all;
         let (reader, writer) = (all.txn(hidden.read), all.txn(hidden.write));
         // For each transaction in the reader's past, the next edge towards the reader.
         let mut onward: BTreeMap<u32, Edge> = BTreeMap::new();
         let mut waiting = VecDeque::from([reader]);
         while let Some(to) = waiting.pop_front().filter(|_| !onward.contains_key(&writer)) {
-            let wr = |(from, read): (u32, u32)| {
-                (from, Reason::Wr { write: reads.source[read as usize], read })
-            };
+            let wr = |(write, read): (u32, u32)| (all.txn(write), Reason::Wr { write, read });
             let before = self.before.get(to as usize).map(|from| (*from, Reason::Process));
-            for (from, reason) in self.sources_of(to).map(wr).chain(before) {
+            for (from, reason) in self.seen_by(to).map(wr).chain(before) {
                 if from != NONE && !onward.contains_key(&from) {
                     onward.insert(from, Edge { from, to, reason });
                     waiting.push_back(from);

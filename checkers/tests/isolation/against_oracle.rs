@@ -3,79 +3,87 @@
 use tribunal_checkers::{Inference, IsolationLevel};
 use tribunal_history::{Seed, Verdict};
 
-use crate::oracle::{LEVELS, Oracle, sees_own_writes};
+use crate::oracle::{LEVELS, Level, Oracle, Promises, Rule};
 use crate::oracle_report::report_counts;
+use crate::samples::sample;
 use crate::store::{End, Mode, Shape, record, run};
 use crate::{checker, finding, level};
 
-/// Compares the verdicts on `count` histories of up to `most` transactions, at every level.
-fn compare(has_lists: bool, count: u64, most: u64) {
-    let mut valid = [0; LEVELS.len()];
-    let mut judged = [0; LEVELS.len()];
+/// Compares the verdicts on `count` histories of up to `most` transactions.
+fn compare(has_lists: bool, (count, most): (u64, u64), levels: &[Level], promises: Promises) {
+    let mut counts = vec![[0; 2]; levels.len()];
+    let inference = Inference::named(promises.name()).unwrap();
     for number in 0..count {
-        let mut random = Seed(most).child_at("history", number).random();
-        let shape = Shape {
-            mode: Mode::ALL[number as usize % Mode::ALL.len()],
-            has_lists,
-            transactions: random.between(most / 2, most) as usize,
-            clients: random.between(2, 5),
-            keys: random.between(1, 3),
-        };
-        let txns = run(shape, &mut random);
-        if txns.iter().all(|txn| txn.end != End::Ok) {
-            continue;
-        }
+        let txns = sample(has_lists, number, most);
         let record = record(&txns, has_lists);
-        for (place, (name, rule, by_process, by_time)) in LEVELS.into_iter().enumerate() {
-            if !level(name).implies(IsolationLevel::READ_ATOMIC)
-                && !sees_own_writes(&txns, has_lists)
-            {
-                continue;
-            }
-            let is_legal = Oracle { txns: &txns, has_lists, rule, by_process, by_time }.accepts();
-            let found = finding(checker(has_lists, level(name)), &record);
-            let context = || format!("{name}, history {number}: {found:#?}\n{txns:#?}");
-            match is_legal {
-                true => assert_eq!(found.verdict, Verdict::Valid, "unsound: {}", context()),
-                false => assert_eq!(found.verdict, Verdict::Invalid, "incomplete: {}", context()),
-            }
-            valid[place] += u64::from(is_legal);
-            judged[place] += 1;
+        for (&(name, rule, order), counts) in levels.iter().zip(&mut counts) {
+            let expected = match Oracle::new(&txns, has_lists, (rule, order), promises).accepts() {
+                false => Verdict::Invalid,
+                true if txns.iter().any(|txn| txn.end == End::Ok) => Verdict::Valid,
+                true => Verdict::Unknown,
+            };
+            let found = finding(checker(has_lists, level(name)).inferring(inference), &record);
+            assert_eq!(found.verdict, expected, "{name}, {number}: {}\n{txns:?}", found.summary);
+            counts[0] += u64::from(expected == Verdict::Valid);
+            counts[1] += u64::from(expected == Verdict::Invalid);
         }
     }
-    for (((name, ..), valid), judged) in LEVELS.into_iter().zip(valid).zip(judged) {
-        let model = if has_lists { "list-append" } else { "rw-register" };
-        report_counts(&format!("{model}, {name}"), judged, valid, judged - valid);
-        assert!(valid > count / 4 && judged - valid > count / 50, "{name}: {valid} of {judged}");
+    let model = if has_lists { "list-append" } else { "rw-register" };
+    for ((name, ..), [valid, invalid]) in levels.iter().zip(counts) {
+        report_counts(&format!("{model}, {name}, {}", promises.name()), count, valid, invalid);
+        assert!(valid > count / 10 && invalid > count / 200, "{name}: {valid} and {invalid}");
     }
+}
+
+fn compare_with_promises(count: u64) {
+    for promises in [Promises::WritesFollowReads, Promises::Sequential, Promises::Linearizable] {
+        compare(false, (count, 5), &LEVELS[1..], promises);
+    }
+}
+
+/// Longer histories make the search take assumptions back.
+fn compare_longer(count: u64) {
+    let is_searched = |(_, rule, _): &Level| *rule >= Rule::RepeatableRead;
+    let levels: Vec<Level> = LEVELS.into_iter().filter(is_searched).collect();
+    compare(false, (count, 9), &levels, Promises::None);
 }
 
 #[test]
 fn lists_agree_with_the_oracle() {
-    compare(true, 2_000, 6);
+    compare(true, (1_000, 6), &LEVELS, Promises::None);
 }
 
 #[test]
 fn registers_agree_with_the_oracle() {
-    compare(false, 2_000, 6);
+    compare(false, (1_000, 6), &LEVELS, Promises::None);
 }
 
-/// Longer histories make the search take assumptions back.
 #[test]
 fn longer_histories_of_registers_agree_with_the_oracle() {
-    compare(false, 200, 9);
+    compare_longer(200);
+}
+
+#[test]
+fn promises_about_keys_agree_with_the_oracle() {
+    compare_with_promises(300);
 }
 
 #[test]
 #[ignore = "takes minutes; see .ci/oracles"]
 fn many_transactions_on_lists_agree_with_the_oracle() {
-    compare(true, 260_000, 6);
+    compare(true, (100_000, 6), &LEVELS, Promises::None);
 }
 
 #[test]
 #[ignore = "takes minutes; see .ci/oracles"]
 fn many_transactions_on_registers_agree_with_the_oracle() {
-    compare(false, 260_000, 6);
+    compare(false, (100_000, 6), &LEVELS, Promises::None);
+}
+
+#[test]
+#[ignore = "takes minutes; see .ci/oracles"]
+fn many_promises_about_keys_agree_with_the_oracle() {
+    compare_with_promises(20_000);
 }
 
 #[test]

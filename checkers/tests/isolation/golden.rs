@@ -17,7 +17,7 @@ use crate::{checker, finding, level, record};
 const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/isolation/golden.txt");
 
 /// Log in which the transactions of each group begin together and end together.
-fn log(script: &str) -> String {
+pub(crate) fn log(script: &str) -> String {
     let mut log = String::new();
     for group in script.split("then\n") {
         let parts =

@@ -1,11 +1,14 @@
 //! Tests of the checker of isolation levels.
 
 mod against_oracle;
+mod every_anomaly;
 mod golden;
 mod limits;
+mod metamorphic;
 mod oracle;
 #[path = "../oracle_report/mod.rs"]
 mod oracle_report;
+mod samples;
 mod store;
 
 use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel};
@@ -17,7 +20,8 @@ fn checker(has_lists: bool, level: IsolationLevel) -> Isolation {
 }
 
 fn level(name: &str) -> IsolationLevel {
-    IsolationLevel::named(name).unwrap_or_else(|| panic!("no level {name}"))
+    let weakest = Some(IsolationLevel::NOTHING_INVENTED).filter(|level| level.name() == name);
+    weakest.or(IsolationLevel::named(name)).unwrap_or_else(|| panic!("no level {name}"))
 }
 
 /// Record of a history in the form of Jepsen's log.
@@ -26,6 +30,15 @@ fn record(log: &str) -> Record {
     Record { history, ..Record::default() }
 }
 
+/// All findings, of which none is a defect.
+fn findings(checker: Isolation, record: &Record) -> Vec<Finding> {
+    let findings = checker.check(record, &Budget::DEFAULT);
+    let history = || record.history.events().iter().map(|it| record.history.value(it.value));
+    let shown = || history().take(40).map(|it| it.to_string()).collect::<Vec<_>>();
+    assert!(!findings.iter().any(Finding::is_defect), "{checker:?} {findings:#?} {:#?}", shown());
+    findings
+}
+
 fn finding(checker: Isolation, record: &Record) -> Finding {
-    checker.check(record, &Budget::DEFAULT).remove(0)
+    findings(checker, record).remove(0)
 }

@@ -1,154 +1,297 @@
-//! Brute-force oracle: tries every order of the commits, and compares the reads with the states
-//! that this order produces. It knows no graphs. The definitions by states are those of Crooks et
-//! al., *Seeing is Believing* (PODC 2017).
+//! Brute-force oracle. It tries every set of committed transactions and every order of them, and
+//! knows neither sources of reads nor graphs.
+//!
+//! - Read uncommitted, read committed and repeatable read are PL-1, PL-2 and PL-2.99 of Adya, *Weak
+//!   Consistency* (1999). A graph has no cycle if all its edges point forward in some order, which
+//!   is then the order of each key's versions too.
+//! - The other levels also have the axioms of Cerone, Bernardi and Gotsman, *A Framework for
+//!   Transactional Consistency Models with Atomic Visibility* (CONCUR 2015). The order is their
+//!   arbitration, and the oracle tries every set of visible transactions. Biswas and Enea (OOPSLA
+//!   2019) prove their own definitions equivalent to these.
 
-use std::collections::BTreeSet;
+use crate::store::{End, Step, Txn};
 
-use crate::store::{End, Step, Txn, after};
+/// Name of a level, and its definition.
+pub(crate) type Level = (&'static str, Rule, Order);
 
-/// Levels that the oracle decides: name, rule, and whether the order of processes and real time
-/// count.
-pub(crate) const LEVELS: [(&str, Rule, bool, bool); 12] = [
-    ("read-committed", Rule::Committed, false, false),
-    ("strong-session-read-committed", Rule::Committed, true, false),
-    ("strong-read-committed", Rule::Committed, true, true),
-    ("read-atomic", Rule::Atomic, false, false),
-    ("causal", Rule::Causal, true, false),
-    ("snapshot-isolation", Rule::Snapshot, false, false),
-    ("strong-session-snapshot-isolation", Rule::Snapshot, true, false),
-    ("strong-snapshot-isolation", Rule::Snapshot, true, true),
-    ("repeatable-read", Rule::Serial, false, false),
-    ("serializable", Rule::Serial, false, false),
-    ("strong-session-serializable", Rule::Serial, true, false),
-    ("strict-serializable", Rule::Serial, true, true),
+pub(crate) const LEVELS: [Level; 16] = [
+    ("nothing-invented", Rule::NothingInvented, Order::Any),
+    ("read-uncommitted", Rule::Uncommitted, Order::Any),
+    ("strong-session-read-uncommitted", Rule::Uncommitted, Order::Session),
+    ("strong-read-uncommitted", Rule::Uncommitted, Order::RealTime),
+    ("read-committed", Rule::Committed, Order::Any),
+    ("strong-session-read-committed", Rule::Committed, Order::Session),
+    ("strong-read-committed", Rule::Committed, Order::RealTime),
+    ("read-atomic", Rule::Atomic, Order::Any),
+    ("causal", Rule::Causal, Order::Session),
+    ("repeatable-read", Rule::RepeatableRead, Order::Any),
+    ("snapshot-isolation", Rule::Snapshot, Order::Any),
+    ("strong-session-snapshot-isolation", Rule::Snapshot, Order::Session),
+    ("strong-snapshot-isolation", Rule::Snapshot, Order::RealTime),
+    ("serializable", Rule::Serial, Order::Any),
+    ("strong-session-serializable", Rule::Serial, Order::Session),
+    ("strict-serializable", Rule::Serial, Order::RealTime),
 ];
 
-/// States that the reads of a transaction may see.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rule {
-    /// Any earlier ones.
+    /// Reads return written values, each at most once.
+    NothingInvented,
+    /// No G0.
+    Uncommitted,
+    /// No G1.
     Committed,
-    /// Those with all writes of the transactions that it read from.
+    /// INT and EXT.
     Atomic,
-    /// The same for all transactions that reads and processes connect to it.
+    /// INT, EXT and TRANSVIS.
     Causal,
-    /// One earlier state, after which nobody wrote its keys.
+    /// No G1 and no G2-item.
+    RepeatableRead,
+    /// INT, EXT, PREFIX and NOCONFLICT.
     Snapshot,
-    /// The state just before it.
+    /// INT, EXT and TOTALVIS.
     Serial,
+}
+
+/// Transactions that come before a later one, and are visible to it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Order {
+    Any,
+    Session,
+    RealTime,
+}
+
+/// Promises of `--infer`, as the manual defines them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Promises {
+    None,
+    WritesFollowReads,
+    Sequential,
+    Linearizable,
+}
+
+impl Promises {
+    pub(crate) const fn name(self) -> &'static str {
+        match self {
+            Promises::None => "initial-state",
+            Promises::WritesFollowReads => "wfr-keys",
+            Promises::Sequential => "sequential-keys",
+            Promises::Linearizable => "linearizable-keys",
+        }
+    }
 }
 
 /// Search for one level.
 pub(crate) struct Oracle<'a> {
-    pub(crate) txns: &'a [Txn],
-    pub(crate) has_lists: bool,
-    pub(crate) rule: Rule,
-    pub(crate) by_process: bool,
-    pub(crate) by_time: bool,
+    txns: &'a [Txn],
+    has_lists: bool,
+    rule: Rule,
+    order: Order,
+    promises: Promises,
 }
 
-/// Committed transaction, and the places of those in its causal past.
-type Placed = (usize, BTreeSet<usize>);
+/// Committed transaction, and one bit for the place of each transaction that is visible to it.
+type Placed<'a> = (&'a Txn, u32);
 
-fn writes(txn: &Txn, key: u64) -> bool {
-    txn.steps.iter().any(|step| matches!(step, Step::Write(written, _) if *written == key))
-}
-
-/// Whether every read ends with the earlier writes of its own transaction. Levels below read atomic
-/// and repeatable read say nothing about other reads.
-pub(crate) fn sees_own_writes(txns: &[Txn], has_lists: bool) -> bool {
-    txns.iter().filter(|txn| txn.end == End::Ok).all(|txn| {
-        txn.steps.iter().enumerate().all(|(place, step)| match step {
-            Step::Read(key, seen) => {
-                seen.ends_with(&after(Vec::new(), *key, &txn.steps[..place], has_lists))
-            }
-            Step::Write(..) => true,
-        })
+fn written(steps: &[Step], key: u64) -> impl Iterator<Item = i64> + Clone {
+    steps.iter().filter_map(move |step| match step {
+        Step::Write(to, value) if *to == key => Some(*value),
+        _ => None,
     })
 }
 
-impl Oracle<'_> {
-    pub(crate) fn accepts(&self) -> bool {
-        self.extends(&mut Vec::new())
+/// Reads with a result: the earlier steps, the key and the result.
+fn reads(txn: &Txn) -> impl Iterator<Item = (&[Step], u64, &[i64])> + Clone {
+    txn.steps.iter().enumerate().filter_map(|(place, step)| match step {
+        Step::Read(key, result) if txn.end == End::Ok => {
+            Some((&txn.steps[..place], *key, &result[..]))
+        }
+        _ => None,
+    })
+}
+
+fn writes(txn: &Txn) -> impl Iterator<Item = (u64, i64)> + Clone {
+    txn.steps.iter().filter_map(|step| match step {
+        Step::Write(key, value) => Some((*key, *value)),
+        Step::Read(..) => None,
+    })
+}
+
+impl<'a> Oracle<'a> {
+    pub(crate) const fn new(
+        txns: &'a [Txn],
+        has_lists: bool,
+        (rule, order): (Rule, Order),
+        promises: Promises,
+    ) -> Oracle<'a> {
+        Oracle { txns, has_lists, rule, order, promises }
     }
 
-    /// Whether more commits can follow `order` until every `ok` transaction is in it.
-    fn extends(&self, order: &mut Vec<Placed>) -> bool {
-        let is_placed = |txn: &usize| order.iter().any(|(placed, _)| placed == txn);
-        let left: Vec<usize> = (0..self.txns.len()).filter(|txn| !is_placed(txn)).collect();
-        let missing: Vec<&Txn> =
-            left.iter().map(|txn| &self.txns[*txn]).filter(|txn| txn.end == End::Ok).collect();
-        missing.is_empty()
-            || left.iter().any(|&next| {
-                let txn = &self.txns[next];
-                if txn.end == End::Fail || missing.iter().any(|other| self.precedes(other, txn)) {
-                    return false;
-                }
-                let Some(past) = self.past(txn, order) else { return false };
-                order.push((next, past));
-                let is_found = self.extends(order);
+    pub(crate) fn accepts(&self) -> bool {
+        let is_real = |(_, key, result): (_, u64, &[i64])| {
+            result.iter().all(|value| {
+                self.txns.iter().flat_map(writes).any(|write| write == (key, *value))
+                    && result.iter().filter(|other| *other == value).count() == 1
+            })
+        };
+        if !self.txns.iter().flat_map(reads).all(is_real) {
+            return false;
+        }
+        let unknown: Vec<usize> =
+            (0..self.txns.len()).filter(|txn| self.txns[*txn].end == End::Info).collect();
+        (0..1_u32 << unknown.len()).any(|chosen| {
+            let commits = |(number, txn): (usize, &'a Txn)| {
+                let bit = unknown.iter().position(|other| *other == number);
+                let commits = bit.map_or(txn.end == End::Ok, |bit| chosen >> bit & 1 == 1);
+                commits.then_some(txn)
+            };
+            let left: Vec<&Txn> = self.txns.iter().enumerate().filter_map(commits).collect();
+            self.rule == Rule::NothingInvented || self.extends(&mut Vec::new(), &left)
+        })
+    }
+
+    /// Whether the transactions that are `left` can follow `order`.
+    fn extends(&self, order: &mut Vec<Placed<'a>>, left: &[&'a Txn]) -> bool {
+        if left.is_empty() {
+            return self.keeps_promises(order);
+        }
+        (0..left.len()).any(|next| {
+            let (txn, rest) = (left[next], [&left[..next], &left[next + 1..]].concat());
+            let is_late = |other: &&Txn| self.precedes(other, txn) || self.overwrites(txn, other);
+            if rest.iter().any(is_late) || !self.reads_versions(txn, order) {
+                return false;
+            }
+            self.visible_sets(txn, order).into_iter().any(|visible| {
+                order.push((txn, visible));
+                let is_found = self.extends(order, &rest);
                 order.pop();
                 is_found
             })
+        })
     }
 
     fn precedes(&self, first: &Txn, second: &Txn) -> bool {
-        let counts = self.by_time || self.by_process && first.process == second.process;
+        let counts = match self.order {
+            Order::Any => false,
+            Order::Session => first.process == second.process,
+            Order::RealTime => true,
+        };
         counts && first.end == End::Ok && first.completed < second.invoked
     }
 
-    fn state(&self, key: u64, order: &[Placed]) -> Vec<i64> {
-        let apply =
-            |state, (txn, _): &Placed| after(state, key, &self.txns[*txn].steps, self.has_lists);
-        order.iter().fold(Vec::new(), apply)
+    /// Whether the lists show an append of `later` after one of `earlier`: some list has the
+    /// earlier element, no list differs from it up to there, and the later element is not before.
+    fn overwrites(&self, later: &Txn, earlier: &Txn) -> bool {
+        let shows = |(key, element): (u64, i64)| {
+            let lists = self.txns.iter().flat_map(reads).filter(move |read| read.1 == key);
+            let up_to =
+                |list: &'a [i64]| Some(&list[..=list.iter().position(|it| *it == element)?]);
+            lists.clone().filter_map(|(.., list)| up_to(list)).any(|start| {
+                lists.clone().all(|(.., list)| list.iter().zip(start).all(|(one, two)| one == two))
+                    && written(&later.steps, key).any(|value| !start.contains(&value))
+            })
+        };
+        self.has_lists && self.rule == Rule::Uncommitted && writes(earlier).any(shows)
     }
 
-    /// Causal past of `txn` if it can commit after `order`.
-    fn past(&self, txn: &Txn, order: &[Placed]) -> Option<BTreeSet<usize>> {
-        let placed = |place: usize| &self.txns[order[place].0];
-        // For each read of another transaction's data: its key, and the lengths of the beginnings
-        // of the order whose state it saw.
-        let mut reads: Vec<(u64, Vec<usize>)> = Vec::new();
-        for (place, step) in txn.steps.iter().enumerate().filter(|_| txn.end == End::Ok) {
-            let Step::Read(key, seen) = step else { continue };
-            let own = &txn.steps[..place];
-            let has_written = !after(Vec::new(), *key, own, true).is_empty();
-            let fits = |length: &usize| {
-                let state = self.state(*key, &order[..*length]);
-                // An append extends the newest list.
-                let is_newest = !has_written || state == self.state(*key, order);
-                is_newest && after(state, *key, own, self.has_lists) == *seen
-            };
-            let lengths: Vec<usize> = (0..=order.len()).filter(fits).collect();
-            lengths.first()?;
-            reads.extend((self.has_lists || !has_written).then_some((*key, lengths)));
-        }
-        let before: Vec<usize> =
-            (0..order.len()).filter(|it| self.precedes(placed(*it), txn)).collect();
-        let mut past: BTreeSet<usize> =
-            reads.iter().filter_map(|(_, it)| it[0].checked_sub(1)).collect();
-        if self.rule == Rule::Causal {
-            past.extend(&before);
-            past.extend(past.clone().into_iter().flat_map(|place| order[place].1.clone()));
-        }
-        let is_snapshot = |length: usize| {
-            let conflicts = |other: usize| {
-                txn.steps
-                    .iter()
-                    .any(|step| matches!(step, Step::Write(key, _) if writes(placed(other), *key)))
-            };
-            reads.iter().all(|(_, lengths)| lengths.contains(&length))
-                && before.iter().all(|place| *place < length)
-                && !(length..order.len()).any(conflicts)
+    /// Value of a key after these steps.
+    fn value<'s>(&self, key: u64, steps: impl Iterator<Item = &'s [Step]>) -> Vec<i64> {
+        let mut all: Vec<i64> = steps.flat_map(|steps| written(steps, key)).collect();
+        all.split_off(if self.has_lists { 0 } else { all.len().saturating_sub(1) })
+    }
+
+    /// Adya: each read returns a version that an earlier transaction installed, which excludes G1,
+    /// or one that its own has made. Without G2-item, the next version is not installed earlier.
+    fn reads_versions(&self, txn: &Txn, order: &[Placed<'_>]) -> bool {
+        let after = |count: usize| order[..count].iter().map(|(txn, _)| &txn.steps[..]);
+        let oldest = if self.rule == Rule::RepeatableRead { order.len() } else { 0 };
+        self.rule == Rule::Uncommitted
+            || reads(txn).all(|(own, key, result)| {
+                let with_own = |count| self.value(key, after(order.len()).chain([&own[..count]]));
+                (oldest..=order.len()).any(|count| self.value(key, after(count)) == result)
+                    || (1..=own.len()).any(|count| with_own(count) == result)
+            })
+    }
+
+    /// Cerone et al.: the sets of earlier transactions that may be visible. A larger set than
+    /// needed only restricts later transactions, so it is left out.
+    fn visible_sets(&self, txn: &Txn, order: &[Placed<'_>]) -> Vec<u32> {
+        let everything = (1_u32 << order.len()) - 1;
+        let candidates: Vec<u32> = match self.rule {
+            Rule::Atomic | Rule::Causal => (0..=everything).collect(),
+            Rule::Snapshot => (0..=order.len()).map(|count| (1 << count) - 1).collect(),
+            Rule::Serial => vec![everything],
+            _ => return vec![0],
         };
-        let is_legal = match self.rule {
-            Rule::Committed => true,
-            Rule::Atomic | Rule::Causal => reads.iter().all(|(key, lengths)| {
-                past.iter().all(|place| !writes(placed(*place), *key) || *place < lengths[0])
-            }),
-            Rule::Snapshot => (0..=order.len()).any(is_snapshot),
-            Rule::Serial => is_snapshot(order.len()),
+        let mut sets: Vec<u32> = Vec::new();
+        for set in candidates {
+            let is_visible = |place: usize| set >> place & 1 == 1;
+            let visible = (0..order.len()).filter(|it| is_visible(*it)).map(|it| order[it]);
+            let mut hidden = (0..order.len()).filter(|it| !is_visible(*it)).map(|it| order[it].0);
+            let conflicts = |other: &Txn| {
+                self.rule == Rule::Snapshot
+                    && writes(txn).any(|(key, _)| written(&other.steps, key).next().is_some())
+            };
+            let returns_its_state = |(own, key, result): (&[Step], u64, &[i64])| {
+                let steps = visible.clone().map(|(txn, _)| &txn.steps[..]);
+                self.value(key, steps.chain([own])) == result
+            };
+            if sets.iter().all(|smaller| smaller & !set != 0)
+                && !hidden.any(|other| self.precedes(other, txn) || conflicts(other))
+                && (self.rule != Rule::Causal || visible.clone().all(|(_, its)| its & !set == 0))
+                && reads(txn).all(returns_its_state)
+            {
+                sets.push(set);
+            }
+        }
+        sets
+    }
+
+    /// Versions of a register that a transaction shows, as numbers of commits: those of others that
+    /// it read, then its own.
+    fn versions(&self, place: usize, key: u64, order: &[Placed<'_>]) -> Vec<usize> {
+        let last = |place: usize| written(&order[place].0.steps, key).last();
+        let version = |result: &[i64]| match result.first() {
+            None => Some(0),
+            Some(value) => (0..order.len())
+                .find(|other| *other != place && last(*other) == Some(*value))
+                .map(|other| other + 1),
         };
-        is_legal.then_some(past)
+        let read = reads(order[place].0).filter(|read| read.1 == key);
+        read.filter_map(|(.., result)| version(result))
+            .chain(last(place).map(|_| place + 1))
+            .collect()
+    }
+
+    fn keeps_promises(&self, order: &[Placed<'_>]) -> bool {
+        if self.promises == Promises::None {
+            return true;
+        }
+        // A promise about a key says that its reads return versions of it.
+        let is_read = |(key, value): (u64, i64)| {
+            self.txns.iter().flat_map(reads).any(|read| read.1 == key && read.2 == [value])
+        };
+        let is_placed = |txn: &Txn| order.iter().any(|(other, _)| other.invoked == txn.invoked);
+        let mut unknown = self.txns.iter().filter(|txn| txn.end == End::Info);
+        let is_kept = |(key, _): (u64, i64)| {
+            let shown: Vec<_> = (0..order.len()).map(|it| self.versions(it, key, order)).collect();
+            order.iter().zip(&shown).all(|((txn, _), versions)| {
+                let writes = written(&txn.steps, key).next().is_some();
+                let follows = |((other, _), earlier): (&Placed<'_>, &Vec<usize>)| {
+                    let counts =
+                        self.promises == Promises::Linearizable || other.process == txn.process;
+                    !(counts && other.end == End::Ok && other.completed < txn.invoked)
+                        || earlier.iter().all(|one| versions.iter().all(|two| one <= two))
+                };
+                match self.promises {
+                    Promises::WritesFollowReads => {
+                        !writes || versions.last() == versions.iter().max()
+                    }
+                    _ => versions.is_sorted() && order.iter().zip(&shown).all(follows),
+                }
+            })
+        };
+        unknown.all(|txn| is_placed(txn) || !writes(txn).any(is_read))
+            && self.txns.iter().flat_map(writes).all(is_kept)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::{Argument, Speaker};
 use crate::isolation::anomaly::Anomaly;
-use crate::isolation::groups::NONE;
+use crate::isolation::inference::Fact;
 use crate::isolation::reads::INITIAL;
 
 /// Maximum number of facts that an argument lists.
@@ -12,7 +12,7 @@ pub(super) fn argument(say: &Speaker<'_>, anomaly: &Anomaly) -> Argument {
     let (step, headline, lines) = match *anomaly {
         Anomaly::CyclicVersions { ref facts } => cyclic_versions(say, facts),
         Anomaly::IncompatibleOrder { read, longest } => incompatible_order(say, read, longest),
-        Anomaly::LostUpdate { first, second } => lost_update(say, first, second),
+        Anomaly::LostUpdate { source, first, second } => lost_update(say, source, (first, second)),
         Anomaly::SameVersion { first, second } => {
             let both = format!("{} and {}", say.write(first), say.version(second));
             let line = format!("the system reported the same version for {both}");
@@ -87,20 +87,22 @@ fn incompatible_order(say: &Speaker<'_>, read: u32, longest: u32) -> Parts {
     (read.max(longest), "two reads of a list disagree about its order", lines)
 }
 
-fn lost_update(say: &Speaker<'_>, first: u32, second: u32) -> Parts {
+fn lost_update(say: &Speaker<'_>, source: u32, (first, second): (u32, u32)) -> Parts {
     let (all, reads) = (&say.analysis.all, &say.analysis.reads);
     let update = |write: u32| {
         let own = all.steps_on(all.txn(write), all.step(write).key);
-        let read = own.iter().find(|step| reads.source[**step as usize] != NONE).unwrap_or(&write);
-        format!("{}, then wrote {}", say.read(*read), say.value(write))
+        let read =
+            own.iter().find(|step| reads.source[**step as usize] == source).unwrap_or(&write);
+        let wrote = if *read < write { "then wrote" } else { "after it wrote" };
+        format!("{}, {wrote} {}", say.read(*read), say.value(write))
     };
     let (one, other) = (say.who(first), say.who(second));
     let last = format!("so {one} < {other} and {other} < {one}: neither saw the other's write");
     (second, "two transactions updated the same version", vec![update(first), update(second), last])
 }
 
-fn cyclic_versions(say: &Speaker<'_>, numbers: &[u32]) -> Parts {
-    let facts = || numbers.iter().map(|number| &say.analysis.facts[*number as usize]);
+fn cyclic_versions(say: &Speaker<'_>, cycle: &[Fact]) -> Parts {
+    let facts = || cycle.iter();
     let mut lines: Vec<String> = facts()
         .take(FACTS_MAX)
         .map(|fact| {
@@ -108,9 +110,8 @@ fn cyclic_versions(say: &Speaker<'_>, numbers: &[u32]) -> Parts {
             format!("{earlier} comes before {later}, because {}", say.fact(fact))
         })
         .collect();
-    if numbers.len() > FACTS_MAX {
-        lines
-            .push(format!("{} more such orders lead back to the first", numbers.len() - FACTS_MAX));
+    if cycle.len() > FACTS_MAX {
+        lines.push(format!("{} more such orders lead back to the first", cycle.len() - FACTS_MAX));
     }
     if facts().any(|fact| fact.later == INITIAL) {
         lines.push("but the initial value comes first".to_owned());

@@ -65,6 +65,10 @@ impl<'a> OrderedGraph<'a> {
         self.order.len()
     }
 
+    pub(super) fn into_order(self) -> Vec<u32> {
+        self.order
+    }
+
     pub(super) fn vertex_at(&self, position: u32) -> Option<u32> {
         self.order.get(position as usize).copied()
     }

@@ -1,0 +1,141 @@
+//! Replay of read atomic and causal: no read misses a write of a transaction that its own sees.
+
+use std::collections::BTreeMap;
+
+use super::Replay;
+use crate::isolation::decide::Obstacle;
+use crate::isolation::groups::{Groups, NONE};
+use crate::isolation::transactions::Datatype;
+
+/// Number of processes that one pass follows.
+const WIDTH: usize = 8;
+
+/// For each process of a pass, one more than the place of a commit.
+type Clock = [u32; WIDTH];
+
+const FLAW: &str = "misses a write of a transaction that it sees";
+
+fn joined(one: Clock, other: Clock) -> Clock {
+    std::array::from_fn(|column| one[column].max(other[column]))
+}
+
+impl Replay<'_> {
+    /// Key of each read of a transaction, and the number of writes of others that it saw.
+    fn reads_of(&self, txn: u32) -> impl Iterator<Item = (u32, usize)> {
+        let all = self.all;
+        all.steps_of(txn).filter_map(move |step| Some((all.step(step).key, self.seen(step)?)))
+    }
+
+    /// A transaction sees those whose values its reads returned.
+    pub(super) fn check_atomic(&self) -> Result<(), Obstacle> {
+        let all = self.all;
+        // For each key, the least number of writes that the current transaction saw.
+        let mut least = vec![usize::MAX; all.keys.len()];
+        let (mut seen_by, mut reads) = (vec![NONE; all.calls.len()], Vec::new());
+        for &txn in &self.execution.commits {
+            reads.clear();
+            reads.extend(self.reads_of(txn));
+            reads
+                .iter()
+                .for_each(|&(key, seen)| least[key as usize] = seen.min(least[key as usize]));
+            let misses = |key: u32, write: u32| {
+                write != NONE && least[key as usize] < self.length[write as usize] as usize
+            };
+            // A single read ends at a commit, so it has all writes to its key of those before.
+            for &(key, seen) in reads.iter().filter(|_| reads.len() > 1) {
+                let first = if all.datatype == Datatype::List { 0 } else { seen.max(1) - 1 };
+                self.meter.pass(seen.saturating_sub(first) as u64)?;
+                for writer in self.log.get(key)[first..seen].iter().map(|write| all.txn(*write)) {
+                    if std::mem::replace(&mut seen_by[writer as usize], txn) == txn {
+                        continue;
+                    }
+                    let is_missed = match all.steps_of(writer) {
+                        steps if steps.len() > 4 * reads.len() => {
+                            reads.iter().any(|(key, _)| misses(*key, all.last_write(writer, *key)))
+                        }
+                        mut steps => steps.any(|step| misses(all.step(step).key, step)),
+                    };
+                    self.require(!is_missed, txn, FLAW)?;
+                }
+            }
+            reads.iter().for_each(|(key, _)| least[*key as usize] = usize::MAX);
+        }
+        Ok(())
+    }
+
+    /// A transaction also sees the earlier ones of its process, and all that those which it sees
+    /// saw. So it sees the transactions of each process up to some place.
+    pub(super) fn check_causal(&self) -> Result<(), Obstacle> {
+        let all = self.all;
+        let (mut numbers, mut process_of) = (BTreeMap::new(), vec![0; all.calls.len()]);
+        for &txn in &self.execution.commits {
+            let next = numbers.len();
+            process_of[txn as usize] = *numbers.entry(all.call(txn).process).or_insert(next);
+        }
+        // The logs of all keys in one array: the start of each, and the readers that end before
+        // each write.
+        let mut starts = vec![0; all.keys.len() + 1];
+        for key in 0..all.keys.len() {
+            starts[key + 1] = starts[key] + self.log.get(key as u32).len();
+        }
+        let mut missed = Vec::new();
+        for txn in 0..all.len() {
+            let stale = self.reads_of(txn).filter(|(key, seen)| *seen < self.log.get(*key).len());
+            missed.extend(stale.map(|(key, seen)| ((starts[key as usize] + seen) as u32, txn)));
+        }
+        let missed_by = Groups::of(self.log.items().len(), &missed);
+        self.meter.reserve(((all.calls.len() + missed_by.len()) * size_of::<Clock>()) as u64)?;
+        for first in (0..numbers.len()).step_by(WIDTH) {
+            self.meter.poll()?;
+            let column = |txn: u32| process_of[txn as usize].wrapping_sub(first);
+            let past = self.pasts(&starts, (&process_of, numbers.len()), first);
+            for key in 0..all.keys.len() {
+                // For each process, the place of its first commit in the rest of the log.
+                let mut next = [NONE; WIDTH];
+                for entry in (starts[key]..starts[key + 1]).rev() {
+                    let writer = all.txn(self.log.items()[entry]);
+                    if let Some(next) = next.get_mut(column(writer)) {
+                        *next = self.place(writer);
+                    }
+                    for &txn in missed_by.get(entry as u32) {
+                        let mut columns = past[txn as usize].iter().zip(next);
+                        self.require(columns.all(|(past, next)| *past <= next), txn, FLAW)?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Last commits that each transaction sees, of the processes from number `first` on.
+    fn pasts(
+        &self,
+        starts: &[usize],
+        (process_of, processes): (&[usize], usize),
+        first: usize,
+    ) -> Vec<Clock> {
+        let all = self.all;
+        let mut past = vec![[0; WIDTH]; all.calls.len()];
+        let mut of_process = vec![[0; WIDTH]; processes];
+        // For each write in the logs, the commits that a read sees if it ends with the write.
+        let mut shown = vec![[0; WIDTH]; self.log.items().len()];
+        for (place, &txn) in (0..).zip(&self.execution.commits) {
+            let process = process_of[txn as usize];
+            let seen = self.reads_of(txn).filter(|(_, seen)| *seen > 0);
+            let seen = seen.map(|(key, seen)| shown[starts[key as usize] + seen - 1]);
+            let mut clock = seen.fold(of_process[process], joined);
+            past[txn as usize] = clock;
+            if let Some(own) = clock.get_mut(process.wrapping_sub(first)) {
+                *own = place + 1;
+            }
+            of_process[process] = clock;
+            for write in all.steps_of(txn).filter(|step| all.step(*step).is_write) {
+                let length = self.length[write as usize] as usize;
+                let entry = starts[all.step(write).key as usize] + length - 1;
+                let extends = all.datatype == Datatype::List && length > 1;
+                shown[entry] = if extends { joined(clock, shown[entry - 1]) } else { clock };
+            }
+        }
+        past
+    }
+}
