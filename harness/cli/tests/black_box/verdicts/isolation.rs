@@ -86,7 +86,7 @@ fn every_anomaly_of_two_transactions_is_reported() {
 #[test]
 fn a_valid_result_says_what_the_level_leaves_open() {
     let history = ["0 ok txn [[:append 7 1]]", "1 ok txn [[:r 7 [1]]]"];
-    let checked = check(&history, "--consistency-model snapshot-isolation --json").exits(0);
+    let checked = check(&history, "--consistency-model snapshot-isolation --format json").exits(0);
     checked.prints("not judged: write skew");
 }
 
