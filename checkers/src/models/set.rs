@@ -264,10 +264,9 @@ impl Notation for Set<ValueId> {
             SetInput::Contains(_) => {
                 flag.ok_or_else(|| text::bad_result(call, values, "true or false", result))?
             }
-            SetInput::Read => SetOutput::Elements(
-                elements(result, values)
-                    .ok_or_else(|| text::bad_result(call, values, "a list of elements", result))?,
-            ),
+            SetInput::Read => SetOutput::Elements(elements(result, values).ok_or_else(|| {
+                text::bad_result(call, values, "a list of different elements", result)
+            })?),
         };
         Ok((input, Some(output)))
     }

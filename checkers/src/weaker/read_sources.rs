@@ -78,6 +78,13 @@ impl<'a> ReadSources<'a> {
                     read_sources.nowhere.get_or_insert(index as u32);
                     Source::Nothing
                 }
+                // A cas reads before it writes.
+                Some((value, Some((writer, 1))))
+                    if !value.is_nil() && renumbered[*writer as usize] as usize == index =>
+                {
+                    read_sources.nowhere.get_or_insert(index as u32);
+                    Source::Nothing
+                }
                 Some((value, Some((writer, 1)))) if !value.is_nil() => {
                     assert!(kept[*writer as usize], "a writer that was seen is kept");
                     Source::Write(renumbered[*writer as usize])

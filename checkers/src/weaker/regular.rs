@@ -1,15 +1,13 @@
 //! The checker `regular`: a read returns no value that was certainly replaced before the read
 //! began.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Finding, Record, ValueId, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
 use super::meter::Meter;
 use super::per_key::BYTES_PER_ACCESS;
 use super::phrase::{plural, with_thousands};
-use super::trace::{Access, Trace};
+use super::trace::{Access, Trace, by_number};
 use super::verdict;
 use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
@@ -20,7 +18,8 @@ use crate::{Budget, Checker};
 ///
 /// Each read returns the value of a write that began before the read ended. No other write may both
 /// begin after the end of that write and end before the beginning of the read. A read may return
-/// the initial value if no write had ended when the read began.
+/// the initial value if no write had ended when the read began. The write of a cas begins when
+/// its read can have happened.
 ///
 /// Real time counts, but reads need not agree on an order. Linearizability implies this model,
 /// which is independent of the models of session order. Values may repeat. O(n log n). See
@@ -97,85 +96,55 @@ fn interval(trace: &Trace<'_>, access: usize) -> (u32, u32) {
     (call.invoked, call.completed)
 }
 
-/// Longest chain of cas operations of unknown outcome that is found to be impossible.
-const CAS_CHAIN_MAX: usize = 8;
-
 /// First read of a key, by completion, that is not regular. O(n log n).
+///
+/// Goes through the events in order. A cas writes only after it has read, so its value is offered
+/// from the moment at which its own read is explained.
 pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
-    // A cas of unknown outcome wrote nothing if it cannot have read its expected value.
-    let mut is_impossible = vec![false; trace.len()];
-    let has_pending_cas = trace.accesses.iter().any(|it| it.pending && it.reads.is_some());
-    for _ in 0..if has_pending_cas { CAS_CHAIN_MAX } else { 0 } {
-        let found = irregular_reads(trace, &is_impossible, true);
-        if found.is_empty() {
-            break;
+    let (begin, end) = (|at| interval(trace, at).0, |at| interval(trace, at).1);
+    let completed = (0..trace.len()).filter(|access| !trace.accesses[*access].pending);
+    let mut events: Vec<(u32, usize)> = completed.map(|access| (end(access), access)).collect();
+    events.extend((0..trace.len()).map(|access| (begin(access), access)));
+    events.sort_unstable();
+    // For each value, the write that ends last among those offered so far.
+    let mut sources = by_number::<ValueId, usize>();
+    // For each value, the reads that wait for a further write of it, each with its `newer`.
+    let mut waiting = by_number::<ValueId, Vec<(usize, Option<usize>)>>();
+    let mut is_explained = vec![false; trace.len()];
+    let (mut newer, mut explained) = (None, Vec::new());
+    for (event, access) in events {
+        let Access { reads, writes, .. } = trace.accesses[access];
+        if event != begin(access) {
+            if let Some(value) = reads.filter(|_| !is_explained[access]) {
+                let own = waiting.get(&value).into_iter().flatten().find(|it| it.0 == access);
+                let (source, newer) = (sources.get(&value).copied(), own.and_then(|it| it.1));
+                return Some(Irregular { read: access, source, newer });
+            }
+            if writes.is_some() && newer.is_none_or(|newer| begin(newer) < begin(access)) {
+                newer = Some(access);
+            }
+            continue;
         }
-        found.iter().for_each(|cas| is_impossible[cas.read] = true);
-    }
-    irregular_reads(trace, &is_impossible, false).first().copied()
-}
-
-/// Reads that are not regular, by completion: those of unknown outcome if `pending`, otherwise the
-/// others. Ignores the accesses that `is_impossible` marks.
-fn irregular_reads(trace: &Trace<'_>, is_impossible: &[bool], pending: bool) -> Vec<Irregular> {
-    let writes = |access: &Access| access.writes.is_some();
-    // Completed writes sorted by end, with the latest-begun write of each prefix in `latest`.
-    let mut ended: Vec<usize> = (0..trace.len())
-        .filter(|access| writes(&trace.accesses[*access]) && !trace.accesses[*access].pending)
-        .collect();
-    ended.sort_unstable_by_key(|access| interval(trace, *access).1);
-    let ends: Vec<u32> = ended.iter().map(|access| interval(trace, *access).1).collect();
-    let latest = prefix_maxima(&ended, |access| interval(trace, access).0);
-    // Writes of each value sorted by beginning, with the latest-ending write of each prefix.
-    let mut sources: BTreeMap<ValueId, Vec<usize>> = BTreeMap::new();
-    for (index, access) in trace.accesses.iter().enumerate() {
-        if let Some(value) = access.writes.filter(|_| !is_impossible[index]) {
-            sources.entry(value).or_default().push(index);
-        }
-    }
-    let sources: BTreeMap<ValueId, (Vec<u32>, Vec<usize>)> = sources
-        .into_iter()
-        .map(|(value, mut members)| {
-            members.sort_unstable_by_key(|access| interval(trace, *access).0);
-            let begins = members.iter().map(|access| interval(trace, *access).0).collect();
-            (value, (begins, prefix_maxima(&members, |access| interval(trace, access).1)))
-        })
-        .collect();
-    let mut reads: Vec<usize> = (0..trace.len())
-        .filter(|access| {
-            let member = trace.accesses[*access];
-            member.reads.is_some() && member.pending == pending && !is_impossible[*access]
-        })
-        .collect();
-    reads.sort_unstable_by_key(|access| interval(trace, *access).1);
-    let irregular = |read: usize| {
-        let (begin, end) = interval(trace, read);
-        let value = trace.accesses[read].reads?;
-        let before = ends.partition_point(|ended| *ended < begin);
-        let newer = before.checked_sub(1).map(|place| latest[place]);
-        let source = sources.get(&value).and_then(|(begins, last)| {
-            let begun = begins.partition_point(|begun| *begun < end);
-            Some(last[begun.checked_sub(1)?])
-        });
-        let fits = match (source, newer) {
-            (Some(source), Some(newer)) => interval(trace, source).1 >= interval(trace, newer).0,
-            (Some(_), None) => true,
-            (None, _) => false,
+        let is_offered = |value: &ValueId| match (sources.get(value), newer) {
+            (Some(source), Some(newer)) => end(*source) >= begin(newer),
+            (source, None) => source.is_some() || value.is_nil(),
+            (None, Some(_)) => false,
         };
-        let initial = value.is_nil() && newer.is_none();
-        (!fits && !initial).then_some(Irregular { read, source, newer })
-    };
-    reads.into_iter().filter_map(irregular).collect()
-}
-
-/// For each prefix of `members`, the member with the greatest value of `of`.
-fn prefix_maxima(members: &[usize], of: impl Fn(usize) -> u32) -> Vec<usize> {
-    let mut best: Vec<usize> = Vec::with_capacity(members.len());
-    for member in members {
-        let last = best.last().copied().filter(|last| of(*last) >= of(*member));
-        best.push(last.unwrap_or(*member));
+        match reads.filter(|value| !is_offered(value)) {
+            Some(value) => waiting.entry(value).or_default().push((access, newer)),
+            None => explained.push(access),
+        }
+        while let Some(access) = explained.pop() {
+            is_explained[access] = true;
+            let Some(value) = trace.accesses[access].writes else { continue };
+            let source = sources.entry(value).or_insert(access);
+            if end(*source) < end(access) {
+                *source = access;
+            }
+            explained.extend(waiting.remove(&value).into_iter().flatten().map(|(read, _)| read));
+        }
     }
-    best
+    None
 }
 
 fn irregular_finding(

@@ -192,7 +192,8 @@ impl Sequential<'_> {
             Sequential::Refuted => {
                 let summary = "the order found does not hold when checked again; this is a defect \
                     of the checker";
-                plain_finding(checker, Verdict::Unknown, summary.to_owned(), meter.cost())
+                let found = plain_finding(checker, Verdict::Unknown, summary.into(), meter.cost());
+                Finding { anomaly: Finding::DEFECT.to_owned(), ..found }
             }
             Sequential::Contradiction(_, relation, contradiction) => {
                 let proof = Proof { read_sources, relation, contradiction };

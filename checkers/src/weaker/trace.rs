@@ -63,8 +63,8 @@ pub(crate) struct Trace<'a> {
 impl<'a> Trace<'a> {
     /// Accesses of these calls. O(calls · log sessions).
     ///
-    /// The trace leaves out failed operations, reads of unknown outcome, and a cas of unknown
-    /// outcome that would change nothing.
+    /// The trace leaves out failed operations, and reads of unknown outcome. A cas that writes the
+    /// value that it found is a write too: a copy may get it after a newer value.
     ///
     /// # Errors
     ///
@@ -275,7 +275,6 @@ fn decode_cas(
     let (expected, new) = (nil_if_empty(expected), nil_if_empty(new));
     match call.completion {
         Completion::Fail => Ok(None),
-        Completion::Info if expected == new => Ok(None),
         Completion::Info => Ok(Some((Some(expected), Some(new)))),
         Completion::Ok(result) => {
             let Some((seen, _)) = values.pair(result) else {
@@ -288,7 +287,7 @@ fn decode_cas(
                 });
             };
             let seen = nil_if_empty(seen);
-            Ok(Some((Some(seen), (seen == expected && expected != new).then_some(new))))
+            Ok(Some((Some(seen), (seen == expected).then_some(new))))
         }
     }
 }

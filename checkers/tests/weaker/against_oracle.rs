@@ -26,12 +26,14 @@ pub(crate) const UNIQUE: &[Shape] = &[
     Shape { processes: 2, cas_every: 0, info_every: 0, ..Shape::SMALL },
     Shape { keys: 1, cas_every: 2, ..Shape::SMALL },
     Shape { keys: 1, operations: 7, cas_every: 0, info_every: 0, ..Shape::SMALL },
+    Shape { keys: 1, cas_every: 3, info_every: 4, any_outcome: true, ..Shape::SMALL },
 ];
 
 const REPEATED: &[Shape] = &[
     Shape { repeats: true, operations: 7, ..Shape::SMALL },
     Shape { repeats: true, keys: 1, operations: 8, ..Shape::SMALL },
     Shape { repeats: true, keys: 1, info_every: 2, cas_every: 3, ..Shape::SMALL },
+    Shape { repeats: true, keys: 1, cas_every: 2, any_outcome: true, ..Shape::SMALL },
 ];
 
 pub(crate) fn histories(

@@ -40,8 +40,7 @@ pub(crate) fn operations(history: &History) -> Vec<Op> {
                     None => (Some(expected.clone()), Some(new.clone())),
                     Some(result) => {
                         let seen = result.as_pair().unwrap().0;
-                        let took = seen == expected && expected != new;
-                        (Some(seen.clone()), took.then(|| new.clone()))
+                        (Some(seen.clone()), (seen == expected).then(|| new.clone()))
                     }
                 }
             }
@@ -324,7 +323,11 @@ fn visible(operations: &[Op], arbitration: &[usize], set: u8) -> bool {
                         bits & 1 << **write != 0 && operations[**write].key == operations[*read].key
                     });
                     let value = last.and_then(|write| operations[*write].writes.clone());
+                    // A cas does not return its own write.
+                    let is_own =
+                        |write: &usize| operations[*write].begin == operations[*read].begin + 1;
                     Some(value.unwrap_or_default()) == operations[*read].reads
+                        && !last.is_some_and(is_own)
                 })
                 .filter(|bits| {
                     set & READ_YOUR_WRITES == 0
@@ -381,26 +384,32 @@ fn assign(
 /// Weak regularity. Each read returns the value of a write that began before the read ended, with
 /// no other write entirely between the two. A read may return nil if no write had ended when the
 /// read began.
-pub(crate) fn regular(operations: &[Op]) -> bool {
-    let fits = |read: &Op, operations: &[&Op]| {
-        let writes = || operations.iter().filter(|one| one.writes.is_some() && one.key == read.key);
-        let replaced = |end: Option<u32>| {
-            writes().any(|other| end.is_none_or(|end| end < other.begin) && other.end < read.begin)
-        };
-        let initial = read.reads == Some(Value::Nil) && !replaced(None);
-        initial
-            || writes().any(|write| {
-                write.writes == read.reads && write.begin < read.end && !replaced(Some(write.end))
-            })
-    };
-    // Try every choice of the operations of unknown outcome that took effect.
-    (0..1_u32 << operations.len()).any(|dropped| {
-        let is_dropped = |at: usize| dropped >> at & 1 == 1;
-        if (0..operations.len()).any(|at| is_dropped(at) && !operations[at].pending) {
-            return false;
-        }
-        let kept = operations.iter().enumerate().filter(|(at, _)| !is_dropped(*at));
-        let kept: Vec<&Op> = kept.map(|(_, one)| one).collect();
-        kept.iter().all(|one| one.reads.is_none() || fits(one, &kept))
+pub(crate) fn regular(all: &[Op]) -> bool {
+    some_choice(all, |operations| {
+        let mut reads = (0..operations.len()).filter(|at| operations[*at].reads.is_some());
+        reads.all(|read| is_regular(operations, read, u32::MAX, 0))
     })
+}
+
+/// Whether a read is regular if it happens before `deadline`. A cas reads before it writes, so a
+/// read of its value needs its read first. `later` has the bits of the operations that need this
+/// one.
+fn is_regular(operations: &[Op], at: usize, deadline: u32, later: u32) -> bool {
+    let (read, later) = (&operations[at], later | 1 << at);
+    let deadline = deadline.min(read.end);
+    let writes = || {
+        let all = operations.iter().enumerate();
+        all.filter(|(_, one)| one.writes.is_some() && one.key == read.key)
+    };
+    let replaced = |end: Option<u32>| {
+        writes().any(|(_, other)| end.is_none_or(|end| end < other.begin) && other.end < read.begin)
+    };
+    read.reads == Some(Value::Nil) && !replaced(None)
+        || writes().any(|(source, write)| {
+            write.writes == read.reads
+                && write.begin < deadline
+                && !replaced(Some(write.end))
+                && later & 1 << source == 0
+                && (write.reads.is_none() || is_regular(operations, source, deadline, later))
+        })
 }

@@ -14,6 +14,8 @@ pub(crate) struct Shape {
     pub(crate) cas_every: u64,
     /// One in `info_every` writes ends `info` or `fail`; 0 for none.
     pub(crate) info_every: u64,
+    /// Whether also reads and refused cas end so, and such writes may have no effect.
+    pub(crate) any_outcome: bool,
     /// Whether values repeat and keys are deleted.
     pub(crate) repeats: bool,
     /// Whether most copies receive all writes at the end, and most processes then read them.
@@ -27,6 +29,7 @@ impl Shape {
         keys: 2,
         cas_every: 7,
         info_every: 7,
+        any_outcome: false,
         repeats: false,
         settles: false,
     };
@@ -96,15 +99,15 @@ pub(crate) fn random(random: &mut Random, shape: Shape) -> History {
             continue;
         }
         begun += 1;
-        let (operation, mut outcome, change) =
+        let (operation, mut outcome, mut change) =
             draw(random, shape, delivery, begun, &processes[number].copy, &written);
+        if shape.any_outcome && random.chance(1, shape.info_every) {
+            (outcome, change) = (other_outcome(random), None);
+        }
         if let Some((key, value)) = &change {
             written.push((*key, value.clone()));
             if shape.info_every > 0 && random.chance(1, shape.info_every) {
-                outcome = match random.chance(1, 4) {
-                    true => Outcome::Fail(ErrorClass::NoLeader),
-                    false => Outcome::Info(ErrorClass::Timeout),
-                };
+                outcome = other_outcome(random);
             }
             for (other, process) in processes.iter_mut().enumerate() {
                 if other == number || delivery == Delivery::Atomic {
@@ -122,6 +125,13 @@ pub(crate) fn random(random: &mut Random, shape: Shape) -> History {
         add_final_reads(random, &mut history, &mut processes, time);
     }
     history
+}
+
+fn other_outcome(random: &mut Random) -> Outcome {
+    match random.chance(1, 4) {
+        true => Outcome::Fail(ErrorClass::NoLeader),
+        false => Outcome::Info(ErrorClass::Timeout),
+    }
 }
 
 fn add_final_reads(
@@ -174,11 +184,15 @@ fn draw(
     let fresh = Value::Int(fresh as i64);
     let name = key as i64;
     if shape.cas_every > 0 && random.chance(1, shape.cas_every) {
-        let expected = if random.chance(2, 3) { seen.clone() } else { Value::Int(1) };
+        let mut expected = if random.chance(2, 3) { seen.clone() } else { Value::Int(1) };
+        // With unique values, only the first operation could expect the value that it writes.
+        if expected == fresh && !shape.repeats {
+            expected = Value::Nil;
+        }
         let operation =
             Operation::new(Function::Cas, name, Value::pair(expected.clone(), fresh.clone()));
         let outcome = Outcome::Ok(Value::pair(seen.clone(), fresh.clone()));
-        let change = (seen == expected && seen != fresh).then_some((key, fresh));
+        let change = (seen == expected).then_some((key, fresh));
         return (operation, outcome, change);
     }
     if random.chance(1, 2) {
