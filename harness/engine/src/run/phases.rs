@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use tribunal_cluster::Command;
 use tribunal_history::{
-    ErrorClass, Nanos, NodeId, NodeState, Operation, Outcome, Phase, PhaseSpan,
+    ErrorClass, Function, Nanos, NodeId, NodeState, Object, Operation, Outcome, Phase, PhaseSpan,
 };
 
 use super::Run;
@@ -314,6 +314,18 @@ impl Run {
             self.threads.invoke(now, thread, operation, out);
         }
         self.phases.probe_at = Nanos::MAX;
+    }
+
+    /// Repeats the final read of a set or counter if it began before this add of the load was
+    /// acknowledged. Otherwise no read could show that the add was kept.
+    pub(super) fn read_again(&mut self, change: &Operation) {
+        let is_due = matches!(self.object, Object::Set | Object::Counter)
+            && change.function == Function::Add
+            && matches!(self.phases.current, Phase::Recovery | Phase::FinalReads);
+        if is_due && !self.phases.unread.iter().any(|read| read.key == change.key) {
+            let reads = self.generator.final_reads();
+            self.phases.unread.extend(reads.into_iter().filter(|read| read.key == change.key));
+        }
     }
 
     /// Next final read; the generator's probe if no final read is left.

@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use tribunal_cluster::{Command, DriverEvent, Entry, Interpreter};
 use tribunal_history::{
     ErrorClass, Function, Nanos, NodeId, Note, Operation, Outcome, Plan, ProcessId, Role, Script,
-    ScriptedOperation, Value,
+    ScriptedOperation, Seed, Value,
 };
+use tribunal_workloads::GeneratorOptions;
 
 use super::first_operation;
 use super::scripted_cluster::{drive, silent};
@@ -68,6 +69,37 @@ fn a_late_reply_of_the_load_does_not_count_as_recovery() {
     assert_eq!(gate("every node ok after the last heal").figure, "not n1, n2, n3, n4, n5");
     let reads = &gate("final read of every key").figure;
     assert!(reads.starts_with("0 / "), "{reads}");
+}
+
+/// Like [`silent`], but adds end `ok` after 900 ms, and other operations at once.
+fn adds_slowly(command: &Command) -> Option<(Nanos, DriverEvent)> {
+    let Command::Invoke { id, operation, .. } = command else { return silent(command) };
+    let delay = Nanos::from_millis(if operation.function == Function::Add { 900 } else { 1 });
+    Some((delay, DriverEvent::Completed { id: *id, outcome: Outcome::Ok(Value::Nil) }))
+}
+
+#[test]
+fn a_set_is_read_after_its_last_acknowledged_add() {
+    let set = tribunal_workloads::find("set").unwrap();
+    for seed in (0..20).map(Seed) {
+        let plan = Plan { seed, rate: 5, time_limit: Nanos::from_secs(3), ..plan("none") };
+        let generator = (set.generator)(&GeneratorOptions::new(seed, plan.concurrency));
+        let options = RunOptions { object: set.object, generator, ..options(plan) };
+        let (_, entries, _) = drive(Run::new(options), adds_slowly, None);
+        let (mut adding, mut unread) = (BTreeMap::new(), Vec::new());
+        for entry in &entries {
+            match entry {
+                Entry::Invoke { process, operation, .. } => match operation.function {
+                    Function::Add => _ = adding.insert(*process, &operation.key),
+                    Function::Read => unread.retain(|key| *key != &operation.key),
+                    _ => {}
+                },
+                Entry::Complete { process, .. } => unread.extend(adding.remove(process)),
+                Entry::Fault(_) | Entry::Node(_) => {}
+            }
+        }
+        assert!(unread.is_empty(), "{seed:?}: {unread:?}");
+    }
 }
 
 #[test]
