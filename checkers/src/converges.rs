@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{Call, Finding, Function, Nanos, NodeId, Object, Record, Verdict};
 
-use crate::accounting::PnCounter;
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
 use crate::accounting::key_result::{KeyResult, KeyViolation};
-use crate::accounting::key_totals::{Account, check};
+use crate::accounting::key_totals::{Account, Failed, check};
+use crate::accounting::pn_counter::Adds;
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::outages::Outages;
@@ -48,7 +48,9 @@ impl Checker for Converges {
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
-        let calls = record.history.calls();
+        // Positions must be those of the calls that `judge` gets.
+        let mut calls = record.history.calls();
+        calls.retain(|call| !is_fail(call));
         let finals = Finals::of(self.0, record, &calls);
         let mut findings = check(&finals, record, budget);
         if let Some(finding) = findings.first_mut().filter(|it| it.verdict == Verdict::Valid) {
@@ -65,11 +67,21 @@ impl Checker for Converges {
         }
         findings
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        let own: &[&str] = match self.0 {
+            Object::PnCounter => &["wrong final count"],
+            Object::OrSet => &["value from nowhere", "lost element", "lost removal"],
+            Object::LwwRegister => &["value from nowhere", "lost write"],
+            _ => &[],
+        };
+        [&["copies differ in the end"], own].concat()
+    }
 }
 
 impl Finals {
     fn of(object: Object, record: &Record, calls: &[Call]) -> Finals {
-        let changes = calls.iter().filter(|call| call.function != Function::Read && !is_fail(call));
+        let changes = calls.iter().filter(|call| call.function != Function::Read);
         let ends = changes
             .map(|call| call.completed_at.filter(|_| is_ok(call)).unwrap_or(call.invoked_at));
         let faults = record.faults.iter().flat_map(|fault| [fault.begun, fault.healed]).flatten();
@@ -143,9 +155,18 @@ impl Account for Finals {
     const NAME: &'static str = "converges";
     const OBJECT: &'static str = "the object";
     const PER_KEY: bool = false;
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         "all nodes agree in the end"
+    }
+
+    fn not_judged(&self) -> Vec<&'static str> {
+        match self.object {
+            Object::OrSet => vec!["earlier reads, and removals of elements that were added twice"],
+            Object::Members => vec!["earlier reads, and whether the listed members are alive"],
+            _ => vec!["earlier reads"],
+        }
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
@@ -175,7 +196,7 @@ impl Account for Finals {
             return unknown("a node has no final read");
         }
         let violation = match self.object {
-            Object::PnCounter => return PnCounter.judge(key_calls),
+            Object::PnCounter => return Adds::new(key_calls)?.judge(&self.reads),
             Object::OrSet => elements::wrong_element(key_calls, read)?,
             Object::LwwRegister => lost_write(key_calls, read),
             _ => None,
@@ -188,7 +209,7 @@ impl Account for Finals {
 /// Violation if the final value is not that of a write after whose end no acknowledged one began.
 fn lost_write(key_calls: KeyCalls<'_>, read: usize) -> Option<KeyViolation> {
     let (calls, value) = (key_calls.calls, key_calls.calls[read].result()?);
-    let is_write = |call: &Call| call.function == Function::Write && !is_fail(call);
+    let is_write = |call: &Call| call.function == Function::Write;
     let last = calls.iter().rposition(|call| is_write(call) && is_ok(call));
     let wrote = |call: &Call| is_write(call) && call.argument == value;
     let may_be_last = |call: &Call| last.is_none_or(|last| call.completed > calls[last].invoked);

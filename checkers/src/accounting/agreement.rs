@@ -3,9 +3,9 @@
 use tribunal_history::{Call, Completion, Finding, Function, Record, ValueId};
 
 use super::index::Index;
-use super::key_calls::{KeyCalls, is_fail, is_ok};
+use super::key_calls::{KeyCalls, is_ok};
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check};
+use super::key_totals::{Account, Failed, check};
 use super::proof::Proof;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
@@ -45,6 +45,10 @@ impl Checker for Agreement {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["value from nowhere", "two values decided", "lost write"]
+    }
 }
 
 impl Checker for Validity {
@@ -55,11 +59,16 @@ impl Checker for Validity {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["value from nowhere"]
+    }
 }
 
 impl Account for Agreement {
     const NAME: &'static str = "agreement";
     const OBJECT: &'static str = "the decision";
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         "every key has one decision, which a client proposed"
@@ -73,9 +82,14 @@ impl Account for Agreement {
 impl Account for Validity {
     const NAME: &'static str = "validity";
     const OBJECT: &'static str = "the decision";
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         "a client proposed every decision"
+    }
+
+    fn not_judged(&self) -> Vec<&'static str> {
+        vec!["whether a decision stays the same"]
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
@@ -122,7 +136,7 @@ fn judge(
             match proposal(key_calls, call)? {
                 Some(value) => {
                     proposals += 1;
-                    is_proposed(value, !is_fail(call))?;
+                    is_proposed(value, true)?;
                 }
                 None => reads += 1,
             }

@@ -6,13 +6,14 @@ mod text;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::{Finding, Record, ValueId};
+use tribunal_history::{Finding, Function, Record, ValueId};
 
 use super::index::Index;
 use super::key_calls::{KeyCalls, is_fail, is_ok};
 use super::key_result::KeyResult;
-use super::key_totals::{Account, check, check_from};
+use super::key_totals::{Account, Failed, check, check_from};
 use super::unknown_reason::UnknownReason;
+use crate::micro_operation::Micro;
 use crate::precedence::{Precedence, short_cycle};
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
@@ -55,6 +56,17 @@ impl Checker for AllOrNothing {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec![
+            "half a transaction",
+            "non-repeatable read",
+            "circular reads",
+            "aborted read",
+            "value from nowhere",
+            "own write missed",
+        ]
+    }
 }
 
 impl Begins for AllOrNothing {
@@ -66,9 +78,16 @@ impl Begins for AllOrNothing {
 impl Account for AllOrNothing {
     const NAME: &'static str = "all-or-nothing";
     const OBJECT: &'static str = "the store";
+    const FAILED: Failed = Failed::Quoted(|call, values| {
+        call.function == Function::Txn && Micro::of_registers(call.argument, values).is_some()
+    });
 
     fn claim(&self) -> &'static str {
         "transactions saw each other whole or not at all"
+    }
+
+    fn not_judged(&self) -> Vec<&'static str> {
+        vec!["stale reads, lost writes and the order of a process's transactions"]
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{Call, Finding, Function, Record, Value, ValueId};
+use tribunal_history::{Call, Finding, Function, Record, Value, ValueId, Values};
 
 use super::key_calls::{KeyCalls, is_ok};
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check};
+use super::key_totals::{Account, Failed, check};
 use super::money::Money;
 use super::proof::Proof;
+use super::replay::bank::Books;
 use super::statement::{Error, Statement};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
@@ -22,9 +23,11 @@ use crate::{Budget, Checker};
 /// balances whose sum is not the total, or a negative balance, unless these are allowed. If several
 /// of these errors apply to a read, the first one is reported.
 ///
-/// Without configured accounts, the first read that ended `ok` shows which accounts exist. Without
-/// a configured total, the first `ok` read without a balance of nil shows the total. The verdict is
-/// unknown if no read ended `ok`.
+/// Without configured accounts, those exist that the first `ok` read shows or a transfer names.
+/// Money in another account is a violation. If that account is empty, the verdict is unknown,
+/// because the first read may have left it out. Without a configured total, the first `ok` read
+/// without a balance of nil shows the total; after transfers, the verdict is unknown unless a second
+/// read confirms it. The verdict is also unknown if no read ended `ok`.
 ///
 /// O(balances read · log accounts); memory proportional to accounts. Source: Jepsen's `tests/bank`.
 #[derive(Clone, Debug, Default)]
@@ -77,6 +80,10 @@ impl Checker for Bank {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["unexpected account", "nil balance", "wrong total", "negative balance"]
+    }
 }
 
 /// Number of reads with one class of error, the positions of the first and of the worst such read,
@@ -96,11 +103,16 @@ struct Expected {
     total_from: Option<usize>,
     accounts: BTreeSet<ValueId>,
     accounts_from: Option<usize>,
+    /// Whether `accounts` has those that transfers name.
+    has_named: bool,
+    /// First account that is not among the guessed ones, but was empty when it was read.
+    doubtful: Option<ValueId>,
 }
 
 impl Account for Bank {
     const NAME: &'static str = "bank";
     const OBJECT: &'static str = "the bank";
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         if self.negative {
@@ -108,6 +120,19 @@ impl Account for Bank {
         } else {
             "every read shows the right total, existing accounts and no negative balance"
         }
+    }
+
+    fn not_judged(&self) -> Vec<&'static str> {
+        let mut parts = vec!["whether the transfers explain the balances"];
+        parts.extend(self.total.is_none().then_some(
+            "whether the first read shows the right total; --option total=N gives the total",
+        ));
+        parts.extend(self.accounts.is_none().then_some(
+            "whether the accounts of the first read and of the transfers exist; \
+             --option accounts=A,B gives them",
+        ));
+        parts.extend(self.negative.then_some("negative balances"));
+        parts
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
@@ -120,9 +145,9 @@ impl Account for Bank {
             let position = point.call as usize;
             let call = &key_calls.calls[position];
             match call.function {
-                Function::Transfer => {
-                    transfers += u64::from(call.invoked == point.event);
-                    check_transfer(key_calls, call)?;
+                Function::Transfer if call.invoked == point.event => {
+                    transfers += 1;
+                    parties(key_calls, call)?;
                 }
                 Function::Read if is_ok(call) && call.completed == point.event => {
                     reads += 1;
@@ -130,12 +155,13 @@ impl Account for Bank {
                     let expected = expected
                         .get_or_insert_with(|| self.expected(key_calls, position, &statement));
                     expected.learn(position, &statement);
+                    expected.learn_accounts(key_calls, &statement)?;
                     if let Some(error) = self.error(&statement, expected) {
                         tallies[error.class()].enter(position, error.severity());
                         first.get_or_insert((position, error));
                     }
                 }
-                Function::Read => {}
+                Function::Read | Function::Transfer => {}
                 Function::Add | Function::Remove if self.has_shards => {}
                 _ => return Err(key_calls.unsupported(call, "bank").into()),
             }
@@ -147,8 +173,26 @@ impl Account for Bank {
                 let all = tallies.iter().map(|tally| tally.count).sum();
                 KeyResult::invalid(violation(key_calls, position, &error, (expected, all)), figures)
             }
-            _ if reads == 0 => KeyResult::unknown("no read ended ok", figures),
-            _ => KeyResult::valid(figures),
+            (_, None) => KeyResult::unknown("no read ended ok", figures),
+            (_, Some(Expected { doubtful: Some(account), .. })) => {
+                let reason = format!(
+                    "a read shows the empty account {}, which the first read lacks and no transfer \
+                     names; --option accounts=A,B says which accounts exist",
+                    key_calls.show(*account)
+                );
+                KeyResult::unknown(reason, figures)
+            }
+            _ if reads == 1 && transfers > 0 && self.total.is_none() => {
+                let reason = "only one read shows its total; --option total=N gives the right one";
+                KeyResult::unknown(reason, figures)
+            }
+            (_, Some(expected)) => {
+                let accounts = expected.accounts.iter().copied().collect();
+                let (total, allows_debts) = (expected.total.unwrap_or_default(), self.negative);
+                Books { accounts, total, allows_debts }
+                    .replay(key_calls.calls, key_calls.values())?;
+                KeyResult::valid(figures)
+            }
         };
         let accounts = expected.map_or(0, |expected| expected.accounts.len() as u64);
         Ok(result.with(lines(key_calls, &tallies), accounts * 64))
@@ -167,12 +211,20 @@ impl Bank {
             None => statement.balances.iter().map(|(account, _)| *account).collect(),
         };
         let accounts_from = self.accounts.is_none().then_some(position);
-        Expected { total: self.total.map(Money::whole), total_from: None, accounts, accounts_from }
+        let total = self.total.map(Money::whole);
+        Expected {
+            total,
+            total_from: None,
+            accounts,
+            accounts_from,
+            has_named: false,
+            doubtful: None,
+        }
     }
 
     fn error(&self, statement: &Statement, expected: &Expected) -> Option<Error> {
         statement
-            .unexpected(&expected.accounts)
+            .unexpected(&expected.accounts, self.accounts.is_none())
             .or_else(|| statement.nil())
             .or_else(|| expected.total.and_then(|total| statement.wrong_total(total)))
             .or_else(|| statement.negative().filter(|_| !self.negative))
@@ -186,6 +238,31 @@ impl Expected {
             self.total = Some(statement.sum());
             self.total_from = Some(position);
         }
+    }
+
+    /// Widens the guessed accounts by those that transfers name, once a read shows a further one.
+    fn learn_accounts(
+        &mut self,
+        key_calls: KeyCalls<'_>,
+        statement: &Statement,
+    ) -> Result<(), UnknownReason> {
+        if self.accounts_from.is_none() || statement.unexpected(&self.accounts, false).is_none() {
+            return Ok(());
+        }
+        if !std::mem::replace(&mut self.has_named, true) {
+            let mut named = BTreeSet::new();
+            for call in key_calls.calls.iter().filter(|call| call.function == Function::Transfer) {
+                named.extend(parties(key_calls, call)?);
+            }
+            let twins: Vec<_> =
+                named.iter().filter_map(|it| twin(*it, key_calls.values())).collect();
+            self.accounts.extend(named.into_iter().chain(twins));
+        }
+        if let Some(Error::Unexpected { account, .. }) = statement.unexpected(&self.accounts, false)
+        {
+            self.doubtful.get_or_insert(account);
+        }
+        Ok(())
     }
 }
 
@@ -201,22 +278,33 @@ impl Tally {
     }
 }
 
-fn check_transfer(key_calls: KeyCalls<'_>, call: &Call) -> Result<(), UnknownReason> {
+/// The number for a text of digits, and the reverse. In JSON a read names accounts by text, and a
+/// transfer may name them by number.
+fn twin(account: ValueId, values: &Values) -> Option<ValueId> {
+    values.find(&match values.get(account) {
+        Value::Int(number) => Value::text(number.to_string()),
+        Value::Text(text) => Value::Int(text.parse().ok()?),
+        _ => return None,
+    })
+}
+
+/// The two accounts of a transfer.
+fn parties(key_calls: KeyCalls<'_>, call: &Call) -> Result<[ValueId; 2], UnknownReason> {
     let wanted = "[[\"from\" a] [\"to\" b] [\"amount\" n]]";
     let malformed = || UnknownReason::from(key_calls.bad_argument(call, wanted));
     let values = key_calls.values();
     let entries = values.list(call.argument).ok_or_else(malformed)?;
-    let mut found = [false; 3];
+    let (mut accounts, mut has_amount) = ([ValueId::NIL; 2], false);
     for entry in entries {
         let (name, value) = values.pair(*entry).ok_or_else(malformed)?;
         match values.text(name) {
-            Some("from") => found[0] = !value.is_nil(),
-            Some("to") => found[1] = !value.is_nil(),
-            Some("amount") => found[2] = Money::of(value, values).is_some(),
+            Some("from") => accounts[0] = value,
+            Some("to") => accounts[1] = value,
+            Some("amount") => has_amount = Money::of(value, values).is_some(),
             _ => {}
         }
     }
-    if found == [true; 3] { Ok(()) } else { Err(malformed()) }
+    if has_amount && !accounts.contains(&ValueId::NIL) { Ok(accounts) } else { Err(malformed()) }
 }
 
 fn lines(key_calls: KeyCalls<'_>, tallies: &[Tally]) -> Vec<String> {
@@ -260,7 +348,12 @@ fn violation(
         Error::Unexpected { account, .. } => {
             let account = key_calls.show(*account);
             let fact = format!("shows account {account}, which does not exist");
-            let rule = format!("there is no account {account}, {by}");
+            let rule = match source {
+                Some(_) => {
+                    format!("account {account} has no money, {by}, and no transfer names it")
+                }
+                None => format!("there is no account {account}, {by}"),
+            };
             (fact, rule, format!("account {account}"))
         }
         Error::Nil { account, .. } => {

@@ -1,75 +1,93 @@
 //! The checker `converged-set`: in the end, every node shows every acknowledged element.
 
-use tribunal_history::{Finding, Record, Verdict};
+use tribunal_history::{Finding, Record};
 
-use super::final_reads::final_reads;
+use super::final_reads::{Ending, FinalReads};
 use super::key_calls::KeyCalls;
 use super::key_result::KeyResult;
-use super::key_totals::{Account, check, check_from};
-use super::set::{judge_read, last_read};
+use super::key_totals::{Account, Failed, check_from};
+use super::set::{ANOMALIES, FAILED_ADDS, judge_reads, reads};
 use super::unknown_reason::UnknownReason;
-use crate::start::{Begins, Start};
+use crate::start::Start;
 use crate::{Budget, Checker};
 
 /// Checks the final reads of an eventually consistent set. Each must contain every acknowledged
 /// element, and only elements that were added.
 ///
-/// Operations: `add` of an element, `read` of the list of all. A read is *final* if it ended `ok`,
-/// was invoked after the last `add` had ended, and is the last such read of its node. An `add` of
-/// unknown outcome counts as ended at its invocation. In a history without nodes, the read must be
-/// the last operation of its process. Other reads are not checked. [`super::Set`] defines lost and
-/// unexpected elements. The verdict is unknown without a final read.
+/// Operations: `add` of an element, `read` of the list of all. [`super::PnCounter`] defines final
+/// reads; other reads are not checked. [`super::Set`] defines lost and unexpected elements. The
+/// verdict is unknown without a final read, or if only reads are wrong that may not be final.
 ///
-/// O(final reads · operations + elements in final reads); memory proportional to distinct elements.
+/// O(final reads · operations + elements in final reads); memory proportional to operations.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct ConvergedSet;
 
+impl ConvergedSet {
+    /// The checker with another rule for final reads.
+    pub(crate) fn with(rule: FinalReads) -> impl Checker {
+        ConvergedSetWith(rule)
+    }
+}
+
 impl Checker for ConvergedSet {
     fn name(&self) -> &'static str {
-        ConvergedSet::NAME
+        Ended::NAME
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
-        check(self, record, budget)
+        ConvergedSet::with(FinalReads::Guessed).check(record, budget)
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        ANOMALIES.to_vec()
     }
 }
 
-impl Begins for ConvergedSet {
-    fn check_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Vec<Finding> {
-        check_from(self, record, start, budget)
+struct ConvergedSetWith(FinalReads);
+
+impl Checker for ConvergedSetWith {
+    fn name(&self) -> &'static str {
+        Ended::NAME
+    }
+
+    fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
+        let start = &Start::NOTHING;
+        check_from(&Ended(Ending::new(record, start, self.0)), record, start, budget)
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        ANOMALIES.to_vec()
     }
 }
 
-impl Account for ConvergedSet {
+/// [`ConvergedSet`] for one record.
+struct Ended<'a>(Ending<'a>);
+
+impl Account for Ended<'_> {
     const NAME: &'static str = "converged-set";
     const OBJECT: &'static str = "the set";
+    const FAILED: Failed = FAILED_ADDS;
 
     fn claim(&self) -> &'static str {
         "every final read holds every acknowledged element and nothing unexpected"
     }
 
+    fn not_judged(&self) -> Vec<&'static str> {
+        vec!["whether the final reads agree on the adds of unknown outcome"]
+    }
+
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        // The result of `last_read` is not needed, but it fails if a call is not an operation on a
-        // set.
-        last_read(key_calls)?;
-        let mut result = KeyResult::unknown("no read was final", Vec::new());
-        for read in final_reads(key_calls) {
-            if (key_calls.budget.stop)() {
-                return Err(UnknownReason::Stopped);
-            }
-            result = judge_read(key_calls, read, "a final read")?;
-            if result.verdict == Verdict::Invalid {
-                break;
-            }
-        }
-        Ok(result)
+        // Fails if a call is not an operation on a set.
+        reads(key_calls)?;
+        let judge = |finals: &[usize]| judge_reads(key_calls, finals, "a final read");
+        self.0.judge(key_calls, &judge, "mark the final reads with :final? true")
     }
 }
 
 #[cfg(test)]
 mod tests {
     use tribunal_history::{
-        Function, History, Nanos, NodeId, Operation, Outcome, ProcessId, Value,
+        Function, History, Nanos, NodeId, Operation, Outcome, ProcessId, Value, Verdict,
     };
 
     use super::*;

@@ -1,11 +1,14 @@
 //! The checker `counter`: every read lies within the bounds that the adds allow.
 
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Finding, Function, Record};
 
-use super::key_calls::{KeyCalls, is_fail, is_ok};
+use super::key_calls::{KeyCalls, is_ok};
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check, check_from};
+use super::key_totals::{Account, Failed, check, check_from};
 use super::proof::Proof;
+use super::replay::counter::{BoundedRead, Bounds};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
@@ -21,8 +24,8 @@ use crate::{Budget, Checker};
 ///
 /// This condition is necessary for linearizability, but not sufficient: the checker does not test
 /// whether some subset of the adds has exactly the sum that was read, nor whether the reads agree
-/// with each other. Without a read that ended `ok` the verdict is valid, and the details say that
-/// nothing was tested.
+/// with each other. Adds that no read follows do not make the verdict unknown; the details count
+/// them as not judged.
 ///
 /// O(n log n); memory proportional to operations. Source: Jepsen's `checker/counter`, which does
 /// not support negative adds.
@@ -36,6 +39,10 @@ impl Checker for CounterBounds {
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["counter out of bounds"]
     }
 }
 
@@ -56,17 +63,24 @@ struct Outside {
 impl Account for CounterBounds {
     const NAME: &'static str = "counter";
     const OBJECT: &'static str = "the counter";
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         "every read lies within the bounds that the adds allow"
+    }
+
+    fn not_judged(&self) -> Vec<&'static str> {
+        vec!["whether reads are exact sums and agree, which counter-linearizable judges"]
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         // Sums of the certain and of the possible adds, each as `[positive, negative]`. They fit in
         // 128 bits: there are fewer than 2^32 adds of 64 bits each.
         let (mut certain, mut possible) = ([0_i128; 2], [0_i128; 2]);
-        // For each read, the sums of the adds that were certain when the read was invoked.
-        let mut certain_before: Vec<[i128; 2]> = vec![[0; 2]; key_calls.calls.len()];
+        // For each read in progress, the sums and the number of the adds that were certain when the
+        // read was invoked.
+        let mut certain_before: BTreeMap<usize, ([i128; 2], u32)> = BTreeMap::new();
+        let mut evidence = Bounds::default();
         let (mut reads, mut bad) = (0_u64, 0_u64);
         let mut first: Option<Outside> = None;
         for point in key_calls.points() {
@@ -76,9 +90,10 @@ impl Account for CounterBounds {
             if call.function == Function::Add {
                 let delta = delta(key_calls, call)?;
                 let side = usize::from(delta < 0);
-                if begins && !is_fail(call) {
+                if begins {
                     possible[side] += i128::from(delta);
-                } else if !begins && is_ok(call) {
+                } else {
+                    evidence.acknowledged.push(point.call);
                     certain[side] += i128::from(delta);
                 }
                 continue;
@@ -86,11 +101,11 @@ impl Account for CounterBounds {
             if call.function != Function::Read {
                 return Err(key_calls.unsupported(call, "counter").into());
             }
-            if begins {
-                certain_before[read] = certain;
-            } else if is_ok(call) {
+            if begins && is_ok(call) {
+                certain_before.insert(read, (certain, evidence.acknowledged.len() as u32));
+            } else if let Some(([positive, negative], count)) = certain_before.remove(&read) {
                 let seen = sum_read(key_calls, call)?;
-                let [positive, negative] = certain_before[read];
+                evidence.reads.push(BoundedRead { read: point.call, certain: count });
                 let (low, high) = (positive + possible[1], negative + possible[0]);
                 reads += 1;
                 if i128::from(seen) < low || i128::from(seen) > high {
@@ -102,15 +117,18 @@ impl Account for CounterBounds {
         let adds = key_calls.calls.len() as u64
             - key_calls.calls.iter().filter(|c| is_read(c)).count() as u64;
         let figures = vec![("adds", adds), ("reads", reads), ("reads out of bounds", bad)];
-        let mut lines = Vec::new();
-        if reads == 0 {
-            lines.push("no read ended ok, so nothing was tested".to_owned());
-        }
         let result = match first {
             Some(outside) => KeyResult::invalid(violation(key_calls, &outside, bad)?, figures),
-            None => KeyResult::valid(figures),
+            None => {
+                evidence.replay(key_calls.calls, key_calls.values())?;
+                KeyResult::valid(figures)
+            }
         };
-        Ok(result.with(lines, key_calls.calls.len() as u64 * 64))
+        let last_end = evidence.reads.last().map(|it| key_calls.calls[it.read as usize].completed);
+        let added = evidence.acknowledged.iter().map(|add| &key_calls.calls[*add as usize]);
+        let unread = added.filter(|add| Some(add.invoked) > last_end).count() as u64;
+        let result = result.with(Vec::new(), key_calls.calls.len() as u64 * 64);
+        Ok(result.without(unread, "acknowledged and never read add"))
     }
 }
 
@@ -149,7 +167,7 @@ fn violation(
     let below = i128::from(seen) < low;
     let mut counted = Vec::new();
     for (position, call) in key_calls.calls.iter().enumerate() {
-        if call.function != Function::Add || is_fail(call) || call.invoked > reader.completed {
+        if call.function != Function::Add || call.invoked > reader.completed {
             continue;
         }
         let certain = is_ok(call) && call.completed < reader.invoked;

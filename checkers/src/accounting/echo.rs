@@ -4,13 +4,13 @@ use tribunal_history::{Finding, Function, Record};
 
 use super::key_calls::{KeyCalls, is_ok};
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check};
+use super::key_totals::{Account, Failed, check};
 use super::proof::Proof;
 use super::unknown_reason::UnknownReason;
 use crate::{Budget, Checker};
 
-/// Checks that each `send` that ended `ok` returned its argument. The verdict is unknown if no
-/// `send` ended `ok`.
+/// Checks that each `send` or `echo` that ended `ok` returned its argument. The verdict is unknown
+/// if none ended `ok`.
 ///
 /// O(n).
 #[derive(Clone, Copy, Debug, Default)]
@@ -24,11 +24,16 @@ impl Checker for Echo {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["wrong echo"]
+    }
 }
 
 impl Account for Echo {
     const NAME: &'static str = "echo";
     const OBJECT: &'static str = "the answers";
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         "every answer repeats its request"
@@ -37,7 +42,7 @@ impl Account for Echo {
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         let (mut answered, mut wrong) = (0, None);
         for (position, call) in key_calls.calls.iter().enumerate() {
-            if call.function != Function::Send {
+            if call.function != Function::Send && key_calls.function(call) != "echo" {
                 return Err(key_calls.unsupported(call, "echo").into());
             }
             if !is_ok(call) {

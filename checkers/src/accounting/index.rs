@@ -42,6 +42,11 @@ impl Index {
         Ok(next)
     }
 
+    /// Number of a value; `None` if the index lacks it.
+    pub(crate) fn find(&self, id: ValueId) -> Option<usize> {
+        self.numbers.get(&id).map(|number| *number as usize)
+    }
+
     pub(crate) fn id(&self, number: usize) -> ValueId {
         self.ids[number]
     }

@@ -45,7 +45,16 @@ impl<'a> KeyCalls<'a> {
                 points.push(CallPoint { event: call.completed, call: position as u32 });
             }
         }
-        points.sort_unstable();
+        let events = points.iter().map(|point| point.event as usize + 1).max().unwrap_or(0);
+        if events > 2 * points.len() {
+            points.sort_unstable();
+            return points;
+        }
+        // Most events belong to this key, so a table by event is faster than sorting.
+        let mut calls = vec![u32::MAX; events];
+        points.drain(..).for_each(|point| calls[point.event as usize] = point.call);
+        let used = (0..).zip(calls).filter(|(_, call)| *call != u32::MAX);
+        points.extend(used.map(|(event, call)| CallPoint { event, call }));
         points
     }
 
@@ -106,6 +115,14 @@ impl<'a> KeyCalls<'a> {
             found,
             event: call.invoked,
         }
+    }
+
+    /// Elements that a read or drain returned; nil is the empty list.
+    pub(crate) fn elements(&self, call: &Call) -> Result<&'a [ValueId], Malformed> {
+        if call.result().is_some_and(ValueId::is_nil) {
+            return Ok(&[]);
+        }
+        self.result_list(call, "a list of elements")
     }
 
     /// Members of a result that must be a list.

@@ -30,6 +30,10 @@ pub(crate) struct KeyResult {
     /// Operation that the checker does not support; `None` unless such an operation is the reason
     /// for the verdict *unknown*.
     pub misfit: Option<UnsupportedOperation>,
+    /// Whether the verdict is *unknown* because the replay of the evidence failed.
+    pub is_defect: bool,
+    /// Parts of the history that the model does not judge: their numbers, with singular nouns.
+    pub unjudged: Vec<(u64, &'static str)>,
     pub figures: Figures,
     /// Further detail lines about this key.
     pub lines: Vec<String>,
@@ -45,6 +49,8 @@ impl KeyResult {
             violation: None,
             reason: String::new(),
             misfit: None,
+            is_defect: false,
+            unjudged: Vec::new(),
             figures,
             lines: Vec::new(),
             bytes: 0,
@@ -61,6 +67,12 @@ impl KeyResult {
     pub(crate) fn invalid(violation: KeyViolation, figures: Figures) -> KeyResult {
         let valid = KeyResult::valid(figures);
         KeyResult { verdict: Verdict::Invalid, violation: Some(violation), ..valid }
+    }
+
+    /// Notes that the model did not judge `count` of `noun`, such as `earlier read`.
+    pub(crate) fn without(mut self, count: u64, noun: &'static str) -> KeyResult {
+        self.unjudged.extend((count > 0).then_some((count, noun)));
+        self
     }
 
     /// Adds detail lines and the memory that the check used.

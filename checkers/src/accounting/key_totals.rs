@@ -1,14 +1,14 @@
 //! Judges a record key by key and merges the results into one finding. All accounting checkers use
 //! this.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
 use tribunal_history::{
     Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
 };
 
-use super::key_calls::{KeyCalls, show};
+use super::key_calls::{KeyCalls, is_fail, show};
 use super::key_result::{Figures, KeyResult};
 use super::unknown_reason::UnknownReason;
 use crate::Budget;
@@ -19,6 +19,33 @@ use crate::start::Start;
 /// describes does not count.
 const LINES_MAX: usize = 6;
 
+/// Treatment of the calls that failed.
+#[derive(Clone, Copy)]
+pub(crate) enum Failed {
+    /// The checker gets them all.
+    Judged,
+    /// The checker gets none, so they cannot change its verdict.
+    Ignored,
+    /// As `Ignored`, except for the calls for which this function is true, which a counterexample
+    /// may quote. Such calls alone make no key.
+    Quoted(fn(&Call, &Values) -> bool),
+}
+
+impl Failed {
+    fn remove_from(self, calls: &mut Vec<Call>, values: &Values) {
+        match self {
+            Failed::Judged => {}
+            Failed::Ignored => calls.retain(|call| !is_fail(call)),
+            Failed::Quoted(is_kept) => calls.retain(|call| !is_fail(call) || is_kept(call, values)),
+        }
+    }
+
+    /// Whether nothing is left to judge in the calls of a key.
+    fn leaves_nothing(self, calls: &[Call]) -> bool {
+        !matches!(self, Failed::Judged) && calls.iter().all(is_fail)
+    }
+}
+
 /// A checker that judges the calls of each key separately.
 pub(crate) trait Account {
     /// Name of the checker in findings.
@@ -27,9 +54,16 @@ pub(crate) trait Account {
     const OBJECT: &'static str;
     /// Whether each key is an object of its own. If not, [`Account::judge`] gets all calls at once.
     const PER_KEY: bool = true;
+    /// Treatment of the calls that failed.
+    const FAILED: Failed = Failed::Judged;
 
     /// Claim of a valid finding, as a sentence without full stop.
     fn claim(&self) -> &'static str;
+
+    /// Properties that the model does not judge in any history; see also [`KeyResult::without`].
+    fn not_judged(&self) -> Vec<&'static str> {
+        Vec::new()
+    }
 
     /// Judges the calls of one key.
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason>;
@@ -50,30 +84,36 @@ pub(crate) fn check_from<A: Account>(
 ) -> Vec<Finding> {
     let history = &record.history;
     let mut calls = history.calls();
+    let operations = calls.len() as u64;
+    A::FAILED.remove_from(&mut calls, history.values());
     let mut groups = if A::PER_KEY {
         by_key(&mut calls, history.values())
     } else {
         vec![(ValueId::NIL, calls.len())]
     };
-    let operations = calls.len() as u64;
     if !start.steps.is_empty() {
         calls = with_initial_calls(&calls, &mut groups, start);
     }
     let mut totals = KeyTotals::new(history.values(), operations);
     let mut from = 0;
     for (key, to) in groups {
-        let key_calls = KeyCalls { history, calls: &calls[from..to], first: start.value, budget };
+        let calls = &calls[std::mem::replace(&mut from, to)..to];
+        if A::FAILED.leaves_nothing(&calls[start.steps.len()..]) {
+            continue;
+        }
+        let key_calls = KeyCalls { history, calls, first: start.value, budget };
         let answer =
             if (budget.stop)() { Err(UnknownReason::Stopped) } else { account.judge(key_calls) };
         let result = answer.unwrap_or_else(|why| {
             let unknown = KeyResult::unknown(why.to_string(), Vec::new());
-            KeyResult { misfit: why.misfit(), ..unknown }
+            let is_defect = matches!(why, UnknownReason::Defect(_));
+            KeyResult { misfit: why.misfit(), is_defect, ..unknown }
         });
         totals.enter::<A>(key, result);
-        from = to;
     }
     if totals.keys == 0 {
-        totals.enter::<A>(ValueId::NIL, KeyResult::unknown("the history is empty", Vec::new()));
+        let reason = if operations == 0 { "the history is empty" } else { "all operations failed" };
+        totals.enter::<A>(ValueId::NIL, KeyResult::unknown(reason, Vec::new()));
         totals.keys = 0;
     }
     totals.cost.bytes += (calls.capacity() * size_of::<Call>()) as u64;
@@ -126,6 +166,8 @@ struct KeyTotals<'a> {
     values: &'a Values,
     first: Option<(ValueId, KeyResult)>,
     figures: Figures,
+    /// Sums of [`KeyResult::unjudged`], by noun.
+    unjudged: BTreeMap<&'static str, u64>,
     /// Verdict, key and detail line of the first keys that are not valid.
     others: Vec<(Verdict, ValueId, String)>,
     keys: u64,
@@ -141,6 +183,7 @@ impl<'a> KeyTotals<'a> {
             values,
             first: None,
             figures: Vec::new(),
+            unjudged: BTreeMap::new(),
             others: Vec::new(),
             keys: 0,
             unknown: 0,
@@ -160,6 +203,9 @@ impl<'a> KeyTotals<'a> {
                 None => self.figures.push((name, *count)),
             }
         }
+        for (count, noun) in &result.unjudged {
+            *self.unjudged.entry(noun).or_default() += count;
+        }
         match result.verdict {
             Verdict::Valid => {}
             Verdict::Unknown => self.unknown += 1,
@@ -173,7 +219,8 @@ impl<'a> KeyTotals<'a> {
             };
             self.others.push((result.verdict, key, line));
         }
-        let graver = self.first.as_ref().is_none_or(|(_, first)| result.verdict > first.verdict);
+        let rank = |result: &KeyResult| (result.verdict, result.is_defect);
+        let graver = self.first.as_ref().is_none_or(|(_, first)| rank(&result) > rank(first));
         if graver {
             self.first = Some((key, result));
         }
@@ -194,6 +241,11 @@ impl<'a> KeyTotals<'a> {
             details.extend(result.lines);
         }
         self.add_other_keys(key, &mut details);
+        if result.verdict != Verdict::Invalid && self.misfit.is_none() {
+            let counted = self.unjudged.iter().map(|(noun, count)| plural(*count, noun));
+            let parts = counted.chain(account.not_judged().into_iter().map(str::to_owned));
+            details.extend(parts.map(|part| format!("{}{part}", Finding::NOT_JUDGED)));
+        }
         if !self.figures.is_empty() {
             let figures: Vec<String> = self
                 .figures
@@ -206,7 +258,7 @@ impl<'a> KeyTotals<'a> {
         let mut finding = Finding {
             checker: A::NAME.to_owned(),
             verdict: result.verdict,
-            anomaly: String::new(),
+            anomaly: if result.is_defect { Finding::DEFECT } else { "" }.to_owned(),
             subject: String::new(),
             summary,
             details,

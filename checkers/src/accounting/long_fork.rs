@@ -10,7 +10,7 @@ use super::forks::{Forks, Snapshot};
 use super::index::Index;
 use super::key_calls::{KeyCalls, is_fail};
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check, check_from};
+use super::key_totals::{Account, Failed, check, check_from};
 use super::transaction::Transaction;
 use super::unknown_reason::UnknownReason;
 use super::versions::{Key, NONE, SeenVersion, Write};
@@ -62,6 +62,10 @@ impl Checker for LongFork {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["long fork", "backward read", "value from nowhere"]
+    }
 }
 
 impl Begins for LongFork {
@@ -73,6 +77,7 @@ impl Begins for LongFork {
 impl Account for LongFork {
     const NAME: &'static str = "long-fork";
     const OBJECT: &'static str = "the store";
+    const FAILED: Failed = Failed::Quoted(Transaction::is_write);
 
     fn claim(&self) -> &'static str {
         if self.forks_only {
@@ -80,6 +85,12 @@ impl Account for LongFork {
         } else {
             "all reads of a group of keys saw its writes in one order, and no process went back"
         }
+    }
+
+    fn not_judged(&self) -> Vec<&'static str> {
+        let mut parts = vec!["stale reads and lost writes, and the order between groups of keys"];
+        parts.extend(self.forks_only.then_some("backward reads"));
+        parts
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
@@ -122,7 +133,7 @@ impl<'a> Store<'a> {
             match Transaction::read(key_calls, call)? {
                 Transaction::Unread => {}
                 Transaction::Write { key, value } => {
-                    store.writes += 1;
+                    store.writes += u64::from(!is_fail(call));
                     let key = store.key(key)?;
                     let write = Write { value, call: position as u32, failed: is_fail(call) };
                     store.keys[key].writes.push(write);

@@ -10,7 +10,8 @@
 //! All accounting checkers follow these rules: an operation that ended `fail` had no effect; one
 //! that ended `info` may have taken effect at any time after its invocation, or never; operations
 //! are ordered by events, not by timestamps. If a checker does not support an operation, the
-//! verdict on its key is *unknown*, because the effect of the operation is unknown.
+//! verdict on its key is *unknown*, because the effect of the operation is unknown. The checkers of
+//! sets, queues, counters and banks give evidence for *valid*, which separate code replays.
 
 mod agreement;
 mod all_or_nothing;
@@ -19,7 +20,7 @@ mod converged_set;
 mod counter_bounds;
 mod echo;
 mod element;
-mod final_reads;
+pub(crate) mod final_reads;
 mod fork_text;
 mod forks;
 mod index;
@@ -31,9 +32,10 @@ mod log;
 mod long_fork;
 mod money;
 mod nothing_invented;
-mod pn_counter;
+pub(crate) mod pn_counter;
 pub(crate) mod proof;
 mod quantiles;
+mod replay;
 mod revision_text;
 mod set;
 mod set_full;

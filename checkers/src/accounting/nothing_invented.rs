@@ -1,12 +1,15 @@
 //! The checker `nothing-invented`: every value that clients saw had been written.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
-use tribunal_history::{Call, Completion, Finding, Function, Record, ValueId};
+use foldhash::fast::FixedState;
+use tribunal_history::{Call, Finding, Function, Record, ValueId, Values};
 
-use super::key_calls::{KeyCalls, is_fail};
+use super::counter_bounds::delta;
+use super::key_calls::KeyCalls;
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check};
+use super::key_totals::{Account, Failed, check};
+use super::money::Money;
 use super::proof::Proof;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
@@ -16,8 +19,9 @@ use crate::{Budget, Checker};
 /// Acknowledged changes may be lost.
 ///
 /// A value may have been written if an operation that writes it was invoked before the result
-/// arrived, and did not fail. If a key has appends, a text may also be a concatenation of written
-/// texts. A counter must be between the sum of all negative adds and the sum of all positive ones.
+/// arrived, and was neither refused nor failed. If a key has appends, a text may also be a
+/// concatenation of written texts. A counter must be a whole number between the sum of all negative
+/// adds and the sum of all positive ones.
 ///
 /// O(n log n) in the history's operations and the values that they returned; for texts also times
 /// the number of distinct lengths. Every consistency model implies this property.
@@ -46,18 +50,21 @@ impl Checker for NothingInvented {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["value from nowhere"]
+    }
 }
 
 /// Everything that operations may have written so far.
 #[derive(Default)]
 struct Written<'a> {
-    values: BTreeSet<ValueId>,
-    /// Written texts by their length in bytes.
+    values: HashSet<ValueId, FixedState>,
+    /// Written texts by their length in bytes; empty unless the key has appends.
     texts: BTreeMap<usize, BTreeSet<&'a str>>,
     has_appends: bool,
-    /// Sums of the negative and of the positive adds. They fit in 128 bits: there are fewer than
-    /// 2^32 adds of 64 bits each.
-    sums: (i128, i128),
+    /// Sums of the negative and of the positive adds.
+    sums: (Money, Money),
 }
 
 impl<'a> Written<'a> {
@@ -70,28 +77,44 @@ impl<'a> Written<'a> {
             | Function::Add
             | Function::Enqueue
             | Function::Send => call.argument,
-            Function::Cas => match values.list(call.argument) {
-                Some([_expected, new]) => *new,
-                _ => return,
-            },
+            Function::Cas => {
+                let Some((expected, new)) = values.pair(call.argument) else { return };
+                let answer = call.result().and_then(|result| values.pair(result));
+                let same =
+                    |seen| seen == expected || is_blank(seen, values) && is_blank(expected, values);
+                if expected == new || answer.is_some_and(|(seen, _)| !same(seen)) {
+                    return;
+                }
+                new
+            }
             _ => return,
         };
-        self.has_appends |= call.function == Function::Append;
         self.values.insert(value);
-        if let Some(text) = values.text(value) {
+        if let Some(text) = values.text(value).filter(|_| self.has_appends) {
             self.texts.entry(text.len()).or_default().insert(text);
         }
-        let delta = i128::from(key_calls.int(value).unwrap_or(0));
-        self.sums.0 += delta.min(0);
-        self.sums.1 += delta.max(0);
     }
 
-    fn contains(&self, key_calls: KeyCalls<'_>, value: ValueId) -> bool {
-        value.is_nil()
-            || value == key_calls.first
+    fn add_amount(&mut self, key_calls: KeyCalls<'_>, call: &Call) -> Result<(), UnknownReason> {
+        if call.function == Function::Add {
+            let amount = Money::whole(delta(key_calls, call)?);
+            let sum = if amount.is_negative() { &mut self.sums.0 } else { &mut self.sums.1 };
+            *sum = *sum + amount;
+        }
+        Ok(())
+    }
+
+    /// Whether a counter can have had this value. A node may return 3 as `3.0`.
+    fn is_sum(&self, values: &Values, value: ValueId) -> bool {
+        let sum = Money::of(value, values).filter(|sum| sum.is_whole());
+        value.is_nil() || sum.is_some_and(|sum| (self.sums.0..=self.sums.1).contains(&sum))
+    }
+
+    /// Whether a register can have had this value.
+    fn is_content(&self, values: &Values, value: ValueId) -> bool {
+        is_blank(value, values)
             || self.values.contains(&value)
-            || self.has_appends
-                && key_calls.values().text(value).is_some_and(|text| self.is_composed(text))
+            || self.has_appends && values.text(value).is_some_and(|text| self.is_composed(text))
     }
 
     /// Whether a text consists of written texts.
@@ -112,65 +135,101 @@ impl<'a> Written<'a> {
     }
 }
 
-/// Values that were in the object according to the result of a call.
-fn shown(key_calls: KeyCalls<'_>, call: &Call) -> Result<Vec<ValueId>, UnknownReason> {
-    let Completion::Ok(result) = call.completion else { return Ok(Vec::new()) };
+/// Whether the value is nil or empty text, which stores return for a missing key.
+fn is_blank(value: ValueId, values: &Values) -> bool {
+    value.is_nil() || values.text(value) == Some("")
+}
+
+/// Part of an object that the result of a call shows.
+enum Shown<'a> {
+    /// The value of a register or counter, or the first element of a queue; nil if there is none.
+    Whole(ValueId),
+    Elements(&'a [ValueId]),
+    /// Pairs of offset and message.
+    Messages(&'a [ValueId]),
+}
+
+/// Part of the object that a call showed. A read of a `scalar` returns one value, also as a list.
+fn shown<'a>(
+    key_calls: KeyCalls<'a>,
+    call: &'a Call,
+    scalar: bool,
+) -> Result<Shown<'a>, UnknownReason> {
     let values = key_calls.values();
+    let nothing = Shown::Elements(&[]);
+    let Some(result) = call.result().filter(|result| !result.is_nil()) else { return Ok(nothing) };
     Ok(match call.function {
-        Function::Poll => {
-            let mut shown = Vec::new();
-            for message in key_calls.result_list(call, "a list of messages")? {
-                let Some([_offset, value]) = values.list(*message) else {
-                    return Err(key_calls.bad_result(call, "a list of messages").into());
-                };
-                shown.push(*value);
-            }
-            shown
+        Function::Poll => Shown::Messages(key_calls.result_list(call, MESSAGES)?),
+        Function::Contains if values.text(result) == Some("true") => {
+            Shown::Elements(std::slice::from_ref(&call.argument))
         }
-        Function::Contains if values.text(result) == Some("true") => vec![call.argument],
         Function::Read | Function::Drain => {
-            values.list(result).map_or_else(|| vec![result], <[ValueId]>::to_vec)
+            values.list(result).filter(|_| !scalar).map_or(Shown::Whole(result), Shown::Elements)
         }
-        Function::Get | Function::Dequeue | Function::Peek => vec![result],
-        _ => Vec::new(),
+        Function::Get | Function::Dequeue | Function::Peek => Shown::Whole(result),
+        Function::Cas => values.pair(result).map_or(nothing, |(seen, _)| Shown::Whole(seen)),
+        _ => nothing,
     })
 }
+
+const MESSAGES: &str = "a list of messages";
 
 impl Account for NothingInvented {
     const NAME: &'static str = "nothing-invented";
     const OBJECT: &'static str = "the object";
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         "every value that was returned had been written"
     }
 
+    fn not_judged(&self) -> Vec<&'static str> {
+        let mut parts = vec!["lost changes and stale reads"];
+        parts.extend(self.is_counter.then_some("whether a read within the bounds is an exact sum"));
+        parts
+    }
+
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        let mut written = Written::default();
+        let values = key_calls.values();
+        let has = |function| key_calls.calls.iter().any(|call| call.function == function);
+        let mut written = Written { has_appends: has(Function::Append), ..Written::default() };
+        let is_register = [Function::Write, Function::Put, Function::Cas].into_iter().any(has);
         let (mut seen, mut invented) = (0_u64, 0_u64);
         let mut first: Option<(usize, ValueId)> = None;
         for point in key_calls.points() {
             let place = point.call as usize;
             let call = &key_calls.calls[place];
             if call.invoked == point.event {
-                if !is_fail(call) {
-                    written.add(key_calls, call);
+                match self.is_counter {
+                    true => written.add_amount(key_calls, call)?,
+                    false => written.add(key_calls, call),
                 }
                 continue;
             }
-            // A register may contain a list, which is then one value.
-            let is_one_value = |result: &ValueId| written.values.contains(result);
-            let whole = call.result().filter(is_one_value).filter(|_| call.function.is_read());
-            for value in whole.map_or_else(|| shown(key_calls, call), |whole| Ok(vec![whole]))? {
+            if (key_calls.budget.stop)() {
+                return Err(UnknownReason::Stopped);
+            }
+            let mut note = |value: ValueId, is_possible: bool| {
                 seen += 1;
-                let is_possible = if self.is_counter {
-                    let sum = i128::from(key_calls.int(value).unwrap_or(0));
-                    (written.sums.0..=written.sums.1).contains(&sum)
-                } else {
-                    written.contains(key_calls, value)
-                };
                 if !is_possible {
                     invented += 1;
                     first.get_or_insert((place, value));
+                }
+            };
+            match shown(key_calls, call, self.is_counter || is_register)? {
+                Shown::Whole(value) if self.is_counter => {
+                    note(value, written.is_sum(values, value))
+                }
+                Shown::Whole(value) => note(value, written.is_content(values, value)),
+                Shown::Elements(elements) => {
+                    elements.iter().for_each(|it| note(*it, written.values.contains(it)));
+                }
+                Shown::Messages(messages) => {
+                    for message in messages {
+                        let malformed = || key_calls.bad_result(call, MESSAGES);
+                        let (_offset, value) = values.pair(*message).ok_or_else(malformed)?;
+                        note(value, written.values.contains(&value));
+                    }
                 }
             }
         }

@@ -1,14 +1,17 @@
 //! The checker `pn-counter`: the final reads are possible sums of the adds.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::{Finding, Function, Record};
 
 use super::counter_bounds::{delta, sum_read};
-use super::final_reads::final_reads;
-use super::key_calls::{KeyCalls, is_fail, is_ok};
+use super::final_reads::{Ending, FinalReads, REMEDY};
+use super::key_calls::{KeyCalls, is_ok};
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check, check_from};
+use super::key_totals::{Account, Failed, check_from};
 use super::proof::Proof;
-use super::sums::{Membership, Sums};
+use super::replay::counter::FinalSum;
+use super::sums::{Membership, Origins, Sums};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
@@ -17,11 +20,14 @@ use crate::{Budget, Checker};
 /// Checks the final reads of an eventually consistent counter. Each must be the sum of all
 /// acknowledged adds and of any subset of the adds of unknown outcome.
 ///
-/// Operations: `add` of an integer, `read` of the sum (nil is 0). A read is *final* if it ended
-/// `ok`, was invoked after the last `ok` or `fail` of an add and the last invocation of an add of
-/// unknown outcome, and is the last such read of its node. In a history without nodes, the read
-/// must be the last operation of its process. Other reads are not checked. The verdict is unknown
-/// without a final read.
+/// Operations: `add` of an integer, `read` of the sum (nil is 0). A *final* read ended `ok`, and
+/// was invoked after the last `ok` of an add and the last invocation of an add of unknown outcome.
+/// It is marked as final; or, in a history without marks, it is the last such read of its node, or
+/// of its process if the calls have no nodes. Other reads are not checked.
+///
+/// The verdict is unknown without a final read. It is also unknown if each wrong read is unmarked
+/// and may not be final: its client went on to an operation of unknown outcome, or such an add or a
+/// fault had not ended when it began.
 ///
 /// The possible sums are stored as a union of intervals: O(adds of unknown outcome · intervals).
 /// Small deltas give few intervals. If there are too many, a read is checked only against the
@@ -30,89 +36,149 @@ use crate::{Budget, Checker};
 #[derive(Clone, Copy, Debug, Default)]
 pub struct PnCounter;
 
+impl PnCounter {
+    /// The checker with another rule for final reads.
+    pub(crate) fn with(rule: FinalReads) -> impl Begins {
+        PnCounterWith(rule)
+    }
+}
+
+const ANOMALY: &str = "wrong final count";
+
 impl Checker for PnCounter {
     fn name(&self) -> &'static str {
-        PnCounter::NAME
+        Ended::NAME
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
-        check(self, record, budget)
+        PnCounter::with(FinalReads::Guessed).check(record, budget)
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec![ANOMALY]
     }
 }
 
-impl Begins for PnCounter {
+struct PnCounterWith(FinalReads);
+
+impl Checker for PnCounterWith {
+    fn name(&self) -> &'static str {
+        Ended::NAME
+    }
+
+    fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
+        self.check_from(record, &Start::NOTHING, budget)
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec![ANOMALY]
+    }
+}
+
+impl Begins for PnCounterWith {
     fn check_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Vec<Finding> {
-        check_from(self, record, start, budget)
+        check_from(&Ended(Ending::new(record, start, self.0)), record, start, budget)
     }
 }
 
-impl Account for PnCounter {
+/// [`PnCounter`] for one record.
+struct Ended<'a>(Ending<'a>);
+
+impl Account for Ended<'_> {
     const NAME: &'static str = "pn-counter";
     const OBJECT: &'static str = "the counter";
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         "every final read is a sum of all acknowledged adds and some of unknown outcome"
     }
 
+    fn not_judged(&self) -> Vec<&'static str> {
+        vec!["whether the final reads agree on the adds of unknown outcome"]
+    }
+
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        let mut acknowledged = 0_i128;
-        let mut open: Vec<i64> = Vec::new();
-        for call in key_calls.calls {
-            match call.function {
-                Function::Add => {
-                    let delta = delta(key_calls, call)?;
-                    if is_ok(call) {
-                        acknowledged += i128::from(delta);
-                    } else if !is_fail(call) {
-                        open.push(delta);
-                    }
-                }
-                Function::Read if is_ok(call) => {
-                    sum_read(key_calls, call)?;
-                }
-                Function::Read => {}
-                _ => return Err(key_calls.unsupported(call, "counter").into()),
-            }
-        }
-        let unknown = open.len() as u64;
-        let sums = Sums::new(acknowledged, open);
-        key_result(key_calls, &final_reads(key_calls), &sums, unknown)
+        let adds = Adds::new(key_calls)?;
+        self.0.judge(key_calls, &|finals| adds.judge(finals), REMEDY)
     }
 }
 
-fn key_result(
-    key_calls: KeyCalls<'_>,
-    finals: &[usize],
-    sums: &Sums,
-    unknown: u64,
-) -> Result<KeyResult, UnknownReason> {
-    let (mut bad, mut undecided) = (Vec::new(), 0);
-    for position in finals {
-        match sums.contains(i128::from(sum_read(key_calls, &key_calls.calls[*position])?)) {
-            Membership::Yes => {}
-            Membership::No => bad.push(*position),
-            Membership::Open => undecided += 1,
+/// Adds of a counter, none of which failed, with their possible sums.
+pub(crate) struct Adds<'a> {
+    key_calls: KeyCalls<'a>,
+    /// Positions of the adds of unknown outcome.
+    open: Vec<u32>,
+    sums: Sums,
+}
+
+impl<'a> Adds<'a> {
+    /// # Errors
+    /// If a call is not an operation on a counter.
+    pub(crate) fn new(key_calls: KeyCalls<'a>) -> Result<Adds<'a>, UnknownReason> {
+        let mut acknowledged = 0_i128;
+        let (mut open, mut deltas) = (Vec::new(), Vec::new());
+        for (position, call) in (0..).zip(key_calls.calls) {
+            match call.function {
+                Function::Add if is_ok(call) => acknowledged += i128::from(delta(key_calls, call)?),
+                Function::Add => {
+                    open.push(position);
+                    deltas.push(delta(key_calls, call)?);
+                }
+                Function::Read => _ = sum_read(key_calls, call)?,
+                _ => return Err(key_calls.unsupported(call, "counter").into()),
+            }
         }
+        Ok(Adds { key_calls, open, sums: Sums::new(acknowledged, deltas) })
     }
-    let figures = vec![
-        ("final reads", finals.len() as u64),
-        ("wrong", bad.len() as u64),
-        ("adds of unknown outcome", unknown),
-    ];
-    let result = if let Some(read) = bad.first() {
-        KeyResult::invalid(violation(key_calls, *read, sums, bad.len() as u64)?, figures)
-    } else if finals.is_empty() {
-        KeyResult::unknown("no read was final", figures)
-    } else if undecided > 0 {
-        let reads = plural(undecided, "final read");
-        let adds = plural(unknown, "add");
-        let reason = format!("{adds} of unknown outcome make too many sums to judge {reads}");
-        KeyResult::unknown(reason, figures)
-    } else {
-        KeyResult::valid(figures)
-    };
-    let lines = vec![format!("acceptable: {}", sums.describe())];
-    Ok(result.with(lines, sums.bytes()))
+
+    /// Judges the reads at these positions as final.
+    pub(crate) fn judge(&self, finals: &[usize]) -> Result<KeyResult, UnknownReason> {
+        let Adds { key_calls, open, sums } = self;
+        let mut bad = Vec::new();
+        for position in finals {
+            let seen = sum_read(*key_calls, &key_calls.calls[*position])?;
+            bad.extend((sums.contains(i128::from(seen)) == Membership::No).then_some(*position));
+        }
+        let figures = vec![
+            ("final reads", finals.len() as u64),
+            ("wrong", bad.len() as u64),
+            ("adds of unknown outcome", open.len() as u64),
+        ];
+        let result = if let Some(read) = bad.first() {
+            KeyResult::invalid(violation(*key_calls, *read, sums, bad.len() as u64)?, figures)
+        } else if finals.is_empty() {
+            KeyResult::unknown("no read was final", figures)
+        } else if let Some(origins) = sums.origins() {
+            self.replay(finals, origins)?;
+            KeyResult::valid(figures)
+        } else {
+            let reads = plural(finals.len() as u64, "final read");
+            let adds = plural(open.len() as u64, "add");
+            let reason = format!("{adds} of unknown outcome make too many sums to judge {reads}");
+            KeyResult::unknown(reason, figures)
+        };
+        let lines = vec![format!("acceptable: {}", sums.describe())];
+        Ok(result.with(lines, sums.bytes()))
+    }
+
+    /// Replays each final read with the adds of unknown outcome that explain it. Of reads with
+    /// equal results, the one that ended first has the fewest adds to choose from, and is enough.
+    fn replay(&self, finals: &[usize], origins: &Origins) -> Result<(), UnknownReason> {
+        let key_calls = self.key_calls;
+        let sum = FinalSum::new(key_calls.calls, key_calls.values())?;
+        let mut reads: Vec<_> = finals.iter().map(|read| &key_calls.calls[*read]).collect();
+        reads.sort_unstable_by_key(|read| read.completed);
+        let mut replayed = BTreeSet::new();
+        for read in reads.into_iter().filter(|read| replayed.insert(read.result())) {
+            if (key_calls.budget.stop)() {
+                return Err(UnknownReason::Stopped);
+            }
+            let subset = origins.subset(i128::from(sum_read(key_calls, read)?));
+            let applied: Vec<u32> = subset.into_iter().map(|at| self.open[at]).collect();
+            sum.replay(read, &applied)?;
+        }
+        Ok(())
+    }
 }
 
 fn violation(
@@ -123,12 +189,11 @@ fn violation(
 ) -> Result<KeyViolation, UnknownReason> {
     let seen = sum_read(key_calls, &key_calls.calls[read])?;
     let adds = key_calls.calls.iter().enumerate().rev();
-    let adds = adds.filter(|(_, call)| call.function == Function::Add && !is_fail(call));
+    let adds = adds.filter(|(_, call)| call.function == Function::Add);
     let proof = Proof::new(key_calls, read, adds.map(|(position, _)| position));
     let name = proof.name(read);
-    let whose = if key_calls.calls[read].node.is_some() { "node" } else { "process" };
     let argument = vec![
-        format!("{name} is the last operation of its {whose} and began after the last add"),
+        format!("{name} is a final read, and began after the last add"),
         format!(
             "all acknowledged adds and any of those of unknown outcome make {}",
             sums.describe()
@@ -136,7 +201,7 @@ fn violation(
         format!("{name} saw {seen}"),
     ];
     Ok(KeyViolation {
-        anomaly: "wrong final count",
+        anomaly: ANOMALY,
         subject: String::new(),
         headline: format!(
             "gave {} that no sum of adds explains: {seen} instead of {}",

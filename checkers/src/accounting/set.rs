@@ -1,13 +1,15 @@
 //! The checker `set`: the last read contains every acknowledged element.
 
-use tribunal_history::{Finding, Function, Record};
+use tribunal_history::{Call, Finding, Function, Record, Values, Verdict};
 
+use super::final_reads::{Ending, FinalReads};
 use super::index::Index;
 use super::key_calls::{KeyCalls, is_fail, is_ok};
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check, check_from};
+use super::key_totals::{Account, Failed, check_from};
 use super::listed::listed;
 use super::proof::Proof;
+use super::replay::set::FinalContents;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
@@ -17,16 +19,29 @@ use crate::{Budget, Checker};
 /// added.
 ///
 /// Operations: `add` of an element, `read` of the list of all. The last read is the one invoked
-/// last among those that ended `ok`. An element is *lost* if an `add` of it ended `ok` before that
-/// read was invoked, but the read lacks it; *unexpected* if the read contains it, but every `add`
-/// of it failed or was invoked after the read ended; *recovered* if the read contains it, but no
-/// `add` of it ended `ok` before the read was invoked. The verdict is unknown without a read that
-/// ended `ok`. Like earlier reads, `contains` is not checked.
+/// last among those that ended `ok`; in a history that marks final reads, each of these is judged.
+/// An element is *lost* if an `add` of it ended `ok` before that read was invoked, but the read
+/// lacks it; *unexpected* if the read contains it, but every `add` of it failed or was invoked
+/// after the read ended; *recovered* if the read contains it, but no `add` of it ended `ok` before
+/// the read was invoked. Like earlier reads, `contains` is not checked.
 ///
-/// O(operations + elements read); memory proportional to distinct elements.
+/// The verdict is unknown without a read that ended `ok`, or if an element was acknowledged after
+/// the last read began and no read shows it from then on.
+///
+/// O(operations + elements read); memory proportional to operations and distinct elements.
 /// Source: Jepsen's `checker/set`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Set;
+
+/// Anomalies of a final read.
+pub(super) const ANOMALIES: [&str; 2] = ["lost element", "unexpected element"];
+
+/// Failed adds explain unexpected elements.
+pub(super) const FAILED_ADDS: Failed = Failed::Quoted(adds_an_element);
+
+fn adds_an_element(call: &Call, _: &Values) -> bool {
+    call.function == Function::Add && !call.argument.is_nil()
+}
 
 const NONE: u32 = u32::MAX;
 
@@ -39,60 +54,116 @@ struct Element {
     acknowledged: u32,
     /// First add that failed, or that was invoked after the read ended.
     failed: u32,
+    /// Whether an add ended `ok` after the read was invoked.
+    is_late: bool,
+    /// Whether the judged read shows the element.
     read: bool,
+    /// A read that shows the element, and the place in its list.
+    sighting: (u32, u32),
 }
 
-const UNSEEN: Element = Element { attempt: NONE, acknowledged: NONE, failed: NONE, read: false };
+const UNSEEN: Element = Element {
+    attempt: NONE,
+    acknowledged: NONE,
+    failed: NONE,
+    is_late: false,
+    read: false,
+    sighting: (NONE, NONE),
+};
 
 impl Checker for Set {
     fn name(&self) -> &'static str {
-        Set::NAME
+        LastRead::NAME
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
-        check(self, record, budget)
+        self.check_from(record, &Start::NOTHING, budget)
+    }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        ANOMALIES.to_vec()
     }
 }
 
 impl Begins for Set {
     fn check_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Vec<Finding> {
-        check_from(self, record, start, budget)
+        let marks = record.history.has_final_marks();
+        let marks = marks.then(|| Ending::new(record, start, FinalReads::Last));
+        check_from(&LastRead { marks }, record, start, budget)
     }
 }
 
-impl Account for Set {
+/// [`Set`] for one record.
+struct LastRead<'a> {
+    /// `None` unless the history marks its final reads.
+    marks: Option<Ending<'a>>,
+}
+
+impl Account for LastRead<'_> {
     const NAME: &'static str = "set";
     const OBJECT: &'static str = "the set";
+    const FAILED: Failed = FAILED_ADDS;
 
     fn claim(&self) -> &'static str {
         "the last read holds every acknowledged element and nothing unexpected"
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        match last_read(key_calls)? {
-            Some(last) => judge_read(key_calls, last, "the last read"),
-            None => Ok(KeyResult::unknown("it was never read", Vec::new())),
+        let mut reads = reads(key_calls)?;
+        let count = reads.len();
+        if count == 0 {
+            return Ok(KeyResult::unknown("it was never read", Vec::new()));
         }
+        let result = if let Some(marks) = &self.marks {
+            reads.retain(|read| marks.admits(&key_calls.calls[*read]));
+            judge_reads(key_calls, &reads, "a final read")?
+        } else {
+            reads.drain(..count - 1);
+            judge_reads(key_calls, &reads, "the last read")?
+        };
+        Ok(result.without((count - reads.len()) as u64, "earlier read"))
     }
 }
 
-/// Judges one read. `which` is its name in reports, such as `the last read`.
-pub(super) fn judge_read(
+/// The first of the worst results of these final reads. `which` is their name in reports, such as
+/// `the last read`.
+pub(super) fn judge_reads(
     key_calls: KeyCalls<'_>,
-    read: usize,
+    reads: &[usize],
     which: &'static str,
 ) -> Result<KeyResult, UnknownReason> {
-    let mut table = ElementTable::new(key_calls, (read, which))?;
-    table.enter_read()?;
-    Ok(table.key_result())
+    let mut worst: Option<KeyResult> = None;
+    for read in reads {
+        if (key_calls.budget.stop)() {
+            return Err(UnknownReason::Stopped);
+        }
+        let mut table = ElementTable::new(key_calls, (*read, which))?;
+        let sources = table.enter_read()?;
+        table.find_late_elements()?;
+        let result = table.key_result();
+        match result.verdict {
+            Verdict::Invalid => return Ok(result),
+            Verdict::Unknown => {}
+            Verdict::Valid => {
+                table.evidence(sources).replay(key_calls.calls, key_calls.values())?
+            }
+        }
+        if worst.as_ref().is_none_or(|worst| worst.verdict < result.verdict) {
+            worst = Some(result);
+        }
+    }
+    let is_test = |call: &&Call| call.function == Function::Contains && is_ok(call);
+    let tests = key_calls.calls.iter().filter(is_test).count() as u64;
+    let result = worst.unwrap_or_else(|| KeyResult::unknown("no read was final", Vec::new()));
+    Ok(result.without(tests, "membership test"))
 }
 
-/// Index of the `ok` read that was invoked last.
+/// Positions of the reads that ended `ok`.
 ///
 /// # Errors
 /// If a call is not an operation on a set.
-pub(super) fn last_read(key_calls: KeyCalls<'_>) -> Result<Option<usize>, UnknownReason> {
-    let mut last = None;
+pub(super) fn reads(key_calls: KeyCalls<'_>) -> Result<Vec<usize>, UnknownReason> {
+    let mut reads = Vec::new();
     for (position, call) in key_calls.calls.iter().enumerate() {
         match call.function {
             Function::Add if call.argument.is_nil() => {
@@ -100,14 +171,14 @@ pub(super) fn last_read(key_calls: KeyCalls<'_>) -> Result<Option<usize>, Unknow
             }
             Function::Add => {}
             Function::Read if is_ok(call) => {
-                key_calls.result_list(call, "a list of elements")?;
-                last = Some(position);
+                key_calls.elements(call)?;
+                reads.push(position);
             }
             Function::Read | Function::Contains => {}
             _ => return Err(key_calls.unsupported(call, "set").into()),
         }
     }
-    Ok(last)
+    Ok(reads)
 }
 
 /// All elements that the adds and the judged read mention.
@@ -121,9 +192,8 @@ struct ElementTable<'a> {
     elements: Vec<Element>,
     /// Number of repeated elements in the read.
     repeated: u64,
-    /// Number of adds that ended `ok` only after the read was invoked. The read may lack their
-    /// elements.
-    late: u64,
+    /// For each acknowledged add, the number of its element.
+    added: Vec<u32>,
 }
 
 impl<'a> ElementTable<'a> {
@@ -135,7 +205,7 @@ impl<'a> ElementTable<'a> {
         let mut index = Index::new(key_calls.budget.bytes);
         let mut elements: Vec<Element> = Vec::new();
         let (begun, ended) = (key_calls.calls[read].invoked, key_calls.calls[read].completed);
-        let mut late = 0;
+        let mut added = Vec::new();
         for (position, call) in key_calls.calls.iter().enumerate() {
             if call.function != Function::Add {
                 continue;
@@ -151,29 +221,60 @@ impl<'a> ElementTable<'a> {
             } else {
                 element.attempt = element.attempt.min(position);
             }
-            if is_ok(call) && call.completed < begun {
+            if !is_ok(call) {
+                continue;
+            }
+            added.push(number as u32);
+            if call.completed < begun {
                 element.acknowledged = element.acknowledged.min(position);
             } else {
-                late += u64::from(is_ok(call));
+                element.is_late = true;
             }
         }
-        Ok(ElementTable { key_calls, read, which, index, elements, repeated: 0, late })
+        Ok(ElementTable { key_calls, read, which, index, elements, repeated: 0, added })
     }
 
-    /// Records the elements in the judged read.
-    fn enter_read(&mut self) -> Result<(), UnknownReason> {
-        let shown =
-            self.key_calls.result_list(&self.key_calls.calls[self.read], "a list of elements")?;
-        for id in shown {
+    /// Records the elements in the judged read, and returns the add that explains each.
+    fn enter_read(&mut self) -> Result<Vec<u32>, UnknownReason> {
+        let shown = self.key_calls.elements(&self.key_calls.calls[self.read])?;
+        let mut sources = Vec::with_capacity(shown.len());
+        for (place, id) in (0..).zip(shown) {
             let number = self.index.number(*id)?;
             if number == self.elements.len() {
                 self.elements.push(UNSEEN);
             }
             let element = &mut self.elements[number];
             self.repeated += u64::from(element.read);
-            element.read = true;
+            (element.read, element.sighting) = (true, (self.read as u32, place));
+            sources.push(element.attempt);
+        }
+        Ok(sources)
+    }
+
+    /// Looks for the elements that were acknowledged too late for the judged read in the reads that
+    /// ended after it began.
+    fn find_late_elements(&mut self) -> Result<(), UnknownReason> {
+        if !self.elements.iter().any(Element::is_unexamined) {
+            return Ok(());
+        }
+        let begun = self.key_calls.calls[self.read].invoked;
+        for (position, call) in (0..).zip(self.key_calls.calls) {
+            if call.function != Function::Read || !is_ok(call) || call.completed < begun {
+                continue;
+            }
+            for (place, id) in (0..).zip(self.key_calls.elements(call)?) {
+                let element = self.index.find(*id).map(|number| &mut self.elements[number]);
+                if let Some(element) = element.filter(|element| element.is_unexamined()) {
+                    element.sighting = (position, place);
+                }
+            }
         }
         Ok(())
+    }
+
+    fn evidence(&self, sources: Vec<u32>) -> FinalContents {
+        let sightings = self.added.iter().map(|number| self.elements[*number as usize].sighting);
+        FinalContents { read: self.read, sources, sightings: sightings.collect() }
     }
 
     fn count(&self, is: impl Fn(&Element) -> bool) -> u64 {
@@ -189,6 +290,7 @@ impl<'a> ElementTable<'a> {
         let lost = self.count(Element::is_lost);
         let unexpected = self.count(Element::is_unexpected);
         let recovered = self.count(Element::is_recovered);
+        let unexamined = self.count(Element::is_unexamined);
         let figures = vec![
             ("attempted", self.count(|element| element.attempt != NONE)),
             ("acknowledged", self.count(|element| element.acknowledged != NONE)),
@@ -197,13 +299,20 @@ impl<'a> ElementTable<'a> {
             ("unexpected", unexpected),
             ("recovered", recovered),
             ("read twice", self.repeated),
-            ("acknowledged too late to be judged", self.late),
+            ("acknowledged too late to be judged", unexamined),
         ];
         let first = |is: fn(&Element) -> bool| self.elements.iter().position(is);
         let result = if let Some(number) = first(Element::is_lost) {
             KeyResult::invalid(self.lost_violation(number, lost), figures)
         } else if let Some(number) = first(Element::is_unexpected) {
             KeyResult::invalid(self.unexpected_violation(number, unexpected), figures)
+        } else if unexamined > 0 {
+            let reason = format!(
+                "no read shows {}, acknowledged after {} began; end the history with a read",
+                plural(unexamined, "element"),
+                self.which
+            );
+            KeyResult::unknown(reason, figures)
         } else {
             KeyResult::valid(figures)
         };
@@ -211,8 +320,10 @@ impl<'a> ElementTable<'a> {
             listed("lost", self.names(Element::is_lost), lost),
             listed("unexpected", self.names(Element::is_unexpected), unexpected),
             listed("recovered", self.names(Element::is_recovered), recovered),
+            listed("acknowledged too late", self.names(Element::is_unexamined), unexamined),
         ];
-        result.with(lines.into_iter().flatten().collect(), self.index.bytes())
+        let result = result.with(lines.into_iter().flatten().collect(), self.index.bytes());
+        result.without(self.repeated, "repeated element")
     }
 
     fn lost_violation(&self, number: usize, count: u64) -> KeyViolation {
@@ -272,6 +383,11 @@ impl Element {
 
     const fn is_unexpected(&self) -> bool {
         self.attempt == NONE && self.read
+    }
+
+    /// Whether the element was acknowledged, but no read had to show it, and none did.
+    const fn is_unexamined(&self) -> bool {
+        self.is_late && self.acknowledged == NONE && self.sighting.0 == NONE
     }
 
     const fn is_recovered(&self) -> bool {

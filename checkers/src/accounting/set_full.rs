@@ -1,15 +1,17 @@
 //! The checker `set-full`: follows every element of a set through all reads.
 
-use tribunal_history::{Call, Finding, Function, Record};
+use tribunal_history::{Call, Finding, Function, Record, Verdict};
 
 use super::element::{Element, NONE};
 use super::index::Index;
 use super::key_calls::{KeyCalls, is_fail, is_ok};
 use super::key_result::{Figures, KeyResult, KeyViolation};
-use super::key_totals::{Account, check, check_from};
+use super::key_totals::{Account, Failed, check, check_from};
 use super::listed::listed;
 use super::proof::Proof;
 use super::quantiles::quantiles;
+use super::replay::set::Contents;
+use super::set::FAILED_ADDS;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
@@ -31,7 +33,7 @@ use crate::{Budget, Checker};
 /// elements are violations; stale ones only with [`SetFull::linearizable`]. The verdict is unknown
 /// without a violation and without a stable element.
 ///
-/// O(operations + elements in all reads); memory proportional to distinct elements and reads.
+/// O(operations + elements in all reads); memory proportional to the same.
 /// Source: Jepsen's `checker/set-full`; the differences are in `docs/checkers/accounting.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct SetFull {
@@ -60,6 +62,10 @@ impl Checker for SetFull {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["lost element", "unexpected element", "duplicate element", "stale read"]
+    }
 }
 
 impl Begins for SetFull {
@@ -71,6 +77,7 @@ impl Begins for SetFull {
 impl Account for SetFull {
     const NAME: &'static str = "set-full";
     const OBJECT: &'static str = "the set";
+    const FAILED: Failed = FAILED_ADDS;
 
     fn claim(&self) -> &'static str {
         if self.linearizable {
@@ -80,10 +87,21 @@ impl Account for SetFull {
         }
     }
 
+    fn not_judged(&self) -> Vec<&'static str> {
+        match self.linearizable {
+            true => vec!["whether concurrent reads agree on the order of adds"],
+            false => vec!["stale reads, which set-full-linearizable judges"],
+        }
+    }
+
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         let mut lifetimes = Lifetimes::new(key_calls)?;
         lifetimes.enter_reads()?;
-        Ok(lifetimes.key_result(self.linearizable))
+        let result = lifetimes.key_result(self.linearizable);
+        if result.verdict == Verdict::Valid {
+            lifetimes.contents.replay(key_calls.calls, key_calls.values(), self.linearizable)?;
+        }
+        Ok(result)
     }
 }
 
@@ -93,12 +111,14 @@ struct Lifetimes<'a> {
     index: Index,
     elements: Vec<Element>,
     reads: Vec<u32>,
+    contents: Contents,
 }
 
 impl<'a> Lifetimes<'a> {
     fn new(key_calls: KeyCalls<'a>) -> Result<Lifetimes<'a>, UnknownReason> {
         let (index, elements) = (Index::new(key_calls.budget.bytes), Vec::new());
-        let mut lifetimes = Lifetimes { key_calls, index, elements, reads: Vec::new() };
+        let contents = Contents { of_adds: Vec::new(), of_reads: Vec::new() };
+        let mut lifetimes = Lifetimes { key_calls, index, elements, reads: Vec::new(), contents };
         for (position, call) in key_calls.calls.iter().enumerate() {
             match call.function {
                 Function::Add if call.argument.is_nil() => {
@@ -130,23 +150,39 @@ impl<'a> Lifetimes<'a> {
         }
         if is_ok(call) {
             element.enter_add(position as u32, call.completed);
+            let source = element.attempt;
+            self.contents.of_adds.push(source);
         }
         Ok(())
     }
 
     /// Records the elements in all reads, from the last read to the first as [`Element`] requires.
     fn enter_reads(&mut self) -> Result<(), UnknownReason> {
-        let count = self.reads.len() as u32;
+        let (key_calls, count) = (self.key_calls, self.reads.len() as u32);
+        let list = |at: u32| key_calls.elements(&key_calls.calls[at as usize]);
+        let mut end = 0;
+        for position in &self.reads {
+            end += list(*position)?.len();
+        }
+        if (end * size_of::<u32>()) as u64 > key_calls.budget.bytes {
+            return Err(UnknownReason::Bytes(key_calls.budget.bytes));
+        }
+        let mut sources = vec![0; end];
         for rank in (0..count).rev() {
             if (self.key_calls.budget.stop)() {
                 return Err(UnknownReason::Stopped);
             }
             let position = self.reads[rank as usize];
             let call = &self.key_calls.calls[position as usize];
-            for id in self.key_calls.result_list(call, "a list of elements")? {
-                self.element(*id)?.enter_read(rank, count, position, call);
+            let shown = list(position)?;
+            end -= shown.len();
+            for (id, source) in shown.iter().zip(&mut sources[end..]) {
+                let element = self.element(*id)?;
+                element.enter_read(rank, count, position, call);
+                *source = element.attempt;
             }
         }
+        self.contents.of_reads = sources;
         Ok(())
     }
 
@@ -223,8 +259,10 @@ impl<'a> Lifetimes<'a> {
         } else {
             KeyResult::valid(figures)
         };
-        let calls = (self.reads.len() * size_of::<u32>()) as u64;
-        result.with(self.lines(), self.index.bytes() + calls)
+        let calls = ((self.reads.len() + self.contents.of_reads.len()) * size_of::<u32>()) as u64;
+        let unread = self.count(|one| one.acknowledged && !one.is_shown() && !self.is_lost(one));
+        let result = result.with(self.lines(), self.index.bytes() + calls);
+        result.without(unread, "acknowledged and never read element")
     }
 
     fn lines(&self) -> Vec<String> {

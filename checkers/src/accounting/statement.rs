@@ -84,8 +84,17 @@ impl Statement {
         self.balances.iter().filter_map(|(_, balance)| *balance).sum()
     }
 
-    pub(crate) fn unexpected(&self, accounts: &BTreeSet<ValueId>) -> Option<Error> {
-        let strange = || self.balances.iter().filter(|(account, _)| !accounts.contains(account));
+    /// Error for the accounts that are not among `accounts`, except empty ones if `spares_empty`.
+    pub(crate) fn unexpected(
+        &self,
+        accounts: &BTreeSet<ValueId>,
+        spares_empty: bool,
+    ) -> Option<Error> {
+        let is_spared = |balance| spares_empty && balance == Some(Money::whole(0));
+        let strange = || {
+            let all = self.balances.iter();
+            all.filter(|(account, balance)| !accounts.contains(account) && !is_spared(*balance))
+        };
         let (account, _) = *strange().next()?;
         Some(Error::Unexpected { account, count: strange().count() as u64 })
     }

@@ -52,6 +52,17 @@ impl Checker for StoreRevisions {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec![
+            "one revision twice",
+            "two values",
+            "value from nowhere",
+            "lost update",
+            "impossible answer",
+            "stale read",
+        ]
+    }
 }
 
 impl Begins for StoreRevisions {

@@ -6,10 +6,38 @@ const INTERVALS_MAX: usize = 1 << 16;
 /// Maximum number of intervals visited in total.
 const STEPS_MAX: u64 = 50_000_000;
 
+/// Maximum number of entries in [`Origins::parts`], besides two for each number.
+const PARTS_MAX: usize = 1 << 20;
+
+/// Record of the number with which each sum was first reached.
+pub(crate) struct Origins {
+    base: i128,
+    deltas: Vec<i64>,
+    /// Disjoint closed intervals of sums, ascending, each with a position in `deltas`. Without that
+    /// number, a sum in the interval is one that was reached before.
+    parts: Vec<(i128, i128, usize)>,
+}
+
+impl Origins {
+    /// Positions, ascending, of the numbers that make `sum` with the fixed one. O(n log parts).
+    pub(crate) fn subset(&self, mut sum: i128) -> Vec<usize> {
+        let mut subset = Vec::new();
+        while sum != self.base && subset.len() < self.deltas.len() {
+            let place = self.parts.partition_point(|(_, high, _)| *high < sum);
+            let Some(&(_, _, position)) = self.parts.get(place) else { break };
+            subset.push(position);
+            sum -= i128::from(self.deltas[position]);
+        }
+        subset.sort_unstable();
+        subset
+    }
+}
+
 /// Sums of a fixed number and any subset of other numbers.
 pub(crate) enum Sums {
-    /// All sums, as disjoint closed intervals, ascending, with gaps between them.
-    Exact(Vec<(i128, i128)>),
+    /// All sums, as disjoint closed intervals, ascending, with gaps between them; and their origins,
+    /// unless these were too many to keep.
+    Exact(Vec<(i128, i128)>, Option<Origins>),
     /// Too many sums to list. Every sum is between `low` and `high`, at a distance from `low` that
     /// is a multiple of `step`, but not every such number is a sum.
     Within { low: i128, high: i128, step: u128 },
@@ -31,19 +59,33 @@ impl Sums {
     /// early: O(n · intervals). Numbers of bounded size give few intervals for any n. Other input
     /// is limited by [`INTERVALS_MAX`] and [`STEPS_MAX`], because the subset sum problem is
     /// NP-complete.
-    pub(crate) fn new(base: i128, mut deltas: Vec<i64>) -> Sums {
-        deltas.retain(|delta| *delta != 0);
-        deltas.sort_unstable_by_key(|delta| (delta.unsigned_abs(), *delta));
+    pub(crate) fn new(base: i128, deltas: Vec<i64>) -> Sums {
+        let mut order: Vec<usize> = (0..deltas.len()).filter(|at| deltas[*at] != 0).collect();
+        order.sort_by_key(|at| (deltas[*at].unsigned_abs(), deltas[*at]));
+        let (mut parts, parts_max) = (Vec::new(), PARTS_MAX + 2 * deltas.len());
         let mut union = vec![(base, base)];
         let mut steps = 0_u64;
-        for delta in &deltas {
+        for position in order {
             steps += union.len() as u64 * 2;
-            union = with_shifted(&union, i128::from(*delta));
+            let larger = with_shifted(&union, i128::from(deltas[position]));
+            if parts.len() <= parts_max {
+                each_new_part(&union, &larger, &mut |low, high| parts.push((low, high, position)));
+            }
+            union = larger;
             if union.len() > INTERVALS_MAX || steps > STEPS_MAX {
                 return Sums::within(base, &deltas);
             }
         }
-        Sums::Exact(union)
+        parts.sort_unstable();
+        Sums::Exact(union, (parts.len() <= parts_max).then_some(Origins { base, deltas, parts }))
+    }
+
+    /// Origins of the sums; `None` if they were too many to keep.
+    pub(crate) const fn origins(&self) -> Option<&Origins> {
+        match self {
+            Sums::Exact(_, origins) => origins.as_ref(),
+            Sums::Within { .. } => None,
+        }
     }
 
     /// Bounds and greatest common divisor of the sums, without the sums themselves.
@@ -58,7 +100,7 @@ impl Sums {
     /// Whether `number` is a sum. O(log intervals).
     pub(crate) fn contains(&self, number: i128) -> Membership {
         match self {
-            Sums::Exact(union) => {
+            Sums::Exact(union, _) => {
                 let place = union.partition_point(|(_, high)| *high < number);
                 match union.get(place).is_some_and(|(low, _)| *low <= number) {
                     true => Membership::Yes,
@@ -79,7 +121,7 @@ impl Sums {
             Sums::Within { low, high, step } => {
                 format!("between {low} and {high}, in steps of {step}")
             }
-            Sums::Exact(union) => {
+            Sums::Exact(union, _) => {
                 let mut parts: Vec<String> = union
                     .iter()
                     .take(6)
@@ -96,9 +138,12 @@ impl Sums {
         }
     }
 
-    pub(crate) const fn bytes(&self) -> u64 {
+    pub(crate) fn bytes(&self) -> u64 {
         match self {
-            Sums::Exact(union) => (union.capacity() * size_of::<(i128, i128)>()) as u64,
+            Sums::Exact(union, origins) => {
+                let parts = origins.as_ref().map_or(0, |origins| size_of_val(&origins.parts[..]));
+                (size_of_val(&union[..]) + parts) as u64
+            }
             Sums::Within { .. } => 0,
         }
     }
@@ -132,6 +177,26 @@ fn with_shifted(union: &[(i128, i128)], delta: i128) -> Vec<(i128, i128)> {
     merged
 }
 
+/// Calls `found` with each interval that `larger` has beyond `union`, which it contains.
+fn each_new_part(
+    union: &[(i128, i128)],
+    larger: &[(i128, i128)],
+    found: &mut dyn FnMut(i128, i128),
+) {
+    let mut old = union.iter().peekable();
+    for &(mut from, high) in larger {
+        while let Some((low, end)) = old.next_if(|(low, _)| *low <= high) {
+            if from < *low {
+                found(from, low - 1);
+            }
+            from = end + 1;
+        }
+        if from <= high {
+            found(from, high);
+        }
+    }
+}
+
 fn gcd(mut one: u128, mut other: u128) -> u128 {
     while other != 0 {
         (one, other) = (other, one % other);
@@ -163,6 +228,14 @@ mod tests {
                 })
                 .collect();
             let (sums, rough) = (Sums::new(base, deltas.clone()), Sums::within(base, &deltas));
+            for sum in &expected {
+                let subset = sums.origins().unwrap().subset(*sum);
+                assert!(subset.is_sorted_by(|one, next| one < next), "{deltas:?} {subset:?}");
+                assert_eq!(
+                    base + subset.iter().map(|at| i128::from(deltas[*at])).sum::<i128>(),
+                    *sum
+                );
+            }
             let (low, high) = (expected.first().unwrap(), expected.last().unwrap());
             for candidate in low - 3..=high + 3 {
                 let is = expected.contains(&candidate);
@@ -181,6 +254,6 @@ mod tests {
         assert_eq!(sums.contains(-2), Membership::No);
         assert_eq!(sums.contains(1 << 60), Membership::Open);
         let many = Sums::new(0, (0..100_000).map(|one| one % 11 - 5).collect());
-        assert!(matches!(many, Sums::Exact(union) if union.len() == 1));
+        assert!(matches!(many, Sums::Exact(union, Some(_)) if union.len() == 1));
     }
 }

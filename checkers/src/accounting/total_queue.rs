@@ -1,13 +1,14 @@
 //! The checker `total-queue`: the elements that were put into a queue come out.
 
-use tribunal_history::{Completion, Finding, Function, Record, ValueId};
+use tribunal_history::{Completion, Finding, Function, Record, ValueId, Verdict};
 
 use super::index::Index;
 use super::key_calls::{KeyCalls, is_fail, is_ok};
 use super::key_result::{Figures, KeyResult, KeyViolation};
-use super::key_totals::{Account, check, check_from};
+use super::key_totals::{Account, Failed, check, check_from};
 use super::listed::{listed, times};
 use super::proof::Proof;
+use super::replay::queue::Deliveries;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
@@ -21,8 +22,8 @@ use crate::{Budget, Checker};
 /// that returned nil, *shows the queue empty*.
 ///
 /// - *lost*: acknowledged before the last operation that showed the queue empty was invoked, but
-///   delivered fewer times than acknowledged. Each dequeue of unknown outcome may explain one such
-///   element, and a drain of unknown outcome all.
+///   without a delivery of its own that ended after the enqueue began. Each dequeue of unknown
+///   outcome may explain one such element, and a drain of unknown outcome all.
 /// - *unexpected*: delivered before any enqueue that did not fail was invoked.
 /// - *duplicated*: delivered more often than put in so far. [`TotalQueue::at_least_once`] allows
 ///   it.
@@ -63,6 +64,10 @@ impl Checker for TotalQueue {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["lost element", "unexpected element", "duplicate element"]
+    }
 }
 
 impl Begins for TotalQueue {
@@ -74,6 +79,8 @@ impl Begins for TotalQueue {
 impl Account for TotalQueue {
     const NAME: &'static str = "total-queue";
     const OBJECT: &'static str = "the queue";
+    const FAILED: Failed =
+        Failed::Quoted(|call, _| call.function == Function::Enqueue && !call.argument.is_nil());
 
     fn claim(&self) -> &'static str {
         match (self.loses, self.duplicates) {
@@ -83,10 +90,23 @@ impl Account for TotalQueue {
         }
     }
 
+    fn not_judged(&self) -> Vec<&'static str> {
+        let mut parts = vec!["the order of deliveries, and empty answers while elements waited"];
+        parts.extend(self.loses.then_some("lost elements"));
+        parts.extend(self.duplicates.then_some("repeated deliveries"));
+        parts
+    }
+
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         let mut flow = Flow::new(key_calls)?;
         flow.run()?;
-        Ok(self.key_result(&flow))
+        let result = self.key_result(&flow);
+        if result.verdict == Verdict::Valid {
+            let (sources, loses, duplicates) = (flow.sources, self.loses, self.duplicates);
+            Deliveries { sources, loses, duplicates }
+                .replay(key_calls.calls, key_calls.values())?;
+        }
+        Ok(result)
     }
 }
 
@@ -120,7 +140,7 @@ impl TotalQueue {
         } else {
             KeyResult::valid(figures)
         };
-        let bytes = flow.index.bytes() + (flow.key_calls.calls.len() * 16) as u64;
+        let bytes = flow.index.bytes() + (flow.key_calls.calls.len() * 28) as u64;
         let at_least = match (certain, missing + undelivered) {
             (true, _) => "no",
             (false, 0) => "yes",
@@ -137,6 +157,18 @@ impl TotalQueue {
 
 const NONE: u32 = u32::MAX;
 
+/// Need of an enqueue for a delivery. A delivery goes to the most urgent enqueue that waits, which
+/// leaves the fewest elements missing.
+#[derive(Clone, Copy)]
+enum Urgency {
+    /// Acknowledged before the invocation of the last operation that showed the queue empty.
+    Due,
+    /// Acknowledged later.
+    Acknowledged,
+    /// Of unknown outcome.
+    Uncertain,
+}
+
 /// State of one element. Calls are indices into `KeyCalls::calls`.
 #[derive(Clone, Copy)]
 struct Element {
@@ -144,12 +176,11 @@ struct Element {
     attempts: u32,
     /// Number of enqueues that ended `ok`.
     acknowledged: u32,
-    /// Number of enqueues that ended `ok` before the invocation of the last operation that showed
-    /// the queue empty.
-    must_be_delivered: u32,
     delivered: u32,
-    /// First enqueue counted in `must_be_delivered`.
-    first_due: u32,
+    /// For each [`Urgency`], the number of enqueues so far without a delivery.
+    waiting: [u32; 3],
+    /// For each [`Urgency`], the last of these enqueues; [`Flow::below`] has the others.
+    top: [u32; 3],
     /// First enqueue that did not fail.
     attempt: u32,
     /// First enqueue that failed.
@@ -167,9 +198,9 @@ struct Element {
 const UNSEEN: Element = Element {
     attempts: 0,
     acknowledged: 0,
-    must_be_delivered: 0,
     delivered: 0,
-    first_due: NONE,
+    waiting: [0; 3],
+    top: [NONE; 3],
     attempt: NONE,
     failed: NONE,
     delivery: NONE,
@@ -179,19 +210,19 @@ const UNSEEN: Element = Element {
 };
 
 impl Element {
-    /// Number of enqueues in `must_be_delivered` whose element was not delivered.
+    /// Number of due enqueues without a delivery.
     const fn missing(&self) -> u64 {
-        self.must_be_delivered.saturating_sub(self.delivered) as u64
+        self.waiting[Urgency::Due as usize] as u64
     }
 
-    /// Number of acknowledged enqueues whose element was not delivered.
+    /// Number of acknowledged enqueues without a delivery.
     const fn undelivered(&self) -> u64 {
-        self.acknowledged.saturating_sub(self.delivered) as u64
+        self.missing() + self.waiting[Urgency::Acknowledged as usize] as u64
     }
 
+    /// Number of enqueues of unknown outcome with a delivery.
     const fn recovered(&self) -> u64 {
-        let most = if self.delivered < self.attempts { self.delivered } else { self.attempts };
-        most.saturating_sub(self.acknowledged) as u64
+        (self.attempts - self.acknowledged - self.waiting[Urgency::Uncertain as usize]) as u64
     }
 }
 
@@ -204,6 +235,12 @@ struct Flow<'a> {
     emptied: Option<usize>,
     crashed_dequeues: u64,
     crashed_drains: u64,
+    /// For each enqueue that waits, the previous one of the same element and [`Urgency`].
+    below: Vec<u32>,
+    /// For each call, the position of its first delivery in `sources`.
+    offsets: Vec<usize>,
+    /// For each delivery, the enqueue that explains it.
+    sources: Vec<u32>,
 }
 
 impl<'a> Flow<'a> {
@@ -218,8 +255,13 @@ impl<'a> Flow<'a> {
             emptied: None,
             crashed_dequeues: 0,
             crashed_drains: 0,
+            below: vec![NONE; key_calls.calls.len()],
+            offsets: Vec::with_capacity(key_calls.calls.len()),
+            sources: Vec::new(),
         };
+        let mut deliveries = 0;
         for (position, call) in key_calls.calls.iter().enumerate() {
+            flow.offsets.push(deliveries);
             let crashed = u64::from(call.completion == Completion::Info);
             match call.function {
                 Function::Enqueue if call.argument.is_nil() => {
@@ -228,29 +270,35 @@ impl<'a> Flow<'a> {
                 Function::Enqueue => {}
                 Function::Dequeue => {
                     flow.crashed_dequeues += crashed;
-                    if call.result().is_some_and(ValueId::is_nil) {
-                        flow.emptied = Some(position);
+                    match call.result() {
+                        Some(result) if result.is_nil() => flow.emptied = Some(position),
+                        Some(_) => deliveries += 1,
+                        None => {}
                     }
                 }
                 Function::Drain => {
                     flow.crashed_drains += crashed;
                     if is_ok(call) {
-                        key_calls.result_list(call, "a list of elements")?;
+                        deliveries += key_calls.elements(call)?.len();
                         flow.emptied = Some(position);
                     }
                 }
                 _ => return Err(key_calls.unsupported(call, "queue").into()),
             }
         }
+        if (deliveries * size_of::<u32>()) as u64 > key_calls.budget.bytes {
+            return Err(UnknownReason::Bytes(key_calls.budget.bytes));
+        }
+        flow.sources = vec![NONE; deliveries];
         Ok(flow)
     }
 
-    fn element(&mut self, id: ValueId) -> Result<&mut Element, UnknownReason> {
+    fn number(&mut self, id: ValueId) -> Result<usize, UnknownReason> {
         let number = self.index.number(id)?;
         if number == self.elements.len() {
             self.elements.push(UNSEEN);
         }
-        Ok(&mut self.elements[number])
+        Ok(number)
     }
 
     /// Replays enqueues and deliveries in order of events.
@@ -262,15 +310,15 @@ impl<'a> Flow<'a> {
             let begins = call.invoked == point.event;
             match call.function {
                 Function::Enqueue if begins => self.put(position)?,
-                Function::Enqueue => self.acknowledge(position)?,
                 Function::Dequeue if !begins => {
                     if let Some(id) = call.result().filter(|id| !id.is_nil()) {
-                        self.deliver(id, position)?;
+                        self.deliver(id, position, 0)?;
                     }
                 }
                 Function::Drain if !begins && is_ok(call) => {
-                    for id in key_calls.result_list(call, "a list of elements")? {
-                        self.deliver(*id, position)?;
+                    let elements = key_calls.elements(call)?;
+                    for (place, id) in elements.iter().enumerate() {
+                        self.deliver(*id, position, place)?;
                     }
                 }
                 _ => {}
@@ -280,43 +328,45 @@ impl<'a> Flow<'a> {
     }
 
     fn put(&mut self, position: usize) -> Result<(), UnknownReason> {
-        let call = &self.key_calls.calls[position];
-        let element = self.element(call.argument)?;
+        let calls = self.key_calls.calls;
+        let call = &calls[position];
+        let urgency = match self.emptied {
+            _ if !is_ok(call) => Urgency::Uncertain,
+            Some(empty) if call.completed < calls[empty].invoked => Urgency::Due,
+            _ => Urgency::Acknowledged,
+        } as usize;
+        let number = self.number(call.argument)?;
+        let element = &mut self.elements[number];
         if is_fail(call) {
             element.failed = element.failed.min(position as u32);
-        } else {
-            element.attempts += 1;
-            element.attempt = element.attempt.min(position as u32);
+            return Ok(());
         }
+        element.attempts += 1;
+        element.acknowledged += u32::from(is_ok(call));
+        element.attempt = element.attempt.min(position as u32);
+        element.waiting[urgency] += 1;
+        self.below[position] = std::mem::replace(&mut element.top[urgency], position as u32);
         Ok(())
     }
 
-    fn acknowledge(&mut self, position: usize) -> Result<(), UnknownReason> {
-        let call = &self.key_calls.calls[position];
-        let due =
-            self.emptied.is_some_and(|empty| call.completed < self.key_calls.calls[empty].invoked);
-        let element = self.element(call.argument)?;
-        if is_ok(call) {
-            element.acknowledged += 1;
-            element.must_be_delivered += u32::from(due);
-            if due {
-                element.first_due = element.first_due.min(position as u32);
-            }
-        }
-        Ok(())
-    }
-
-    fn deliver(&mut self, id: ValueId, position: usize) -> Result<(), UnknownReason> {
-        let element = self.element(id)?;
+    /// Records the delivery at `place` in the result of the call at `position`.
+    fn deliver(&mut self, id: ValueId, position: usize, place: usize) -> Result<(), UnknownReason> {
+        let number = self.number(id)?;
+        let (element, taker) = (&mut self.elements[number], position as u32);
         element.delivered = element.delivered.saturating_add(1);
-        let position = position as u32;
-        if element.attempts == 0 {
-            element.unexpected = element.unexpected.min(position);
-        } else if element.delivered > element.attempts {
-            element.extra += 1;
-            element.duplicated = element.duplicated.min(position);
+        element.delivery = element.delivery.min(taker);
+        let mut source = element.attempt;
+        if let Some(urgency) = element.waiting.iter().position(|count| *count > 0) {
+            source = element.top[urgency];
+            element.top[urgency] = self.below[source as usize];
+            element.waiting[urgency] -= 1;
+        } else if element.attempts == 0 {
+            element.unexpected = element.unexpected.min(taker);
+        } else {
+            element.extra = element.extra.saturating_add(1);
+            element.duplicated = element.duplicated.min(taker);
         }
-        element.delivery = element.delivery.min(position);
+        self.sources[self.offsets[position] + place] = source;
         Ok(())
     }
 
@@ -381,18 +431,21 @@ impl Flow<'_> {
     fn lost_violation(&self, number: usize, certain: u64) -> KeyViolation {
         let element = &self.elements[number];
         let name = self.key_calls.show(self.index.id(number));
-        let (put, empty) = (element.first_due as usize, self.emptied.unwrap_or_default());
+        let put = element.top[Urgency::Due as usize] as usize;
+        let empty = self.emptied.unwrap_or_default();
         let delivery = (element.delivery != NONE).then_some(element.delivery as usize);
         let proof = Proof::new(self.key_calls, empty, std::iter::once(put).chain(delivery));
         let (a, z) = (proof.name(put), proof.name(empty));
         let mut argument = vec![
             format!("{a} had put {name} in and was acknowledged before {z} began"),
             format!("{z} left the queue empty"),
-            format!(
-                "{name} was acknowledged {} before that, and delivered {}",
-                times(u64::from(element.must_be_delivered)),
-                times(u64::from(element.delivered))
-            ),
+            match element.delivered {
+                0 => format!("{name} was never delivered"),
+                count => format!(
+                    "{name} was delivered {}, but before {a} began or for another enqueue",
+                    times(u64::from(count))
+                ),
+            },
         ];
         argument.push(match self.crashed_dequeues {
             0 => "no dequeue has an unknown outcome, so no other operation can have taken it"

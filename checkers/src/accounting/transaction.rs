@@ -1,6 +1,6 @@
 //! Transactions of the long-fork workload: one write, or reads of several keys.
 
-use tribunal_history::{Call, Function, ValueId};
+use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::key_calls::{KeyCalls, is_ok};
 use super::unknown_reason::UnknownReason;
@@ -20,6 +20,13 @@ pub(crate) enum Transaction {
 const MICROS_FORM: &str = "one write [\"w\" k v], or reads [\"r\" k v] of different keys";
 
 impl Transaction {
+    /// Whether the call has the form of [`Transaction::Write`].
+    pub(crate) fn is_write(call: &Call, values: &Values) -> bool {
+        let micros = Micro::of_registers(call.argument, values).unwrap_or_default();
+        matches!(call.function, Function::Write | Function::Txn)
+            && matches!(micros[..], [Micro { access: Access::Write, value, .. }] if !value.is_nil())
+    }
+
     /// Reads the micro-operations of a call. O(n log n).
     ///
     /// # Errors

@@ -5,7 +5,7 @@ use tribunal_history::{Finding, Function, Record};
 use super::index::Index;
 use super::key_calls::{KeyCalls, is_ok};
 use super::key_result::{KeyResult, KeyViolation};
-use super::key_totals::{Account, check, check_from};
+use super::key_totals::{Account, Failed, check, check_from};
 use super::listed::{listed, times};
 use super::proof::Proof;
 use super::unknown_reason::UnknownReason;
@@ -30,6 +30,10 @@ impl Checker for UniqueIds {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["duplicate id"]
+    }
 }
 
 impl Begins for UniqueIds {
@@ -41,6 +45,7 @@ impl Begins for UniqueIds {
 impl Account for UniqueIds {
     const NAME: &'static str = "unique-ids";
     const OBJECT: &'static str = "the generator";
+    const FAILED: Failed = Failed::Ignored;
 
     fn claim(&self) -> &'static str {
         "no id was given twice"

@@ -2,6 +2,7 @@
 
 use tribunal_history::UnsupportedOperation;
 
+use super::replay::Refuted;
 use crate::Malformed;
 use crate::count::plural;
 
@@ -14,6 +15,8 @@ pub(crate) enum UnknownReason {
     Bytes(u64),
     /// The caller asked to stop.
     Stopped,
+    /// The checker found no violation, but its evidence does not agree with the history.
+    Defect(&'static str),
 }
 
 impl UnknownReason {
@@ -21,7 +24,7 @@ impl UnknownReason {
     pub(crate) fn misfit(&self) -> Option<UnsupportedOperation> {
         match self {
             UnknownReason::Malformed(malformed) => Some(malformed.misfit()),
-            UnknownReason::Bytes(_) | UnknownReason::Stopped => None,
+            UnknownReason::Bytes(_) | UnknownReason::Stopped | UnknownReason::Defect(_) => None,
         }
     }
 }
@@ -29,6 +32,12 @@ impl UnknownReason {
 impl From<Malformed> for UnknownReason {
     fn from(malformed: Malformed) -> UnknownReason {
         UnknownReason::Malformed(malformed)
+    }
+}
+
+impl From<Refuted> for UnknownReason {
+    fn from(refuted: Refuted) -> UnknownReason {
+        UnknownReason::Defect(refuted.0)
     }
 }
 
@@ -40,6 +49,9 @@ impl std::fmt::Display for UnknownReason {
                 write!(f, "{} were not enough", plural(*bytes, "byte"))
             }
             UnknownReason::Stopped => f.write_str("the check was stopped"),
+            UnknownReason::Defect(what) => {
+                write!(f, "no violation was found, but in the replay of the evidence {what}")
+            }
         }
     }
 }

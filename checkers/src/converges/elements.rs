@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{Call, Function, History, Nanos, ValueId};
 
-use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
+use crate::accounting::key_calls::{KeyCalls, is_ok};
 use crate::accounting::key_result::KeyViolation;
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
@@ -31,7 +31,7 @@ pub(super) fn wrong_element(
         found.iter().map(|it| (*it, Element::default())).collect();
     // Last read of each process, and the read that preceded each removal.
     let (mut last_reads, mut seen_by) = (BTreeMap::new(), BTreeMap::new());
-    for (position, call) in calls.iter().enumerate().filter(|(_, call)| !is_fail(call)) {
+    for (position, call) in calls.iter().enumerate() {
         match call.function {
             Function::Read => drop(last_reads.insert(call.process, position)),
             Function::Add => elements.entry(call.argument).or_default().adds.push(position),

@@ -3,44 +3,55 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::{FaultRecord, Finding, Injection, Nanos, Record, ValueId, Verdict};
+use tribunal_history::{Call, FaultRecord, Finding, Injection, Nanos, Record, ValueId, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
 use super::meter::Meter;
 use super::phrase::{listed, plural, seconds, with_thousands};
-use super::trace::Trace;
+use super::trace::{Trace, by_number};
 use super::verdict;
+use crate::accounting::final_reads::{DISPUTE, Ending, FinalReads, REMEDY, positions};
+use crate::accounting::key_calls::is_fail;
 use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
 
 /// Checker for eventual convergence (Vogels 2009; Viotti and Vukolić 2016, §3.2, made finite).
 ///
-/// After the last acknowledged write to a key and after the last heal, the last reads of the key by
-/// each process must agree, except those that a later read on the same node follows. They must
-/// return the value of a last writer, so that no acknowledged write is lost unless another write
-/// followed it.
+/// The final reads of a key must agree. They must return the value of a last writer, so that no
+/// acknowledged write is lost unless another write followed it. No read at all may return a value
+/// that was not written.
 ///
 /// A *last writer* of a key is a write after whose end no acknowledged write began. A *final read*
-/// begins after every acknowledged write to the key and every heal has ended, and after an
-/// additional time if the copies may settle. The verdict is *unknown* if fewer than two processes
-/// have a final read of a key that was written. Values may repeat. O(n log n). See
+/// begins after every acknowledged write to the key has ended, and is marked as final. In a history
+/// without marks, it is the last read of its node or process, if it began after these writes, after
+/// every heal, and after an additional time if the copies may settle.
+///
+/// The verdict is *unknown* if fewer than two processes have a final read of a key that was
+/// written, or if a violation needs an unmarked read that may not be final, because its client
+/// crashed later or a write of unknown outcome had not ended. Values may repeat. O(n log n). See
 /// `docs/checkers/weaker-models.md`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Convergence {
     settle: Nanos,
+    rule: FinalReads,
 }
 
 impl Convergence {
     /// Checker that requires agreement as soon as the last write has ended and the last fault is
     /// healed.
     pub const fn at_once() -> Convergence {
-        Convergence { settle: Nanos::ZERO }
+        Convergence::after(Nanos::ZERO)
     }
 
     /// Checker that requires agreement after an additional time of `settle`.
     pub const fn after(settle: Nanos) -> Convergence {
-        Convergence { settle }
+        Convergence { settle, rule: FinalReads::Guessed }
+    }
+
+    /// The checker with another rule for final reads.
+    pub(crate) const fn with(self, rule: FinalReads) -> Convergence {
+        Convergence { rule, ..self }
     }
 }
 
@@ -52,11 +63,16 @@ impl Checker for Convergence {
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         self.check_from(record, &Start::NOTHING, budget)
     }
+
+    fn anomalies(&self) -> Vec<&'static str> {
+        vec!["copies differ in the end", "lost write", "old value in the end", "value from nowhere"]
+    }
 }
 
 impl Begins for Convergence {
     fn check_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Vec<Finding> {
-        let calls = record.history.calls();
+        let mut calls = record.history.calls();
+        calls.retain(|call| !is_fail(call));
         let full_trace = match Trace::of_record(&calls, &record.history, start) {
             Ok(full_trace) => full_trace,
             Err(malformed) => return vec![verdict::malformed(self.name(), &malformed, &calls)],
@@ -65,7 +81,10 @@ impl Begins for Convergence {
         if let Err(what) = meter.spend(full_trace.len() as u64) {
             return vec![verdict::exhausted(self.name(), what, &meter)];
         }
+        // The trace has the initial value, so no calls come before those of the history.
+        let ending = Ending::new(record, &Start::NOTHING, self.rule);
         let last_heal = match last_heal(&record.faults) {
+            _ if ending.is_marked() => None,
             Ok(last_heal) => last_heal,
             Err(fault) => {
                 let summary = format!("could not be judged: {fault} was never healed");
@@ -73,8 +92,10 @@ impl Begins for Convergence {
             }
         };
         let parts = full_trace.by_key();
-        let mut outcomes: Vec<(&Trace<'_>, Outcome)> =
-            parts.iter().map(|part| (part, outcome(part, last_heal, self.settle))).collect();
+        let mut outcomes: Vec<(&Trace<'_>, Outcome)> = parts
+            .iter()
+            .map(|part| (part, outcome(part, &ending, last_heal, self.settle)))
+            .collect();
         outcomes.sort_by_key(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
         let mut finding = self.finding(&outcomes, &meter);
         if self.settle > Nanos::ZERO {
@@ -82,6 +103,11 @@ impl Begins for Convergence {
         }
         if let Some(last_heal) = last_heal {
             finding.details.push(format!("the last fault was healed at {}", seconds(last_heal)));
+        }
+        finding.details.extend(ending.guess().map(str::to_owned));
+        if finding.verdict != Verdict::Invalid {
+            let unjudged = "whether reads before the final ones are stale";
+            finding.details.push(format!("{}{unjudged}", Finding::NOT_JUDGED));
         }
         vec![finding]
     }
@@ -117,7 +143,7 @@ fn began(fault: &FaultRecord) -> String {
 
 /// Convergence of one key.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Outcome {
+enum Outcome {
     /// No operation wrote the key, and no read returned a value.
     Unwritten,
     /// Final reads agree. The number is that of the processes with a final read.
@@ -128,6 +154,8 @@ pub(crate) enum Outcome {
     Differ(usize, usize),
     /// Final reads differ, but this write of unknown outcome may have taken effect between them.
     Unsure(usize),
+    /// This read and perhaps others violate convergence, but only if disputed reads are final.
+    Disputed(usize),
     /// Too few processes have a final read. The number is that of the processes with one: 0 or 1.
     Unobserved(u64),
 }
@@ -136,95 +164,124 @@ impl Outcome {
     const fn verdict(&self) -> Verdict {
         match self {
             Outcome::Unwritten | Outcome::Agree(_) => Verdict::Valid,
-            Outcome::Unsure(_) | Outcome::Unobserved(_) => Verdict::Unknown,
+            Outcome::Unsure(_) | Outcome::Disputed(_) | Outcome::Unobserved(_) => Verdict::Unknown,
             Outcome::Lost(..) | Outcome::Differ(..) => Verdict::Invalid,
         }
     }
 }
 
-/// Removes each read after whose end another one began on the same node. A client that has stopped
-/// reading says nothing about the node's copy in the end.
-fn drop_superseded(part: &Trace<'_>, finals: &mut BTreeMap<u32, usize>) {
-    let mut last_begins = BTreeMap::new();
-    for call in finals.values().map(|access| part.call(*access)) {
-        let last = last_begins.entry(call.node).or_insert(call.invoked);
-        *last = call.invoked.max(*last);
+/// Writes of one key that may have happened, as positions of accesses.
+struct Writes<'a> {
+    part: &'a Trace<'a>,
+    acknowledged: Vec<usize>,
+    pending: Vec<usize>,
+}
+
+impl<'a> Writes<'a> {
+    fn of(part: &'a Trace<'a>) -> Writes<'a> {
+        let (mut acknowledged, mut pending) = (Vec::new(), Vec::new());
+        // A cas of unknown outcome wrote nothing unless its expected value can have existed.
+        let mut waiting: BTreeMap<ValueId, Vec<usize>> = BTreeMap::new();
+        let mut existing = vec![ValueId::NIL];
+        for (position, access) in part.accesses.iter().enumerate() {
+            let Some(value) = access.writes else { continue };
+            match (access.pending, access.reads) {
+                (true, Some(expected)) => {
+                    waiting.entry(expected).or_default().push(position);
+                    continue;
+                }
+                (true, None) => pending.push(position),
+                (false, _) => acknowledged.push(position),
+            }
+            existing.push(value);
+        }
+        while let Some(value) = existing.pop() {
+            for cas in waiting.remove(&value).unwrap_or_default() {
+                pending.push(cas);
+                existing.extend(part.accesses[cas].writes);
+            }
+        }
+        pending.sort_unstable();
+        Writes { part, acknowledged, pending }
     }
-    finals.retain(|_, access| {
-        let call = part.call(*access);
-        call.node.is_none() || last_begins[&call.node] < call.completed
-    });
+
+    /// First of `reads` whose value none of `writes` began to write in time. Nil needs no write if
+    /// `allows_nil`.
+    fn unexplained(&self, reads: &[usize], writes: &[usize], allows_nil: bool) -> Option<usize> {
+        let part = self.part;
+        let mut begins = by_number::<Option<ValueId>, u32>();
+        for write in writes.iter().chain(&self.pending) {
+            let begin = begins.entry(part.accesses[*write].writes).or_insert(u32::MAX);
+            *begin = part.call(*write).invoked.min(*begin);
+        }
+        reads.iter().copied().find(|read| {
+            let value = part.accesses[*read].reads;
+            let is_written = begins.get(&value).is_some_and(|it| *it < part.call(*read).completed);
+            !(is_written || allows_nil && value == Some(ValueId::NIL))
+        })
+    }
+
+    /// Judges `finals` as the final reads, which `observers` processes made.
+    fn judge(&self, finals: &[usize], observers: u64) -> Outcome {
+        let part = self.part;
+        let last_begin = self.acknowledged.iter().map(|write| part.call(*write).invoked).max();
+        let is_last = |write: &usize| Some(part.call(*write).completed) >= last_begin;
+        let lasts: Vec<usize> = self.acknowledged.iter().copied().filter(is_last).collect();
+        if let Some(lost) = self.unexplained(finals, &lasts, lasts.is_empty()) {
+            return Outcome::Lost(lost, lasts);
+        }
+        let value = |read: &usize| part.accesses[*read].reads;
+        let written = |write: &usize| part.accesses[*write].writes;
+        let Some(first) = finals.first() else { return Outcome::Unobserved(0) };
+        let Some(other) = finals.iter().find(|read| value(read) != value(first)) else {
+            return if observers < 2 { Outcome::Unobserved(1) } else { Outcome::Agree(observers) };
+        };
+        // Copies that agree can explain different reads only if all values except one come from
+        // writes of unknown outcome, which may have taken effect between the reads.
+        let unsure: BTreeSet<Option<ValueId>> = self.pending.iter().map(written).collect();
+        let seen: BTreeSet<Option<ValueId>> = finals.iter().map(value).collect();
+        match self.pending.iter().find(|write| seen.contains(&written(write))) {
+            Some(late) if seen.difference(&unsure).count() <= 1 => Outcome::Unsure(*late),
+            _ => Outcome::Differ(*first, *other),
+        }
+    }
 }
 
 /// Judges one key, `settle` after the last write and the last heal. O(n log n).
-pub(crate) fn outcome(part: &Trace<'_>, last_heal: Option<Nanos>, settle: Nanos) -> Outcome {
-    let writes = (0..part.len()).filter(|access| part.accesses[*access].writes.is_some());
-    let (mut pending, acknowledged): (Vec<usize>, Vec<usize>) =
-        writes.partition(|access| part.accesses[*access].pending);
-    // A cas of unknown outcome wrote nothing if its expected value never existed.
-    let values: BTreeSet<ValueId> = part.accesses.iter().filter_map(|it| it.writes).collect();
-    let existed = |value: ValueId| value.is_nil() || values.contains(&value);
-    pending.retain(|access| part.accesses[*access].reads.is_none_or(existed));
-    let last_end = acknowledged.iter().map(|access| part.call(*access).completed).max();
-    let last_begin = acknowledged.iter().map(|access| part.call(*access).invoked).max();
-    let last_time = acknowledged.iter().filter_map(|access| part.call(*access).completed_at).max();
-    let quiet = last_heal.max(last_time).map(|time| time + settle);
-    let is_final = |access: &usize| {
-        let (member, call) = (part.accesses[*access], part.call(*access));
-        member.reads.is_some()
-            && member.writes.is_none()
-            && last_end.is_none_or(|end| end < call.invoked)
-            && quiet.is_none_or(|quiet| quiet <= call.invoked_at)
+fn outcome(
+    part: &Trace<'_>,
+    ending: &Ending<'_>,
+    last_heal: Option<Nanos>,
+    settle: Nanos,
+) -> Outcome {
+    let writes = Writes::of(part);
+    let has_read = |at: &usize| part.accesses[*at].reads.is_some() && !part.accesses[*at].pending;
+    let reads: Vec<usize> = (0..part.len()).filter(has_read).collect();
+    if let Some(read) = writes.unexplained(&reads, &writes.acknowledged, true) {
+        return Outcome::Lost(read, Vec::new());
+    }
+    if writes.acknowledged.is_empty() && writes.pending.is_empty() {
+        return Outcome::Unwritten;
+    }
+    let acknowledged = || writes.acknowledged.iter().map(|write| part.call(*write));
+    let last_end = acknowledged().map(|write| write.completed).max();
+    let last_time = acknowledged().filter_map(|write| write.completed_at).max();
+    let quiet = last_heal.max(last_time).map(|time| time + settle).filter(|_| !ending.is_marked());
+    let is_late = |(_, read): &(usize, &Call)| {
+        Some(read.invoked) > last_end && Some(read.invoked_at) >= quiet && ending.admits(read)
     };
-    // The map keeps the last final read of each process, because the accesses of a session are in
-    // order.
-    let mut finals: BTreeMap<u32, usize> = (0..part.len())
-        .filter(is_final)
-        .map(|access| (part.accesses[access].session, access))
-        .collect();
-    let count = finals.len() as u64;
-    drop_superseded(part, &mut finals);
-    if acknowledged.is_empty() && pending.is_empty() {
-        let is_read = |access: &usize| part.accesses[*access].reads.is_some_and(|v| !v.is_nil());
-        return match (0..part.len()).find(is_read) {
-            Some(read) => Outcome::Lost(read, Vec::new()),
-            None => Outcome::Unwritten,
-        };
-    }
-    // A last writer is a write after whose end no acknowledged write began.
-    let lasts: Vec<usize> = acknowledged
-        .into_iter()
-        .filter(|access| last_begin.is_none_or(|begin| part.call(*access).completed >= begin))
-        .collect();
-    let value = |access: usize| part.accesses[access].reads.or(part.accesses[access].writes);
-    let written = |access: usize| part.accesses[access].writes;
-    // First beginning of a write of each value that may be left.
-    let mut left: BTreeMap<Option<ValueId>, u32> = BTreeMap::new();
-    for write in lasts.iter().chain(&pending) {
-        let begin = left.entry(written(*write)).or_insert(u32::MAX);
-        *begin = part.call(*write).invoked.min(*begin);
-    }
-    let initial = lasts.is_empty();
-    let is_left = |access: usize| {
-        left.get(&value(access)).is_some_and(|begin| *begin < part.call(access).completed)
-            || initial && value(access) == Some(ValueId::NIL)
-    };
-    if let Some(lost) = finals.values().copied().find(|access| !is_left(*access)) {
-        return Outcome::Lost(lost, lasts);
-    }
-    let Some(first) = finals.values().next().copied() else { return Outcome::Unobserved(0) };
-    let Some(other) = finals.values().copied().find(|access| value(*access) != value(first)) else {
-        return if count < 2 { Outcome::Unobserved(count) } else { Outcome::Agree(count) };
-    };
-    // Copies that agree can explain different reads only if all values except one come from writes
-    // of unknown outcome, which may have taken effect between the reads.
-    let unsure: BTreeSet<Option<ValueId>> = pending.iter().map(|one| written(*one)).collect();
-    let seen: BTreeSet<Option<ValueId>> = finals.values().map(|access| value(*access)).collect();
-    let late = pending.iter().find(|one| seen.contains(&written(**one)));
-    match late {
-        Some(late) if seen.difference(&unsure).count() <= 1 => Outcome::Unsure(*late),
-        _ => Outcome::Differ(first, other),
-    }
+    let late: Vec<_> = reads.iter().map(|at| (*at, part.call(*at))).filter(is_late).collect();
+    let open: Vec<&Call> = writes.pending.iter().map(|write| part.call(*write)).collect();
+    let finals = ending.select(&late, &open, settle);
+    // The last read on a node speaks for all processes that read from it.
+    let holder = |read: &Call| read.node.ok_or(read.process);
+    let holders: BTreeSet<_> = finals.iter().map(|read| holder(part.call(read.position))).collect();
+    let observers = late.iter().filter(|(_, read)| holders.contains(&holder(read)));
+    let observers = observers.map(|(_, read)| read.process).collect::<BTreeSet<_>>().len() as u64;
+    let outcome = writes.judge(&positions(&finals, true), observers);
+    let (Outcome::Lost(read, _) | Outcome::Differ(_, read)) = outcome else { return outcome };
+    let undisputed = writes.judge(&positions(&finals, false), observers);
+    if undisputed.verdict() == Verdict::Invalid { undisputed } else { Outcome::Disputed(read) }
 }
 
 impl Convergence {
@@ -284,6 +341,10 @@ fn reason_for_unknown(part: &Trace<'_>, outcome: &Outcome) -> String {
                  may have come in between"
             )
         }
+        Outcome::Disputed(read) => {
+            let process = part.call(*read).process;
+            format!("{key} did not converge for process {process}, {DISPUTE}; {REMEDY}")
+        }
         Outcome::Unobserved(0) => {
             format!("{key} was read by no process after the last write and heal")
         }
@@ -311,8 +372,13 @@ fn add_counterexample(part: &Trace<'_>, outcome: &Outcome, finding: &mut Finding
         }
         Outcome::Lost(read, lasts) if lasts.is_empty() => {
             finding.anomaly = "value from nowhere".to_owned();
-            let line = "@ saw a value that no operation wrote: a contradiction";
-            (*read, line, vec![call(*read)], format!("{key} holds a value that no operation wrote"))
+            let line = "@ saw a value that no operation had written: a contradiction";
+            (
+                *read,
+                line,
+                vec![call(*read)],
+                format!("{key} showed a value that no operation had written"),
+            )
         }
         Outcome::Lost(read, lasts) => {
             let lost = lasts.len() == 1;

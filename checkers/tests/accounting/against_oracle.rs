@@ -4,20 +4,21 @@ use std::collections::BTreeMap;
 
 use tribunal_checkers::Checker;
 use tribunal_checkers::accounting::{
-    AllOrNothing, Bank, CounterBounds, LongFork, PnCounter, Set, SetFull, TotalQueue, UniqueIds,
+    AllOrNothing, Bank, ConvergedSet, CounterBounds, LongFork, PnCounter, Set, SetFull, TotalQueue,
+    UniqueIds,
 };
-use tribunal_history::{History, Seed, Value, Verdict};
+use tribunal_history::{EventKind, Finding, History, Seed, Value, Verdict};
 
 use crate::oracle::{self, OracleResult};
 use crate::oracle_report::report_counts;
-use crate::script::{figure, history, judge};
+use crate::script::{Dress, figure, judge};
 use crate::world::{
     BankObject, CounterObject, IdObject, Object, QueueObject, RegistersObject, SetObject, Shape,
     StoreObject, run,
 };
 
-/// Checker with its oracle.
-type Compared<'a> = (&'a dyn Checker, &'a dyn Fn(&History) -> OracleResult);
+/// Checker with its oracle. The oracle gets the finding only to choose among several right classes.
+type Compared<'a> = (&'a dyn Checker, &'a dyn Fn(&History, &Finding) -> OracleResult);
 
 /// Judges `count` random histories with a checker and its oracle, which must agree. Returns the
 /// number of findings by anomaly class, or by verdict if there is no violation.
@@ -34,15 +35,16 @@ fn compare(
         shape.operations = random.between(2, shape.operations);
         shape.finals = random.below(3) as u32;
         let lines = run(&mut random, shape, &mut *object);
-        let made = history(&lines);
-        let (verdict, anomaly, figures) = oracle(&made);
-        let finding = judge(checker, made);
+        let made = Dress::ALL[number as usize % Dress::ALL.len()].history(&lines);
+        let finding = judge(checker, made.clone());
+        let has_happened =
+            lines.iter().any(|it| matches!(it.kind, EventKind::Ok | EventKind::Info));
+        let (verdict, anomaly, figures) =
+            if has_happened { oracle(&made, &finding) } else { (Verdict::Unknown, "", Vec::new()) };
         let which = || format!("{name} {number}: {finding:#?}\n{lines:#?}");
         assert_eq!((finding.verdict, &*finding.anomaly), (verdict, anomaly), "{}", which());
-        if !finding.details.is_empty() {
-            for (name, expected) in figures {
-                assert_eq!(figure(&finding, name), expected, "{name} of {}", which());
-            }
+        for (name, expected) in figures {
+            assert_eq!(figure(&finding, name), expected, "{name} of {}", which());
         }
         let entry =
             if verdict == Verdict::Invalid { finding.anomaly.clone() } else { verdict.to_string() };
@@ -69,16 +71,25 @@ const COUNT: u64 = 4_000;
 const MANY: u64 = 1_000_000;
 
 fn compare_sets(count: u64) {
-    let met = compare("set", count, (&Set, &oracle::set), |number| {
+    let met = compare("set", count, (&Set, &|it, _| oracle::set(it)), |number| {
         (Shape::LIAR, Box::new(SetObject { repeats: number % 2 == 0, ..SetObject::default() }))
     });
+    assert_all_met(&met, &["valid", "unknown", "lost element", "unexpected element"]);
+    let met = compare(
+        "converged",
+        count,
+        (&ConvergedSet, &|it, _| oracle::converged_set(it)),
+        |number| {
+            (Shape::LIAR, Box::new(SetObject { repeats: number % 2 == 0, ..SetObject::default() }))
+        },
+    );
     assert_all_met(&met, &["valid", "unknown", "lost element", "unexpected element"]);
 }
 
 fn compare_full_sets(count: u64) {
     for linearizable in [false, true] {
         let checker = if linearizable { SetFull::linearizable() } else { SetFull::new() };
-        let oracle = |history: &History| oracle::set_full(history, linearizable);
+        let oracle = |history: &History, _: &Finding| oracle::set_full(history, linearizable);
         let met = compare("set-full", count, (&checker, &oracle), |number| {
             let shape = Shape { operations: 14, ..Shape::LIAR };
             (shape, Box::new(SetObject { repeats: number % 2 == 0, ..SetObject::default() }))
@@ -96,7 +107,11 @@ fn compare_queues(count: u64) {
         (TotalQueue::exactly_once(), false, false),
     ];
     for (checker, loses, duplicates) in cases {
-        let oracle = |history: &History| oracle::queue(history, loses, duplicates);
+        let oracle = |history: &History, finding: &Finding| {
+            let (verdict, classes) = oracle::queue(history, loses, duplicates);
+            let class = classes.iter().find(|class| **class == finding.anomaly);
+            (verdict, *class.unwrap_or(&classes[0]), Vec::new())
+        };
         let met = compare("queue", count, (&checker, &oracle), |number| {
             let object = QueueObject {
                 repeats: number % 2 == 0,
@@ -112,7 +127,7 @@ fn compare_queues(count: u64) {
 }
 
 fn compare_ids(count: u64) {
-    let met = compare("ids", count, (&UniqueIds, &oracle::ids), |_| {
+    let met = compare("ids", count, (&UniqueIds, &|it, _| oracle::ids(it)), |_| {
         (Shape::LIAR, Box::new(IdObject::default()))
     });
     assert_all_met(&met, &["valid", "duplicate id"]);
@@ -120,31 +135,45 @@ fn compare_ids(count: u64) {
 }
 
 fn compare_counters(count: u64) {
-    let met = compare("counter", count, (&CounterBounds, &oracle::counter), |number| {
+    let met = compare("counter", count, (&CounterBounds, &|it, _| oracle::counter(it)), |number| {
         (Shape::LIAR, Box::new(CounterObject { negative: number % 2 == 0, ..Default::default() }))
     });
     assert_all_met(&met, &["valid", "counter out of bounds"]);
-    let met = compare("pn-counter", count, (&PnCounter, &oracle::pn_counter), |number| {
-        (Shape::LIAR, Box::new(CounterObject { negative: number % 2 == 0, ..Default::default() }))
-    });
+    let met =
+        compare("pn-counter", count, (&PnCounter, &|it, _| oracle::pn_counter(it)), |number| {
+            (
+                Shape::LIAR,
+                Box::new(CounterObject { negative: number % 2 == 0, ..Default::default() }),
+            )
+        });
     assert_all_met(&met, &["valid", "unknown", "wrong final count"]);
 }
 
 fn compare_banks(count: u64) {
     let bank = Bank::new().total(10).accounts((0..3).map(Value::Int));
-    let met = compare("bank", count, (&bank, &oracle::bank), |number| {
+    let met = compare("bank", count, (&bank, &|it, _| oracle::bank(it)), |number| {
         let object = BankObject { negative: number % 7 == 0, ..BankObject::default() };
         (Shape { lie_every: 12, ..Shape::LIAR }, Box::new(object))
     });
     let errors = ["unexpected account", "nil balance", "wrong total", "negative balance"];
     assert_all_met(&met, &errors);
     assert_all_met(&met, &["valid", "unknown"]);
+    let oracle = |history: &History, finding: &Finding| {
+        let class = errors.into_iter().find(|class| *class == finding.anomaly);
+        (oracle::unknown_bank(history), class.unwrap_or_default(), Vec::new())
+    };
+    let met = compare("unknown bank", count, (&Bank::new(), &oracle), |number| {
+        let object = BankObject { sparse: number % 2 == 0, ..BankObject::default() };
+        (Shape { lie_every: 6, ..Shape::LIAR }, Box::new(object))
+    });
+    assert_all_met(&met, &["valid", "unknown", "wrong total", "negative balance"]);
+    assert!(met.contains_key("unexpected account"), "{met:?}");
 }
 
 fn compare_forks(count: u64) {
     for sessions in [true, false] {
         let checker = if sessions { LongFork::new() } else { LongFork::forks_only() };
-        let oracle = |history: &History| oracle::long_fork(history, sessions);
+        let oracle = |history: &History, _: &Finding| oracle::long_fork(history, sessions);
         let met = compare("fork", count, (&checker, &oracle), |number| {
             let shape = Shape { operations: 16, lie_every: 6, info_every: 12, ..Shape::LIAR };
             (shape, Box::new(StoreObject { rewrites: number % 2 == 0, ..StoreObject::default() }))
@@ -155,7 +184,7 @@ fn compare_forks(count: u64) {
 }
 
 fn compare_transactions(count: u64) {
-    let compared: Compared<'_> = (&AllOrNothing, &oracle::all_or_nothing);
+    let compared: Compared<'_> = (&AllOrNothing, &|it, _| oracle::all_or_nothing(it));
     let met = compare("transactions", count, compared, |_| {
         let shape = Shape { operations: 5, lie_every: 4, info_every: 8, ..Shape::LIAR };
         (shape, Box::new(RegistersObject::default()))

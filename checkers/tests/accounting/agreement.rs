@@ -65,7 +65,11 @@ fn agreement_is_linearizability_of_unique_proposals() {
         let finding = judge(&Agreement, history(&lines));
         let register = judge(&Linearizable::register(), history(&lines));
         let which = || format!("{number}: {finding:#?}\n{register:#?}\n{lines:#?}");
-        assert_eq!(finding.verdict, register.verdict, "{}", which());
+        // Failed operations alone are like an empty history, which proves nothing.
+        let count = |kind| lines.iter().filter(|line| line.kind == kind).count();
+        let is_empty = count(EventKind::Invoke) == count(EventKind::Fail);
+        let expected = if is_empty { Verdict::Unknown } else { register.verdict };
+        assert_eq!(finding.verdict, expected, "{}", which());
         let validity = judge(&Validity, history(&lines));
         if finding.verdict == Verdict::Valid || finding.anomaly == "value from nowhere" {
             assert_eq!(validity.verdict, finding.verdict, "{}", which());

@@ -3,9 +3,10 @@
 
 use tribunal_checkers::Checker;
 use tribunal_checkers::accounting::{
-    AllOrNothing, Bank, CounterBounds, LongFork, PnCounter, Set, SetFull, TotalQueue, UniqueIds,
+    AllOrNothing, Bank, ConvergedSet, CounterBounds, LongFork, NothingInvented, PnCounter, Set,
+    SetFull, TotalQueue, UniqueIds,
 };
-use tribunal_history::{Seed, Value, Verdict};
+use tribunal_history::{EventKind, Seed, Value, Verdict};
 
 use crate::script::{history, judge};
 use crate::world::{
@@ -13,9 +14,10 @@ use crate::world::{
     StoreObject, run,
 };
 
-type Case = (&'static str, Box<dyn Checker>, fn(u64) -> Box<dyn Object>);
+pub(crate) type Case = (&'static str, Box<dyn Checker>, fn(u64) -> Box<dyn Object>);
 
-fn cases() -> Vec<Case> {
+/// Each checker with its name, and the object for a random run with a number.
+pub(crate) fn cases() -> Vec<Case> {
     let set = |number| -> Box<dyn Object> {
         Box::new(SetObject { repeats: number % 2 == 0, ..SetObject::default() })
     };
@@ -34,6 +36,7 @@ fn cases() -> Vec<Case> {
     };
     vec![
         ("set", Box::new(Set), set),
+        ("converged set", Box::new(ConvergedSet), set),
         ("set-full", Box::new(SetFull::new()), set),
         ("linearizable set", Box::new(SetFull::linearizable()), set),
         ("queue", Box::new(TotalQueue::at_least_once()), queue),
@@ -42,7 +45,12 @@ fn cases() -> Vec<Case> {
         ("ids", Box::new(UniqueIds), |_| Box::new(IdObject::default())),
         ("counter", Box::new(CounterBounds), counter),
         ("pn-counter", Box::new(PnCounter), counter),
-        ("bank", Box::new(Bank::new()), |_| Box::new(BankObject::default())),
+        ("nothing invented in a set", Box::new(NothingInvented::values()), set),
+        ("nothing invented in a queue", Box::new(NothingInvented::values()), queue),
+        ("nothing invented in a counter", Box::new(NothingInvented::sums()), counter),
+        ("bank", Box::new(Bank::new()), |number| {
+            Box::new(BankObject { sparse: number % 2 == 0, ..BankObject::default() })
+        }),
         ("given bank", Box::new(Bank::new().total(10).accounts((0..3).map(Value::Int))), |_| {
             Box::new(BankObject::default())
         }),
@@ -62,6 +70,11 @@ fn assert_never_invalid(count: u64) {
             let lines = run(&mut random, shape, &mut *object(number));
             let finding = judge(&*checker, history(&lines));
             assert_ne!(finding.verdict, Verdict::Invalid, "{name} {number}: {finding:#?}");
+            let is_undecided = finding.verdict == Verdict::Unknown && name.starts_with("nothing");
+            assert!(
+                !is_undecided || lines.iter().all(|it| it.kind != EventKind::Ok),
+                "{finding:#?}"
+            );
             valid += u64::from(finding.verdict == Verdict::Valid);
         }
         assert!(valid * 5 >= count, "{name}: only {valid} of {count} are valid");

@@ -8,6 +8,7 @@ mod world;
 
 mod against_oracle;
 mod agreement;
+mod changed_outcomes;
 mod correct_objects;
 mod golden;
 mod hostile;

@@ -58,3 +58,30 @@ fn a_counter_may_be_too_low_but_not_too_high() {
         assert_anomaly(NothingInvented::sums(), &format!("{adds}\n1 ok read {sum}"), anomaly);
     }
 }
+
+#[test]
+fn a_counter_returns_only_whole_numbers() {
+    let adds = "0 invoke add 3\n0 ok add 3\n0 invoke add -2\n0 ok add -2\n1 invoke read nil";
+    for (sum, anomaly) in
+        [("-2", ""), ("3.0", ""), ("0.5", NOWHERE), ("x", NOWHERE), ("[]", NOWHERE)]
+    {
+        assert_anomaly(NothingInvented::sums(), &format!("{adds}\n1 ok read {sum}"), anomaly);
+    }
+}
+
+#[test]
+fn a_set_has_no_nil_and_a_register_no_parts() {
+    let set = "0 invoke add [1 2]\n0 ok add [1 2]\n1 invoke read nil";
+    for (read, anomaly) in [("[[1 2]]", ""), ("[1 2]", NOWHERE), ("[nil]", NOWHERE)] {
+        assert_anomaly(VALUES, &format!("{set}\n1 ok read {read}"), anomaly);
+    }
+    assert_anomaly(VALUES, "0 invoke write 1\n0 ok write 1\n1 invoke read\n1 ok read [1]", NOWHERE);
+}
+
+#[test]
+fn a_refused_cas_reads_and_does_not_write() {
+    let refused = "0 invoke write 1\n0 ok write 1\n0 invoke cas [2 3]\n0 ok cas";
+    assert_anomaly(VALUES, &format!("{refused} [1 3]"), "");
+    assert_anomaly(VALUES, &format!("{refused} [7 3]"), NOWHERE);
+    assert_anomaly(VALUES, &format!("{refused} [1 3]\n1 invoke read\n1 ok read 3"), NOWHERE);
+}

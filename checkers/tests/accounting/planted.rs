@@ -197,16 +197,21 @@ fn change_balance(events: &mut [Line], account: usize, balance: Value) -> bool {
 #[test]
 fn defects_of_banks_are_classified() {
     let bank = || -> Box<dyn Object> { Box::new(BankObject::default()) };
+    let given = Bank::new().accounts((0..3).map(Value::Int));
+    assert_found((&given, "unexpected account"), Shape::HONEST, bank, |events| {
+        change_balance(events, 3, Value::Int(0))
+    });
     let cases: [(&str, Plant); 3] = [
-        ("unexpected account", |events| change_balance(events, 3, Value::Int(0))),
+        ("unexpected account", |events| change_balance(events, 3, Value::Int(1))),
         ("nil balance", |events| change_balance(events, 2, Value::Nil)),
         ("wrong total", |events| change_balance(events, 2, Value::Int(11))),
     ];
     for (anomaly, plant) in cases {
         assert_found((&Bank::new(), anomaly), Shape::HONEST, bank, plant);
     }
-    let overdrawn =
-        || -> Box<dyn Object> { Box::new(BankObject { balances: [4, 6, 0], negative: false }) };
+    let overdrawn = || -> Box<dyn Object> {
+        Box::new(BankObject { balances: [4, 6, 0], ..BankObject::default() })
+    };
     assert_found((&Bank::new(), "negative balance"), Shape::HONEST, overdrawn, |events| {
         let script = "90009 invoke read\n90009 ok read [[0 11] [1 -1] [2 0]]";
         events.extend(lines(script));

@@ -6,7 +6,7 @@
 
 use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{
-    Event, EventKind, Finding, Function, History, Nanos, ProcessId, Record, Value, ValueId,
+    Event, EventKind, Finding, Function, History, Nanos, NodeId, ProcessId, Record, Value, ValueId,
 };
 
 /// Event that is not yet part of a history.
@@ -25,6 +25,31 @@ pub(crate) struct Line {
 ///
 /// If the lines do not form a valid history.
 pub(crate) fn history(lines: &[Line]) -> History {
+    Dress::Plain.history(lines)
+}
+
+/// Facts that a history has besides its lines.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Dress {
+    Plain,
+    /// Each process is a client of one of three nodes.
+    Nodes,
+    /// The operations of the final clients, from process 1,000,000 on, are marked as final.
+    Marks,
+}
+
+impl Dress {
+    /// Five entries, so that the choice does not follow one made by a number modulo 2 or 3.
+    pub(crate) const ALL: [Dress; 5] =
+        [Dress::Plain, Dress::Nodes, Dress::Plain, Dress::Marks, Dress::Plain];
+
+    /// As [`history`], with these facts.
+    pub(crate) fn history(self, lines: &[Line]) -> History {
+        dressed(lines, self)
+    }
+}
+
+fn dressed(lines: &[Line], dress: Dress) -> History {
     let mut history = History::new();
     for (number, line) in lines.iter().enumerate() {
         let function = Function::from_name(&line.function)
@@ -34,7 +59,7 @@ pub(crate) fn history(lines: &[Line]) -> History {
         let event = Event {
             time: Nanos::from_millis(number as u64),
             process: ProcessId(line.process),
-            node: None,
+            node: (dress == Dress::Nodes).then_some(NodeId((line.process % 3) as u16 + 1)),
             kind: line.kind,
             function,
             key,
@@ -42,6 +67,9 @@ pub(crate) fn history(lines: &[Line]) -> History {
             error: ValueId::NIL,
         };
         history.push(event).unwrap_or_else(|error| panic!("{error}: {lines:#?}"));
+        if dress == Dress::Marks && line.kind == EventKind::Invoke && line.process >= 1_000_000 {
+            history.mark_final(number as u32);
+        }
     }
     history
 }
@@ -97,6 +125,8 @@ pub(crate) fn judge(checker: &dyn Checker, history: History) -> Finding {
     let again = checker.check(&record, &Budget::DEFAULT).remove(0);
     assert_eq!(finding, again, "equal records give equal findings");
     assert_well_formed(&finding);
+    let is_listed = checker.anomalies().contains(&&*finding.anomaly);
+    assert!(is_listed || finding.anomaly.is_empty() || finding.checker == "log", "{finding:?}");
     finding
 }
 

@@ -117,7 +117,7 @@ fn histories(count: i64) -> Vec<Case> {
             log.push(Function::Send, int(turn), value, Some(answer));
         } else {
             let batch = Value::List([answer].into());
-            log.push(Function::Poll, int(turn - 5), Value::Nil, Some(batch));
+            log.push(Function::Poll, int(turn - 5), int(round), Some(batch));
         }
     }
     made.push(("log of 5 partitions", vec![Box::new(Log::new())], log.history));

@@ -3,12 +3,12 @@
 
 use tribunal_checkers::{BoundedStaleness, Budget, Checker, Convergence};
 use tribunal_history::{
-    At, FaultFamily, FaultId, FaultRecord, Finding, History, Injection, Nanos, PlannedFault,
-    PlannedKind, Record, Targets, Value, Verdict,
+    At, Completion, EventKind, FaultFamily, FaultId, FaultRecord, Finding, History, Injection,
+    Nanos, PlannedFault, PlannedKind, Record, Targets, Value, Verdict,
 };
 
 use crate::against_oracle::{UNIQUE, histories};
-use crate::definitions::{Op, operations};
+use crate::definitions::{Op, operations, some_choice};
 use crate::histories::Shape;
 use crate::oracle_report::report_counts;
 use crate::rig::{judge, picture, show};
@@ -100,54 +100,97 @@ pub(crate) fn compare_staleness(count: u64) {
     assert!((5..=40).contains(&(broken * 100 / count)), "{broken} of {count} have no bound");
 }
 
-/// Verdict on the convergence of one key, by the definition.
-fn converged(key: &[&Op]) -> Verdict {
-    let existed =
-        |value: &Value| value.is_nil() || key.iter().any(|one| one.writes.as_ref() == Some(value));
-    let is_possible = |one: &Op| !one.pending || one.reads.as_ref().is_none_or(existed);
-    let writes = || key.iter().filter(|one| one.writes.is_some() && is_possible(one));
-    let acknowledged = || writes().filter(|one| !one.pending);
-    if writes().count() == 0 {
-        let invented = key.iter().any(|one| one.reads.as_ref().is_some_and(|seen| !seen.is_nil()));
-        return if invented { Verdict::Invalid } else { Verdict::Valid };
+/// Whether the copies of a key can have converged before these reads, if exactly the writes in
+/// `happened` took effect. All copies then go through the same values: first that of an
+/// acknowledged write that no other one followed, or nil; then those of uncertain writes. If `rests`
+/// is set, the value does not change between the reads.
+fn explains(happened: &[Op], finals: &[&Op], rests: bool) -> bool {
+    let writes = || happened.iter().filter(|one| one.writes.is_some());
+    let is_last = |write: &&Op| !writes().any(|other| !other.pending && write.end < other.begin);
+    let mut bases: Vec<Value> = writes()
+        .filter(|it| !it.pending)
+        .filter(is_last)
+        .filter_map(|it| it.writes.clone())
+        .collect();
+    if bases.is_empty() {
+        bases.push(Value::Nil);
     }
-    let is_final = |one: &&&Op| {
-        one.reads.is_some()
-            && one.writes.is_none()
-            && acknowledged().all(|write| write.end < one.begin)
+    let is_late = |read: &Op| {
+        writes().any(|write| write.pending && write.writes == read.reads && write.begin < read.end)
     };
-    let last = |one: &&&Op| {
-        key.iter().all(|other| {
-            other.session != one.session || other.begin <= one.begin || !is_final(&other)
+    let agree = finals.iter().all(|read| read.reads == finals[0].reads);
+    (agree || !rests)
+        && bases.iter().any(|base| {
+            finals.iter().all(|read| read.reads.as_ref() == Some(base) || is_late(read))
         })
+}
+
+/// Whether every value that was read had been written, and each uncertain cas in `happened` can
+/// have found its expected value without the help of itself.
+fn has_sources(happened: &[Op]) -> bool {
+    let is_open_cas = |one: &&Op| one.pending && one.reads.is_some();
+    let mut values: Vec<Option<Value>> = vec![Some(Value::Nil)];
+    values.extend(happened.iter().filter(|it| !is_open_cas(it)).map(|it| it.writes.clone()));
+    for _ in happened {
+        let took = happened.iter().filter(is_open_cas).filter(|cas| values.contains(&cas.reads));
+        values.extend(took.map(|cas| cas.writes.clone()).collect::<Vec<_>>());
+    }
+    let is_written = |read: &Op| {
+        read.reads == Some(Value::Nil)
+            || happened.iter().any(|write| write.writes == read.reads && write.begin < read.end)
     };
-    let lasts = || key.iter().filter(is_final).filter(last);
-    let is_not_followed = |one: &&&Op| {
-        let follows =
-            |other: &&Op| one.node.is_some() && other.node == one.node && one.end < other.begin;
-        !lasts().any(follows)
+    happened.iter().filter(is_open_cas).all(|cas| values.contains(&cas.reads))
+        && happened.iter().filter(|it| !it.pending && it.reads.is_some()).all(is_written)
+}
+
+/// Verdict on the convergence of one key; `None` if nothing can have written it. The oracle tries
+/// every choice of the uncertain writes, with and without the reads that may not be final.
+fn converged(history: &History, key: &[&Op]) -> Option<Verdict> {
+    let all: Vec<Op> = key.iter().map(|one| (*one).clone()).collect();
+    let possible = |holds: &dyn Fn(&[Op]) -> bool| {
+        some_choice(&all, |happened| has_sources(happened) && holds(happened))
     };
-    let finals: Vec<&Value> =
-        lasts().filter(is_not_followed).map(|one| one.reads.as_ref().unwrap()).collect();
-    let may_stay = |read: &Op| {
-        let value = read.reads.as_ref().unwrap();
-        let left = writes().any(|write| {
-            write.writes.as_ref() == Some(value)
-                && write.begin < read.end
-                && !acknowledged().any(|other| write.end < other.begin)
+    if !possible(&|_| true) {
+        return Some(Verdict::Invalid);
+    }
+    if !possible(&|happened| happened.iter().any(|one| one.writes.is_some())) {
+        return None;
+    }
+    let is_late = |read: &&Op| {
+        let mut acknowledged = key.iter().filter(|it| it.writes.is_some() && !it.pending);
+        !read.pending && acknowledged.all(|write| write.end < read.begin)
+    };
+    let late: Vec<&Op> = key.iter().copied().filter(is_late).collect();
+    let follows = |read: &Op, begin: u32, node, session| {
+        begin > read.begin
+            && if read.node.is_some() { node == read.node } else { session == read.session }
+    };
+    let is_last = |read: &&Op| !late.iter().any(|it| follows(read, it.begin, it.node, it.session));
+    let lasts: Vec<&Op> = late.iter().copied().filter(is_last).collect();
+    let is_certain = |read: &&Op| {
+        let mut crashed =
+            history.calls().into_iter().filter(|it| it.completion == Completion::Info);
+        let read_on = crashed.any(|it| {
+            it.process.0 == read.session || follows(read, it.invoked, it.node, it.process.0)
         });
-        left || value.is_nil() && acknowledged().count() == 0
+        let is_open = |write: &&Op| {
+            let mut rest = history.events()[read.begin as usize..].iter();
+            let waited = rest.any(|it| it.kind == EventKind::Info && it.process.0 == write.session);
+            let may_happen =
+                || possible(&|happened| happened.iter().any(|it| it.begin == write.begin));
+            write.pending && (waited || write.begin > read.begin) && may_happen()
+        };
+        !read_on && !key.iter().any(is_open)
     };
-    if !lasts().filter(is_not_followed).all(|read| may_stay(read)) {
-        return Verdict::Invalid;
-    }
-    let unsure =
-        |value: &Value| writes().any(|one| one.pending && one.writes.as_ref() == Some(value));
-    if finals.iter().all(|value| *value == finals[0]) {
-        return if lasts().count() < 2 { Verdict::Unknown } else { Verdict::Valid };
-    }
-    let explained = |base: &&Value| finals.iter().all(|value| value == base || unsure(value));
-    if finals.iter().any(explained) { Verdict::Unknown } else { Verdict::Invalid }
+    let certain: Vec<&Op> = lasts.iter().copied().filter(is_certain).collect();
+    let observed = late.iter().any(|read| read.session != late[0].session);
+    Some(if !possible(&|happened| explains(happened, &certain, false)) {
+        Verdict::Invalid
+    } else if observed && possible(&|happened| explains(happened, &lasts, true)) {
+        Verdict::Valid
+    } else {
+        Verdict::Unknown
+    })
 }
 
 const SETTLED: &[Shape] = &[
@@ -162,11 +205,8 @@ pub(crate) fn compare_convergence(count: u64) {
     for history in histories("convergence", count, SETTLED) {
         let all = operations(&history);
         let keys = keys(&all, |one| &one.key);
-        let written = all.iter().any(|one| one.writes.is_some());
-        let mut expected: Verdict = keys.iter().map(|key| converged(key)).collect();
-        if expected == Verdict::Valid && !written {
-            expected = Verdict::Unknown;
-        }
+        let verdicts = keys.iter().filter_map(|key| converged(&history, key));
+        let expected = verdicts.max().unwrap_or(Verdict::Unknown);
         let finding = judge(&Convergence::at_once(), &history);
         assert_eq!(finding.verdict, expected, "{}{finding:#?}", show(&history));
         assert_eq!(finding.witness.is_some(), expected == Verdict::Invalid);

@@ -6,15 +6,24 @@ use super::{
     AcceptedSettings, ELEMENTS, Make, NUMBER, Options, Parameter, SettingError, VALUE, begun, time,
 };
 use crate::Convergence;
+use crate::accounting::final_reads::FinalReads;
 use crate::accounting::{self, Bank};
 
 const TOTAL: Parameter =
     Parameter::new("total", "the sum of all balances, a whole number", "as the first read shows");
-const ACCOUNTS: Parameter =
-    Parameter::new("accounts", "the accounts there are, as 0,1,2", "as the first read shows");
+const ACCOUNTS: Parameter = Parameter::new(
+    "accounts",
+    "the accounts there are, as 0,1,2",
+    "as the first read and the transfers show",
+);
 const DEBTS: Parameter = Parameter::new("debts", "whether balances may be negative", "false");
 const SETTLE: Parameter =
     Parameter::new("settle", "how long copies may take to agree in the end, as 5s", "0s");
+const FINAL_READS: Parameter = Parameter::new(
+    "final-reads",
+    "last (of each node or process) or undisputed (without those before a crash)",
+    "those marked final; without marks, a violation must occur with both",
+);
 const DELIVERY: Parameter =
     Parameter::new("delivery", "exactly-once, at-least-once or at-most-once", "exactly-once");
 const FORKS_ONLY: Parameter =
@@ -22,10 +31,10 @@ const FORKS_ONLY: Parameter =
 
 pub(super) const CONVERGENCE: AcceptedSettings = AcceptedSettings {
     name: "convergence",
-    parameters: &[VALUE[0], SETTLE],
+    parameters: &[VALUE[0], SETTLE, FINAL_READS],
     make: Make::Begun(begun::by_checker, |options| {
         let settle = options.read(SETTLE.name, "a time, as 5s", time)?;
-        Ok(Box::new(Convergence::after(settle.unwrap_or_default())))
+        Ok(Box::new(Convergence::after(settle.unwrap_or_default()).with(final_reads(options)?)))
     }),
 };
 
@@ -57,8 +66,13 @@ pub(super) const UNIQUE_IDS: AcceptedSettings =
 pub(super) const COUNTER: AcceptedSettings =
     checker!("counter", NUMBER, begun::added, accounting::CounterBounds);
 
-pub(super) const PN_COUNTER: AcceptedSettings =
-    checker!("pn-counter", NUMBER, begun::added, accounting::PnCounter);
+pub(super) const PN_COUNTER: AcceptedSettings = AcceptedSettings {
+    name: "pn-counter",
+    parameters: &[NUMBER[0], FINAL_READS],
+    make: Make::Begun(begun::added, |options| {
+        Ok(Box::new(accounting::PnCounter::with(final_reads(options)?)))
+    }),
+};
 
 pub(super) const ALL_OR_NOTHING: AcceptedSettings =
     checker!("all-or-nothing", VALUE, begun::by_checker, accounting::AllOrNothing);
@@ -88,6 +102,15 @@ pub(super) const BANK_NEGATIVE: AcceptedSettings = AcceptedSettings {
     parameters: &[TOTAL, ACCOUNTS],
     make: Make::Fixed(|options| Ok(Box::new(bank(options)?.allow_negative()))),
 };
+
+fn final_reads(options: Options<'_>) -> Result<FinalReads, SettingError> {
+    let rule = options.read(FINAL_READS.name, "last or undisputed", |text| match text {
+        "last" => Some(FinalReads::Last),
+        "undisputed" => Some(FinalReads::Undisputed),
+        _ => None,
+    });
+    Ok(rule?.unwrap_or_default())
+}
 
 fn bank(options: Options<'_>) -> Result<Bank, SettingError> {
     let total = options.read(TOTAL.name, "a whole number", |text| text.parse().ok())?;

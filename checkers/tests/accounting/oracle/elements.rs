@@ -1,41 +1,69 @@
-//! Oracles for sets, queues and ids, which look at each element separately.
+//! Oracles for sets, queues and ids.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{History, Value, Verdict};
 
-use super::{Op, OracleResult, count, done, ops};
+use super::{Op, OracleResult, count, done, ops, subsets};
+
+/// Whether some choice of the adds that took effect before `read` gives its result.
+pub(super) fn is_state(ops: &[Op], read: &Op) -> bool {
+    let shown: BTreeSet<Value> = read.items().into_iter().collect();
+    let (before, open): (Vec<&Op>, Vec<&Op>) = ops
+        .iter()
+        .filter(|op| op.is("add") && !op.failed() && op.call.invoked < read.call.completed)
+        .partition(|add| add.call.completed < read.call.invoked);
+    subsets(&open).any(|applied| {
+        let elements = before.iter().chain(&applied).map(|add| add.argument.clone());
+        elements.collect::<BTreeSet<_>>() == shown
+    })
+}
+
+/// Class of a read that shows no possible state.
+pub(super) fn set_anomaly(ops: &[Op], read: &Op) -> &'static str {
+    let is_due = |op: &&Op| op.is("add") && done(op) && op.call.completed < read.call.invoked;
+    let has_all = ops.iter().filter(is_due).all(|add| read.items().contains(&add.argument));
+    if has_all { "unexpected element" } else { "lost element" }
+}
 
 pub(crate) fn set(history: &History) -> OracleResult {
     let ops = ops(history);
-    let Some(read) = ops.iter().rfind(|op| op.is("read") && done(op)) else {
-        return (Verdict::Unknown, "", Vec::new());
+    let reads: Vec<&Op> = ops.iter().filter(|op| op.is("read") && done(op)).collect();
+    let finals: Vec<&Op> = match history.has_final_marks() {
+        true => {
+            reads.iter().copied().filter(|it| history.is_marked_final(it.call.invoked)).collect()
+        }
+        false => reads.last().copied().into_iter().collect(),
     };
-    let shown: BTreeSet<Value> = read.items().into_iter().collect();
-    let adds = || ops.iter().filter(|op| op.is("add"));
-    let acknowledged: BTreeSet<Value> = adds()
-        .filter(|op| done(op) && op.call.completed < read.call.invoked)
-        .map(|op| op.argument.clone())
-        .collect();
-    let possible: BTreeSet<Value> = adds()
-        .filter(|op| !op.failed() && op.call.invoked < read.call.completed)
-        .map(|op| op.argument.clone())
-        .collect();
-    let lost = acknowledged.difference(&shown).count() as u64;
-    let unexpected = shown.difference(&possible).count() as u64;
-    let recovered = shown.intersection(&possible).filter(|one| !acknowledged.contains(one)).count();
-    let figures = vec![
-        ("attempted", possible.len() as u64),
-        ("acknowledged", acknowledged.len() as u64),
-        ("lost", lost),
-        ("unexpected", unexpected),
-        ("recovered", recovered as u64),
-    ];
-    match (lost, unexpected) {
-        (0, 0) => (Verdict::Valid, "", figures),
-        (0, _) => (Verdict::Invalid, "unexpected element", figures),
-        _ => (Verdict::Invalid, "lost element", figures),
+    if let Some(wrong) = finals.iter().find(|read| !is_state(&ops, read)) {
+        return (Verdict::Invalid, set_anomaly(&ops, wrong), Vec::new());
     }
+    let is_kept = |add: &Op, last: &Op| {
+        let mut at_the_end = reads.iter().filter(|read| read.call.completed > last.call.invoked);
+        at_the_end.any(|read| read.items().contains(&add.argument))
+    };
+    let mut adds = ops.iter().filter(|op| op.is("add") && done(op));
+    let is_proven = adds.all(|add| finals.iter().all(|last| is_kept(add, last)));
+    let verdict = if is_proven && !finals.is_empty() { Verdict::Valid } else { Verdict::Unknown };
+    (verdict, "", Vec::new())
+}
+
+/// Whether there is a moment from which every read shows the element. Moments lie between events,
+/// or after all. In a linearizable set it is the moment at which the element entered. In another
+/// set, a read must confirm it; or no read shows the element, and it precedes each acknowledgement.
+fn has_arrival(ops: &[Op], element: &Value, linearizable: bool) -> bool {
+    let reads = ops.iter().filter(|op| op.is("read") && done(op));
+    let (with, without): (Vec<&Op>, Vec<&Op>) = reads.partition(|it| it.items().contains(element));
+    let adds = || ops.iter().filter(|op| op.is("add") && op.argument == *element && !op.failed());
+    // Moment `at` lies just before the event `at`.
+    (0..=2 * ops.len() as u32).any(|at| {
+        let ends_later = |op: &Op| at <= op.call.completed;
+        let is_confirmed = match linearizable || with.is_empty() {
+            true => adds().all(ends_later) && with.iter().all(|read| ends_later(read)),
+            false => with.iter().any(|read| ends_later(read)),
+        };
+        is_confirmed && without.iter().all(|read| read.call.invoked < at)
+    })
 }
 
 pub(crate) fn set_full(history: &History, linearizable: bool) -> OracleResult {
@@ -54,20 +82,7 @@ pub(crate) fn set_full(history: &History, linearizable: bool) -> OracleResult {
             .any(|read| !adds().any(|add| !add.failed() && add.call.invoked < read.call.completed));
         let duplicated =
             reads.iter().any(|read| read.items().iter().filter(|one| **one == element).count() > 1);
-        let known = adds()
-            .filter(|add| done(add))
-            .map(|add| add.call.completed)
-            .chain(reads.iter().filter(shows).map(|read| read.call.completed))
-            .min();
-        // Reads that began after the element was known, but lack it. The element is lost if no read
-        // that may have happened after one of them contains it.
-        let missed: Vec<&&Op> = reads
-            .iter()
-            .filter(|read| !shows(read) && known.is_some_and(|known| read.call.invoked > known))
-            .collect();
-        let lost = missed.iter().any(|absent| {
-            !reads.iter().filter(shows).any(|read| read.call.completed > absent.call.invoked)
-        });
+        let lost = !has_arrival(&ops, &element, false);
         let shown = reads.iter().any(|read| shows(&read));
         let judged = attempted && !unexpected;
         let stable = judged && shown && !lost;
@@ -77,7 +92,7 @@ pub(crate) fn set_full(history: &History, linearizable: bool) -> OracleResult {
         enter("duplicated", duplicated);
         enter("lost", judged && lost);
         enter("stable", stable);
-        enter("stale", stable && !missed.is_empty());
+        enter("stale", stable && !has_arrival(&ops, &element, true));
         enter("never read", judged && !shown && !lost);
     }
     let of = |name: &str| figures.get(name).copied().unwrap_or(0);
@@ -97,83 +112,62 @@ pub(crate) fn set_full(history: &History, linearizable: bool) -> OracleResult {
     (verdict, anomaly, figures.into_iter().collect())
 }
 
-/// Whether crashed dequeues and drains can have taken all missing elements. A dequeue takes one
-/// element, and a drain takes any number.
-fn crashed_takes_suffice(missing: &mut Vec<Value>, dequeues: usize, drains: usize) -> bool {
-    if drains > 0 {
-        return true;
+/// Sets of enqueues, as bits, that the deliveries can have used. Each delivery uses an enqueue of
+/// its element that began before it ended; one that no other uses, unless the queue `duplicates`.
+fn assignments(ops: &[Op], duplicates: bool) -> BTreeSet<u32> {
+    let mut used = BTreeSet::from([0_u32]);
+    for taker in ops {
+        let taken = match &taker.result {
+            Some(value) if taker.is("dequeue") && !value.is_nil() => vec![value.clone()],
+            _ if taker.is("drain") => taker.items(),
+            _ => Vec::new(),
+        };
+        for element in taken {
+            let fits = |op: &Op| {
+                let in_time = op.call.invoked < taker.call.completed;
+                op.is("enqueue") && op.argument == element && !op.failed() && in_time
+            };
+            let bits: Vec<u32> =
+                (0..ops.len()).filter(|at| fits(&ops[*at])).map(|at| 1 << at).collect();
+            let choices = used.iter().flat_map(|set| bits.iter().map(move |bit| (*set, *bit)));
+            let free = choices.filter(|(set, bit)| duplicates || set & bit == 0);
+            used = free.map(|(set, bit)| set | bit).collect();
+        }
     }
-    let Some(one) = missing.pop() else { return true };
-    let explained = dequeues > 0 && crashed_takes_suffice(missing, dequeues - 1, drains);
-    missing.push(one);
-    explained
+    used
 }
 
-pub(crate) fn queue(history: &History, loses: bool, duplicates: bool) -> OracleResult {
+/// The verdict on a queue, and the classes of which an invalid one must have one.
+pub(crate) fn queue(
+    history: &History,
+    loses: bool,
+    duplicates: bool,
+) -> (Verdict, Vec<&'static str>) {
     let ops = ops(history);
     let shows_empty =
         |op: &&Op| op.is("drain") && done(op) || op.is("dequeue") && op.result == Some(Value::Nil);
-    let emptied = ops.iter().rfind(shows_empty).map(|op| op.call.invoked);
-    let mut deliveries: Vec<(u32, Value)> = Vec::new();
-    for op in &ops {
-        match &op.result {
-            Some(value) if op.is("dequeue") && !value.is_nil() => {
-                deliveries.push((op.call.completed, value.clone()));
-            }
-            _ if op.is("drain") => {
-                deliveries.extend(op.items().into_iter().map(|one| (op.call.completed, one)));
-            }
-            _ => {}
-        }
-    }
-    deliveries.sort_by_key(|(at, _)| *at);
-    let puts = |value: &Value| -> Vec<&Op> {
-        ops.iter().filter(|op| op.is("enqueue") && op.argument == *value).collect()
+    let is_due =
+        |put: &Op| ops.iter().filter(shows_empty).any(|it| put.call.completed < it.call.invoked);
+    let undelivered = |used: u32| {
+        let left = ops.iter().enumerate().filter(move |(at, _)| used >> at & 1 == 0);
+        left.map(|(_, op)| op).filter(|op| op.is("enqueue") && done(op))
     };
-    let (mut unexpected, mut extra) = (BTreeSet::new(), 0);
-    for (number, (at, value)) in deliveries.iter().enumerate() {
-        let so_far = deliveries[..=number].iter().filter(|(_, one)| one == value).count();
-        let put = puts(value).iter().filter(|op| !op.failed() && op.call.invoked < *at).count();
-        if put == 0 {
-            unexpected.insert(value.clone());
-        } else if so_far > put {
-            extra += 1;
-        }
+    // A crashed dequeue may have taken one element, and a crashed drain all.
+    let room = |op: &Op| usize::from(op.is("dequeue")) + ops.len() * usize::from(op.is("drain"));
+    let room: usize = ops.iter().filter(|op| op.crashed()).map(room).sum();
+    let may_be_kept =
+        |used: &u32| loses || undelivered(*used).filter(|it| is_due(it)).count() <= room;
+    let (allowed, any) = (assignments(&ops, duplicates), assignments(&ops, true));
+    if !allowed.iter().any(may_be_kept) {
+        let classes = [
+            (any.is_empty(), "unexpected element"),
+            (allowed.is_empty() && !duplicates, "duplicate element"),
+            (!any.iter().any(may_be_kept) && !loses, "lost element"),
+        ];
+        return (Verdict::Invalid, classes.iter().filter(|it| it.0).map(|it| it.1).collect());
     }
-    let values: BTreeSet<Value> =
-        ops.iter().filter(|op| op.is("enqueue")).map(|op| op.argument.clone()).collect();
-    let (mut missing, mut inside) = (Vec::new(), 0);
-    for value in values {
-        let delivered = deliveries.iter().filter(|(_, one)| *one == value).count();
-        let acknowledged: Vec<&Op> = puts(&value).into_iter().filter(|op| done(op)).collect();
-        let due = acknowledged
-            .iter()
-            .filter(|op| emptied.is_some_and(|emptied| op.call.completed < emptied))
-            .count();
-        missing.extend(std::iter::repeat_n(value.clone(), due.saturating_sub(delivered)));
-        inside += acknowledged.len().saturating_sub(delivered) - due.saturating_sub(delivered);
-    }
-    let crashed = |name| ops.iter().filter(|op| op.is(name) && op.crashed()).count();
-    let figures = vec![
-        ("missing", missing.len() as u64),
-        ("still inside", inside as u64),
-        ("unexpected", unexpected.len() as u64),
-        ("duplicated", extra),
-        ("delivered", deliveries.len() as u64),
-    ];
-    let explained = crashed_takes_suffice(&mut missing, crashed("dequeue"), crashed("drain"));
-    let (verdict, anomaly) = if !explained && !loses {
-        (Verdict::Invalid, "lost element")
-    } else if !unexpected.is_empty() {
-        (Verdict::Invalid, "unexpected element")
-    } else if extra > 0 && !duplicates {
-        (Verdict::Invalid, "duplicate element")
-    } else if !ops.iter().any(done) || (!loses && (!missing.is_empty() || inside > 0)) {
-        (Verdict::Unknown, "")
-    } else {
-        (Verdict::Valid, "")
-    };
-    (verdict, anomaly, figures)
+    let is_proven = loses || allowed.iter().any(|used| undelivered(*used).count() == 0);
+    (if is_proven && ops.iter().any(done) { Verdict::Valid } else { Verdict::Unknown }, vec![""])
 }
 
 pub(crate) fn ids(history: &History) -> OracleResult {

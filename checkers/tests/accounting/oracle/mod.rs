@@ -1,14 +1,16 @@
-//! Brute-force oracles of the accounting checkers. They follow the definitions of the anomalies,
-//! and try every pair and every subset of operations.
+//! Brute-force oracles of the accounting checkers. They look for an explanation of the history
+//! among all subsets of adds, moments of effect, assignments of deliveries and orders.
 
 mod elements;
+mod endings;
 mod forks;
 mod sums;
 mod transactions;
 
 pub(crate) use elements::{ids, queue, set, set_full};
+pub(crate) use endings::{converged_set, pn_counter};
 pub(crate) use forks::long_fork;
-pub(crate) use sums::{bank, counter, pn_counter};
+pub(crate) use sums::{bank, counter, unknown_bank};
 pub(crate) use transactions::all_or_nothing;
 
 use tribunal_history::{Call, Completion, History, Value, Verdict};
@@ -51,6 +53,14 @@ pub(crate) fn ops(history: &History) -> Vec<Op> {
         result: call.result().map(|id| history.value(id)),
     };
     history.calls().into_iter().map(op).collect()
+}
+
+/// All subsets of `items`.
+fn subsets<T: Clone>(items: &[T]) -> impl Iterator<Item = Vec<T>> {
+    (0..1_u32 << items.len()).map(|choice| {
+        let chosen = items.iter().enumerate().filter(|(place, _)| choice >> place & 1 == 1);
+        chosen.map(|(_, item)| item.clone()).collect()
+    })
 }
 
 fn done(op: &Op) -> bool {

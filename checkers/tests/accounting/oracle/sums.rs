@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use tribunal_history::{History, Value, Verdict};
 
-use super::{Op, OracleResult, count, done, number, ops};
+use super::{Op, OracleResult, count, done, number, ops, subsets};
 
 /// All sums of `base` and any subset of `deltas`.
 fn subset_sums(base: i64, deltas: &[i64]) -> BTreeSet<i64> {
@@ -33,33 +33,6 @@ pub(crate) fn counter(history: &History) -> OracleResult {
     let verdict = if bad > 0 { Verdict::Invalid } else { Verdict::Valid };
     let anomaly = if bad > 0 { "counter out of bounds" } else { "" };
     (verdict, anomaly, vec![("reads out of bounds", bad)])
-}
-
-pub(crate) fn pn_counter(history: &History) -> OracleResult {
-    let ops = ops(history);
-    let adds = || ops.iter().filter(|op| op.is("add") && !op.failed());
-    let base = adds().filter(|op| done(op)).map(|op| number(&op.argument)).sum();
-    let open: Vec<i64> = adds().filter(|op| op.crashed()).map(|op| number(&op.argument)).collect();
-    let sums = subset_sums(base, &open);
-    let (mut finals, mut wrong) = (0, 0);
-    for read in ops.iter().filter(|op| op.is("read") && done(op)) {
-        let later =
-            |op: &&Op| op.call.process == read.call.process && op.call.invoked > read.call.invoked;
-        let quiet = ops.iter().filter(|op| op.is("add")).all(|add| {
-            let end = if add.crashed() { add.call.invoked } else { add.call.completed };
-            end < read.call.invoked
-        });
-        if quiet && !ops.iter().any(|op| later(&op)) {
-            finals += 1;
-            wrong += count(!sums.contains(&number(read.result.as_ref().unwrap())));
-        }
-    }
-    let figures = vec![("final reads", finals), ("wrong", wrong)];
-    match (finals, wrong) {
-        (0, _) => (Verdict::Unknown, "", figures),
-        (_, 0) => (Verdict::Valid, "", figures),
-        _ => (Verdict::Invalid, "wrong final count", figures),
-    }
 }
 
 /// Oracle for a bank with the total 10 and the accounts 0, 1 and 2.
@@ -93,5 +66,42 @@ pub(crate) fn bank(history: &History) -> OracleResult {
         Some(first) => (Verdict::Invalid, names[*first], figures),
         None if reads.is_empty() => (Verdict::Unknown, "", figures),
         None => (Verdict::Valid, "", figures),
+    }
+}
+
+/// Oracle for a bank whose total and accounts are not given. It tries every set of accounts: any
+/// bank of which a read may leave out the empty accounts, and whose balances only transfers change.
+pub(crate) fn unknown_bank(history: &History) -> Verdict {
+    let ops = ops(history);
+    let mut reads: Vec<&Op> = ops.iter().filter(|op| op.is("read") && done(op)).collect();
+    reads.sort_by_key(|read| read.call.completed);
+    let pairs = |list: &Value| -> Vec<(Value, Value)> {
+        let Value::List(items) = list else { panic!("{list}") };
+        items.iter().map(|it| it.as_pair().unwrap()).map(|(a, b)| (a.clone(), b.clone())).collect()
+    };
+    let reads: Vec<_> = reads.iter().map(|read| pairs(read.result.as_ref().unwrap())).collect();
+    let Some(first) = reads.first() else { return Verdict::Unknown };
+    let transfers = || ops.iter().filter(|op| op.is("transfer") && !op.failed());
+    let entries = transfers().flat_map(|transfer| pairs(&transfer.argument));
+    let named = entries.filter(|(name, _)| *name != Value::text("amount")).map(|(_, it)| it);
+    let certain: BTreeSet<Value> = named.chain(first.iter().map(|it| it.0.clone())).collect();
+    let all: BTreeSet<Value> = reads.iter().flatten().map(|it| it.0.clone()).collect();
+    let others: Vec<Value> = all.difference(&certain).cloned().collect();
+    let total = |read: &[(Value, Value)]| read.iter().map(|it| number(&it.1)).sum::<i64>();
+    let explains = |empty: &Vec<Value>| {
+        let is_right = |(account, balance): &(Value, Value)| match balance {
+            Value::Int(0) => certain.contains(account) || empty.contains(account),
+            Value::Int(1..) => certain.contains(account),
+            _ => false,
+        };
+        reads.iter().all(|read| total(read) == total(first) && read.iter().all(is_right))
+    };
+    let verdicts: BTreeSet<bool> = subsets(&others).map(|empty| explains(&empty)).collect();
+    if !verdicts.contains(&true) {
+        Verdict::Invalid
+    } else if verdicts.contains(&false) || reads.len() == 1 && transfers().count() > 0 {
+        Verdict::Unknown
+    } else {
+        Verdict::Valid
     }
 }

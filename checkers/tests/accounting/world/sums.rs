@@ -43,11 +43,13 @@ pub(crate) struct BankObject {
     pub(crate) balances: [i64; 3],
     /// Whether accounts may be overdrawn.
     pub(crate) negative: bool,
+    /// Whether reads leave out empty accounts.
+    pub(crate) sparse: bool,
 }
 
 impl Default for BankObject {
     fn default() -> BankObject {
-        BankObject { balances: [10, 0, 0], negative: false }
+        BankObject { balances: [10, 0, 0], negative: false, sparse: false }
     }
 }
 
@@ -77,7 +79,7 @@ impl Object for BankObject {
             }
             return argument.clone();
         }
-        let pairs = self.balances.iter().enumerate();
+        let pairs = self.balances.iter().enumerate().filter(|(_, it)| !self.sparse || **it != 0);
         pairs.map(|(at, one)| Value::pair(Value::Int(at as i64), Value::Int(*one))).collect_list()
     }
 
@@ -89,14 +91,16 @@ impl Object for BankObject {
         let mut entries = entries.to_vec();
         let place = random.below(entries.len() as u64) as usize;
         let account = entries[place].as_pair().map(|(account, _)| account.clone()).unwrap();
-        match random.below(5) {
+        match random.below(6) {
             0 => entries[place] = Value::pair(account, NIL),
             1 => entries[place] = Value::pair(account, Value::Int(random.below(9) as i64 - 4)),
             2 => entries.push(Value::pair(Value::Int(7), Value::Int(0))),
             3 => {
-                entries[0] = Value::pair(Value::Int(0), Value::Int(12));
-                entries[1] = Value::pair(Value::Int(1), Value::Int(-2));
+                let balance =
+                    |account, amount| Value::pair(Value::Int(account), Value::Int(amount));
+                entries = vec![balance(0, 12), balance(1, -2)];
             }
+            4 => entries = vec![Value::pair(Value::Int(7), Value::Int(10))],
             _ => drop(entries.remove(place)),
         }
         Value::List(entries.into())
