@@ -8,8 +8,8 @@ use super::guess::{Alternative, Guess, Topic, doubted, worst};
 use super::infer::other_objects;
 use super::judge::{Judge, Model};
 use super::start::{accepted, other_start};
-use super::subject::Subject;
-use super::values::{ValueGuess, guess_keys, guess_written};
+use super::subject::{Hints, Subject};
+use super::values::{ValueGuess, guess_field, guess_keys, guess_written};
 
 /// Guesses about a history before its model is chosen.
 #[derive(Default)]
@@ -38,11 +38,14 @@ impl Judge<'_> {
         let is_stated = self.options.keyed || self.is_unkeyed;
         let keys = if is_stated { None } else { guess_keys(history, lines) };
         let has_labels = rename_transactions(history, self.model);
-        let values = keys.into_iter().chain(self.guess_written(history)).collect();
-        Reading { dialect: Dialect { is_broadcast, has_labels }, values }
+        let values = keys.into_iter().chain(self.guess_written(history, subject.hints)).collect();
+        Reading { dialect: Dialect { is_broadcast, has_labels, is_no_fork_test: false }, values }
     }
 
-    fn guess_written(&self, history: &mut History) -> Option<ValueGuess> {
+    fn guess_written(&self, history: &mut History, hints: Hints) -> Option<ValueGuess> {
+        if !hints.has_other_answers {
+            return None;
+        }
         let has_revisions = self.model.is_none_or(|named| named.name.starts_with("versioned"));
         guess_written(history, self.written, has_revisions)
     }
@@ -64,7 +67,9 @@ impl Judge<'_> {
             if let Some((other, mut history)) = other {
                 // Other keys make other answers, so they are guessed again.
                 let is_about_keys = guess.about == Topic::Keys;
-                let written = is_about_keys.then(|| self.guess_written(&mut history)).flatten();
+                let written = is_about_keys
+                    .then(|| self.guess_written(&mut history, subject.hints))
+                    .flatten();
                 let reading = Reading { dialect, values: written.into_iter().collect() };
                 let record = Record { history, ..Record::default() };
                 let verdict = self.verdict((subject, &record), reading, self.model, budget);
@@ -73,6 +78,13 @@ impl Judge<'_> {
             guesses.push(guess);
         }
         let is_violated = worst(&found) == Verdict::Invalid;
+        let has_keys = || record.history.events().iter().any(|event| !event.key.is_nil());
+        if let Some(field) = subject.hints.misnamed_key.filter(|_| is_violated)
+            && !self.is_unkeyed
+            && !has_keys()
+        {
+            guesses.push(guess_field(field));
+        }
         let name = model.named.name;
         let has_start = model.named.parameters().iter().any(|it| it.name == "initial");
         if subject.is_foreign && has_start && !self.flags.has_initial() {
@@ -95,12 +107,8 @@ impl Judge<'_> {
             for (other, assumed) in others {
                 let reading = Reading { dialect, values: Vec::new() };
                 let verdict = self.verdict((subject, record), reading, Some(other), budget);
-                let (assumed, flag) = (assumed.to_owned(), format!("--model {}", other.name));
-                guess.alternatives.extend(verdict.map(|verdict| Alternative {
-                    assumed,
-                    flag,
-                    verdict,
-                }));
+                let flag = format!("--model {}", other.name);
+                guess.alternatives.extend(verdict.map(|it| Alternative::new(assumed, flag, it)));
             }
             guesses.push(guess);
         }

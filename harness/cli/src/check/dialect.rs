@@ -13,6 +13,8 @@ pub(super) struct Dialect {
     pub is_broadcast: bool,
     /// Whether some transactions had the function `read` or `write`.
     pub has_labels: bool,
+    /// Whether `long-fork` cannot judge these transactions, so that they are no test of it.
+    pub is_no_fork_test: bool,
 }
 
 fn function_named(name: &str, history: &History) -> Option<Function> {
@@ -49,10 +51,12 @@ pub(super) fn rename_transactions(history: &mut History, model: Option<&Named>) 
     let has_transactions = |it: &Named| it.operations.iter().any(|form| form.function == "txn");
     let is_labelled = |event: &&Event| matches!(event.function, Function::Read | Function::Write);
     let invocations = history.events().iter().filter(|event| event.kind == EventKind::Invoke);
-    let mut labelled = invocations.filter(is_labelled).peekable();
+    let values = history.values();
+    let is_empty = |event: &&Event| values.list(event.value).is_some_and(<[_]>::is_empty);
+    let mut labelled = invocations.filter(is_labelled).filter(|it| !is_empty(it)).peekable();
     let are_transactions = model.is_none_or(has_transactions)
         && labelled.peek().is_some()
-        && labelled.all(|event| are_steps(event.value, history.values()));
+        && labelled.all(|event| are_steps(event.value, values));
     if are_transactions {
         history.rename_function(Function::Read, Function::Txn);
         history.rename_function(Function::Write, Function::Txn);

@@ -38,10 +38,26 @@ pub(super) struct Guess {
 pub(super) struct Alternative {
     /// The assumption, as a clause after *if*.
     pub assumed: String,
-    /// Flag that states the assumption.
-    pub flag: String,
-    /// Verdict with this flag.
+    /// Flag that states the assumption; `None` if the file must be corrected first.
+    pub flag: Option<String>,
+    /// Verdict with this flag; *unknown* without a flag.
     pub verdict: Verdict,
+}
+
+impl Alternative {
+    /// Alternative that a flag states.
+    pub(super) fn new(
+        assumed: impl Into<String>,
+        flag: impl Into<String>,
+        verdict: Verdict,
+    ) -> Self {
+        Alternative { assumed: assumed.into(), flag: Some(flag.into()), verdict }
+    }
+
+    /// Alternative that cannot be judged, because the file would be wrong.
+    pub(super) const fn of_mistake(assumed: String) -> Alternative {
+        Alternative { assumed, flag: None, verdict: Verdict::Unknown }
+    }
 }
 
 impl Guess {
@@ -53,7 +69,8 @@ impl Guess {
     /// Note for the user. `None` for the usual initial value, unless another one fits.
     pub(super) fn note(&self) -> Option<String> {
         let others = self.alternatives.iter().map(|other| {
-            format!(". If {} (`{}`), it is {}", other.assumed, other.flag, other.verdict)
+            let flag = other.flag.as_ref().map_or(String::new(), |flag| format!(" (`{flag}`)"));
+            format!(". If {}{flag}, the verdict is {}", other.assumed, other.verdict)
         });
         let is_usual = self.about == Topic::Initial && self.alternatives.is_empty();
         (!is_usual).then(|| std::iter::once(self.assumed.clone()).chain(others).collect())
@@ -77,7 +94,11 @@ fn doubt(guesses: &[Guess], verdict: Verdict) -> Option<String> {
         Verdict::Unknown => "undecided",
         Verdict::Invalid => "illegal",
     };
-    Some(format!("{legal} if {}: give `{}`, or `{}` if not", other.assumed, other.flag, guess.flag))
+    let (assumed, own) = (&other.assumed, &guess.flag);
+    Some(match &other.flag {
+        Some(flag) => format!("{legal} if {assumed}: give `{flag}`, or `{own}` if not"),
+        None => format!("{legal} if {assumed}: correct the file, or give `{own}` if not"),
+    })
 }
 
 /// Changes the findings that give the verdict to *unknown* if a guess would decide it.

@@ -62,7 +62,8 @@ pub(super) fn infer(
         [only] => Some(only),
         _ => None,
     };
-    let fitting = fitting(&supporting, &calls, history);
+    let mut fitting = fitting(&supporting, &calls, history);
+    fitting.retain(|named| named.name != "long-fork" || !dialect.is_no_fork_test);
     let is_meant = |named: &&&'static Named| match named.name {
         "pn-counter" if dialect.is_broadcast => false,
         "long-fork" => dialect.has_labels,

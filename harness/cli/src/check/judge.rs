@@ -9,7 +9,7 @@ use tribunal_history::{Finding, History, Nanos, Value, Verdict};
 use tribunal_workloads::{Workload, user_workload};
 
 use super::dialect::Dialect;
-use super::guess::Guess;
+use super::guess::{Guess, worst};
 use super::infer::{Evidence, infer};
 use super::row::Row;
 use super::settings::ModelFlags;
@@ -202,22 +202,35 @@ impl Judge<'_> {
         budget: &Budget<'_>,
         warnings: &mut Warnings<'_>,
     ) -> Result<(&'static str, Vec<Finding>), Failure> {
-        if subject.has_only_completions && needs_real_time(self.model, &self.flags) {
+        if subject.hints.has_only_completions && needs_real_time(self.model, &self.flags) {
             return Err(without_invocations(subject));
         }
-        let reading = self.interpret(subject);
-        let with_keys = |failure: Failure| match reading.may_have_keys() {
-            true => {
-                let help = format!("{}; if values are key and value, add --keyed", failure.help);
-                Failure { help, ..failure }
+        let mut reading = self.interpret(subject);
+        let may_have_keys = reading.may_have_keys();
+        let with_keys = |mut failure: Failure| {
+            if may_have_keys {
+                failure.help += "; if values are key and value, add --keyed";
             }
-            false => failure,
+            failure
         };
-        let history = &subject.record.history;
-        let model = self.model_of((subject, history), self.model, reading.dialect);
-        let model = model.map_err(with_keys)?;
-        let found = self.findings(subject, std::slice::from_ref(&model.checker), budget, warnings);
-        let found = found.map_err(with_keys)?;
+        let model_of = |dialect| {
+            let model = self.model_of((subject, &subject.record.history), self.model, dialect);
+            model.map_err(with_keys)
+        };
+        let (mut model, mut decided) = (model_of(reading.dialect)?, None);
+        if self.model.is_none() && model.named.name == "long-fork" {
+            let found = model.checker.check(&subject.record, budget);
+            decided = Some(found).filter(|found| worst(found) != Verdict::Unknown);
+            if decided.is_none() {
+                reading.dialect.is_no_fork_test = true;
+                model = model_of(reading.dialect)?;
+            }
+        }
+        let checkers = std::slice::from_ref(&model.checker);
+        let found = match decided {
+            Some(found) => found,
+            None => self.findings(subject, checkers, budget, warnings).map_err(with_keys)?,
+        };
         let (found, guesses) =
             self.weigh((subject, &subject.record), (reading, &model), found, budget);
         subject.notes.extend(guesses.iter().filter_map(Guess::note));

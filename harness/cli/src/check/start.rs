@@ -18,11 +18,15 @@ pub(super) fn other_start(
     found: &[Finding],
     budget: &Budget<'_>,
 ) -> Option<Alternative> {
+    // The search costs as much as the check, and only such a read can show an initial value.
+    if named.name == "rw-register" && !found.iter().any(|it| it.anomaly == "garbage-read") {
+        return None;
+    }
     if let Some((start, verdict)) = named.possible_start(record, settings, budget) {
         let start = initial_argument(&start);
         let (assumed, flag) =
             (format!("every key began with {start}"), format!("--initial {start}"));
-        return Some(Alternative { assumed, flag, verdict });
+        return Some(Alternative::new(assumed, flag, verdict));
     }
     let history = &record.history;
     // With one key, its own value is that of every key.
@@ -40,7 +44,7 @@ pub(super) fn other_start(
         more => format!(", and of {more} more keys"),
     };
     let assumed = format!("keys had initial values ({}{more})", shown.join(", "));
-    Some(Alternative { assumed, flag: "--initial-from-history".into(), verdict })
+    Some(Alternative::new(assumed, "--initial-from-history", verdict))
 }
 
 /// Replaces each violation by the verdict from the initial values of `start`.

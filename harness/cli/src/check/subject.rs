@@ -43,14 +43,22 @@ pub(super) struct Subject {
     pub format: Format,
     /// Whether another tool wrote the file. Its objects may then have initial values.
     pub is_foreign: bool,
-    /// Whether the file has no invocations, so that the history says nothing about real time.
-    pub has_only_completions: bool,
+    /// Observations of the reader.
+    pub hints: Hints,
     /// Assumptions that neither the file nor a flag stated.
     pub guesses: Vec<Guess>,
     /// Differences between the recorded events and the history.
     pub losses: Losses,
     /// Gates that failed before the check.
     pub doubts: Vec<Check>,
+}
+
+/// Observations of the reader on which the check depends; see [`reading::Notes`].
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Hints {
+    pub has_only_completions: bool,
+    pub has_other_answers: bool,
+    pub misnamed_key: Option<&'static str>,
 }
 
 impl Subject {
@@ -65,7 +73,7 @@ impl Subject {
             lines: None,
             format: Format::JsonLines,
             is_foreign: false,
-            has_only_completions: false,
+            hints: Hints::default(),
             guesses: Vec::new(),
             losses: Losses::default(),
             doubts: Vec::new(),
@@ -222,7 +230,8 @@ fn of_bytes(
         is_changed: false,
     };
     let (format, is_foreign) = (notes.format, !parsed.is_ours);
-    let has_only_completions = notes.has_only_completions;
+    let reading::Notes { has_only_completions, has_other_answers, misnamed_key, .. } = *notes;
+    let hints = Hints { has_only_completions, has_other_answers, misnamed_key };
     let notes = notes.describe(parsed.history.len());
     let record = Record { history: parsed.history, faults: parsed.faults, ..Record::default() };
     let lines = Some(parsed.lines);
@@ -233,7 +242,7 @@ fn of_bytes(
         trial.plan.nemesis = families.into_iter().map(word).collect::<Vec<_>>().join(",");
     }
     let bare = Subject::of_record(record);
-    Ok(Subject { trial, notes, lines, format, is_foreign, has_only_completions, losses, ..bare })
+    Ok(Subject { trial, notes, lines, format, is_foreign, hints, losses, ..bare })
 }
 
 fn of_run(

@@ -13,7 +13,7 @@ pub(super) struct ValueGuess {
 }
 
 fn alternative(assumed: &str, flag: &str) -> Alternative {
-    Alternative { assumed: assumed.into(), flag: flag.into(), verdict: Verdict::Unknown }
+    Alternative::new(assumed, flag, Verdict::Unknown)
 }
 
 /// Splits the values of a history if it shows keys. `lines` are those of its events. `None` if the
@@ -37,11 +37,18 @@ pub(super) fn guess_keys(history: &mut History, lines: &[u32]) -> Option<ValueGu
         KeysInValues::Contradicted(event) => {
             let line = lines.get(event as usize).copied().unwrap_or_default();
             let assumed = format!("values contain keys, and line {line} lacks its key by mistake");
-            guess.alternatives.push(alternative(&assumed, "--keyed"));
+            guess.alternatives.push(Alternative::of_mistake(assumed));
         }
         _ => return None,
     }
     Some(ValueGuess { guess, other })
+}
+
+/// Guess that the ignored field with this name is not the key of an operation.
+pub(super) fn guess_field(name: &str) -> Guess {
+    let other = Alternative::of_mistake(format!("the field '{name}' should be named 'key'"));
+    let guess = Guess::new(Topic::Keys, "it is assumed that there is one object", "--no-keyed");
+    Guess { alternatives: vec![other], ..guess }
 }
 
 /// Makes the argument of each write the value that it wrote: by `stated`, or else by a guess.

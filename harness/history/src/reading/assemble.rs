@@ -390,6 +390,9 @@ impl Assembler {
         let (mut result, mut error) = (value.filter(|value| !value.is_nil()), entry.error);
         let values = self.history.values();
         if kind == EventKind::Ok {
+            self.notes.has_other_answers |= is_repeated
+                && function != Function::Cas
+                && result.is_some_and(|answer| answer != invocation.value);
             if matches!(function, Function::Other(name) if values.text(name) == Some("echo")) {
                 result = result.map(|body| echoed(body, values));
             }

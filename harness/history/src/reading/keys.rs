@@ -25,7 +25,8 @@ impl KeysInValues {
     /// Examines the values of a history. O(events).
     pub fn of(history: &History) -> KeysInValues {
         let (events, values) = (history.events(), history.values());
-        if events.is_empty() || events.iter().any(|event| !event.key.is_nil()) {
+        let has_key_field = |event: &Event| !event.key.is_nil();
+        if events.first().is_none_or(has_key_field) {
             return KeysInValues::Absent;
         }
         let mut showing = events.iter().filter(|event| shows_key(event, values));
@@ -33,7 +34,7 @@ impl KeysInValues {
             let is_list = values.list(event.value).is_some_and(|members| members.len() != 2);
             event.kind == EventKind::Ok && is_list
         };
-        match first_without_key(history) {
+        let found = match first_without_key(history) {
             None if showing.next().is_some() => KeysInValues::Shown,
             None => KeysInValues::Possible,
             // A read that returns a whole collection: its elements may be pairs.
@@ -43,7 +44,9 @@ impl KeysInValues {
                 KeysInValues::Contradicted(position)
             }
             Some(_) => KeysInValues::Absent,
-        }
+        };
+        let is_absent = found == KeysInValues::Absent || events.iter().any(has_key_field);
+        if is_absent { KeysInValues::Absent } else { found }
     }
 }
 

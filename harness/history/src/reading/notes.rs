@@ -48,12 +48,15 @@ pub struct Notes {
     /// invocation just before it, so the history says nothing about real time. Only
     /// [`super::read_literally`] accepts such a file.
     pub has_only_completions: bool,
+    /// Whether a function that usually repeats its argument got another answer. Otherwise
+    /// [`super::Answers::of`] and [`super::fill_in_elements`] find nothing.
+    pub has_other_answers: bool,
     /// Whether a read ended `ok` without the field `value`.
     pub(super) has_read_without_value: bool,
     /// Whether a read ended `ok` with the field `value`.
     pub(super) has_read_with_value: bool,
     /// First ignored field that probably contains the key of an entry.
-    pub(super) misnamed_key: Option<&'static str>,
+    pub misnamed_key: Option<&'static str>,
     /// Whether the values of the history contain keys.
     pub(super) keys: KeysInValues,
 }
@@ -75,6 +78,7 @@ impl Notes {
             lost: 0,
             mended: 0,
             has_only_completions: false,
+            has_other_answers: false,
             has_read_without_value: false,
             has_read_with_value: false,
             misnamed_key: None,
@@ -93,6 +97,8 @@ impl Notes {
     /// Describes all counters above zero, for a history with `events` events. Does not mention
     /// indexes if no entry has one: many files have none, and the reader does not need them.
     pub fn describe(&self, events: usize) -> Vec<String> {
+        // The invocations that the reader added are no entries of the file.
+        let events = if self.has_only_completions { events / 2 } else { events };
         let names: Vec<_> = self.other_names.iter().map(String::as_str).collect();
         let ignored = format!("of other processes ({}) ignored", names.join(", "));
         let in_part = |count: u64| if count < events as u64 { count } else { 0 };

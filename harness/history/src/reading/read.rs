@@ -83,6 +83,9 @@ pub(super) fn read_as(
     if parsed.notes.keys == KeysInValues::Shown {
         split_keys(history);
     }
+    if !parsed.notes.has_other_answers {
+        return Ok(parsed);
+    }
     fill_in_elements(history);
     if let Some(answers) = Answers::of(history, true)
         && answers.meaning(history).0 == Written::Answer

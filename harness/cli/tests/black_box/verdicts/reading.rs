@@ -100,6 +100,13 @@ fn pairs_that_may_hold_keys_need_a_flag() {
 }
 
 #[test]
+fn a_key_under_another_name_proves_no_violation() {
+    let two_keys = ["0 write 1 :k 1", "1 read nil :k 2"];
+    check(&two_keys, "").exits(2).prints("the field 'k' should be named 'key'");
+    check(&two_keys, "--no-keyed").exits(1);
+}
+
+#[test]
 fn guesses_are_weighed_together() {
     // Illegal with keys, and illegal from 7; legal only with both.
     let pairs = ["1 read [:a 7]", "1 read [:b 7]"];
@@ -155,6 +162,9 @@ fn transactions_may_be_labelled_read_or_write() {
             }
         }
     }
+    // These have the form of a test for long forks, but that model cannot compare the reads.
+    let overlapping = ["1 read [[:r 1 nil] [:r 2 nil]]", "1 read [[:r 2 nil] [:r 3 nil]]"];
+    check(&[overlapping[0], overlapping[1], "0 write [[:w 1 1]]", "1 read []"], "").exits(0);
     let repeated = ["0 write [[:w 1 1] [:w 2 1]]", "0 write [[:w 1 1] [:w 2 2]]"];
     check(&repeated, "").exits(0).prints("checked as multi-register");
 }
