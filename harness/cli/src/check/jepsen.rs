@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::targets::Target;
+use crate::output;
 
 /// File in which Jepsen stores its own verdict.
 pub(super) const RESULTS_FILE: &str = "results.edn";
@@ -13,6 +14,10 @@ const HISTORY_FILES: [&str; 3] = ["history.edn", "history.txt", "jepsen.log"];
 const OWN_FILES: [&str; 4] = [RESULTS_FILE, "test.jepsen", "test.fressian", "jepsen.log"];
 /// Endings of plots and pages.
 const PICTURE_ENDINGS: [&str; 3] = ["png", "svg", "html"];
+/// Endings of files in subfolders that may be histories of their own.
+const HISTORY_ENDINGS: [&str; 3] = ["edn", "json", "jsonl"];
+/// Subfolder with the part of the history for each key.
+const KEYS_FOLDER: &str = "independent";
 
 /// File with the history of the run in this folder; `None` if there is none.
 pub(super) fn history_in(folder: &Path) -> Option<PathBuf> {
@@ -22,7 +27,8 @@ pub(super) fn history_in(folder: &Path) -> Option<PathBuf> {
 }
 
 /// Removes the targets that Jepsen wrote besides a history that is a target itself, as `DIR/*`
-/// names them: results, plots, the same history in other forms, and everything in subfolders.
+/// names them: results, plots, the same history in other forms, and subfolders with their logs. A
+/// note counts them.
 pub(super) fn without_byproducts(targets: Vec<Target>) -> Vec<Target> {
     let path = |target: &Target| match target {
         Target::File(path) => Some(path.clone()),
@@ -45,12 +51,25 @@ pub(super) fn without_byproducts(targets: Vec<Target>) -> Vec<Target> {
     let is_byproduct = |path: PathBuf| {
         let mut folders = path.ancestors().skip(1);
         let own = folders.next().and_then(|folder| histories.get(folder));
-        let is_known = OWN_FILES.iter().chain(&HISTORY_FILES).any(|name| path.ends_with(name))
-            || path.extension().is_some_and(|it| PICTURE_ENDINGS.iter().any(|own| it == *own))
-            || (path.is_dir() && !path.join("history.jsonl").exists());
         // Every relative path is below the empty one.
         let is_run = |it: &Path| !it.as_os_str().is_empty() && histories.contains_key(it);
-        own.is_some_and(|history| *history != path && is_known) || folders.any(is_run)
+        let has_ending = |endings: [&str; 3]| {
+            path.extension().is_some_and(|it| endings.iter().any(|own| it == *own))
+        };
+        let is_known = OWN_FILES.iter().chain(&HISTORY_FILES).any(|name| path.ends_with(name))
+            || has_ending(PICTURE_ENDINGS)
+            || (path.is_dir() && !path.join("history.jsonl").exists());
+        let may_be_history =
+            has_ending(HISTORY_ENDINGS) && !path.iter().any(|part| part == KEYS_FOLDER);
+        own.is_some_and(|history| *history != path && is_known)
+            || (folders.any(is_run) && !may_be_history && !path.join("history.jsonl").exists())
     };
-    targets.into_iter().filter(|target| !path(target).is_some_and(is_byproduct)).collect()
+    let (skipped, kept): (Vec<_>, _) =
+        targets.into_iter().partition(|target| path(target).is_some_and(is_byproduct));
+    if let Some(first) = skipped.first() {
+        let (first, more) = (output::without_controls(&first.name(), false), skipped.len() - 1);
+        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
+        output::progress(format!("note: skipped {first}{more}: Jepsen's files besides a history"));
+    }
+    kept
 }

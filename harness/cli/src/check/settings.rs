@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::de::IgnoredAny;
-use tribunal_checkers::{IsolationLevel, Named, Settings};
+use tribunal_checkers::{Inference, IsolationLevel, Named, Settings};
 use tribunal_history::Value;
 use tribunal_history::reading::{Format, ReadOptions, read};
 
@@ -68,15 +68,12 @@ impl ModelFlags {
         self.options.contains_key(LEVEL) || self.options.contains_key(INFER)
     }
 
-    /// Isolation level of transactions.
-    pub(super) fn level(&self) -> IsolationLevel {
-        let given = self.options.get(LEVEL).and_then(|name| IsolationLevel::named(name));
-        given.unwrap_or(IsolationLevel::STRICT_SERIALIZABLE)
-    }
-
-    /// Whether `--infer` names this promise.
-    pub(super) fn infers(&self, promise: &str) -> bool {
-        self.options.get(INFER).is_some_and(|promises| promises.contains(promise))
+    /// Whether the isolation level, or a promise of `--infer`, is about real time.
+    pub(super) fn needs_real_time(&self) -> bool {
+        let level = self.options.get(LEVEL).and_then(|name| IsolationLevel::named(name));
+        let inference = self.options.get(INFER).and_then(|names| Inference::named(names));
+        level.is_none_or(|it| it.needs_real_time())
+            || inference.is_some_and(|it| it.needs_real_time())
     }
 
     /// Whether `--initial` was given.

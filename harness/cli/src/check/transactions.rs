@@ -19,7 +19,7 @@ pub(super) fn isolation_model(history: &History) -> &'static Named {
 /// isolation levels do not.
 pub(super) fn needs_real_time(model: Option<&Named>, flags: &ModelFlags) -> bool {
     let has_levels = model.is_none_or(|it| matches!(it.name, "list-append" | "rw-register"));
-    !has_levels || flags.level().needs_real_time() || flags.infers("linearizable-keys")
+    !has_levels || flags.needs_real_time()
 }
 
 /// Replaces the model `multi-register` by `rw-register` if every write has a value of its own and
