@@ -20,8 +20,9 @@ against the model of its workload. For a file, the model follows from the functi
 only one is likely (acquire and release: a mutex), and a note names it. If several are possible,
 the error lists them.
 
-\x1b[1mGuesses\x1b[0m fill in what a file leaves open: the model, keys, written values, the initial value.
-If an alternative changes the verdict, the result is unknown and names the flag that settles it.
+\x1b[1mGuesses\x1b[0m fill in what a file leaves open: the model, keys, written values, the
+initial value. If an alternative changes the verdict, the result is unknown and names the flag that
+settles it.
 
 \x1b[1mRuns\x1b[0m keep their findings: the result of a check is never better than that of its run.
 To check a history without its run, pass it on standard input:

@@ -170,6 +170,15 @@ fn transactions_may_be_labelled_read_or_write() {
 }
 
 #[test]
+fn independent_transactions_are_judged_at_a_level() {
+    let writes = ["0 txn [1 [[:w :x 1] [:w :y 1]]]", "0 txn [2 [[:w :x 1] [:w :y 2]]]"];
+    for (y, code) in [("2", 0), ("nil", 1)] {
+        let read = format!("1 txn [2 [[:r :x nil] [:r :y nil]]] => ok [2 [[:r :x 1] [:r :y {y}]]]");
+        check(&[writes[0], writes[1], &read], "--consistency-model read-atomic").exits(code);
+    }
+}
+
+#[test]
 fn errors_and_crashes_need_no_key() {
     let operations = [
         "0 write [1 3]",
