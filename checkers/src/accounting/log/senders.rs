@@ -98,14 +98,13 @@ impl Senders {
                 senders.of_slot[orphans[0].2 as usize] = *only;
                 continue;
             }
-            for send in free {
-                senders.is_pending[*send as usize] = true;
-            }
-            match lacking {
-                Some(k) => enter_unsent(facts, [orphans[0].2, orphans[k].2], sends, tallies),
-                None => {
-                    senders.open.extend(orphans.iter().map(|it| (it.2, first..first + free.len())))
-                }
+            if let Some(k) = lacking {
+                // The value was polled, so its sends are not called lost as well.
+                sends.clone().for_each(|send| senders.is_pending[send as usize] = true);
+                enter_unsent(facts, [orphans[0].2, orphans[k].2], sends, tallies);
+            } else {
+                free.iter().for_each(|send| senders.is_pending[*send as usize] = true);
+                senders.open.extend(orphans.iter().map(|it| (it.2, first..first + free.len())));
             }
         }
         senders.open.sort_unstable_by_key(|open| open.0);

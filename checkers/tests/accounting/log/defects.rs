@@ -11,7 +11,7 @@ type Defect = (&'static str, fn(&mut Vec<Op>, [(i64, i64); 3]));
 
 const CLIENT: u32 = LAST_READER + 1;
 
-pub(crate) const DEFECTS: [Defect; 21] = [
+pub(crate) const DEFECTS: [Defect; 22] = [
     ("lost write", |ops, [a, _, c]| poll(ops, Some(a.0), &[a, c])),
     ("lost write", |ops, [a, b, c]| poll(ops, Some(a.0 - 1), &[b, c])),
     ("lost write", |ops, [_, b, c]| consume(ops, &[&[b, c]])),
@@ -26,6 +26,7 @@ pub(crate) const DEFECTS: [Defect; 21] = [
     ("duplicate", |ops, all| {
         whole_and(ops, all, &[all[0], all[1], all[2], (all[2].0 + 1, all[0].1)])
     }),
+    ("duplicate", |ops, [a, b, c]| poll(ops, Some(a.0), &[b, c, (c.0 + 1, a.1)])),
     ("value from nowhere", |ops, [a, b, c]| poll(ops, Some(a.0), &[a, b, c, (c.0 + 1, 1)])),
     ("aborted read", |ops, [a, b, c]| {
         push(ops, CLIENT, vec![send((0, 1), false)]);

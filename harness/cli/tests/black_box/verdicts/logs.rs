@@ -138,6 +138,7 @@ from typing import Any
 
 host, port, flaw = sys.argv[1:]
 logs: dict[int, list[tuple[int, int, float]]] = {}
+skipped: set[int] = set()
 lock = threading.Lock()
 
 def answer(request: dict[str, Any]) -> Any:
@@ -147,7 +148,8 @@ def answer(request: dict[str, Any]) -> Any:
         return log[-1][0]
     first, most = request["value"] or (0, 7)
     found = [entry[:2] for entry in log if entry[0] >= first and entry[2] < time.monotonic()]
-    if flaw == "skip" and first % 2 == 1 and most < 1000:
+    if flaw == "skip" and len(found) > 1 and request["key"] not in skipped:
+        skipped.add(request["key"])
         found = found[1:]
     if flaw == "hide":
         found = [entry for entry in found if entry[0] != 2]
