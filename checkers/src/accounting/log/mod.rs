@@ -96,21 +96,13 @@ impl Checker for Log {
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
-        let mut findings = check(self, record, budget);
-        for finding in findings.iter_mut().filter(|it| it.verdict == Verdict::Unknown) {
-            if finding.summary.contains(NOT_REPLAYED) {
-                Finding::DEFECT.clone_into(&mut finding.anomaly);
-            }
-        }
-        findings
+        check(self, record, budget)
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
         Class::VIOLATIONS.to_vec()
     }
 }
-
-const NOT_REPLAYED: &str = "the contents that the checker found do not explain the history";
 
 impl Account for Log {
     const NAME: &'static str = "log";
@@ -124,12 +116,12 @@ impl Account for Log {
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         let rules = Rules { subscribed: self.subscribed, resumes: self.resumes == Some(true) };
         let steps = Steps::read(key_calls, rules)?;
-        let result = judge_steps(&steps);
+        let result = judge_steps(&steps)?;
         if result.verdict != Verdict::Invalid || self.resumes.is_some() || !may_resume(&steps) {
             return Ok(result);
         }
         drop(steps);
-        let resumed = judge_steps(&Steps::read(key_calls, Rules { resumes: true, ..rules })?);
+        let resumed = judge_steps(&Steps::read(key_calls, Rules { resumes: true, ..rules })?)?;
         if resumed.verdict == Verdict::Invalid {
             return Ok(result);
         }
@@ -140,7 +132,7 @@ impl Account for Log {
     }
 }
 
-fn judge_steps(steps: &Steps<'_>) -> KeyResult {
+fn judge_steps(steps: &Steps<'_>) -> Result<KeyResult, UnknownReason> {
     let mut tallies = Tallies::default();
     let slots = Slots::of(steps, &mut tallies);
     let walk = walk(steps, &slots, &mut tallies);
@@ -169,12 +161,10 @@ fn judge_steps(steps: &Steps<'_>) -> KeyResult {
         );
         KeyResult::unknown(reason, figures)
     } else {
-        match replay(steps, &evidence(&slots, contents)) {
-            Ok(()) => KeyResult::valid(figures),
-            Err(rule) => KeyResult::unknown(format!("{NOT_REPLAYED}: {rule}"), figures),
-        }
+        replay(steps, &evidence(&slots, contents)).map_err(UnknownReason::Defect)?;
+        KeyResult::valid(figures)
     };
-    result.with(lines, steps.bytes())
+    Ok(result.with(lines, steps.bytes()))
 }
 
 fn evidence(slots: &Slots, contents: &Contents) -> Evidence {
@@ -218,7 +208,8 @@ fn details(Facts { steps, walk, .. }: Facts<'_>, contents: &Contents) -> Vec<Str
         (has_transactions, "whether transactions interleave their messages (G0)"),
         (walk.has_group, "where a consumer group lets its members go on"),
     ];
-    let not_judged = not_judged.into_iter().filter(|(applies, _)| *applies);
+    let not_judged =
+        not_judged.into_iter().filter(|(applies, _)| *applies && !contents.is_invalid());
     let not_judged = not_judged.map(|(_, what)| format!("{}{what}", Finding::NOT_JUDGED));
     unseen.into_iter().chain(lag).chain(not_judged).collect()
 }
