@@ -74,4 +74,8 @@ macro_rules! families {
 families! {
     registers_get_the_right_verdicts: cases::registers,
     weaker_stores_get_the_right_verdicts: cases::weaker,
+    linearizable_objects_get_the_right_verdicts: cases::linearizable,
+    accounted_objects_get_the_right_verdicts: cases::accounted,
+    transactions_get_the_right_verdicts: cases::transactions,
+    logs_get_the_right_verdicts: cases::logs,
 }

@@ -167,6 +167,7 @@ pub(crate) fn transactions() -> Vec<Case> {
     cases.extend([
         case("rw-register serializable", LABELLED).lag(Lag::Any).from("-7"),
         case("rw-register snapshot-isolation", COMMIT_TIMES).lag(Lag::Any),
+        case("rw-register snapshot-isolation", WRITE_VERSIONS).lag(Lag::Any),
         case("rw-register serializable wfr-keys", SERIAL).lag(Lag::Any),
         case("rw-register serializable sequential-keys", SERIAL).lag(Lag::Session),
         case("rw-register serializable linearizable-keys", SERIAL),

@@ -194,6 +194,7 @@ impl Run<'_> {
         let mut names: Vec<Datum> = (0..4).map(|_| self.new_name()).collect();
         names.sort();
         self.copy = self.state().clone();
+        let mut open = Vec::new();
         for step in defect.steps() {
             let Some((marks, request)) = step.split_once(' ') else {
                 match step {
@@ -204,7 +205,7 @@ impl Run<'_> {
                 continue;
             };
             let (request, forged) = request.split_once(" => ").unwrap_or((request, ""));
-            let process = marks.trim_start_matches(['~', '?', '!', '*']).parse().unwrap_or(9);
+            let process = marks.trim_start_matches(['~', '?', '!', '*', '&']).parse().unwrap_or(9);
             let (request, key) = request.strip_suffix(" @y").map_or((request, 0), |it| (it, 1));
             let at = self.invoke(400 + process, key, request, &names);
             let answer =
@@ -213,7 +214,10 @@ impl Run<'_> {
             self.answer(at, forged.or(answer));
             let outcomes = [('?', Outcome::Hidden), ('!', Outcome::Fail), ('*', Outcome::Info)];
             let outcome = outcomes.into_iter().find(|(mark, _)| marks.contains(*mark));
-            self.complete(at, outcome.map(|(_, outcome)| outcome));
+            open.push((at, outcome.map(|(_, outcome)| outcome)));
+            if !marks.contains('&') {
+                open.drain(..).for_each(|(at, outcome)| self.complete(at, outcome));
+            }
         }
     }
 

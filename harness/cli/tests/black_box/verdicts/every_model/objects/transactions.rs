@@ -39,6 +39,13 @@ pub(crate) const COMMIT_TIMES: Object = store(TRANSACTIONS, |state, call| {
     let commit = (!call.op.only_reads()).then_some(commit);
     Some(Datum::List(steps.list().iter().cloned().chain(commit).collect()))
 });
+pub(crate) const WRITE_VERSIONS: Object = store(TRANSACTIONS, |state, call| {
+    let mut steps = run(state, call, Reads::FirstCommitterWins)?.list().to_vec();
+    for (at, step) in (0..).zip(&mut steps).filter(|(_, step)| step.list()[0].word() == "w") {
+        *step = Datum::List([step.list(), &[Datum::Int(10 * state.revision + at)]].concat());
+    }
+    Some(Datum::List(steps))
+});
 pub(crate) const GROUPS: Object = store(
     &["write [[w U N]]", "txn [[w U N]]", "read [[r A nil] [r B nil] [r C nil]]"],
     SERIAL.apply,
