@@ -2,7 +2,7 @@
 //!
 //! The histories are in memory, so the times cover only the checks. The peer judges the whole
 //! database as one linearizable object, which is the same property. Numbers as arguments replace
-//! the sizes. `docs/figures.md` has the results.
+//! the sizes, and the name of a level replaces the level. `docs/figures.md` has the results.
 
 mod serial;
 
@@ -56,24 +56,25 @@ fn main() {
     let measures = std::env::args().any(|argument| argument == "--bench");
     let sizes =
         if given.is_empty() { &SIZES[..if measures { SIZES.len() } else { 1 }] } else { &given };
+    let level = std::env::args().find_map(|argument| IsolationLevel::named(&argument));
+    let level = level.unwrap_or(IsolationLevel::STRICT_SERIALIZABLE);
     println!("| Model | Transactions | Time | Per second | Bytes per step | todc-utils | Ratio |");
     for size in sizes {
-        measure::<true>(*size);
-        measure::<false>(*size);
+        measure::<true>(*size, level);
+        measure::<false>(*size, level);
     }
 }
 
-fn measure<const HAS_LISTS: bool>(count: u64) {
+fn measure<const HAS_LISTS: bool>(count: u64, level: IsolationLevel) {
     let (mut record, mut actions, mut steps) = (Record::default(), Vec::new(), 0);
     serial::generate((count, HAS_LISTS), &mut Seed(1).random(), |client, is_completion, it| {
         serial::record(&mut record.history, HAS_LISTS, (client, is_completion, it));
         steps += if is_completion { it.len() as u64 } else { 0 };
-        if count <= PEER_TRANSACTIONS_MAX {
+        if count <= PEER_TRANSACTIONS_MAX && level == IsolationLevel::STRICT_SERIALIZABLE {
             let action = if is_completion { Action::Response } else { Action::Call };
             actions.push((client, action(it.to_vec())));
         }
     });
-    let level = IsolationLevel::STRICT_SERIALIZABLE;
     let (name, checker) = match HAS_LISTS {
         true => ("list-append", Isolation::list_append(level)),
         false => ("rw-register", Isolation::rw_register(level)),

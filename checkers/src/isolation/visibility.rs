@@ -56,7 +56,7 @@ pub(super) fn sort(
         search.before = process_predecessors(analysis);
         search.follow_causes(order.clone())?;
     } else {
-        search.follow_reads()?;
+        search.follow_reads(&order)?;
     }
     if let Some(hidden) = search.missed {
         return Ok(Err(Proof { choices: Vec::new(), cycle: search.cycle(hidden, Basis::Known) }));
@@ -73,6 +73,43 @@ pub(super) fn sort(
     };
     let sorted = decide::sort(dependencies, &graph_of(dependencies, &edges), &edges);
     Ok(sorted.map_err(|cycle| search.proof(cycle)))
+}
+
+/// Places of transactions in a topological order; [`NONE`] for those that it lacks.
+struct Places<'a> {
+    analysis: &'a Analysis<'a>,
+    of_txn: Vec<u32>,
+    /// For each list, the first place of an append that its longest read lacks.
+    of_unread: Vec<u32>,
+}
+
+impl<'a> Places<'a> {
+    fn of(analysis: &'a Analysis<'a>, order: &[u32]) -> Places<'a> {
+        let Analysis { all, reads, .. } = analysis;
+        let mut of_txn = vec![NONE; all.calls.len()];
+        for (place, txn) in (0..).zip(order).filter(|(_, vertex)| **vertex < all.len()) {
+            of_txn[*txn as usize] = place;
+        }
+        let mut of_unread = vec![NONE; all.keys.len()];
+        for (step, position) in all.steps.iter().zip(&reads.position) {
+            if step.is_write && *position == NONE && reads.committed[step.txn as usize] {
+                let first = &mut of_unread[step.key as usize];
+                *first = of_txn[step.txn as usize].min(*first);
+            }
+        }
+        Places { analysis, of_txn, of_unread }
+    }
+
+    /// Lower bound of the places of the writes to a key that a read with these writes missed.
+    fn first_missed(&self, key: u32, seen: &[u32]) -> u32 {
+        let Analysis { all, versions, .. } = self.analysis;
+        if all.datatype == Datatype::Register {
+            return 0;
+        }
+        let next = versions.listed(key).get(seen.len());
+        let listed = next.map_or(NONE, |write| self.of_txn[all.txn(*write) as usize]);
+        listed.min(self.of_unread[key as usize])
+    }
 }
 
 /// Adds the past of another clock to `clock`.
@@ -105,27 +142,26 @@ impl Visibility<'_> {
         all.steps_of(txn).filter(|step| reads.source[*step as usize] != NONE)
     }
 
-    /// Writes of other transactions that `txn` saw, each with the read. The newest come first.
-    fn seen_by(&self, txn: u32) -> impl Iterator<Item = (u32, u32)> + use<'_> {
+    /// Committed writes that an external read saw, the oldest first.
+    fn seen_by(&self, read: u32) -> &[u32] {
         let Analysis { all, reads, versions, .. } = self.analysis;
-        let writes = move |read: u32| match &reads.source[read as usize] {
-            &INITIAL => &[][..],
+        match &reads.source[read as usize] {
+            &INITIAL => &[],
             source if all.datatype == Datatype::Register => std::slice::from_ref(source),
             source => {
                 let listed = versions.listed(all.step(read).key);
                 let position = |write: &u32| reads.position[*write as usize];
                 &listed[..listed.partition_point(|write| position(write) <= position(source))]
             }
-        };
-        let pairs = move |read| writes(read).iter().rev().map(move |write| (*write, read));
-        self.reads_of(txn).flat_map(pairs).filter(move |(write, _)| all.txn(*write) != txn)
+        }
     }
 
     /// Read atomic: a transaction sees all writes of those that it saw. O(steps^1.5 × log), where
     /// each element of a list that was read counts as a step.
-    fn follow_reads(&mut self) -> Result<(), Obstacle> {
+    fn follow_reads(&mut self, order: &[u32]) -> Result<(), Obstacle> {
         let Analysis { all, reads, .. } = self.analysis;
         let (mut writers, mut own) = (Vec::new(), Vec::new());
+        let places = Places::of(self.analysis, order);
         // For each transaction, the last one that saw it.
         let mut seen_by = vec![NONE; all.calls.len()];
         for txn in 0..all.len() {
@@ -136,9 +172,17 @@ impl Visibility<'_> {
                 continue;
             }
             own.sort_unstable();
+            // No read misses a transaction before this place, so most elements need no look.
+            let missed = |&(key, read): &(u32, u32)| places.first_missed(key, self.seen_by(read));
+            let since = own.iter().map(missed).min().unwrap_or(0);
             writers.clear();
-            let seen = self.seen_by(txn).map(|(write, _)| all.txn(write));
-            writers.extend(seen.filter(|it| replace(&mut seen_by[*it as usize], txn) != txn));
+            for &(_, read) in &own {
+                let seen = self.seen_by(read).iter().rev().map(|write| all.txn(*write));
+                let recent = seen.take_while(|writer| places.of_txn[*writer as usize] >= since);
+                let is_new =
+                    |it: &u32| *it != txn && replace(&mut seen_by[*it as usize], txn) != txn;
+                writers.extend(recent.filter(is_new));
+            }
             for &writer in &writers {
                 let steps = all.steps_of(writer);
                 self.meter.pass(steps.len().min(own.len()) as u64)?;
@@ -254,6 +298,17 @@ impl Visibility<'_> {
     ) -> Result<(), Obstacle> {
         let all = &self.analysis.all;
         let place = |write: &u32| (column(all.txn(*write)), all.txn(*write));
+        // One pass over few writes costs less than a search for each process.
+        if writes.len() <= 2 * of_source.len() {
+            let mut done = usize::MAX;
+            for write in writes.iter().rev() {
+                let (at, txn) = place(write);
+                if txn < clock[at] && replace(&mut done, at) != at && txn >= of_source[at] {
+                    self.must_see(Hidden { read, write: *write })?;
+                }
+            }
+            return Ok(());
+        }
         for (at, (&end, &start)) in clock.iter().zip(of_source).enumerate() {
             if start < end
                 && let Some(&write) =
@@ -274,9 +329,12 @@ impl Visibility<'_> {
         let mut onward: BTreeMap<u32, Edge> = BTreeMap::new();
         let mut waiting = VecDeque::from([reader]);
         while let Some(to) = waiting.pop_front().filter(|_| !onward.contains_key(&writer)) {
-            let wr = |(write, read): (u32, u32)| (all.txn(write), Reason::Wr { write, read });
+            let wr = |read: u32| {
+                let writes = self.seen_by(read).iter().rev().filter(move |it| all.txn(**it) != to);
+                writes.map(move |&write| (all.txn(write), Reason::Wr { write, read }))
+            };
             let before = self.before.get(to as usize).map(|from| (*from, Reason::Process));
-            for (from, reason) in self.seen_by(to).map(wr).chain(before) {
+            for (from, reason) in self.reads_of(to).flat_map(wr).chain(before) {
                 if from != NONE && !onward.contains_key(&from) {
                     onward.insert(from, Edge { from, to, reason });
                     waiting.push_back(from);

@@ -41,11 +41,15 @@ impl Replay<'_> {
             let misses = |key: u32, write: u32| {
                 write != NONE && least[key as usize] < self.length[write as usize] as usize
             };
+            // The reads miss no write that committed before this place.
+            let missed = reads.iter().filter_map(|&(key, seen)| self.log.get(key).get(seen));
+            let since = missed.map(|write| self.committed_at(*write)).min().unwrap_or(NONE);
             // A single read ends at a commit, so it has all writes to its key of those before.
             for &(key, seen) in reads.iter().filter(|_| reads.len() > 1) {
                 let first = if all.datatype == Datatype::List { 0 } else { seen.max(1) - 1 };
-                self.meter.pass(seen.saturating_sub(first) as u64)?;
-                for writer in self.log.get(key)[first..seen].iter().map(|write| all.txn(*write)) {
+                let writers = self.log.get(key)[first..seen].iter().map(|write| all.txn(*write));
+                for writer in writers.rev().take_while(|writer| self.place(*writer) >= since) {
+                    self.meter.pass(1)?;
                     if std::mem::replace(&mut seen_by[writer as usize], txn) == txn {
                         continue;
                     }
@@ -80,7 +84,10 @@ impl Replay<'_> {
         }
         let mut missed = Vec::new();
         for txn in 0..all.len() {
-            let stale = self.reads_of(txn).filter(|(key, seen)| *seen < self.log.get(*key).len());
+            // A transaction sees only earlier commits.
+            let is_earlier = |write: &u32| self.committed_at(*write) < self.place(txn);
+            let is_stale = |it: &(u32, usize)| self.log.get(it.0).get(it.1).is_some_and(is_earlier);
+            let stale = self.reads_of(txn).filter(is_stale);
             missed.extend(stale.map(|(key, seen)| ((starts[key as usize] + seen) as u32, txn)));
         }
         let missed_by = Groups::of(self.log.items().len(), &missed);
