@@ -6,6 +6,7 @@ use super::anomaly::Anomaly;
 use super::cycle_classes;
 use super::decide::{Analysis, Meter, Obstacle};
 use super::execution::Execution;
+use super::groups::NONE;
 use super::level::IsolationLevel;
 use super::proof::{Proof, Verifier};
 use super::replay::replay;
@@ -106,13 +107,23 @@ impl<'a> Violations<'a> {
     fn climb(
         &mut self,
         analysis: &'a Analysis<'a>,
-        (asked, mut proof): (IsolationLevel, Option<Proof>),
+        (asked, proof): (IsolationLevel, Option<Proof>),
         meter: &Meter<'_>,
         shared_bytes: u64,
     ) -> Result<Cycles, Obstacle> {
         let (mut cycles, mut holding) = (Cycles::default(), Vec::<(_, Execution<'_>)>::new());
         let steps = analysis.all.steps.len() as u64;
         let states = meter.states_max.get().min(OTHER_STATES + OTHER_STATES_PER_STEP * steps);
+        let search = |level| {
+            meter.states_max.set(meter.states.get() + states);
+            meter.bytes.set(shared_bytes);
+            analysis.execution(level, meter)
+        };
+        let mut of_asked = Some(proof.map_or_else(|| search(asked), |proof| Ok(Err(proof))));
+        // Forks and lost updates leave out edges of strong levels that weaker levels still have.
+        let reads = &analysis.reads;
+        let is_whole = reads.lost.is_empty() && reads.keys.iter().all(|key| key.fork == NONE);
+        let may_hide = !(is_whole && matches!(of_asked, Some(Ok(Ok(_)))));
         // Levels below the weakest one of Elle are listed only if they were asked for.
         let weakest = Some(asked).filter(|level| !IsolationLevel::ALL.contains(level));
         for level in weakest.into_iter().chain(IsolationLevel::ALL.iter().copied()) {
@@ -123,16 +134,11 @@ impl<'a> Violations<'a> {
             }
             let is_open = !is_direct && !was_refuted;
             let has_cycle = cycles.found.iter().any(|(weaker, _)| level.implies(*weaker));
-            if has_cycle || !is_open && !asked.implies(level) {
+            let is_needed = is_open || level == asked || may_hide && asked.implies(level);
+            if has_cycle || !is_needed {
                 continue;
             }
-            meter.states_max.set(meter.states.get() + states);
-            meter.bytes.set(shared_bytes);
-            let result = match proof.take_if(|_| level == asked) {
-                Some(proof) => Ok(Err(proof)),
-                None => analysis.execution(level, meter),
-            };
-            match result {
+            match of_asked.take_if(|_| level == asked).unwrap_or_else(|| search(level)) {
                 Ok(Err(proof)) => {
                     cycles.found.push((level, proof));
                     self.refuted.extend(is_open.then_some(level));
