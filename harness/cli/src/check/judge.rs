@@ -3,9 +3,9 @@
 use std::time::Instant;
 
 use tribunal_checkers::{Budget, Checker, Named, Settings};
-use tribunal_engine::RunFolder;
+use tribunal_engine::{RunFolder, Sorted};
 use tribunal_history::reading::{ReadOptions, Written};
-use tribunal_history::{Finding, History, Nanos, Value, Verdict};
+use tribunal_history::{FaultProfile, Finding, History, Nanos, Record, Value, Verdict};
 use tribunal_workloads::{Workload, user_workload};
 
 use super::dialect::Dialect;
@@ -16,9 +16,10 @@ use super::settings::ModelFlags;
 use super::subject::Subject;
 use super::targets::Target;
 use super::transactions::{isolation_model, needs_real_time, with_unique_writes};
-use super::verdict::{checkers_of_run, conclude, without_expected};
+use super::verdict::conclude;
 use super::warnings::Warnings;
 use crate::args::Cli;
+use crate::claims::obligations;
 use crate::exit::{Exit, Failure};
 use crate::input::TimeLimit;
 
@@ -87,9 +88,7 @@ impl Judge<'_> {
             let name;
             (name, found) = match self.workload(&subject)? {
                 Some(workload) => {
-                    let checkers = checkers_of_run(&subject, workload);
-                    let found = self.findings(&mut subject, &checkers, &budget, warnings)?;
-                    (workload.name, without_expected(&mut subject, found))
+                    (workload.name, self.against_claim(&mut subject, workload, &budget, warnings)?)
                 }
                 None => self.against_model(&mut subject, &budget, warnings)?,
             };
@@ -112,22 +111,19 @@ impl Judge<'_> {
     fn findings(
         &self,
         subject: &mut Subject,
-        checkers: &[Box<dyn Checker>],
-        budget: &Budget<'_>,
+        check: &dyn Fn(&Record) -> Sorted,
         warnings: &mut Warnings<'_>,
-    ) -> Result<Vec<Finding>, Failure> {
+    ) -> Result<Sorted, Failure> {
         for _ in 0..=MISFITS_MAX {
-            let record = &subject.record;
-            let findings: Vec<Finding> =
-                checkers.iter().flat_map(|checker| checker.check(record, budget)).collect();
-            let Some(misfit) = findings.iter().find_map(|it| it.misfit.clone()) else {
+            let findings = check(&subject.record);
+            let Some(misfit) = findings.all().find_map(|it| it.misfit.clone()) else {
                 return Ok(findings);
             };
             let Some(line) = subject.line(&misfit) else { return Ok(findings) };
             let reason = format!("line {line}: {}", misfit.reason);
             // A violation does not count if operations were left out: their absence may explain it.
             let is_violated = subject.losses.left_out == 0
-                && findings.iter().any(|it| it.verdict == Verdict::Invalid);
+                && findings.all().any(|it| it.verdict == Verdict::Invalid);
             if !self.options.lenient && !is_violated {
                 let message = format!("{}: {reason}", subject.trial.run_id);
                 let help = "name another model with --model, or judge without it with --lenient";
@@ -195,6 +191,23 @@ impl Judge<'_> {
         Ok(Model { named, settings, checker, note: evidence.map(|it| it.note(named.name)) })
     }
 
+    /// Checks the history of a run as the run did. Stores the violations that the claim allows in
+    /// the subject, and returns the other findings.
+    fn against_claim(
+        &self,
+        subject: &mut Subject,
+        workload: &Workload,
+        budget: &Budget<'_>,
+        warnings: &mut Warnings<'_>,
+    ) -> Result<Vec<Finding>, Failure> {
+        let Subject { trial, record, .. } = &*subject;
+        let faults = FaultProfile::recorded(&record.faults);
+        let obligations = obligations(&trial.plan, trial.claim.clone(), workload, faults);
+        let sorted = self.findings(subject, &|it| obligations.check(it, budget), warnings)?;
+        subject.trial.expected = sorted.expected;
+        Ok(sorted.findings)
+    }
+
     /// Checks a history against a model, and weighs the guesses that this needs.
     fn against_model(
         &self,
@@ -226,10 +239,10 @@ impl Judge<'_> {
                 model = model_of(reading.dialect)?;
             }
         }
-        let checkers = std::slice::from_ref(&model.checker);
+        let check = |record: &Record| model.checker.check(record, budget).into();
         let found = match decided {
             Some(found) => found,
-            None => self.findings(subject, checkers, budget, warnings).map_err(with_keys)?,
+            None => self.findings(subject, &check, warnings).map_err(with_keys)?.findings,
         };
         let (found, guesses) =
             self.weigh((subject, &subject.record), (reading, &model), found, budget);

@@ -2,32 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_checkers::Checker;
-use tribunal_engine::{claim_gate_if_failed, give_verdict, set_expected_apart, success_gates};
-use tribunal_history::{Check, EventKind, FaultProfile, Finding, Record, RunState, Verdict};
-use tribunal_workloads::Workload;
+use tribunal_engine::{claim_gate_if_failed, give_verdict, success_gates};
+use tribunal_history::{Check, EventKind, Finding, Record, RunState, Verdict};
 
 use super::doubts::gate;
 use super::subject::Subject;
-use crate::claims::obligations;
 use crate::exit::Exit;
-
-/// Checkers that judged the run.
-pub(super) fn checkers_of_run(subject: &Subject, workload: &Workload) -> Vec<Box<dyn Checker>> {
-    let Subject { trial, record, .. } = subject;
-    let faults = FaultProfile::recorded(&record.faults);
-    obligations(&trial.plan, trial.claim.clone(), workload, faults).into_checkers()
-}
-
-/// Moves the violations that the run's claim allows into the subject, and returns the other
-/// findings.
-pub(super) fn without_expected(subject: &mut Subject, found: Vec<Finding>) -> Vec<Finding> {
-    let Subject { trial, record, .. } = subject;
-    let planted = !trial.plan.bugs.is_empty();
-    let (findings, expected) = set_expected_apart(found, record, &trial.claim, planted);
-    trial.expected = expected;
-    findings
-}
 
 /// Stores the findings and the verdict in the subject. For a run, keeps the run's findings that are
 /// more severe than those of this check, so the verdict is never better than that of the run.

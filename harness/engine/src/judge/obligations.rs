@@ -138,7 +138,19 @@ impl Obligations {
     }
 }
 
+/// Findings of which none is expected, because no claim applies.
+impl From<Vec<Finding>> for Sorted {
+    fn from(findings: Vec<Finding>) -> Sorted {
+        Sorted { findings, expected: Vec::new() }
+    }
+}
+
 impl Sorted {
+    /// The findings, then the expected violations.
+    pub fn all(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().chain(self.expected.iter().map(|it| &it.finding))
+    }
+
     /// Sorts findings, each of which comes with the promise that its checker judges.
     pub(super) fn new(
         found: impl Iterator<Item = (Option<Promise>, Finding)>,
