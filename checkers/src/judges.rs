@@ -2,6 +2,7 @@
 
 use tribunal_history::{Nanos, Object, Promise, Value};
 
+use crate::accounting::final_reads::FinalReads;
 use crate::accounting::{self, CounterBounds, NothingInvented, PnCounter, TotalQueue, UniqueIds};
 use crate::catalog::{CatalogOrder, Listings};
 use crate::converges::Converges;
@@ -60,15 +61,19 @@ pub fn judge_of(object: Object, promise: Promise) -> Option<Box<dyn Checker>> {
         (Promise::AllOrNothing, Object::MultiRegister) => Box::new(accounting::AllOrNothing),
         (Promise::Sequential, Object::Register) => Box::new(SequentialConsistency),
         (Promise::Causal, Object::Register) => Box::new(CausalConsistency::causal()),
-        (Promise::Convergent, Object::Register) => Box::new(Convergence::at_once()),
-        (Promise::Convergent, Object::Counter) => Box::new(PnCounter),
+        (Promise::Convergent, Object::Register) => {
+            Box::new(Convergence::at_once().with(FinalReads::OfRun))
+        }
+        (Promise::Convergent, Object::Counter) => Box::new(PnCounter::with(FinalReads::OfRun)),
         (Promise::ExactlyOnce, Object::Queue) => Box::new(TotalQueue::exactly_once()),
         (Promise::ExactlyOnce, Object::Counter) => Box::new(CounterBounds),
         (Promise::ExactlyOnce, Object::Ids) => Box::new(UniqueIds),
         (Promise::AtLeastOnce, Object::Queue) => Box::new(TotalQueue::at_least_once()),
         (Promise::AtLeastOnce, Object::Set) => Box::new(accounting::Set),
-        (Promise::NothingLost, Object::Set) => Box::new(accounting::ConvergedSet),
-        (Promise::NothingLost, Object::Counter) => Box::new(PnCounter),
+        (Promise::NothingLost, Object::Set) => {
+            Box::new(accounting::ConvergedSet::with(FinalReads::OfRun))
+        }
+        (Promise::NothingLost, Object::Counter) => Box::new(PnCounter::with(FinalReads::OfRun)),
         // Clients poll from any offset, as if they were in a consumer group.
         (Promise::NothingLost, Object::Log) => Box::new(accounting::Log::subscribed()),
         (

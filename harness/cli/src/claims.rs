@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn included_systems_allow_only_anomalies_that_checkers_report() {
+    fn included_systems_allow_only_anomalies_of_checkers() {
         let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../systems");
         let folders = std::fs::read_dir(root).unwrap().map(|entry| entry.unwrap().path());
         let folders = folders.filter(|folder| folder.join("system.toml").is_file());

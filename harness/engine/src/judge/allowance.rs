@@ -23,7 +23,7 @@ impl Aspect {
     }
 }
 
-/// What a claim says about the violations of one promise under some faults.
+/// Violations of one promise that a claim allows under some faults.
 #[derive(Debug)]
 pub(super) enum Allowance<'a> {
     /// The claim does not cover the faults.

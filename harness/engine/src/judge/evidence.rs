@@ -12,7 +12,7 @@ use crate::OnlineViolation;
 /// Anomaly of nodes that do not serve again after the last heal.
 pub const PROGRESS: &str = "progress";
 
-/// What a run observed besides its record and its gates.
+/// Observations of a run besides its record and its gates.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Evidence {

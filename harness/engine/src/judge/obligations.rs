@@ -1,4 +1,4 @@
-//! What a claim obliges a run to check, and to provide.
+//! Checks and load that a claim requires of a run.
 
 use tribunal_checkers::{Budget, Checker, Monitor};
 use tribunal_history::{
@@ -30,7 +30,7 @@ pub struct Sorted {
     pub expected: Vec<ExpectedViolation>,
 }
 
-/// What the load must provide so that the checkers can judge it.
+/// Shape that the load needs so that the checkers can judge it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Load {
@@ -78,7 +78,7 @@ impl Obligations {
         self
     }
 
-    /// What the load of this workload must provide for this claim.
+    /// Shape that this claim requires of the load of this workload.
     pub fn load(claim: &Claim, workload: &Workload) -> Load {
         let is_eventual = |promise| matches!(promise, Promise::Convergent | Promise::NothingLost);
         let is_at_end = |promise| is_eventual(promise) || promise == Promise::AtLeastOnce;

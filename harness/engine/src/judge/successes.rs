@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_history::{Check, Event, EventKind, Function, History, Value, ValueId, Values};
 
-/// What an operation can show.
+/// Ways in which an operation uses its object.
 #[derive(Clone, Copy, Debug, Default)]
 struct Access {
     writes: bool,

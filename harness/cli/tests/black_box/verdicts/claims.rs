@@ -58,7 +58,7 @@ fn causal_nodes_that_never_replicate_do_not_converge() {
 }
 
 #[test]
-fn an_anomaly_is_allowed_behind_a_time_limit_in_the_run_and_in_its_check() {
+fn run_and_check_allow_an_anomaly_behind_a_time_limit() {
     if has_program("python3") {
         let allows = "allows = ['stale read', 'not linearizable', 'lost write', 'lost update']\n";
         let toy = Toy::claiming(&[ENDS, EXACT, allows]);

@@ -36,7 +36,7 @@ fn checkers(claim: &Claim, workload: &Workload) -> Vec<(&'static str, Vec<&'stat
 }
 
 #[test]
-fn a_further_level_removes_no_checker_monitor_or_wait_unless_it_implies_the_promise() {
+fn a_further_level_removes_only_checks_that_it_implies() {
     let mut pairs = 0;
     for workload in WORKLOADS {
         let judged = promises().filter(|it| workload.checker(*it, Nanos::ZERO).is_some());
@@ -68,7 +68,7 @@ fn a_further_level_removes_no_checker_monitor_or_wait_unless_it_implies_the_prom
 }
 
 #[test]
-fn promises_about_isolation_imply_only_what_their_levels_imply() {
+fn isolation_promises_imply_only_what_their_levels_imply() {
     let levels = || promises().filter_map(|it| Some((it, IsolationLevel::named(it.as_str())?)));
     assert!(levels().count() >= 10);
     for ((one, strong), (other, weak)) in levels().flat_map(|a| levels().map(move |b| (a, b))) {
@@ -121,7 +121,7 @@ fn the_level_that_makes_a_promise_decides_what_it_allows() {
 }
 
 #[test]
-fn beyond_its_faults_a_promise_has_the_exceptions_of_the_weaker_levels() {
+fn beyond_its_faults_a_promise_has_the_weaker_levels_exceptions() {
     let (cut, stale) = (&[FaultFamily::Partition][..], &["stale read"][..]);
     let exact = || level("linearizable", &[FaultFamily::Kill], &[]);
     let (in_time, agreed) = (level("ends-within 10s", cut, &[]), level("convergent", cut, &[]));
