@@ -73,7 +73,7 @@ fn an_error_of_a_redis_proxy_leaves_the_outcome_unknown() {
     let (server, writes) = (primary(), AtomicU32::new(0));
     let proxy = redis(move |words| {
         let reply = server(words);
-        let is_lost = words[0] == "SET" && writes.fetch_add(1, Ordering::Relaxed) % 2 == 0;
+        let is_lost = words[0] == "SET" && writes.fetch_add(1, Ordering::Relaxed).is_multiple_of(2);
         if is_lost { "-ERR server connection close".to_owned() } else { reply }
     });
     run_on(&[proxy]).exits(0);

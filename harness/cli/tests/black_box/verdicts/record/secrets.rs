@@ -55,7 +55,8 @@ fn logs_have_no_escaped_secret() {
 import html, shlex, urllib.parse as url
 PW = os.environ["PW"]
 twice = lambda text: json.dumps(json.dumps(text))
-for form in (str, repr, ascii, str.encode, json.dumps, twice, url.quote, url.quote_plus, html.escape, shlex.quote):
+literals = (str, repr, ascii, str.encode, json.dumps, twice)
+for form in (*literals, url.quote, url.quote_plus, html.escape, shlex.quote):
     print(form(PW), flush=True)
 "#;
     let tribunal = Tribunal::new();
