@@ -167,7 +167,7 @@ fn shown<'a>(
             values.list(result).filter(|_| !scalar).map_or(Shown::Whole(result), Shown::Elements)
         }
         Function::Get | Function::Dequeue | Function::Peek => Shown::Whole(result),
-        Function::Cas => values.pair(result).map_or(nothing, |(seen, _)| Shown::Whole(seen)),
+        // Also a cas: a client that does not learn the value answers with a stand-in, such as -1.
         _ => nothing,
     })
 }
@@ -184,9 +184,12 @@ impl Account for NothingInvented {
     }
 
     fn not_judged(&self) -> Vec<&'static str> {
-        let mut parts = vec!["lost changes and stale reads"];
-        parts.extend(self.is_counter.then_some("whether a read within the bounds is an exact sum"));
-        parts
+        match self.is_counter {
+            true => {
+                vec!["lost adds, stale reads, and whether a read within the bounds is an exact sum"]
+            }
+            false => vec!["lost changes, stale reads, and the answers of cas"],
+        }
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {

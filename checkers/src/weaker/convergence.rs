@@ -3,7 +3,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::{Call, FaultRecord, Finding, Injection, Nanos, Record, ValueId, Verdict};
+use tribunal_history::{
+    Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
+};
 
 use super::argument_builder::ArgumentBuilder;
 use super::meter::Meter;
@@ -106,7 +108,7 @@ impl Begins for Convergence {
         }
         finding.details.extend(ending.guess().map(str::to_owned));
         if finding.verdict != Verdict::Invalid {
-            let unjudged = "whether reads before the final ones are stale";
+            let unjudged = "stale reads and the answers of cas before the final reads";
             finding.details.push(format!("{}{unjudged}", Finding::NOT_JUDGED));
         }
         vec![finding]
@@ -257,10 +259,14 @@ fn outcome(
     let writes = Writes::of(part);
     let has_read = |at: &usize| part.accesses[*at].reads.is_some() && !part.accesses[*at].pending;
     let reads: Vec<usize> = (0..part.len()).filter(has_read).collect();
-    if let Some(read) = writes.unexplained(&reads, &writes.acknowledged, true) {
+    let is_unwritten = writes.acknowledged.is_empty() && writes.pending.is_empty();
+    // A client that does not learn the value answers a cas with a stand-in, such as -1.
+    let is_exact = |at: &usize| is_unwritten || part.call(*at).function != Function::Cas;
+    let exact: Vec<usize> = reads.iter().copied().filter(is_exact).collect();
+    if let Some(read) = writes.unexplained(&exact, &writes.acknowledged, true) {
         return Outcome::Lost(read, Vec::new());
     }
-    if writes.acknowledged.is_empty() && writes.pending.is_empty() {
+    if is_unwritten {
         return Outcome::Unwritten;
     }
     let acknowledged = || writes.acknowledged.iter().map(|write| part.call(*write));

@@ -79,9 +79,9 @@ fn a_set_has_no_nil_and_a_register_no_parts() {
 }
 
 #[test]
-fn a_refused_cas_reads_and_does_not_write() {
+fn only_a_successful_cas_writes() {
     let refused = "0 invoke write 1\n0 ok write 1\n0 invoke cas [2 3]\n0 ok cas";
     assert_anomaly(VALUES, &format!("{refused} [1 3]"), "");
-    assert_anomaly(VALUES, &format!("{refused} [7 3]"), NOWHERE);
+    assert_anomaly(VALUES, &format!("{refused} [2 3]\n1 invoke read\n1 ok read 3"), "");
     assert_anomaly(VALUES, &format!("{refused} [1 3]\n1 invoke read\n1 ok read 3"), NOWHERE);
 }

@@ -3,8 +3,8 @@
 
 use tribunal_checkers::{BoundedStaleness, Budget, Checker, Convergence};
 use tribunal_history::{
-    At, Completion, EventKind, FaultFamily, FaultId, FaultRecord, Finding, History, Injection,
-    Nanos, PlannedFault, PlannedKind, Record, Targets, Value, Verdict,
+    At, Completion, EventKind, FaultFamily, FaultId, FaultRecord, Finding, Function, History,
+    Injection, Nanos, PlannedFault, PlannedKind, Record, Targets, Value, Verdict,
 };
 
 use crate::against_oracle::{UNIQUE, histories};
@@ -125,9 +125,9 @@ fn explains(happened: &[Op], finals: &[&Op], rests: bool) -> bool {
         })
 }
 
-/// Whether every value that was read had been written, and each uncertain cas in `happened` can
-/// have found its expected value without the help of itself.
-fn has_sources(happened: &[Op]) -> bool {
+/// Whether every value that was read, except by a cas, had been written, and each
+/// uncertain cas in `happened` can have found its expected value without the help of itself.
+fn has_sources(history: &History, happened: &[Op]) -> bool {
     let is_open_cas = |one: &&Op| one.pending && one.reads.is_some();
     let mut values: Vec<Option<Value>> = vec![Some(Value::Nil)];
     values.extend(happened.iter().filter(|it| !is_open_cas(it)).map(|it| it.writes.clone()));
@@ -136,7 +136,9 @@ fn has_sources(happened: &[Op]) -> bool {
         values.extend(took.map(|cas| cas.writes.clone()).collect::<Vec<_>>());
     }
     let is_written = |read: &Op| {
+        let is_cas = history.events()[read.begin as usize].function == Function::Cas;
         read.reads == Some(Value::Nil)
+            || is_cas
             || happened.iter().any(|write| write.writes == read.reads && write.begin < read.end)
     };
     happened.iter().filter(is_open_cas).all(|cas| values.contains(&cas.reads))
@@ -148,13 +150,14 @@ fn has_sources(happened: &[Op]) -> bool {
 fn converged(history: &History, key: &[&Op]) -> Option<Verdict> {
     let all: Vec<Op> = key.iter().map(|one| (*one).clone()).collect();
     let possible = |holds: &dyn Fn(&[Op]) -> bool| {
-        some_choice(&all, |happened| has_sources(happened) && holds(happened))
+        some_choice(&all, |happened| has_sources(history, happened) && holds(happened))
     };
     if !possible(&|_| true) {
         return Some(Verdict::Invalid);
     }
     if !possible(&|happened| happened.iter().any(|one| one.writes.is_some())) {
-        return None;
+        let is_nil = |one: &&Op| one.pending || one.reads == Some(Value::Nil);
+        return (!key.iter().all(is_nil)).then_some(Verdict::Invalid);
     }
     let is_late = |read: &&Op| {
         let mut acknowledged = key.iter().filter(|it| it.writes.is_some() && !it.pending);
