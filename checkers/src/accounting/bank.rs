@@ -26,8 +26,8 @@ use crate::{Budget, Checker};
 /// Without configured accounts, those exist that the first `ok` read shows or a transfer names.
 /// Money in another account is a violation. If that account is empty, the verdict is unknown,
 /// because the first read may have left it out. Without a configured total, the first `ok` read
-/// without a balance of nil shows the total; after transfers, the verdict is unknown unless a second
-/// read confirms it. The verdict is also unknown if no read ended `ok`.
+/// without a balance of nil shows the total; after transfers, the verdict is unknown unless a
+/// second read confirms it. The verdict is also unknown if no read ended `ok`.
 ///
 /// O(balances read · log accounts); memory proportional to accounts. Source: Jepsen's `tests/bank`.
 #[derive(Clone, Debug, Default)]

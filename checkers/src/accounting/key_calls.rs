@@ -45,6 +45,9 @@ impl<'a> KeyCalls<'a> {
                 points.push(CallPoint { event: call.completed, call: position as u32 });
             }
         }
+        if points.is_sorted() {
+            return points;
+        }
         let events = points.iter().map(|point| point.event as usize + 1).max().unwrap_or(0);
         if events > 2 * points.len() {
             points.sort_unstable();

@@ -28,6 +28,9 @@ use crate::{Budget, Checker};
 ///   after it was known lacks it;
 /// - *never read* otherwise.
 ///
+/// If the last reads overlap, one of them must contain all elements that were known when the last
+/// one began. Otherwise an element is lost, whichever read took effect last.
+///
 /// An element in a read is *unexpected* if every `add` of it failed or was invoked after the read
 /// ended, and *duplicated* if one read contains it more than once. Lost, unexpected and duplicated
 /// elements are violations; stale ones only with [`SetFull::linearizable`]. The verdict is unknown
@@ -254,6 +257,8 @@ impl<'a> Lifetimes<'a> {
             first(&|element| self.is_stale(element)).filter(|_| linearizable)
         {
             KeyResult::invalid(self.stale_violation(number), figures)
+        } else if let Some(violation) = self.split_ending() {
+            KeyResult::invalid(violation, figures)
         } else if first(&|element| self.is_stable(element)).is_none() {
             KeyResult::unknown("no read shows any element to be stable", figures)
         } else {
@@ -386,6 +391,39 @@ impl Lifetimes<'_> {
             format!("lost {count}: {name} was known, and missing in the read of {time} and later");
         let proof = (proof, format!("it lacks {name}"), argument);
         self.violation((number, absent), "lost element", headline, proof)
+    }
+
+    /// Violation if each read that can have been the last lacks a known element. No read may
+    /// contain an element twice.
+    fn split_ending(&self) -> Option<KeyViolation> {
+        let calls = self.key_calls.calls;
+        let last = *self.reads.last()? as usize;
+        let is_due = |element: &Element| element.known < calls[last].invoked;
+        let number = self.elements.iter().position(|it| is_due(it) && it.run == 0)?;
+        let due = self.count(is_due);
+        let is_whole = |read: &usize| {
+            let shown = self.key_calls.elements(&calls[*read]).unwrap_or_default();
+            let numbers = shown.iter().filter_map(|id| self.index.find(*id));
+            numbers.filter(|number| is_due(&self.elements[*number])).count() as u64 == due
+        };
+        let reads = self.reads.iter().map(|read| *read as usize);
+        let ending: Vec<usize> =
+            reads.filter(|read| calls[*read].completed > calls[last].invoked).collect();
+        if ending.iter().any(is_whole) {
+            return None;
+        }
+        let (name, known) =
+            (self.key_calls.show(self.index.id(number)), self.elements[number].known_by);
+        let proof = Proof::new(self.key_calls, last, std::iter::once(known as usize).chain(ending));
+        let (a, z) = (proof.name(known as usize), proof.name(last));
+        let argument = vec![
+            format!("{a} had ended before {z} began, and from then on {name} was there"),
+            format!("{z} lacks {name}, and each read that overlaps it lacks a known element too"),
+            "one of these reads took effect last, and nothing is ever removed".to_owned(),
+        ];
+        let headline = format!("lost an element: each of the last reads lacks one, such as {name}");
+        let proof = (proof, format!("it lacks {name}"), argument);
+        Some(self.violation((number, last), "lost element", headline, proof))
     }
 
     fn unexpected_violation(&self, number: usize) -> KeyViolation {

@@ -35,8 +35,8 @@ impl Origins {
 
 /// Sums of a fixed number and any subset of other numbers.
 pub(crate) enum Sums {
-    /// All sums, as disjoint closed intervals, ascending, with gaps between them; and their origins,
-    /// unless these were too many to keep.
+    /// All sums, as disjoint closed intervals, ascending, with gaps between them; and their
+    /// origins, unless these were too many to keep.
     Exact(Vec<(i128, i128)>, Option<Origins>),
     /// Too many sums to list. Every sum is between `low` and `high`, at a distance from `low` that
     /// is a multiple of `step`, but not every such number is a sum.

@@ -117,6 +117,21 @@ fn defects_of_sets_are_classified() {
 }
 
 #[test]
+fn one_of_the_last_reads_of_a_set_has_all_elements() {
+    for (other, anomaly) in [("[2]", "lost element"), ("[1 2]", "")] {
+        let script = format!(
+            "0 invoke add 1\n0 ok add 1\n0 invoke add 2\n0 ok add 2\n\
+             1 invoke read\n2 invoke read\n2 ok read [1]\n1 ok read {other}"
+        );
+        let finding = judge(&SetFull::new(), history(&lines(&script)));
+        assert_eq!(
+            (&*finding.anomaly, finding.verdict == Verdict::Valid),
+            (anomaly, anomaly.is_empty())
+        );
+    }
+}
+
+#[test]
 fn defects_of_queues_are_classified() {
     let queue = || -> Box<dyn Object> { Box::new(QueueObject::default()) };
     let shape = Shape { info_every: 0, ..Shape::HONEST };

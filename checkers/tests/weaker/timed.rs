@@ -102,8 +102,8 @@ pub(crate) fn compare_staleness(count: u64) {
 
 /// Whether the copies of a key can have converged before these reads, if exactly the writes in
 /// `happened` took effect. All copies then go through the same values: first that of an
-/// acknowledged write that no other one followed, or nil; then those of uncertain writes. If `rests`
-/// is set, the value does not change between the reads.
+/// acknowledged write that no other one followed, or nil; then those of uncertain writes. If
+/// `rests` is set, the value does not change between the reads.
 fn explains(happened: &[Op], finals: &[&Op], rests: bool) -> bool {
     let writes = || happened.iter().filter(|one| one.writes.is_some());
     let is_last = |write: &&Op| !writes().any(|other| !other.pending && write.end < other.begin);

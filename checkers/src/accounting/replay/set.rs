@@ -60,7 +60,8 @@ struct Life {
 
 impl Contents {
     /// An element is due in all reads that begin after it was last shown, or after it was first
-    /// known if no read shows it or the set is `linearizable`. O(n log n + elements of all reads).
+    /// known if no read shows it or the set is `linearizable`. One read that can have been the
+    /// last must have all that was known by then. O(n log n + elements of all reads).
     pub(crate) fn replay(
         &self,
         calls: &[Call],
@@ -88,7 +89,7 @@ impl Contents {
                 *life =
                     Life { known: life.known.min(end), shown: life.shown.max(end), reader: end };
             }
-            reads.push((read.invoked, sources));
+            reads.push((read, sources));
         }
         let due =
             |life: &Life| if linearizable || life.shown == 0 { life.known } else { life.shown };
@@ -98,7 +99,16 @@ impl Contents {
         dues.sort_unstable();
         elements.sort_unstable();
         require(elements.is_sorted_by(|one, next| one < next), "two adds stand for one element")?;
-        for (begin, sources) in reads {
+        let end = reads.last().map_or(0, |(read, _)| read.invoked);
+        let is_known = |life: &&Life| life.known < end;
+        let known = lives.iter().filter(is_known).count();
+        let is_last = |(read, sources): &(&Call, &[u32])| {
+            let shown = sources.iter().map(|it| &lives[*it as usize]).filter(is_known);
+            read.completed > end && shown.count() == known
+        };
+        require(reads.iter().rev().any(is_last), "no last read has all known elements")?;
+        for (read, sources) in reads {
+            let begin = read.invoked;
             let shown = sources.iter().filter(|it| due(&lives[**it as usize]) < begin).count();
             require(shown == dues.partition_point(|due| *due < begin), "a read lacks an element")?;
         }

@@ -66,6 +66,20 @@ fn has_arrival(ops: &[Op], element: &Value, linearizable: bool) -> bool {
     })
 }
 
+/// Whether some read can have taken effect after all others, at a moment by which no element that
+/// it lacks had been acknowledged or shown.
+fn has_whole_ending(ops: &[Op]) -> bool {
+    let reads = || ops.iter().filter(|op| op.is("read") && done(op));
+    let shown = |op: &Op| if op.is("add") { vec![op.argument.clone()] } else { op.items() };
+    let is_last_at = |last: &Op, at: u32| {
+        let ended = ops.iter().filter(|op| done(op) && op.call.completed < at);
+        reads().all(|read| read.call.invoked < at)
+            && ended.flat_map(shown).all(|element| last.items().contains(&element))
+    };
+    reads().count() == 0
+        || reads().any(|last| (0..=last.call.completed).any(|at| is_last_at(last, at)))
+}
+
 pub(crate) fn set_full(history: &History, linearizable: bool) -> OracleResult {
     let ops = ops(history);
     let reads: Vec<&Op> = ops.iter().filter(|op| op.is("read") && done(op)).collect();
@@ -104,6 +118,8 @@ pub(crate) fn set_full(history: &History, linearizable: bool) -> OracleResult {
         (Verdict::Invalid, "duplicate element")
     } else if of("stale") > 0 && linearizable {
         (Verdict::Invalid, "stale read")
+    } else if !has_whole_ending(&ops) {
+        (Verdict::Invalid, "lost element")
     } else if of("stable") == 0 {
         (Verdict::Unknown, "")
     } else {
