@@ -1,4 +1,4 @@
-//! The checker `log`: a partitioned log keeps each message once, at a fixed offset, and delivers it.
+//! The checker `log`: a partitioned log keeps each message at one offset, and delivers it.
 
 mod class;
 mod commit_order;

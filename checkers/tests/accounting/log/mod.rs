@@ -133,7 +133,8 @@ fn a_correct_log_is_valid() {
         let operations = random.between(1, most) as u32;
         let ops = simulate(&mut random, Setup { operations, repeats_values, is_linearizable });
         let has_message = ops.iter().flat_map(|op| &op.steps).any(|step| {
-            matches!(step, Step::Poll { answer: Some(it), .. } if it.iter().any(|it| !it.1.is_empty()))
+            let Step::Poll { answer: Some(answer), .. } = step else { return false };
+            answer.iter().any(|batch| !batch.1.is_empty())
         });
         for log in [Log::new(), Log::subscribed()] {
             let finding = judge(&log, history_of(&ops));

@@ -57,7 +57,7 @@ pub(crate) fn verdict(ops: &[Op], rules: Rules) -> Verdict {
         (0..ops.len()).filter(|op| ops[*op].outcome == EventKind::Info).collect();
     let best = (0..1_u32 << crashed.len()).map(|subset| {
         let commits = |op: &usize| match crashed.iter().position(|it| it == op) {
-            Some(bit) => subset >> bit & 1 == 1,
+            Some(bit) => (subset >> bit) & 1 == 1,
             None => ops[*op].outcome == EventKind::Ok,
         };
         let steps = (0..ops.len())

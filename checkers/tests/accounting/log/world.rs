@@ -154,11 +154,9 @@ impl Server<'_> {
         for step in &mut op.steps {
             match step {
                 Step::Poll { asked: Some(asked), answer } => {
-                    *answer = Some(vec![self.read(*asked)]).filter(|_| is_ok);
+                    *answer = is_ok.then_some(vec![self.read(*asked)]);
                 }
-                Step::Poll { answer, .. } => {
-                    *answer = Some(self.consume(client)).filter(|_| is_reported)
-                }
+                Step::Poll { answer, .. } => *answer = is_reported.then_some(self.consume(client)),
                 Step::Send { .. } => {}
                 _ if op.outcome == EventKind::Fail => {}
                 Step::Assign(kept) => {

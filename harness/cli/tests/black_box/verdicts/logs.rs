@@ -49,13 +49,15 @@ fn check_ops(ops: &[Op], style: u64) -> Ended {
             EventKind::Fail => "fail",
             EventKind::Info => "info",
         };
-        let (key, value) = (written(&key, is_json), written(&value, is_json));
-        match is_json {
-            true => format!(
-                r#"{{"process":{process},"type":"{kind}","f":"{function}","key":{key},"value":{value}}}"#
-            ),
-            false => format!("{{:process {process} :type :{kind} :f :{function} :key {key} :value {value}}}"),
-        }
+        let [process, kind, function] =
+            [Value::Int(process.into()), Value::text(kind), Value::text(function)];
+        let fields =
+            [("process", process), ("type", kind), ("f", function), ("key", key), ("value", value)];
+        let fields = fields.map(|(name, value)| match is_json {
+            true => format!("\"{name}\": {}", written(&value, true)),
+            false => format!(":{name} {}", written(&value, false)),
+        });
+        format!("{{{}}}", fields.join(", "))
     });
     check(if is_json { "log.jsonl" } else { "log.edn" }, &lines.collect::<Vec<_>>().join("\n"))
 }
@@ -97,7 +99,8 @@ fn a_failed_transaction_leaves_the_position_as_it_was() {
     let history = |last: &str| {
         format!(
             "{{:process 0 :type :invoke :f :send :value [[:send :k 5] [:send :k 6] [:send :k 7]]}}
-             {{:process 0 :type :ok :f :send :value [[:send :k [0 5]] [:send :k [1 6]] [:send :k [2 7]]]}}
+             {{:process 0 :type :ok :f :send
+               :value [[:send :k [0 5]] [:send :k [1 6]] [:send :k [2 7]]]}}
              {{:process 1 :type :invoke :f :poll :value [[:poll]]}}
              {{:process 1 :type :ok :f :poll :value [[:poll {{:k [[0 5]]}}]]}}
              {{:process 1 :type :invoke :f :txn :value [[:poll]]}}
@@ -153,6 +156,8 @@ def answer(request: dict[str, Any]) -> Any:
         found = found[1:]
     if flaw == "hide":
         found = [entry for entry in found if entry[0] != 2]
+    if flaw == "late" and first <= 4:
+        found = []
     return found[:most]
 
 class Handler(socketserver.StreamRequestHandler):
@@ -197,6 +202,13 @@ fn run(flaw: &str, recovery_limit: &str) -> Ended {
 fn a_live_log_with_late_and_short_polls_is_valid() {
     if has_program("python3") {
         run("none", "30s").exits(0);
+    }
+}
+
+#[test]
+fn a_live_log_whose_first_messages_are_late_is_unknown() {
+    if has_program("python3") {
+        run("late", "1s").exits(2).prints("late or lost");
     }
 }
 
