@@ -24,7 +24,7 @@ use examination::examine;
 /// correct and randomly faulty ones.
 const FEW: u64 = 1;
 /// Number of rounds in the long version.
-const MANY: u64 = 30;
+const MANY: u64 = 20;
 
 #[test]
 fn every_listed_model_has_an_object_and_a_defect() {

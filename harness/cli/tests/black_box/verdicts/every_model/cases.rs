@@ -28,7 +28,7 @@ impl Case {
         Case { lag, ..self }
     }
 
-    const fn from(self, initial: &'static str) -> Case {
+    const fn initial(self, initial: &'static str) -> Case {
         Case { initial: Some(initial), ..self }
     }
 }
@@ -39,7 +39,7 @@ pub(crate) const FAMILIES: [fn() -> Vec<Case>; 6] =
 pub(crate) fn registers() -> Vec<Case> {
     vec![
         case("register", REGISTER),
-        case("register", REGISTER).from("-7"),
+        case("register", REGISTER).initial("-7"),
         case("cas-register", REPEATING_REGISTER),
         case("kv", MAP),
         case("kv", TEXT_MAP),
@@ -49,55 +49,55 @@ pub(crate) fn registers() -> Vec<Case> {
 pub(crate) fn linearizable() -> Vec<Case> {
     vec![
         case("versioned", VERSIONED),
-        case("versioned", VERSIONED).from("[-7 3]"),
+        case("versioned", VERSIONED).initial("[-7 3]"),
         case("append-list", LIST),
-        case("append-list", REPEATING_LIST).from("[-1 -2]"),
+        case("append-list", REPEATING_LIST).initial("[-1 -2]"),
         case("log-linearizable", LINEARIZABLE_LOG),
-        case("log-linearizable", LINEARIZABLE_LOG).from("[-1 -2]"),
+        case("log-linearizable", LINEARIZABLE_LOG).initial("[-1 -2]"),
         case("fetch-add", FETCH_ADD),
-        case("fetch-add", FETCH_ADD).from("-7"),
+        case("fetch-add", FETCH_ADD).initial("-7"),
         case("counter-linearizable", COUNTER),
-        case("counter-linearizable", UNIT_COUNTER).from("-7"),
+        case("counter-linearizable", UNIT_COUNTER).initial("-7"),
         case("id-generator", IDS),
         case("set-linearizable", GROWING_SET),
-        case("set-linearizable", SET).from("[-1 -2]"),
+        case("set-linearizable", SET).initial("[-1 -2]"),
         case("fifo-queue", FIFO),
-        case("fifo-queue", FIFO).from("[-1 -2]"),
+        case("fifo-queue", FIFO).initial("[-1 -2]"),
         case("queue-linearizable", REPEATING_FIFO),
         case("unordered-queue", BAG),
-        case("unordered-queue", DELIVERING_BAG).from("[-1 -2]"),
+        case("unordered-queue", DELIVERING_BAG).initial("[-1 -2]"),
         case("priority-queue", PRIORITY_QUEUE),
-        case("priority-queue", PRIORITY_QUEUE).from("[-2 -1]"),
+        case("priority-queue", PRIORITY_QUEUE).initial("[-2 -1]"),
         case("stack", STACK),
-        case("stack", STACK).from("[-1 -2]"),
+        case("stack", STACK).initial("[-1 -2]"),
         case("mutex", MUTEX),
         case("reentrant-mutex", REENTRANT_MUTEX),
         case("reentrant-mutex limit=2", REENTRANT_MUTEX),
         case("fenced-lock", FENCED_LOCK),
-        case("fenced-lock", FENCED_LOCK).from("7"),
+        case("fenced-lock", FENCED_LOCK).initial("7"),
         case("semaphore", SEMAPHORE),
         case("semaphore permits=3", SEMAPHORE),
         case("multi-register", SERIAL),
-        case("multi-register", REPEATING).from("-7"),
+        case("multi-register", REPEATING).initial("-7"),
     ]
 }
 
 pub(crate) fn weaker() -> Vec<Case> {
     vec![
         case("sequential", REGISTER).lag(Lag::Session),
-        case("sequential", REPEATING_REGISTER).lag(Lag::Session).from("-7"),
+        case("sequential", REPEATING_REGISTER).lag(Lag::Session).initial("-7"),
         case("sequential-per-key", REGISTER).lag(Lag::SessionOfKey),
         case("sequential-per-key", MAP).lag(Lag::SessionOfKey),
         case("causal", CAUSAL_COPIES),
-        case("causal", MAP).lag(Lag::Session).from("-7"),
+        case("causal", MAP).lag(Lag::Session).initial("-7"),
         case("causal-convergence", CONVERGENT_COPIES),
         case("causal-convergence", REPEATING_COPIES),
         case("pram", PIPELINED_COPIES),
-        case("pram", CAUSAL_COPIES).from("-7"),
+        case("pram", CAUSAL_COPIES).initial("-7"),
         case("session", CONVERGENT_COPIES),
         case("session", REGISTER).lag(Lag::SessionOfKey),
         case("regular", REGISTER).lag(Lag::Acknowledged),
-        case("regular", REPEATING_REGISTER).lag(Lag::Acknowledged).from("-7"),
+        case("regular", REPEATING_REGISTER).lag(Lag::Acknowledged).initial("-7"),
         case("staleness", REGISTER).lag(Lag::Any),
         case("staleness limit=10ms", REGISTER).lag(Lag::Recent),
     ]
@@ -108,25 +108,25 @@ pub(crate) fn accounted() -> Vec<Case> {
         case("convergence", REGISTER).lag(Lag::Any),
         case("convergence settle=5ms", MAP).lag(Lag::Recent),
         case("set", GROWING_SET).lag(Lag::Any),
-        case("set", REPEATING_SET).from("[-1 -2]"),
+        case("set", REPEATING_SET).initial("[-1 -2]"),
         case("set-full", GROWING_SET).lag(Lag::Any),
         case("set-full", BROADCAST).lag(Lag::Any),
         case("set-full-linearizable", GROWING_SET),
-        case("set-full-linearizable", REPEATING_SET).from("[-1 -2]"),
+        case("set-full-linearizable", REPEATING_SET).initial("[-1 -2]"),
         case("total-queue", DELIVERING_BAG),
-        case("total-queue", DELIVERING_BAG).from("[-1 -2]"),
+        case("total-queue", DELIVERING_BAG).initial("[-1 -2]"),
         case("total-queue delivery=at-least-once", REDELIVERING_BAG),
         case("total-queue delivery=at-most-once", LOSING_BAG),
         case("unique-ids", IDS),
-        case("unique-ids", IDS).from("[-1 -2]"),
-        case("counter", COUNTER).lag(Lag::Acknowledged),
-        case("counter", UNIT_COUNTER).from("-7"),
+        case("unique-ids", IDS).initial("[-1 -2]"),
+        case("counter", NIL_COUNTER).lag(Lag::Acknowledged),
+        case("counter", UNIT_COUNTER).initial("-7"),
         case("pn-counter", COUNTER).lag(Lag::Any),
-        case("pn-counter", COUNTER).from("-7"),
+        case("pn-counter", COUNTER).initial("-7"),
         case("echo", ECHO),
         case("versioned-store", VERSIONED_STORE),
         case("all-or-nothing", ATOMIC_READS).lag(Lag::Any),
-        case("all-or-nothing", SERIAL).from("-7"),
+        case("all-or-nothing", SERIAL).initial("-7"),
         case("long-fork", GROUPS).lag(Lag::Session),
         case("long-fork forks-only=true", GROUPS).lag(Lag::Any),
         case("bank", BANK).lag(Lag::Any),
@@ -165,7 +165,7 @@ pub(crate) fn transactions() -> Vec<Case> {
         "read-uncommitted": COMMITTED_READS, Any;
     };
     cases.extend([
-        case("rw-register serializable", LABELLED).lag(Lag::Any).from("-7"),
+        case("rw-register serializable", LABELLED).lag(Lag::Any).initial("-7"),
         case("rw-register snapshot-isolation", COMMIT_TIMES).lag(Lag::Any),
         case("rw-register snapshot-isolation", WRITE_VERSIONS).lag(Lag::Any),
         case("rw-register serializable wfr-keys", SERIAL).lag(Lag::Any),

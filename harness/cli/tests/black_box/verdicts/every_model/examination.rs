@@ -20,7 +20,7 @@ const FAULTY: usize = 4;
 const ROUNDS_AT_ONCE: usize = 10;
 /// Least percentage of a model's correct histories that are *valid*, and of those with a defect
 /// that are *invalid*. Crashes and ambiguous spellings leave some of them *unknown*.
-const DECIDED_MIN: u64 = 60;
+const DECIDED_MIN: u64 = 70;
 
 struct Sample<'a> {
     case: &'a Case,

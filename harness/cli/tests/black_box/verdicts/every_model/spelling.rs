@@ -70,9 +70,6 @@ const NUMBER_NAMES: usize = 3;
 const KEYS: [(&str, &str); 5] =
     [("#", "#"), ("#", "#"), ("\"k#\"", "\"k#\""), (":k#", "\"k#\""), ("\"#\"", "\"#\"")];
 
-/// Models for which the manual does not say that nil is an empty list.
-const WITHOUT_NIL_LISTS: [&str; 4] = ["set", "set-full", "set-full-linearizable", "total-queue"];
-
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Spelling {
     pub is_edn: bool,
@@ -110,7 +107,7 @@ impl Spelling {
             no_answer: *random.pick(&NO_ANSWERS).unwrap(),
             has_maps: random.chance(2, 3),
             has_sets: random.chance(1, 2),
-            is_empty_nil: random.chance(1, 2) && !WITHOUT_NIL_LISTS.contains(&case.judge.model()),
+            is_empty_nil: random.chance(1, 2),
             has_times: random.chance(1, 2) || case.judge.0.ends_with("ms"),
             has_nodes: random.chance(1, 2),
             marks_final: random.chance(1, 4),

@@ -31,6 +31,10 @@ pub(crate) const VERSIONED_STORE: Object =
     Object::new("versions", REVISIONS, |state, call| versioned(state, call, true));
 pub(crate) const COUNTER: Object = Object::new("counters", ADDS, number);
 pub(crate) const UNIT_COUNTER: Object = Object::new("counters", &["add 1", "read"], number);
+/// Its reads return nil for 0.
+pub(crate) const NIL_COUNTER: Object = Object::new("counters", ADDS, |state, call| {
+    number(state, call).map(|answer| if answer == Datum::Int(0) { Datum::Nil } else { answer })
+});
 pub(crate) const FETCH_ADD: Object =
     Object::new("fetch-add", &["fetch-add 1", "fetch-add I", "fetch-add J", "read"], number);
 pub(crate) const IDS: Object = Object::new("ids", &["generate"], number).closing(&["generate"]);
@@ -89,8 +93,8 @@ fn copies(state: &mut State, call: &mut Call<'_>, delivery: Delivery) -> Option<
         let is_due = !received.contains(&number) && before.iter().all(|it| received.contains(it));
         received.extend((is_due && !call.may(2)).then_some(number));
     }
-    let of_key = received.iter().filter(|number| writes[**number].0 == call.op.key);
-    let winner = if delivery == Delivery::Convergent { of_key.max() } else { of_key.last() };
+    let mut of_key = received.iter().filter(|number| writes[**number].0 == call.op.key);
+    let winner = if delivery == Delivery::Convergent { of_key.max() } else { of_key.next_back() };
     let old = winner.map_or(&state.initial.value, |number| &writes[*number].1);
     let mut value = old.clone();
     let answer = change(&mut value, call)?;
