@@ -12,8 +12,8 @@ pub(super) enum Anomaly {
     GarbageRead { read: u32, value: ValueId },
     /// A list contains an element twice.
     DuplicateElements { read: u32, value: ValueId },
-    /// The promises about the order of a key's writes contradict each other. The facts form a cycle,
-    /// or one fact puts a write before the initial value.
+    /// The promises about the order of a key's writes contradict each other. The facts form a
+    /// cycle, or one fact puts a write before the initial value.
     CyclicVersions { facts: Vec<Fact> },
     /// G1a: a read saw a write of a transaction that failed.
     AbortedRead { read: u32, write: u32 },
