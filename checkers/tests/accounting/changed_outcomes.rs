@@ -7,8 +7,11 @@ use crate::correct_objects::cases;
 use crate::script::{Dress, Line, judge};
 use crate::world::{Object, Shape, run};
 
-/// Calls `test` with each checker, the lines of random runs, their dress, and their objects.
-fn for_random_runs(test: fn(&dyn Checker, Vec<Line>, Dress, (&mut Random, &mut dyn Object))) {
+/// Test of a checker with the lines of a run, their dress, and the run's object.
+type Test = fn(&dyn Checker, Vec<Line>, Dress, (&mut Random, &mut dyn Object));
+
+/// Calls `test` with each checker and random runs.
+fn for_random_runs(test: Test) {
     for (name, checker, object) in cases() {
         for number in 0..400 {
             let mut random = Seed(12).child_at(name, number).random();

@@ -29,7 +29,6 @@ mod tests {
     use tribunal_systems::SYSTEMS;
     use tribunal_workloads::WORKLOADS;
 
-    use super::*;
     use crate::plan::settle;
     use crate::run::RunArgs;
 

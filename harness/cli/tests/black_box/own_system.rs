@@ -103,7 +103,7 @@ fn a_convergent_system_gets_one_key() {
 }
 
 /// Replaces the server's `perform`. All nodes append their changes to one file, and node k sees a
-/// change after k times 100 ms. With `local-reads=1`, n3 sees only its own changes.
+/// change after k times 100 ms. With `local-reads=1`, n3 and the others are cut apart.
 const LAGGING_NODES: &str = r#"
 import time
 def perform(body):
@@ -118,9 +118,9 @@ def perform(body):
             return value
         file.seek(0)
         changes = [json.loads(line) for line in file if line.endswith("\n")]
-    is_cut_off = NODE == "n3" and LOCAL_READS == "1"
+    reaches = lambda node: LOCAL_READS == "0" or (node == "n3") == (NODE == "n3")
     until = time.time() - int(NODE[1:]) / 10
-    seen = [it for at, node, it in changes if at < until and (node == NODE or not is_cut_off)]
+    seen = [it for at, node, it in changes if at < until and reaches(node)]
     return value in seen if function == "contains" else READ
 "#;
 
