@@ -31,7 +31,7 @@ fn compare(has_lists: bool, (count, most): (u64, u64), levels: &[Level], promise
     let model = if has_lists { "list-append" } else { "rw-register" };
     for ((name, ..), [valid, invalid]) in levels.iter().zip(counts) {
         report_counts(&format!("{model}, {name}, {}", promises.name()), count, valid, invalid);
-        assert!(valid > count / 10 && invalid > count / 200, "{name}: {valid} and {invalid}");
+        assert!(valid > count / 4 && invalid > count / 50, "{name}: {valid} and {invalid}");
     }
 }
 
@@ -50,12 +50,12 @@ fn compare_longer(count: u64) {
 
 #[test]
 fn lists_agree_with_the_oracle() {
-    compare(true, (1_000, 6), &LEVELS, Promises::None);
+    compare(true, (2_000, 6), &LEVELS, Promises::None);
 }
 
 #[test]
 fn registers_agree_with_the_oracle() {
-    compare(false, (1_000, 6), &LEVELS, Promises::None);
+    compare(false, (2_000, 6), &LEVELS, Promises::None);
 }
 
 #[test]
@@ -71,13 +71,13 @@ fn promises_about_keys_agree_with_the_oracle() {
 #[test]
 #[ignore = "takes minutes; see .ci/oracles"]
 fn many_transactions_on_lists_agree_with_the_oracle() {
-    compare(true, (100_000, 6), &LEVELS, Promises::None);
+    compare(true, (260_000, 6), &LEVELS, Promises::None);
 }
 
 #[test]
 #[ignore = "takes minutes; see .ci/oracles"]
 fn many_transactions_on_registers_agree_with_the_oracle() {
-    compare(false, (100_000, 6), &LEVELS, Promises::None);
+    compare(false, (260_000, 6), &LEVELS, Promises::None);
 }
 
 #[test]
