@@ -107,11 +107,7 @@ fn compare_queues(count: u64) {
         (TotalQueue::exactly_once(), false, false),
     ];
     for (checker, loses, duplicates) in cases {
-        let oracle = |history: &History, finding: &Finding| {
-            let (verdict, classes) = oracle::queue(history, loses, duplicates);
-            let class = classes.iter().find(|class| **class == finding.anomaly);
-            (verdict, *class.unwrap_or(&classes[0]), Vec::new())
-        };
+        let oracle = |history: &History, _: &Finding| oracle::queue(history, loses, duplicates);
         let met = compare("queue", count, (&checker, &oracle), |number| {
             let object = QueueObject {
                 repeats: number % 2 == 0,

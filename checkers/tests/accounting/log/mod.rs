@@ -124,6 +124,19 @@ fn a_million_logs_agree_with_the_oracle() {
 }
 
 #[test]
+fn a_log_in_either_notation_is_judged_alike() {
+    for number in 0..4_000 {
+        let mut ops = small_run(&mut Seed(2).child_at("notation", number).random(), false);
+        let [ours, theirs] = [0, 1 + 2 * (number % 4)].map(|form| {
+            ops.iter_mut().for_each(|op| op.form = form);
+            let finding = judge(&Log::new(), history_of(&ops));
+            (finding.verdict, finding.anomaly, finding.details)
+        });
+        assert_eq!(ours, theirs, "{number}: {:#?}", NUMBERS.events(&ops));
+    }
+}
+
+#[test]
 fn a_correct_log_is_valid() {
     for number in 0..1_000 {
         let mut random = Seed(4).child_at("log", number).random();

@@ -26,6 +26,24 @@ pub(super) fn set_anomaly(ops: &[Op], read: &Op) -> &'static str {
     if has_all { "unexpected element" } else { "lost element" }
 }
 
+/// Counts of elements, for one read.
+fn set_figures(ops: &[Op], read: &Op) -> Vec<(&'static str, u64)> {
+    let added = |counts: &dyn Fn(&Op) -> bool| -> BTreeSet<Value> {
+        ops.iter().filter(|op| op.is("add") && counts(op)).map(|op| op.argument.clone()).collect()
+    };
+    let acknowledged = added(&|add| done(add) && add.call.completed < read.call.invoked);
+    let possible = added(&|add| !add.failed() && add.call.invoked < read.call.completed);
+    let shown: BTreeSet<Value> = read.items().into_iter().collect();
+    let recovered = shown.intersection(&possible).filter(|one| !acknowledged.contains(one));
+    vec![
+        ("attempted", possible.len() as u64),
+        ("acknowledged", acknowledged.len() as u64),
+        ("lost", acknowledged.difference(&shown).count() as u64),
+        ("unexpected", shown.difference(&possible).count() as u64),
+        ("recovered", recovered.count() as u64),
+    ]
+}
+
 pub(crate) fn set(history: &History) -> OracleResult {
     let ops = ops(history);
     let reads: Vec<&Op> = ops.iter().filter(|op| op.is("read") && done(op)).collect();
@@ -36,16 +54,18 @@ pub(crate) fn set(history: &History) -> OracleResult {
         false => reads.last().copied().into_iter().collect(),
     };
     if let Some(wrong) = finals.iter().find(|read| !is_state(&ops, read)) {
-        return (Verdict::Invalid, set_anomaly(&ops, wrong), Vec::new());
+        return (Verdict::Invalid, set_anomaly(&ops, wrong), set_figures(&ops, wrong));
     }
     let is_kept = |add: &Op, last: &Op| {
         let mut at_the_end = reads.iter().filter(|read| read.call.completed > last.call.invoked);
         at_the_end.any(|read| read.items().contains(&add.argument))
     };
-    let mut adds = ops.iter().filter(|op| op.is("add") && done(op));
-    let is_proven = adds.all(|add| finals.iter().all(|last| is_kept(add, last)));
-    let verdict = if is_proven && !finals.is_empty() { Verdict::Valid } else { Verdict::Unknown };
-    (verdict, "", Vec::new())
+    let adds = || ops.iter().filter(|op| op.is("add") && done(op));
+    match (finals.iter().find(|last| !adds().all(|add| is_kept(add, last))), finals.first()) {
+        (Some(early), _) => (Verdict::Unknown, "", set_figures(&ops, early)),
+        (None, Some(first)) => (Verdict::Valid, "", set_figures(&ops, first)),
+        (None, None) => (Verdict::Unknown, "", Vec::new()),
+    }
 }
 
 /// Whether there is a moment from which every read shows the element. Moments lie between events,
@@ -128,10 +148,10 @@ pub(crate) fn set_full(history: &History, linearizable: bool) -> OracleResult {
     (verdict, anomaly, figures.into_iter().collect())
 }
 
-/// Sets of enqueues, as bits, that the deliveries can have used. Each delivery uses an enqueue of
-/// its element that began before it ended; one that no other uses, unless the queue `duplicates`.
-fn assignments(ops: &[Op], duplicates: bool) -> BTreeSet<u32> {
-    let mut used = BTreeSet::from([0_u32]);
+/// Each delivered element, with the enqueues, as bits, that can explain it: those of its element
+/// that did not fail, and began before the delivery ended.
+fn deliveries(ops: &[Op]) -> Vec<(Value, Vec<u32>)> {
+    let mut deliveries = Vec::new();
     for taker in ops {
         let taken = match &taker.result {
             Some(value) if taker.is("dequeue") && !value.is_nil() => vec![value.clone()],
@@ -143,22 +163,26 @@ fn assignments(ops: &[Op], duplicates: bool) -> BTreeSet<u32> {
                 let in_time = op.call.invoked < taker.call.completed;
                 op.is("enqueue") && op.argument == element && !op.failed() && in_time
             };
-            let bits: Vec<u32> =
-                (0..ops.len()).filter(|at| fits(&ops[*at])).map(|at| 1 << at).collect();
-            let choices = used.iter().flat_map(|set| bits.iter().map(move |bit| (*set, *bit)));
-            let free = choices.filter(|(set, bit)| duplicates || set & bit == 0);
-            used = free.map(|(set, bit)| set | bit).collect();
+            let bits = (0..ops.len()).filter(|at| fits(&ops[*at])).map(|at| 1 << at).collect();
+            deliveries.push((element, bits));
         }
+    }
+    deliveries
+}
+
+/// Sets of enqueues, as bits, that the deliveries can have used. Each delivery uses one; one that
+/// no other uses, unless the queue `duplicates`.
+fn assignments<'a>(choices: impl Iterator<Item = &'a Vec<u32>>, duplicates: bool) -> BTreeSet<u32> {
+    let mut used = BTreeSet::from([0_u32]);
+    for bits in choices {
+        let choices = used.iter().flat_map(|set| bits.iter().map(move |bit| (*set, *bit)));
+        let free = choices.filter(|(set, bit)| duplicates || set & bit == 0);
+        used = free.map(|(set, bit)| set | bit).collect();
     }
     used
 }
 
-/// The verdict on a queue, and the classes of which an invalid one must have one.
-pub(crate) fn queue(
-    history: &History,
-    loses: bool,
-    duplicates: bool,
-) -> (Verdict, Vec<&'static str>) {
+pub(crate) fn queue(history: &History, loses: bool, duplicates: bool) -> OracleResult {
     let ops = ops(history);
     let shows_empty =
         |op: &&Op| op.is("drain") && done(op) || op.is("dequeue") && op.result == Some(Value::Nil);
@@ -168,22 +192,40 @@ pub(crate) fn queue(
         let left = ops.iter().enumerate().filter(move |(at, _)| used >> at & 1 == 0);
         left.map(|(_, op)| op).filter(|op| op.is("enqueue") && done(op))
     };
+    let missing = |used: u32| undelivered(used).filter(|it| is_due(it)).count();
     // A crashed dequeue may have taken one element, and a crashed drain all.
     let room = |op: &Op| usize::from(op.is("dequeue")) + ops.len() * usize::from(op.is("drain"));
     let room: usize = ops.iter().filter(|op| op.crashed()).map(room).sum();
-    let may_be_kept =
-        |used: &u32| loses || undelivered(*used).filter(|it| is_due(it)).count() <= room;
-    let (allowed, any) = (assignments(&ops, duplicates), assignments(&ops, true));
+    let may_be_kept = |used: &u32| loses || missing(*used) <= room;
+    let deliveries = deliveries(&ops);
+    let choices = || deliveries.iter().map(|(_, bits)| bits);
+
+    // Figures and the class are those of the best explanation of the deliveries that have one.
+    let expected = || choices().filter(|bits| !bits.is_empty());
+    let partial = assignments(expected(), true);
+    let least = |of: &dyn Fn(u32) -> usize| partial.iter().map(|used| of(*used)).min().unwrap();
+    let unexpected: BTreeSet<&Value> =
+        deliveries.iter().filter(|(_, bits)| bits.is_empty()).map(|(one, _)| one).collect();
+    let extra = least(&|used| expected().count() - used.count_ones() as usize);
+    let figures = vec![
+        ("missing", least(&missing) as u64),
+        ("still inside", (least(&|used| undelivered(used).count()) - least(&missing)) as u64),
+        ("unexpected", unexpected.len() as u64),
+        ("duplicated", extra as u64),
+        ("delivered", deliveries.len() as u64),
+    ];
+
+    let allowed = assignments(choices(), duplicates);
     if !allowed.iter().any(may_be_kept) {
-        let classes = [
-            (any.is_empty(), "unexpected element"),
-            (allowed.is_empty() && !duplicates, "duplicate element"),
-            (!any.iter().any(may_be_kept) && !loses, "lost element"),
-        ];
-        return (Verdict::Invalid, classes.iter().filter(|it| it.0).map(|it| it.1).collect());
+        let anomaly = match (partial.iter().any(may_be_kept), unexpected.is_empty()) {
+            (false, _) => "lost element",
+            (true, false) => "unexpected element",
+            (true, true) => "duplicate element",
+        };
+        return (Verdict::Invalid, anomaly, figures);
     }
     let is_proven = loses || allowed.iter().any(|used| undelivered(*used).count() == 0);
-    (if is_proven && ops.iter().any(done) { Verdict::Valid } else { Verdict::Unknown }, vec![""])
+    (if is_proven && ops.iter().any(done) { Verdict::Valid } else { Verdict::Unknown }, "", figures)
 }
 
 pub(crate) fn ids(history: &History) -> OracleResult {

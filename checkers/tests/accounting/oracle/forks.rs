@@ -41,17 +41,25 @@ pub(crate) fn long_fork(history: &History, sessions: bool) -> OracleResult {
             !std::ptr::eq(*one, *other) && (!apart || v == w)
         })
     };
-    // Version of a value: the position of its write among all writes of the key; 0 for nil.
-    let version = |key: &Value, value: &Value| -> Option<usize> {
-        let writes = of(key);
-        let place = writes.iter().position(|(_, _, written)| written == value);
-        if value.is_nil() { Some(0) } else { place.map(|place| place + 1) }
-    };
     let reads: Vec<(&Op, Vec<Micro>)> = ops
         .iter()
         .filter(|op| done(op) && micros(&op.argument)[0].0 == "r")
         .map(|op| (op, micros(op.result.as_ref().unwrap())))
         .collect();
+    // Jepsen compares reads without looking at writes. So if a history has none, the first value
+    // that reads return for a key is its only version after nil.
+    let is_unrecorded = |key: &Value, value: &Value| {
+        let seen = reads.iter().flat_map(|(_, seen)| seen);
+        let mut values = seen.filter(|it| it.1 == *key && !it.2.is_nil()).map(|it| &it.2);
+        writes.iter().all(|(op, _, _)| op.failed()) && values.next() == Some(value)
+    };
+    // Version of a value: the position of its write among all writes of the key; 0 for nil.
+    let version = |key: &Value, value: &Value| -> Option<usize> {
+        let writes = of(key);
+        let place = writes.iter().position(|(_, _, written)| written == value);
+        let place = place.or(is_unrecorded(key, value).then_some(0));
+        if value.is_nil() { Some(0) } else { place.map(|place| place + 1) }
+    };
     let (mut nowhere, mut fork, mut back, mut open) = (0, false, false, false);
     for (read, seen) in &reads {
         for (_, key, value) in seen {
@@ -67,7 +75,8 @@ pub(crate) fn long_fork(history: &History, sessions: bool) -> OracleResult {
         seen.iter().any(|(_, key, value)| {
             let timely = |write: &Op| write.call.invoked < read.call.completed;
             let mut writes = of(key).into_iter();
-            !value.is_nil() && !writes.any(|(write, _, one)| one == value && timely(write))
+            let is_written = writes.any(|(write, _, one)| one == value && timely(write));
+            !value.is_nil() && !is_written && !is_unrecorded(key, value)
         })
     };
     for (one, a) in &reads {
