@@ -126,7 +126,7 @@ pub(crate) fn judge(checker: &dyn Checker, history: History) -> Finding {
     assert_eq!(finding, again, "equal records give equal findings");
     assert_well_formed(&finding);
     let is_listed = checker.anomalies().contains(&&*finding.anomaly);
-    assert!(is_listed || finding.anomaly.is_empty() || finding.checker == "log", "{finding:?}");
+    assert!(is_listed || finding.anomaly.is_empty(), "{finding:?}");
     finding
 }
 

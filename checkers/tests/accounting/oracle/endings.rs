@@ -43,10 +43,17 @@ fn by_final_reads(history: &History, anomaly: &dyn Fn(&[Op], &Op) -> &'static st
     let finals = final_reads(history, &ops);
     let wrong = finals.iter().map(|(read, certain)| (anomaly(&ops, read), *certain));
     let wrong: Vec<_> = wrong.filter(|(anomaly, _)| !anomaly.is_empty()).collect();
-    match wrong.iter().find(|(_, certain)| *certain) {
-        Some((anomaly, _)) => (Verdict::Invalid, anomaly, Vec::new()),
-        None if finals.is_empty() || !wrong.is_empty() => (Verdict::Unknown, "", Vec::new()),
-        None => (Verdict::Valid, "", Vec::new()),
+    let violation = wrong.iter().find(|(_, certain)| *certain);
+    // A violation counts only the reads that are final in every reading.
+    let counts = |certain: bool| certain || violation.is_none();
+    let figures = vec![
+        ("final reads", finals.iter().filter(|it| counts(it.1)).count() as u64),
+        ("wrong", wrong.iter().filter(|it| counts(it.1)).count() as u64),
+    ];
+    match violation {
+        Some((anomaly, _)) => (Verdict::Invalid, anomaly, figures),
+        None if finals.is_empty() || !wrong.is_empty() => (Verdict::Unknown, "", figures),
+        None => (Verdict::Valid, "", figures),
     }
 }
 
@@ -64,7 +71,8 @@ pub(crate) fn pn_counter(history: &History) -> OracleResult {
 }
 
 pub(crate) fn converged_set(history: &History) -> OracleResult {
-    by_final_reads(history, &|ops, read| {
+    let (verdict, anomaly, _figures_of_counters) = by_final_reads(history, &|ops, read| {
         if is_state(ops, read) { "" } else { set_anomaly(ops, read) }
-    })
+    });
+    (verdict, anomaly, Vec::new())
 }

@@ -29,7 +29,7 @@ fn obligations(claim: &Claim, workload: &Workload) -> Obligations {
     Obligations::new(claim.clone(), workload, FaultProfile::default(), Nanos::ZERO)
 }
 
-/// Each checker as its name and its anomalies, which tell isolation levels apart.
+/// Each checker as its name and its anomalies.
 fn checkers(claim: &Claim, workload: &Workload) -> Vec<(&'static str, Vec<&'static str>)> {
     let checkers = obligations(claim, workload).into_checkers();
     checkers.iter().map(|checker| (checker.name(), checker.anomalies())).collect()
