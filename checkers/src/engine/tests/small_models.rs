@@ -255,11 +255,29 @@ pub(super) fn longest<M: Model>(
     best
 }
 
+/// Whether [`longest`] finds an order. It stops at the first one.
+fn has_order<M: Model>(
+    model: &M,
+    operations: &[Interval<M>],
+    until: u64,
+    state: &M::State,
+    placed: u32,
+) -> bool {
+    let open = || (0..operations.len()).filter(|index| placed & (1 << index) == 0);
+    let first_end = open().map(|index| operations[index].end).min().unwrap_or(NEVER);
+    first_end >= until
+        || open().filter(|index| operations[*index].begin <= first_end).any(|index| {
+            let Interval { input, output, .. } = &operations[index];
+            let next = model.step(state, input, output.as_ref());
+            next.is_ok_and(|next| has_order(model, operations, until, &next, placed | 1 << index))
+        })
+}
+
 /// End of the shortest prefix without a legal order; `None` if every prefix has one.
 pub(super) fn first_impossible<M: Model>(model: &M, operations: &[Interval<M>]) -> Option<u64> {
     let mut ends: Vec<u64> = operations.iter().map(|operation| operation.end).collect();
     ends.retain(|end| *end != NEVER);
     ends.sort_unstable();
     ends.dedup();
-    ends.into_iter().find(|end| longest(model, operations, end + 1, &model.init(), 0).is_none())
+    ends.into_iter().find(|end| !has_order(model, operations, end + 1, &model.init(), 0))
 }
