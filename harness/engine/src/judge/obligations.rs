@@ -1,6 +1,6 @@
 //! Checks and load that a claim requires of a run.
 
-use tribunal_checkers::{Budget, Checker, Monitor};
+use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel, Monitor};
 use tribunal_history::{
     Check, Claim, ClaimLevel, ExpectedViolation, FaultProfile, Finding, Nanos, Object, Promise,
     Record, Verdict,
@@ -121,10 +121,36 @@ impl Obligations {
 
     /// Runs the checkers.
     pub fn check(&self, record: &Record, budget: &Budget<'_>) -> Sorted {
-        let found = self.checkers.iter().flat_map(|(promise, checker)| {
-            checker.check(record, budget).into_iter().map(|finding| (*promise, finding))
-        });
-        Sorted::new(found, &self.claim, record, self.is_planted)
+        let mut all = Sorted::default();
+        for (promise, checker) in &self.checkers {
+            let found = checker.check(record, budget).into_iter().map(|it| (*promise, it));
+            let mut sorted = Sorted::new(found, &self.claim, record, self.is_planted);
+            for expected in &mut sorted.expected {
+                expected.finding.details.extend(self.hidden_anomalies(*promise, &**checker));
+            }
+            all.findings.append(&mut sorted.findings);
+            all.expected.append(&mut sorted.expected);
+        }
+        all
+    }
+
+    /// Line that names the forbidden anomalies which an expected violation of this checker may
+    /// hide. Only the checker of isolation levels goes on after its first anomaly.
+    fn hidden_anomalies(&self, promise: Option<Promise>, checker: &dyn Checker) -> Option<String> {
+        let name = checker.name();
+        let Allowance::Listed(levels) = Allowance::of(&self.claim, promise, &self.faults) else {
+            return None;
+        };
+        let mut forbidden = checker.anomalies();
+        forbidden.retain(|anomaly| !levels.iter().any(|level| level.permits(name, anomaly)));
+        let names_all = name == Isolation::list_append(IsolationLevel::SERIALIZABLE).name();
+        (!names_all && !forbidden.is_empty()).then(|| {
+            format!(
+                "{}whether there are other anomalies behind the expected one ({})",
+                Finding::NOT_JUDGED,
+                forbidden.join(", ")
+            )
+        })
     }
 
     /// Sorts findings that come from observing the nodes, such as violated invariants.

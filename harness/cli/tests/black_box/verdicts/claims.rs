@@ -62,8 +62,10 @@ fn run_and_check_allow_an_anomaly_behind_a_time_limit() {
     if has_program("python3") {
         let allows = "allows = ['stale read', 'not linearizable', 'lost write', 'lost update']\n";
         let toy = Toy::claiming(&[ENDS, EXACT, allows]);
-        toy.run("--time-limit 2s --option local-reads=1").exits(0).prints("This is expected");
-        toy.tribunal.call(&["check", "latest"]).exits(0).prints("This is expected");
+        let run = toy.run("--time-limit 2s --option local-reads=1");
+        for ended in [run, toy.tribunal.call(&["check", "latest"])] {
+            ended.exits(0).prints("This is expected").prints("whether there are other anomalies");
+        }
     }
 }
 

@@ -141,3 +141,22 @@ fn a_checker_whose_violations_may_be_expected_has_no_monitor() {
     };
     assert_eq!([&[][..], &["stale read"], &["unasked exit"]].map(monitors), [1, 0, 1]);
 }
+
+#[test]
+fn an_expected_violation_names_the_anomalies_that_it_may_hide() {
+    let unjudged = |workload: &str, level: ClaimLevel, text: &str| {
+        let history = read(text.as_bytes(), &ReadOptions::default()).unwrap().history;
+        let workload = tribunal_workloads::find(workload).unwrap();
+        let mut sorted = obligations(&Claim { rungs: vec![level] }, workload)
+            .check(&Record { history, ..Record::default() }, &Budget::DEFAULT);
+        let mut details = sorted.expected.remove(0).finding.details.into_iter();
+        details.find(|line| line.starts_with(Finding::NOT_JUDGED))
+    };
+    let set = "0 :invoke :add 1\n0 :ok :add 1\n0 :invoke :read nil\n0 :ok :read [7]\n";
+    let line = unjudged("set", level("at-least-once", &[], &["lost element"]), set).unwrap();
+    assert!(line.ends_with("(unexpected element)"), "{line}");
+    let both = level("at-least-once", &[], &["lost element", "unexpected element"]);
+    assert_eq!(unjudged("set", both, set), None);
+    let list = "0 :invoke :txn [[:append 1 1] [:r 1 nil]]\n0 :ok :txn [[:append 1 1] [:r 1 []]]\n";
+    assert_eq!(unjudged("list-append", level("serializable", &[], &["internal"]), list), None);
+}
