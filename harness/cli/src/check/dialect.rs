@@ -2,7 +2,7 @@
 
 use tribunal_checkers::Named;
 use tribunal_history::reading::are_steps;
-use tribunal_history::{Amendment, Event, EventKind, Function, History, Value};
+use tribunal_history::{Amendment, Event, EventKind, Function, History, Value, Values};
 
 use super::subject::Subject;
 
@@ -22,14 +22,23 @@ fn function_named(name: &str, history: &History) -> Option<Function> {
     history.events().iter().any(|event| event.function == function).then_some(function)
 }
 
+/// Whether the event sends or polls, by itself or as a transaction.
+fn is_of_log(event: &Event, values: &Values) -> bool {
+    let first_step = || values.text(*values.list(*values.list(event.value)?.first()?)?.first()?);
+    match event.function {
+        Function::Txn => matches!(first_step(), Some("send" | "poll")),
+        function => matches!(function, Function::Send | Function::Poll),
+    }
+}
+
 /// Removes the operations `crash`, by which Jepsen ends a client. Only logs, whose clients have
 /// positions, give them a meaning.
 pub(super) fn drop_crashes(subject: &mut Subject) {
     let history = &subject.record.history;
     let Some(crash) = function_named("crash", history) else { return };
     let events = history.events();
-    let is_of_log = |event: &Event| matches!(event.function, Function::Send | Function::Poll);
-    if events.iter().any(is_of_log) || events.iter().all(|event| event.function == crash) {
+    let is_log = events.iter().any(|event| is_of_log(event, history.values()));
+    if is_log || events.iter().all(|event| event.function == crash) {
         return;
     }
     let is_crash = |event: u32| events[event as usize].function == crash;

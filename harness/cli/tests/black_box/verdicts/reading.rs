@@ -193,6 +193,14 @@ fn errors_and_crashes_need_no_key() {
 }
 
 #[test]
+fn a_crash_ends_the_positions_of_a_consumer_in_transactions() {
+    let send = "0 txn [[:send :k 5]] => ok [[:send :k [0 5]]]";
+    let poll = "1 txn [[:poll]] => ok [[:poll {:k [[0 5]]}]]";
+    check(&[send, poll, poll], "--model log").exits(1).prints("nonmonotonic poll");
+    check(&[send, poll, "1 crash nil", poll], "--model log").exits(0);
+}
+
+#[test]
 fn completions_suffice_for_levels_without_real_time() {
     let entry = |value: &str| format!("{{:type :ok :value {value}}}\n");
     let skew = entry("[[:r :x nil] [:append :y 1]]") + &entry("[[:r :y nil] [:append :x 1]]");
