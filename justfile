@@ -11,7 +11,7 @@ fix:
 
 # Pack the program with its manual, man pages and completions into target/archive.
 archive:
-    if [ "$(uname -m)" = x86_64 ]; then .ci/ordered-build; else cargo build --release --locked; fi
+    cargo build --release --locked
     .ci/archive target/release/tribunal target/archive
 
 # Run a short part of the nightly tests; for flags see `.ci/nightly --help`.

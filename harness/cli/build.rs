@@ -1,5 +1,4 @@
-//! Lists the pages of the manual, so that the program embeds every Markdown file of `docs`, and
-//! sets a flag of the linker.
+//! Lists the pages of the manual, so that the program embeds every Markdown file of `docs`.
 //!
 //! `docs` in this folder is a link to that of the repository. `cargo package` packs only files
 //! below the crate's folder, and follows the link.
@@ -12,7 +11,6 @@ const DEPTH_MAX: usize = 4;
 
 fn main() -> Result<(), String> {
     println!("cargo::rerun-if-changed=docs");
-    link_at_fixed_address();
     let mut pages = Vec::new();
     collect(Path::new("docs"), 0, &mut pages).map_err(|error| {
         format!("cannot read harness/cli/docs: {error}; it must be a symbolic link to ../../docs")
@@ -27,16 +25,6 @@ fn main() -> Result<(), String> {
     let output = PathBuf::from(env::var_os("OUT_DIR").ok_or("cargo has not set OUT_DIR")?);
     fs::write(output.join("pages.rs"), list)
         .map_err(|error| format!("cannot write to {}: {error}", output.display()))
-}
-
-/// The loader would otherwise relocate some 90,000 pointers at each start, which takes longer than
-/// checking a small history. A static program has no loader, and needs other flags.
-fn link_at_fixed_address() {
-    let has = |name: &str, word: &str| env::var(name).is_ok_and(|value| value.contains(word));
-    let is_gnu_linux = has("CARGO_CFG_TARGET_OS", "linux") && has("CARGO_CFG_TARGET_ENV", "gnu");
-    if is_gnu_linux && !has("CARGO_CFG_TARGET_FEATURE", "crt-static") {
-        println!("cargo::rustc-link-arg-bins=-no-pie");
-    }
 }
 
 /// Adds the Markdown files below `folder`. Skips hidden ones, such as the lock files of editors.
