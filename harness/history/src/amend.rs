@@ -43,6 +43,9 @@ impl History {
                     if self.is_marked_final(position) {
                         copy.history.mark_final(copy.positions.len() as u32);
                     }
+                    if let Some(mark) = self.consumer_mark(position) {
+                        copy.history.mark_consumer(copy.positions.len() as u32, mark);
+                    }
                     copy.write(position, *event);
                 }
                 continue;

@@ -1,12 +1,12 @@
 //! History of the clients' operations: events in order, and the same events paired into calls.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use foldhash::fast::FixedState;
 
 use crate::{
-    Event, EventKind, Function, Nanos, NodeId, Operation, Outcome, ProcessId, TimeBase, Value,
-    ValueId, Values,
+    ConsumerMark, Event, EventKind, Function, Nanos, NodeId, Operation, Outcome, ProcessId,
+    TimeBase, Value, ValueId, Values,
 };
 
 /// Table with an entry for each process. No result may depend on its order.
@@ -26,6 +26,8 @@ pub struct History {
     processes: ByProcess<ProcessState>,
     /// Positions of the invocations that are marked as final.
     finals: BTreeSet<u32>,
+    /// Marks of consumers, by the positions of their invocations.
+    consumer_marks: BTreeMap<u32, ConsumerMark>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -314,6 +316,16 @@ impl History {
     /// Tribunal's own runs have no marks.
     pub fn has_final_marks(&self) -> bool {
         !self.finals.is_empty()
+    }
+
+    /// Notes how the operation that was invoked at position `invoked` moved a log's consumer.
+    pub fn mark_consumer(&mut self, invoked: u32, mark: ConsumerMark) {
+        self.consumer_marks.insert(invoked, mark);
+    }
+
+    /// Mark of the operation that was invoked at position `invoked`.
+    pub fn consumer_mark(&self, invoked: u32) -> Option<ConsumerMark> {
+        self.consumer_marks.get(&invoked).copied()
     }
 
     /// Renumbers all processes from `from` upwards so that they start at `to`. A reader assigns

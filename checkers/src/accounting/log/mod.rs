@@ -46,7 +46,7 @@ use crate::{Budget, Checker};
 /// 2. the messages of a process ascend in each partition;
 /// 3. each poll returns consecutive messages, from the place at which it had to begin;
 /// 4. each operation commits while it runs, and after those whose messages it polled;
-/// 5. every message was polled.
+/// 5. every message was polled by an operation that did not fail.
 ///
 /// A poll may be stale or short. So the verdict is unknown if only the last rule fails, for
 /// messages that no poll had to return. Separate code replays the log before the verdict is valid.
@@ -158,6 +158,13 @@ fn judge_steps(steps: &Steps<'_>) -> Result<KeyResult, UnknownReason> {
             "no poll shows {}, which may be late or lost; end the history with polls of each \
              whole partition",
             plural(contents.unseen.len() as u64, "committed message")
+        );
+        KeyResult::unknown(reason, figures)
+    } else if let count @ 1.. = slots.undelivered(steps) {
+        let reason = format!(
+            "only operations that failed polled {}; end the history with polls of each whole \
+             partition",
+            plural(count, "committed message")
         );
         KeyResult::unknown(reason, figures)
     } else {

@@ -40,7 +40,7 @@ pub(super) fn replay(steps: &Steps<'_>, evidence: &Evidence) -> Replayed {
         require((offset, send.value) == (message.offset, message.value), "a poll differs")?;
         let is_visible = turns[send.call as usize] < turns[message.call as usize];
         require(is_visible, "a message is polled before it commits")?;
-        is_delivered[*place as usize] = true;
+        is_delivered[*place as usize] |= steps.call(message.call).completion != Completion::Fail;
     }
     require(!is_delivered.contains(&false), "a message is never polled")?;
     replay_positions(steps, evidence)
@@ -96,10 +96,15 @@ fn replay_positions(steps: &Steps<'_>, Evidence { log, seen, .. }: &Evidence) ->
     for moves in steps.moves.chunk_by(|one, other| one.0 == other.0) {
         let call = steps.call(moves[0].0);
         let (is_in_group, positions) = clients.entry(call.process).or_default();
-        for (_, step) in moves {
+        for (number, step) in moves {
             match step {
                 Move::Assign(kept) => positions.retain(|it, _| kept.binary_search(it).is_ok()),
                 Move::Subscribe | Move::Crash => positions.clear(),
+                Move::Rewind(partition) => _ = positions.insert(*partition, i128::MIN),
+                Move::Rebalance(partition) => {
+                    positions.remove(partition);
+                    own.remove(partition);
+                }
                 Move::Poll(batch) => {
                     let (partition, places) = (batch.partition, &seen[batch.messages.clone()]);
                     let offset = |place: usize| {
@@ -112,6 +117,9 @@ fn replay_positions(steps: &Steps<'_>, Evidence { log, seen, .. }: &Evidence) ->
                     let mut next = match batch.origin {
                         Origin::Start => Some(i128::MIN),
                         Origin::Offset(offset) => Some(offset.into()),
+                        Origin::Position if steps.rebalanced.contains(&(*number, partition)) => {
+                            None
+                        }
                         Origin::Position => own.get(&partition).or(kept).copied(),
                     };
                     for place in places.iter().map(|place| *place as usize) {

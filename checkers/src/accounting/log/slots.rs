@@ -4,7 +4,7 @@ use tribunal_history::{Nanos, ValueId};
 
 use super::class::{Case, Class, Sighting, Tallies};
 use super::steps::{NONE, Steps};
-use crate::accounting::key_calls::is_ok;
+use crate::accounting::key_calls::{is_fail, is_ok};
 
 /// A value at an offset of a partition.
 #[derive(Clone, Copy)]
@@ -76,6 +76,15 @@ impl Slots {
             }
         }
         slots
+    }
+
+    /// Number of slots that no operation polled, or only operations that failed. O(n).
+    pub(super) fn undelivered(&self, steps: &Steps<'_>) -> u64 {
+        let mut is_delivered = vec![false; self.all.len()];
+        for (message, slot) in steps.polled.iter().zip(&self.of_polled) {
+            is_delivered[*slot as usize] |= !is_fail(steps.call(message.call));
+        }
+        is_delivered.into_iter().filter(|it| !it).count() as u64
     }
 
     /// First slot of the partition at this offset or above. O(log n).

@@ -1,10 +1,12 @@
 //! Sends and polls of a history, read from the notation of Tribunal or of Jepsen.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
-use tribunal_history::{Call, Completion, EventKind, Function, ProcessId, Value, ValueId};
+use tribunal_history::{
+    Call, Completion, ConsumerMark, EventKind, Function, ProcessId, Value, ValueId,
+};
 
 use super::Rules;
 use crate::accounting::index::Index;
@@ -65,6 +67,10 @@ pub(super) enum Move {
     Poll(Batch),
     /// The process reads these partitions from now on, and keeps its positions in them. Sorted.
     Assign(Vec<u32>),
+    /// The process goes to the start of this partition.
+    Rewind(u32),
+    /// The group has taken or given this partition, so the position in it is unknown.
+    Rebalance(u32),
     /// The process joins a consumer group, which assigns its partitions and positions.
     Subscribe,
     /// The client restarts and loses its positions.
@@ -80,6 +86,8 @@ pub(super) struct Steps<'a> {
     pub polled: Vec<Polled>,
     /// Each move with its call.
     pub moves: Vec<(u32, Move)>,
+    /// Each call with the partitions that its group took or gave while it ran.
+    pub rebalanced: BTreeSet<(u32, u32)>,
     /// For each call, the event of its completion, even of an `info`; [`NONE`] without one.
     pub ended: Vec<u32>,
     /// First invocation of a poll that may have moved a position past messages which the history
@@ -107,12 +115,14 @@ impl<'a> Steps<'a> {
             sends: Vec::new(),
             polled: Vec::new(),
             moves: Vec::new(),
+            rebalanced: BTreeSet::new(),
             ended: ends(key_calls),
             first_blind_poll: NONE,
             is_unnamed: key_calls.calls.iter().any(is_unnamed),
         };
         for (number, call) in key_calls.calls.iter().enumerate() {
             steps.read_call(number as u32, call)?;
+            steps.read_mark(number as u32, call)?;
             if steps.bytes() > key_calls.budget.bytes {
                 return Err(UnknownReason::Bytes(key_calls.budget.bytes));
             }
@@ -175,6 +185,26 @@ impl<'a> Steps<'a> {
         };
         if !is_fail(call) {
             self.moves.push((number, step));
+        }
+        Ok(())
+    }
+
+    /// Reads the mark of a call whose other moves have been read.
+    fn read_mark(&mut self, number: u32, call: &Call) -> Result<(), UnknownReason> {
+        let key_calls = self.key_calls;
+        match (key_calls.history.consumer_mark(call.invoked), self.moves.last()) {
+            (Some(ConsumerMark::Rewound), Some((last, Move::Assign(kept)))) if *last == number => {
+                let rewinds = kept.clone().into_iter().map(|it| (number, Move::Rewind(it)));
+                self.moves.extend(rewinds);
+            }
+            (Some(ConsumerMark::Rebalanced(names)), _) => {
+                for name in list_or_nil(key_calls, names).unwrap_or_default() {
+                    let partition = self.partition(*name)?;
+                    self.rebalanced.insert((number, partition));
+                    self.moves.push((number, Move::Rebalance(partition)));
+                }
+            }
+            _ => {}
         }
         Ok(())
     }

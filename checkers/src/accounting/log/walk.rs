@@ -84,6 +84,13 @@ pub(super) fn walk(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallies) -> W
                 Move::Assign(kept) => {
                     client.positions.retain(|partition, _| kept.binary_search(partition).is_ok());
                 }
+                Move::Rewind(partition) => {
+                    client.positions.insert(*partition, Place::Asked(None));
+                }
+                Move::Rebalance(partition) => {
+                    client.positions.remove(partition);
+                    reached.remove(partition);
+                }
                 Move::Subscribe => *client = Client { is_in_group: true, ..Client::default() },
                 Move::Crash => client.positions.clear(),
                 Move::Poll(batch) => {
@@ -133,9 +140,9 @@ impl Walker<'_, '_> {
             Origin::Offset(offset) => Some(Place::Asked(Some(offset))),
             Origin::Position => within.or(client.positions.get(&partition).copied()),
         };
+        let is_in_group = steps.rules.subscribed || client.is_in_group;
         let may_move = batch.origin == Origin::Position
-            && within.is_none()
-            && (steps.rules.subscribed || client.is_in_group);
+            && (within.is_none() && is_in_group || steps.rebalanced.contains(&(call, partition)));
         self.walk.has_group |= may_move;
         let (mut place, mut highest) = (start, i64::MIN);
         for at in batch.messages.clone() {

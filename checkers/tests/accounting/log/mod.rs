@@ -9,7 +9,9 @@ use std::collections::BTreeMap;
 
 use tribunal_checkers::accounting::Log;
 use tribunal_checkers::{Budget, Checker, Settings, find_checker};
-use tribunal_history::{EventKind, Finding, History, Random, Record, Seed, Value, Verdict};
+use tribunal_history::{
+    ConsumerMark, EventKind, Finding, History, Random, Record, Seed, Value, Verdict,
+};
 
 use self::defects::{DEFECTS, plant};
 use self::operation::{Asked, Notation, Op, PARTITIONS, Step, list};
@@ -29,6 +31,22 @@ fn history_of(ops: &[Op]) -> History {
         value,
     };
     history(&NUMBERS.events(ops).into_iter().map(line).collect::<Vec<_>>())
+}
+
+/// History with the marks that `rules` names.
+fn marked(ops: &[Op], rules: Rules) -> History {
+    let mut history = history_of(ops);
+    let calls = history.calls();
+    for (op, call) in ops.iter().zip(&calls) {
+        if rules.rewinds && matches!(op.steps[0], Step::Assign(_)) {
+            history.mark_consumer(call.invoked, ConsumerMark::Rewound);
+        }
+    }
+    if let Some((op, partition)) = rules.rebalance {
+        let names = history.values_mut().intern(&list([(NUMBERS.name)(partition)]));
+        history.mark_consumer(calls[op].invoked, ConsumerMark::Rebalanced(names));
+    }
+    history
 }
 
 fn checker(rules: Rules) -> Box<dyn Checker> {
@@ -94,8 +112,12 @@ fn compare_with_oracle(count: u64) -> BTreeMap<String, u64> {
     for number in 0..count {
         let mut random = Seed(2).child_at("log", number).random();
         let ops = small_run(&mut random, false);
-        let rules = Rules { subscribed: random.chance(1, 5), resume: random.chance(1, 5) };
-        let finding = judge(&*checker(rules), history_of(&ops));
+        let (subscribed, resume) = (random.chance(1, 5), random.chance(1, 5));
+        let [op, partition] = [ops.len(), PARTITIONS].map(|it| random.below(it as u64) as usize);
+        let is_moved = random.chance(1, 3) && !matches!(ops[op].steps[0], Step::Assign(_));
+        let rebalance = is_moved.then_some((op, partition));
+        let rules = Rules { subscribed, resume, rewinds: random.chance(1, 2), rebalance };
+        let finding = judge(&*checker(rules), marked(&ops, rules));
         let which = || format!("{number}, {rules:?}: {finding:#?}\n{:#?}", NUMBERS.events(&ops));
         assert_eq!(finding.verdict, oracle::verdict(&ops, rules), "{}", which());
         assert!(!finding.is_defect(), "{}", which());
@@ -249,7 +271,7 @@ fn polls_that_may_resume_need_the_option() {
     assert_eq!(finding.verdict, Verdict::Unknown);
     assert!(finding.summary.contains("--option resume=true"), "{}", finding.summary);
     for (resume, verdict) in [(true, Verdict::Valid), (false, Verdict::Invalid)] {
-        let log = checker(Rules { subscribed: false, resume });
+        let log = checker(Rules { resume, ..Rules::default() });
         assert_eq!(judge_script(&*log, script).verdict, verdict);
     }
 }

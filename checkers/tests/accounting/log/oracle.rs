@@ -5,11 +5,15 @@ use tribunal_history::{EventKind, Verdict};
 
 use super::operation::{Op, Step};
 
-/// Settings of the model.
-#[derive(Clone, Copy, Debug)]
+/// Settings of the model, and marks of the history.
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Rules {
     pub(crate) subscribed: bool,
     pub(crate) resume: bool,
+    /// Whether each `assign` seeks to the beginning.
+    pub(crate) rewinds: bool,
+    /// Operation during which the group moved a partition, and this partition.
+    pub(crate) rebalance: Option<(usize, usize)>,
 }
 
 #[derive(Clone, Copy)]
@@ -90,7 +94,16 @@ fn reads(ops: &[Op], rules: Rules) -> Vec<Read<'_>> {
             rules.subscribed || matches!(joined, Some(Step::Subscribe))
         };
         for (partition, messages) in answer {
-            let mut own = earlier.clone().filter(|it| steps[*it].0 == op || !is_in_group(*it));
+            let is_moved = |since: usize| {
+                rules.rebalance.is_some_and(|(during, moved)| {
+                    (ops[during].process, moved) == (ops[op].process, *partition)
+                        && (since..=op).contains(&during)
+                })
+            };
+            let mut own = earlier.clone().filter(|it| {
+                let leaves_group = matches!(steps[*it].1, Step::Assign(_)) && !rules.subscribed;
+                (steps[*it].0 == op || leaves_group || !is_in_group(*it)) && !is_moved(steps[*it].0)
+            });
             let position = own.find_map(|it| position_after(steps[it].1, *partition, rules));
             let from = match asked.map(|asked| asked.from) {
                 Some(Some(from)) => Some(from),
@@ -108,6 +121,7 @@ fn position_after(step: &Step, partition: usize, rules: Rules) -> Option<Option<
     match step {
         Step::Subscribe | Step::Crash => Some(None),
         Step::Assign(kept) if !kept.contains(&partition) => Some(None),
+        Step::Assign(_) if rules.rewinds => Some(Some(0)),
         Step::Poll { asked, answer: Some(answer) } => {
             let (_, messages) = answer.iter().find(|batch| batch.0 == partition)?;
             if asked.is_some() && !rules.resume {
@@ -171,9 +185,10 @@ impl Oracle<'_> {
             .filter(|(read, it)| returns(read, it))
             .map(|(read, it)| (it.op, read.op))
             .collect();
+        let kept = || self.reads.iter().filter(|it| self.ops[it.op].outcome != EventKind::Fail);
         if !self.commit(&before, &mut Vec::new()) {
             Verdict::Invalid
-        } else if log.iter().all(is_polled) {
+        } else if log.iter().all(|message| kept().any(|read| returns(read, message))) {
             Verdict::Valid
         } else {
             Verdict::Unknown

@@ -124,7 +124,7 @@ fn read_name<const JSON: bool>(scanner: &mut Scanner<'_, JSON>) -> Option<Field>
             scanner.name()?;
             match &*scanner.text {
                 $($name => Some(Field::$field),)*
-                b"final?" | b"tribunal_history" => None,
+                b"final?" | b"seek-to-beginning?" | b"rebalance-log" | b"tribunal_history" => None,
                 _ => Some(Field::Ignored),
             }
         }};

@@ -6,7 +6,7 @@ use super::lexer::{TextKind, Token};
 use super::number;
 use super::source::{ReadFailure, SyntaxProblem};
 use super::times::TimeField;
-use crate::{EventKind, Function, NodeId, ValueId, Values};
+use crate::{ConsumerMark, EventKind, Function, NodeId, ValueId, Values};
 
 /// Fields of an entry; `None` for missing fields.
 #[derive(Debug)]
@@ -30,6 +30,7 @@ pub(super) struct Entry {
     pub(super) error: ValueId,
     /// True if the entry has Maelstrom's `:final? true`.
     pub(super) is_final: bool,
+    pub(super) consumer_mark: Option<ConsumerMark>,
     /// Format version in the header of Tribunal's own files.
     pub(super) version: Option<i64>,
 }
@@ -51,6 +52,7 @@ impl Entry {
             node: None,
             error: ValueId::NIL,
             is_final: false,
+            consumer_mark: None,
             version: None,
         }
     }
@@ -120,7 +122,7 @@ pub(super) fn function(name: &str, values: &mut Values) -> Function {
 }
 
 /// Names of all fields that are read.
-const FIELD_NAMES: [&str; 11] = [
+const FIELD_NAMES: [&str; 13] = [
     "process",
     "type",
     "f",
@@ -131,6 +133,8 @@ const FIELD_NAMES: [&str; 11] = [
     "node",
     "error",
     "final?",
+    "seek-to-beginning?",
+    "rebalance-log",
     "tribunal_history",
 ];
 
@@ -247,6 +251,16 @@ fn field(
         ("tribunal_history", Token::Int(number)) => entry.version = Some(number),
         ("tribunal_history", Token::Text(_)) => entry.version = number::canonical(&forms.text),
         ("final?", Token::Text(_)) => entry.is_final = forms.text == "true",
+        ("seek-to-beginning?", Token::Text(_)) if forms.text == "true" => {
+            entry.consumer_mark = Some(ConsumerMark::Rewound);
+        }
+        ("rebalance-log", _) => {
+            let events = forms.value(first, values)?;
+            // Only the partitions count, so an unreadable value beside them is no error.
+            forms.invalid = None;
+            let mark = ConsumerMark::of_rebalances(events, values);
+            entry.consumer_mark = entry.consumer_mark.or(mark);
+        }
         ("node", Token::Text(_)) => entry.node = forms.text.parse().ok(),
         ("error", Token::Nil | Token::Text(TextKind::Invalid)) => {}
         ("error", Token::Text(_)) => entry.error = values.intern_text(&forms.text),

@@ -200,6 +200,37 @@ fn a_crash_ends_the_positions_of_a_consumer_in_transactions() {
     check(&[send, poll, "1 crash nil", poll], "--model log").exits(0);
 }
 
+const TWO_SENDS: &str =
+    "0 send [[:send :k 5] [:send :k 6]] => ok [[:send :k [0 5]] [:send :k [1 6]]]";
+
+#[test]
+fn a_rebalance_moves_a_consumer_within_a_transaction() {
+    let twice = "1 poll [[:poll] [:poll]] => ok [[:poll {:k [[0 5]]}] [:poll {:k [[0 5] [1 6]]}]]";
+    for (partition, code) in [(":k", 0), (":other", 1)] {
+        let poll = format!("{twice} :rebalance-log [{{:type :revoked :keys [{partition}]}}]");
+        check(&[TWO_SENDS, "1 subscribe [:k]", &poll], "--model log").exits(code);
+    }
+}
+
+#[test]
+fn a_consumer_that_seeks_to_the_beginning_polls_from_there() {
+    let seek = "1 assign [:k] :seek-to-beginning? true";
+    let all = "1 poll [[:poll]] => ok [[:poll {:k [[0 5] [1 6]]}]]";
+    check(&[TWO_SENDS, all, seek, all], "--model log").exits(0);
+    check(&[TWO_SENDS, all, &seek.replace("true", "false"), all], "--model log").exits(1);
+    let (blind, second) = ("2 poll [[:poll]] => info nil", all.replace("[0 5] ", ""));
+    check(&[TWO_SENDS, blind, seek, &second], "--model log").exits(1).prints("lost write");
+    // The message was there, and has vanished before the final polls.
+    check(&[TWO_SENDS, all, "1 crash nil", seek, &second], "--model log").exits(1);
+}
+
+#[test]
+fn a_poll_that_failed_delivers_no_message() {
+    let failed = "1 poll [[:poll]] => fail [[:poll {:k [[0 5]]}]]";
+    let second = "2 poll [[:poll]] => ok [[:poll {:k [[1 6]]}]]";
+    check(&[TWO_SENDS, failed, second], "--model log").exits(2).prints("operations that failed");
+}
+
 #[test]
 fn completions_suffice_for_levels_without_real_time() {
     let entry = |value: &str| format!("{{:type :ok :value {value}}}\n");

@@ -47,9 +47,7 @@ impl Assembler {
             self.notes.misnamed_key = self.notes.misnamed_key.or(entry.misnamed_key);
         }
         let process = self.invoking_process(client, line)?;
-        if entry.is_final {
-            self.history.mark_final(self.history.len() as u32);
-        }
+        self.mark(self.history.len() as u32, entry);
         self.push(
             line,
             Event {
@@ -63,6 +61,16 @@ impl Assembler {
                 error: entry.error,
             },
         )
+    }
+
+    /// Gives the operation that was invoked at this position the marks of one of its entries.
+    fn mark(&mut self, invoked: u32, entry: &Entry) {
+        if entry.is_final {
+            self.history.mark_final(invoked);
+        }
+        if let Some(mark) = entry.consumer_mark {
+            self.history.mark_consumer(invoked, mark);
+        }
     }
 
     /// Returns the number under which a client may invoke an operation.
@@ -103,9 +111,7 @@ impl Assembler {
             return self.complete_uninvoked(client, time, kind, entry);
         };
         let invocation = self.history.events()[position as usize];
-        if entry.is_final {
-            self.history.mark_final(position);
-        }
+        self.mark(position, entry);
         let function = entry.function.unwrap_or(invocation.function);
         let split = match self.split(entry) {
             Ok((key, value)) => Ok((key.unwrap_or(invocation.key), value)),
