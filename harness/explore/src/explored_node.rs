@@ -3,11 +3,13 @@
 use tribunal_history::{Function, Nanos, NodeId, Note, Object, Operation, Value};
 use tribunal_nodes::commit::TransactionId;
 use tribunal_nodes::{
-    ClientId, Config, DurabilityGate, Effect, Effects, Event, EventContext, Explored, Request,
-    RequestBody, TimerId, WriteId, guarded, renumber_writes, words_of,
+    ClientId, Config, DurabilityGate, Effect, Effects, Event, EventContext, Explored,
+    ReplicatedLog, Request, RequestBody, TimerId, WriteId, WriteOp, guarded, renumber_writes,
+    words_of,
 };
 
 use crate::disk::Disk;
+use crate::erased::{AnyMessage, AnyNode, Node, message_of};
 use crate::setup::Rules;
 
 /// Planted bug: the node acts as if each write were durable at once. This driver implements the
@@ -28,10 +30,10 @@ pub(crate) enum EventTime {
 }
 
 /// Event of a node.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(crate) enum Input<M> {
+#[derive(Debug)]
+pub(crate) enum Input {
     /// A message arrives.
-    Message(NodeId, M, EventTime),
+    Message(NodeId, AnyMessage, EventTime),
     /// A timer fires.
     Timer(TimerId, EventTime),
     /// A client command with this number arrives.
@@ -43,26 +45,20 @@ pub(crate) enum Input<M> {
 }
 
 /// Output of a node for one event.
-#[derive(Debug)]
-pub(crate) struct NodeOutput<M> {
+#[derive(Debug, Default)]
+pub(crate) struct NodeOutput {
     /// Sent messages, in order.
-    pub(crate) sends: Vec<(NodeId, M)>,
+    pub(crate) sends: Vec<(NodeId, AnyMessage)>,
     /// Notes, in order.
     pub(crate) notes: Vec<Note>,
     /// Transactions that were committed (true) or aborted.
     pub(crate) ended: Vec<(TransactionId, bool)>,
 }
 
-impl<M> Default for NodeOutput<M> {
-    fn default() -> Self {
-        NodeOutput { sends: Vec::new(), notes: Vec::new(), ended: Vec::new() }
-    }
-}
-
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct ExploredNode<C: Explored> {
-    pub(crate) core: C,
-    pub(crate) disk: Disk<C>,
+    core: C,
+    disk: Disk<C>,
     gate: DurabilityGate<C>,
     out: Effects<C>,
     /// Active timers, sorted.
@@ -83,7 +79,7 @@ impl<C: Explored> ExploredNode<C> {
         rules: &Rules,
         me: NodeId,
         disk: Disk<C>,
-        output: &mut NodeOutput<C::Message>,
+        output: &mut NodeOutput,
     ) -> Result<ExploredNode<C>, String> {
         let core = catch_panic(|| C::recover(&rules.config, me, disk.recovered()))?;
         let core = core.map_err(|refused| refused.to_string())?;
@@ -106,12 +102,14 @@ impl<C: Explored> ExploredNode<C> {
         &self,
         rules: &Rules,
         me: NodeId,
-        input: &Input<C::Message>,
-        output: &mut NodeOutput<C::Message>,
+        input: &Input,
+        output: &mut NodeOutput,
     ) -> Result<ExploredNode<C>, String> {
         let mut next = self.clone();
         match input {
             Input::Message(from, message, when) => {
+                let message = message.content().downcast_ref::<C::Message>();
+                let message = message.expect("invariant: all nodes run one protocol");
                 let event = Event::Message { from: *from, message: message.clone() };
                 next.handle(rules, *when, event, output)?;
             }
@@ -135,23 +133,7 @@ impl<C: Explored> ExploredNode<C> {
         Ok(next)
     }
 
-    /// Returns true if the timer is active.
-    pub(crate) fn has_timer(&self, timer: TimerId) -> bool {
-        self.timers.contains(&timer)
-    }
-
-    /// Returns true if the node is the leader.
-    pub(crate) fn leads(&self) -> bool {
-        self.core.as_log().is_some_and(|log| log.leads())
-    }
-
-    /// Round of the node's epoch, which is its term or the round of its ballot; 0 for a core
-    /// without a log.
-    pub(crate) fn round(&self) -> u64 {
-        self.core.as_log().map_or(0, |log| C::round(log.term()))
-    }
-
-    fn sync(&mut self, rules: &Rules, output: &mut NodeOutput<C::Message>) -> Result<(), String> {
+    fn sync(&mut self, rules: &Rules, output: &mut NodeOutput) -> Result<(), String> {
         let Some(id) = self.disk.sync() else { return Ok(()) };
         // With the planted bug `wal.ack_before_fsync`, the node already treated the write as
         // durable.
@@ -162,7 +144,7 @@ impl<C: Explored> ExploredNode<C> {
         &mut self,
         rules: &Rules,
         id: WriteId,
-        output: &mut NodeOutput<C::Message>,
+        output: &mut NodeOutput,
     ) -> Result<(), String> {
         let mut ready = Vec::new();
         self.gate.durable(id, &mut ready);
@@ -175,7 +157,7 @@ impl<C: Explored> ExploredNode<C> {
         rules: &Rules,
         when: EventTime,
         event: Event<C::Message>,
-        output: &mut NodeOutput<C::Message>,
+        output: &mut NodeOutput,
     ) -> Result<(), String> {
         let now = match when {
             EventTime::Soon => Nanos::ZERO,
@@ -200,11 +182,13 @@ impl<C: Explored> ExploredNode<C> {
         Ok(())
     }
 
-    fn execute(&mut self, ready: Vec<Effect<C>>, output: &mut NodeOutput<C::Message>) {
+    fn execute(&mut self, ready: Vec<Effect<C>>, output: &mut NodeOutput) {
         for effect in ready {
             match effect {
                 Effect::Write { id, ops } => self.disk.write(id, ops),
-                Effect::Send { to, message, .. } => output.sends.push((to, message)),
+                Effect::Send { to, message, .. } => {
+                    output.sends.push((to, message_of::<C>(message)))
+                }
                 // The explorer does not check replies to clients.
                 Effect::Reply { .. } => {}
                 // Deadlines are ignored: an active timer can fire at any time.
@@ -217,6 +201,50 @@ impl<C: Explored> ExploredNode<C> {
                 }
             }
         }
+    }
+}
+
+impl<C: Explored> Node for ExploredNode<C> {
+    fn next(
+        &self,
+        rules: &Rules,
+        me: NodeId,
+        input: &Input,
+        output: &mut NodeOutput,
+    ) -> Result<AnyNode, String> {
+        Ok(Box::new(self.after(rules, me, input, output)?))
+    }
+
+    fn as_log(&self) -> Option<&dyn ReplicatedLog> {
+        self.core.as_log()
+    }
+
+    fn takes_commands(&self) -> bool {
+        self.core.takes_commands()
+    }
+
+    fn has_timer(&self, timer: TimerId) -> bool {
+        self.timers.contains(&timer)
+    }
+
+    fn round(&self) -> u64 {
+        self.core.as_log().map_or(0, |log| C::round(log.term()))
+    }
+
+    fn unsynced(&self) -> usize {
+        self.disk.unsynced()
+    }
+
+    fn epoch_on_disk(&self) -> u64 {
+        self.disk.epoch()
+    }
+
+    fn oldest_write(&self) -> Vec<String> {
+        let words = |op: &WriteOp<C::Record>| match op {
+            WriteOp::Record(record) => C::written(record),
+            WriteOp::Checkpoint { .. } => "a checkpoint".to_owned(),
+        };
+        self.disk.oldest().unwrap_or_default().iter().map(words).collect()
     }
 }
 

@@ -13,6 +13,7 @@
 mod bounds;
 mod cluster_state;
 mod disk;
+mod erased;
 mod explored_node;
 mod explorer;
 mod first_release;

@@ -2,7 +2,6 @@
 
 use tribunal_cluster::DriverEvent;
 use tribunal_history::{Nanos, NodeId, OpId, Operation, Outcome, ProcessId};
-use tribunal_nodes::Core;
 use tribunal_systems::{ClientEffect, ClientEvent};
 
 use crate::event::{SimEvent, Up};
@@ -15,7 +14,7 @@ const LATE_REPLY_TIMEOUT: Nanos = Nanos::from_secs(2);
 /// a defective client could cause an endless loop.
 const STEPS_PER_INSTANT_MAX: usize = 64;
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     pub(crate) fn invoke(
         &mut self,
         id: OpId,

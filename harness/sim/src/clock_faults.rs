@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_history::{ClockKind, Fault, FaultId, FaultKind, Nanos, NodeId, NodeReading};
-use tribunal_nodes::{ClockFault, Core, DRIFT_PPM_MAX, DRIFT_PPM_MIN};
+use tribunal_nodes::{ClockFault, DRIFT_PPM_MAX, DRIFT_PPM_MIN};
 
 use crate::event::SimEvent;
 use crate::faults::Installation;
@@ -20,7 +20,7 @@ pub(crate) struct Strobe {
     jumps: u64,
 }
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Applies a newly installed clock fault to its nodes.
     pub(crate) fn install_clocks(
         &mut self,
@@ -137,7 +137,7 @@ impl<C: Core> World<'_, C> {
 }
 
 /// Offset of a node's clock from virtual time, in nanoseconds.
-fn clock_offset_ns<C: Core>(running: &RunningNode<C>, clock: ClockKind, now: Nanos) -> i64 {
+fn clock_offset_ns(running: &RunningNode, clock: ClockKind, now: Nanos) -> i64 {
     match clock {
         ClockKind::Wall => running.offsets(now).wall_ns,
         ClockKind::Monotonic => running.offsets(now).monotonic_ns,

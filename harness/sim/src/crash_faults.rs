@@ -2,7 +2,6 @@
 
 use tribunal_cluster::{Cause, NodeOutage};
 use tribunal_history::{CrashPoint, Fault, FaultId, NodeState};
-use tribunal_nodes::Core;
 
 use crate::disk;
 use crate::world::World;
@@ -21,7 +20,7 @@ pub(crate) struct PlannedCrash {
     pub(crate) has_crashed: bool,
 }
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Plans a crash at the `count`-th operation from now. If several faults plan a crash at the
     /// same kind of disk operation, only the fault that was installed last is in force.
     pub(crate) fn plan_crash(&mut self, id: FaultId, slot: usize, point: CrashPoint, count: u32) {

@@ -6,7 +6,6 @@ use tribunal_cluster::{Cause, NodeOutage};
 use tribunal_history::{
     DiskFault, Fault, FaultFamily, FaultId, FaultKind, FileSystem, NodeId, NodeState, Seed,
 };
-use tribunal_nodes::Core;
 
 use crate::disk::{self, CrashMode, Failpoint, InjectedFault, SyncFailure};
 use crate::disk_fault_state::atlas_kind;
@@ -25,7 +24,7 @@ const STOPPING_FAULTS: [disk::FaultKind; 4] = [
     disk::FaultKind::SyncError,
 ];
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Removes the nodes whose disks may not have the fault. Returns the remaining fault, and the
     /// reason for each removal.
     ///

@@ -7,7 +7,6 @@ use tribunal_history::{
     ClockKind, DiskFault, Fault, FaultId, FaultKind, Injection, Link, LinkEnd, LinkFault, NodeId,
     NodeReading,
 };
-use tribunal_nodes::Core;
 
 use crate::sim_link::Traffic;
 use crate::world::World;
@@ -27,7 +26,7 @@ pub(crate) struct Installation {
     pub(crate) readings: Vec<NodeReading>,
 }
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     pub(crate) fn install(&mut self, fault: &Fault) {
         self.trace.mix(u64::from(fault.id.0) << 8 | 1);
         let (fault, refused) = self.permitted(fault);

@@ -1,12 +1,12 @@
 //! Faults that remove running nodes from the cluster's members, or change the leader.
 
 use tribunal_history::Fault;
-use tribunal_nodes::{AdminRequest, Core, Event};
+use tribunal_nodes::{AdminRequest, Event};
 
 use crate::faults::Installation;
 use crate::world::World;
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Tells a running node whether it is to be a member, unless it knows already. A paused node
     /// learns it later.
     pub(crate) fn tell_membership(&mut self, slot: usize) {

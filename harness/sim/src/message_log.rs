@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use tribunal_history::{Message, MessageFate, Messages, Nanos, NodeId};
-use tribunal_nodes::Core;
+use tribunal_nodes::erased::AnyMessage;
 
 use crate::event::{Down, Packet, Up};
 use crate::world::World;
@@ -149,12 +149,12 @@ impl MessageLog {
     }
 }
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Logs a packet with the due times of its original and its duplicate.
     pub(crate) fn note_sent(
         &mut self,
         link: usize,
-        packet: &Packet<C::Message>,
+        packet: &Packet<AnyMessage>,
         due: [Option<Nanos>; 2],
     ) {
         if let Some(message) = self.describe_packet(link, packet, MessageFate::UnderWay)
@@ -181,7 +181,7 @@ impl<C: Core> World<'_, C> {
     }
 
     /// Logs an old packet that a replay fault repeats.
-    pub(crate) fn note_repeated(&mut self, link: usize, packet: &Packet<C::Message>, due: Nanos) {
+    pub(crate) fn note_repeated(&mut self, link: usize, packet: &Packet<AnyMessage>, due: Nanos) {
         if let Some(message) = self.describe_packet(link, packet, MessageFate::Repeated)
             && let Some(message_log) = &mut self.message_log
         {
@@ -214,14 +214,14 @@ impl<C: Core> World<'_, C> {
     pub(crate) fn describe_packet(
         &self,
         link: usize,
-        packet: &Packet<C::Message>,
+        packet: &Packet<AnyMessage>,
         fate: MessageFate,
     ) -> Option<Message> {
         self.message_log.as_ref()?;
         let endpoints = self.nodes.len() + 1;
         let end = |number: usize| (number > 0).then_some(NodeId(number as u16));
         let (label, term) = match packet {
-            Packet::Peer(message) => C::describe_message(message),
+            Packet::Peer(message) => message.describe(),
             Packet::Damaged(_) => ("damaged frame".to_owned(), None),
             Packet::Up { client, content, .. } => {
                 (self.of_client(*client, describe_up(content)), None)

@@ -1,11 +1,11 @@
 //! Messages in transit: delay, loss, cuts and delivery.
 
 use bytes::Bytes;
-use postcard::ser_flavors::Size;
 use tribunal_cluster::LinkState;
 use tribunal_history::{LinkHeal, MessageFate, Nanos, NodeId};
+use tribunal_nodes::erased::AnyMessage;
 use tribunal_nodes::{
-    CLIENT_PROTOCOL, ClientId, Core, Event, Hello, Request, decode_frame, encode_frame,
+    CLIENT_PROTOCOL, ClientId, Event, Hello, Request, decode_frame, encode_frame,
 };
 use tribunal_systems::ClientEvent;
 
@@ -17,10 +17,10 @@ use crate::world::World;
 /// Bytes of packet headers, counted on a link with limited bandwidth.
 const HEADER_BYTES: u64 = 60;
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Sends a message between nodes.
     #[inline]
-    pub(crate) fn send(&mut self, link: usize, message: C::Message) {
+    pub(crate) fn send(&mut self, link: usize, message: AnyMessage) {
         let is_inspected = self.links[link].inspects_packets()
             || self.message_log.is_some()
             || self.options.withheld.is_some()
@@ -38,7 +38,7 @@ impl<C: Core> World<'_, C> {
 
     /// Sends a message that a fault, the message log or the conditions must look at.
     #[inline(never)]
-    fn send_inspected(&mut self, link: usize, message: C::Message) {
+    fn send_inspected(&mut self, link: usize, message: AnyMessage) {
         if self.withholds(link, &message) {
             return;
         }
@@ -47,11 +47,11 @@ impl<C: Core> World<'_, C> {
     }
 
     /// Whether this is the message that the options withhold. Only its first copy is withheld.
-    fn withholds(&mut self, link: usize, message: &C::Message) -> bool {
+    fn withholds(&mut self, link: usize, message: &AnyMessage) -> bool {
         let Some(withheld) = &self.options.withheld else { return false };
         let is_it = withheld.sent == self.now
             && self.link_between(withheld.from, withheld.to) == link
-            && C::describe_message(message).0 == withheld.label;
+            && message.describe().0 == withheld.label;
         self.options.withheld.take_if(|_| is_it).is_some()
     }
 
@@ -61,7 +61,7 @@ impl<C: Core> World<'_, C> {
             && self.options.conditions.transport == Transport::Stream
     }
 
-    fn send_packet(&mut self, link: usize, packet: Packet<C::Message>) {
+    fn send_packet(&mut self, link: usize, packet: Packet<AnyMessage>) {
         if self.is_down(link) {
             return self.note_sent(link, &packet, [None, None]);
         }
@@ -70,7 +70,7 @@ impl<C: Core> World<'_, C> {
 
     /// Sends a packet on a client's connection, in either direction. Such a connection is always an
     /// ordered stream.
-    fn send_on_connection(&mut self, link: usize, packet: Packet<C::Message>) {
+    fn send_on_connection(&mut self, link: usize, packet: Packet<AnyMessage>) {
         let is_inspected = self.links[link].inspects_packets();
         let packet = if is_inspected { self.damaged_on_connection(link, packet) } else { packet };
         if self.last_on_connection(&packet).is_some() {
@@ -84,7 +84,7 @@ impl<C: Core> World<'_, C> {
 
     /// Draws the delay or loss of a packet, then schedules its arrival or adds it to the link's
     /// send queue.
-    fn dispatch(&mut self, link: usize, packet: Packet<C::Message>, conditions: &Conditions) {
+    fn dispatch(&mut self, link: usize, packet: Packet<AnyMessage>, conditions: &Conditions) {
         let mut conditions = *conditions;
         if conditions.payload_loss_ppm > 0
             && conditions.transport == Transport::Datagram
@@ -123,7 +123,7 @@ impl<C: Core> World<'_, C> {
     pub(crate) fn schedule_arrival(
         &mut self,
         link: usize,
-        packet: Packet<C::Message>,
+        packet: Packet<AnyMessage>,
         fate: Fate,
     ) -> [Option<Nanos>; 2] {
         let now = self.now;
@@ -147,7 +147,7 @@ impl<C: Core> World<'_, C> {
     fn schedule_copies(
         &mut self,
         link: usize,
-        packet: Packet<C::Message>,
+        packet: Packet<AnyMessage>,
         [at, again]: [Option<Nanos>; 2],
     ) {
         if let Some(again) = again {
@@ -160,14 +160,14 @@ impl<C: Core> World<'_, C> {
     }
 
     #[cold]
-    fn schedule_duplicate(&mut self, link: usize, packet: &Packet<C::Message>, at: Nanos) {
+    fn schedule_duplicate(&mut self, link: usize, packet: &Packet<AnyMessage>, at: Nanos) {
         let (epoch, packet) = (self.links[link].epoch, packet.clone());
         self.schedule_at(at, SimEvent::Arrive { link: link as u32, epoch, packet });
     }
 
     /// Arrival time of the last packet in the same direction of a client's connection; `None` if
     /// the packet has no open connection.
-    fn last_on_connection(&mut self, packet: &Packet<C::Message>) -> Option<&mut Nanos> {
+    fn last_on_connection(&mut self, packet: &Packet<AnyMessage>) -> Option<&mut Nanos> {
         let (client, connection, is_up) = match packet {
             Packet::Up { client, connection, .. } => (*client, *connection, true),
             Packet::Down { client, connection, .. } => (*client, *connection, false),
@@ -190,7 +190,7 @@ impl<C: Core> World<'_, C> {
 
     /// Handles a packet at the end of its link: faults of the link stop it here, otherwise the
     /// receiver gets it.
-    pub(crate) fn arrive(&mut self, link: usize, epoch: u32, packet: Packet<C::Message>) {
+    pub(crate) fn arrive(&mut self, link: usize, epoch: u32, packet: Packet<AnyMessage>) {
         let sim_link = &mut self.links[link];
         let is_peer = matches!(packet, Packet::Peer(_) | Packet::Damaged(_));
         let stream = self.options.conditions.transport == Transport::Stream;
@@ -239,13 +239,13 @@ impl<C: Core> World<'_, C> {
         }
     }
 
-    pub(crate) fn deliver_peer(&mut self, link: usize, message: C::Message) {
+    pub(crate) fn deliver_peer(&mut self, link: usize, message: AnyMessage) {
         let (from, to) = self.links[link].ends;
         self.event(usize::from(to) - 1, Event::Message { from: NodeId(from), message });
     }
 
     /// Returns true for a reply to an outstanding request.
-    fn is_reply(&self, packet: &Packet<C::Message>) -> bool {
+    fn is_reply(&self, packet: &Packet<AnyMessage>) -> bool {
         let Packet::Down { client, connection, content: Down::Frame(_) | Down::Damaged(_) } =
             packet
         else {
@@ -263,7 +263,7 @@ impl<C: Core> World<'_, C> {
     }
 
     /// Resets the connection that carries the packet.
-    fn reset(&mut self, link: usize, packet: &Packet<C::Message>) {
+    fn reset(&mut self, link: usize, packet: &Packet<AnyMessage>) {
         let endpoints = self.nodes.len() + 1;
         match packet {
             Packet::Peer(_) | Packet::Damaged(_) => self.disconnect(link),
@@ -290,7 +290,7 @@ impl<C: Core> World<'_, C> {
             Up::Open if runs => {
                 self.nodes[slot].connections.insert(connection, client);
                 self.send_down(node, client, connection, Down::Opened);
-                let groups = C::groups(&self.options.config);
+                let groups = (self.protocol.groups)(&self.options.config);
                 let hello = Hello { protocol: CLIENT_PROTOCOL, node, groups };
                 let frame = Down::Frame(encode_frame(&hello).into());
                 self.send_down(node, client, connection, frame);
@@ -381,11 +381,9 @@ impl<C: Core> World<'_, C> {
 }
 
 /// Size of a packet on the wire, in bytes.
-fn wire_bytes<M: serde::Serialize>(packet: &Packet<M>) -> u64 {
+fn wire_bytes(packet: &Packet<AnyMessage>) -> u64 {
     let content = match packet {
-        Packet::Peer(message) => {
-            postcard::serialize_with_flavor(message, Size::default()).unwrap_or(0)
-        }
+        Packet::Peer(message) => message.size(),
         Packet::Damaged(frame)
         | Packet::Up { content: Up::Frame(frame) | Up::Damaged(frame), .. }
         | Packet::Down { content: Down::Frame(frame) | Down::Damaged(frame), .. } => frame.len(),

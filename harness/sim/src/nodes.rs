@@ -1,11 +1,11 @@
 //! Starts, stops, pauses and events of nodes.
 
 use bytes::Bytes;
-use postcard::ser_flavors::Size;
 use tribunal_cluster::{Cause, DriverEvent, NodeOutage};
 use tribunal_history::{Nanos, NodeId, NodeState, Note, Role};
+use tribunal_nodes::erased::AnyMessage;
 use tribunal_nodes::{
-    Answer, ClientId, Core, Event, Invariant, Response, encode_frame_into, guarded, words_of,
+    Answer, ClientId, Event, Invariant, Response, encode_frame_into, guarded, words_of,
 };
 
 use crate::conditions::Transport;
@@ -22,7 +22,7 @@ const BACKLOG_MAX: usize = 4_096;
 /// Longest delay until a peer reconnects to a restarted node.
 const RECONNECT_DELAY_MAX: Nanos = Nanos::from_millis(500);
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Begins to start a node. A later `Ready` event completes the start.
     pub(crate) fn start(&mut self, slot: usize) {
         let sim_node = &mut self.nodes[slot];
@@ -56,7 +56,13 @@ impl<C: Core> World<'_, C> {
             sim_node.disk = Some(disk);
             return self.handle_refused_start(slot, reason);
         }
-        match RunningNode::start(&self.options.config, sim_node.node, disk, (now, wall)) {
+        match RunningNode::start(
+            self.protocol,
+            &self.options.config,
+            sim_node.node,
+            disk,
+            (now, wall),
+        ) {
             Ok(mut running) => {
                 running.disk_mut().set_owner(sim_node.node);
                 sim_node.running = Some(running);
@@ -161,7 +167,7 @@ impl<C: Core> World<'_, C> {
     }
 
     /// Slot of the paused node for which the event must wait; `None` if it need not wait.
-    pub(crate) fn paused_slot(&self, event: &SimEvent<C::Message>) -> Option<usize> {
+    pub(crate) fn paused_slot(&self, event: &SimEvent<AnyMessage>) -> Option<usize> {
         if self.pauses == 0 {
             return None;
         }
@@ -170,7 +176,7 @@ impl<C: Core> World<'_, C> {
     }
 
     /// Keeps an event until its node resumes. Beyond `BACKLOG_MAX`, messages and requests are lost.
-    pub(crate) fn keep_for_resume(&mut self, slot: usize, event: SimEvent<C::Message>) {
+    pub(crate) fn keep_for_resume(&mut self, slot: usize, event: SimEvent<AnyMessage>) {
         let sim_node = &mut self.nodes[slot];
         match &event {
             // `resume` checks the timers again.
@@ -242,7 +248,7 @@ impl<C: Core> World<'_, C> {
     }
 
     /// Passes an event to a node.
-    pub(crate) fn event(&mut self, slot: usize, event: Event<C::Message>) {
+    pub(crate) fn event(&mut self, slot: usize, event: Event<AnyMessage>) {
         self.act(slot, |running, now, entropy, output| running.handle(now, entropy, event, output));
     }
 
@@ -250,19 +256,14 @@ impl<C: Core> World<'_, C> {
     fn act(
         &mut self,
         slot: usize,
-        act: impl FnOnce(
-            &mut RunningNode<C>,
-            Nanos,
-            u64,
-            &mut NodeOutput<C::Message>,
-        ) -> Result<(), String>,
+        act: impl FnOnce(&mut RunningNode, Nanos, u64, &mut NodeOutput) -> Result<(), String>,
     ) {
         let now = self.now;
         let sim_node = &mut self.nodes[slot];
         let ordinal = sim_node.ordinal.take(now);
         let Some(running) = &mut sim_node.running else { return };
         let entropy = sim_node.entropy.at(now, ordinal).0;
-        let mut output = self.output.take().unwrap_or_else(|| Box::new(NodeOutput::new()));
+        let mut output = self.output.take().unwrap_or_default();
         match guarded(|| act(running, now, entropy, &mut output)) {
             Ok(Ok(())) => {}
             Ok(Err(reason)) => return self.handle_stop(slot, reason),
@@ -273,11 +274,11 @@ impl<C: Core> World<'_, C> {
             }
         }
         self.check_invariants(slot, &output);
-        if !output.notes.is_empty() {
-            self.apply_notes(slot, &output.notes);
+        if !output.of_core.notes.is_empty() {
+            self.apply_notes(slot, &output.of_core.notes);
         }
-        output.notes.clear();
-        output.ended.clear();
+        output.of_core.notes.clear();
+        output.of_core.ended.clear();
         let may_crash = !self.nodes[slot].crashes.is_empty();
         for (number, effect) in output.effects.drain(..).enumerate() {
             let is_last =
@@ -296,7 +297,7 @@ impl<C: Core> World<'_, C> {
         }
     }
 
-    fn check_invariants(&mut self, slot: usize, output: &NodeOutput<C::Message>) {
+    fn check_invariants(&mut self, slot: usize, output: &NodeOutput) {
         let sim_node = &self.nodes[slot];
         let log = sim_node.running.as_ref().and_then(|running| running.core.as_log());
         let (node, mut checked) = (sim_node.node, Ok(()));
@@ -305,11 +306,15 @@ impl<C: Core> World<'_, C> {
             self.trace.mix(log_digest(&figures));
             if self.violation.is_none() {
                 let process = (node, sim_node.incarnation);
-                checked = self.invariants.after_event_with(process, (log, &figures), &output.notes);
+                checked = self.invariants.after_event_with(
+                    process,
+                    (log, &figures),
+                    &output.of_core.notes,
+                );
             }
         }
-        if !output.ended.is_empty() && checked.is_ok() && self.violation.is_none() {
-            checked = self.invariants.after_transactions(node, &output.ended);
+        if !output.of_core.ended.is_empty() && checked.is_ok() && self.violation.is_none() {
+            checked = self.invariants.after_transactions(node, &output.of_core.ended);
         }
         if let Err((invariant, text)) = checked {
             let (time, event) = (self.now, self.events);
@@ -356,15 +361,14 @@ impl<C: Core> World<'_, C> {
     }
 
     /// Performs an effect; `ordinal` numbers the effects of the node at this instant.
-    fn perform(&mut self, slot: usize, ordinal: u64, effect: NodeEffect<C::Message>) {
+    fn perform(&mut self, slot: usize, ordinal: u64, effect: NodeEffect) {
         let node = self.nodes[slot].node;
         match effect {
             NodeEffect::Send(to, message) => {
                 self.messages += 1;
                 // Measuring takes time, so it is done only where traffic is the price of agreement.
                 if self.options.config.object.is_eventual() {
-                    let size = postcard::serialize_with_flavor(&message, Size::default());
-                    self.message_bytes += size.map_or(0, |size: usize| size as u64);
+                    self.message_bytes += message.size() as u64;
                 }
                 let link = self.link_between(Some(node), Some(to));
                 self.send(link, message);

@@ -4,7 +4,8 @@
 use bytes::Bytes;
 use tribunal_cluster::{DriverEvent, LinkState};
 use tribunal_history::{Nanos, NodeId, PPM, Random};
-use tribunal_nodes::{Core, Invariant, decode_frame, encode_frame, is_sound};
+use tribunal_nodes::erased::AnyMessage;
+use tribunal_nodes::{Invariant, is_sound};
 
 use crate::bursts::Bursts;
 use crate::draw_seeds::DrawKey;
@@ -19,13 +20,13 @@ const REPLAYED_AT_ONCE_MAX: u64 = 4;
 /// Maximum delay of a replayed message.
 const REPLAY_DELAY_MAX: Nanos = Nanos::from_millis(50);
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Applies the replay and corruption faults of a link to a message that is sent now.
     pub(crate) fn apply_packet_faults(
         &mut self,
         link: usize,
-        message: C::Message,
-    ) -> Packet<C::Message> {
+        message: AnyMessage,
+    ) -> Packet<AnyMessage> {
         let fault = self.links[link].state.packet;
         if fault.replay_ppm > 0 {
             let mut random = self.seeds.replay(self.next_key(link));
@@ -34,7 +35,7 @@ impl<C: Core> World<'_, C> {
             }
             self.links[link].remember(&message);
         }
-        match self.damaged(link, || encode_frame(&message)) {
+        match self.damaged(link, || message.frame()) {
             Some(frame) => Packet::Damaged(frame),
             None => Packet::Peer(message),
         }
@@ -44,8 +45,8 @@ impl<C: Core> World<'_, C> {
     pub(crate) fn damaged_on_connection(
         &self,
         link: usize,
-        packet: Packet<C::Message>,
-    ) -> Packet<C::Message> {
+        packet: Packet<AnyMessage>,
+    ) -> Packet<AnyMessage> {
         match packet {
             Packet::Up { client, connection, content: Up::Frame(frame) } => {
                 let damaged = self.damaged(link, || frame.to_vec());
@@ -119,7 +120,7 @@ impl<C: Core> World<'_, C> {
     /// connection, because later bytes cannot be trusted.
     pub(crate) fn receive_damaged(&mut self, link: usize, frame: &Bytes) {
         self.check_damaged_frame(link, frame);
-        let Some(message) = decode_frame::<C::Message>(frame) else {
+        let Some(message) = (self.protocol.decode)(frame) else {
             if self.options.conditions.transport == crate::Transport::Stream {
                 self.disconnect(link);
             }

@@ -1,12 +1,12 @@
 //! Running process of a node: core, durability gate, record store and clocks.
 
 use tribunal_cluster::ClockOffset;
-use tribunal_history::{ClockKind, Nanos, NodeId, Note};
-use tribunal_nodes::commit::TransactionId;
-use tribunal_nodes::store::RecordStore;
+use tribunal_history::{ClockKind, Nanos, NodeId};
+use tribunal_nodes::erased::{AnyCore, AnyMessage, CoreOutput, Protocol, ReadyEffect};
+use tribunal_nodes::store::Store;
 use tribunal_nodes::{
-    ClientId, ClockFault, ClockModel, ClockOffsets, Config, Core, DRIFT_PPM_MAX, DRIFT_PPM_MIN,
-    DurabilityGate, Effect, Effects, Event, EventContext, Response, TimerId, WriteId, WriteOp,
+    ClientId, ClockFault, ClockModel, ClockOffsets, Config, DRIFT_PPM_MAX, DRIFT_PPM_MIN, Event,
+    EventContext, Response, TimerId, WriteId,
 };
 
 use crate::disk::SimDisk;
@@ -19,8 +19,8 @@ const LAZY_SYNC: Nanos = Nanos::from_secs(1);
 
 /// Effect that the simulator performs for a node.
 #[derive(Debug)]
-pub(crate) enum NodeEffect<M> {
-    Send(NodeId, M),
+pub(crate) enum NodeEffect {
+    Send(NodeId, AnyMessage),
     Reply(ClientId, u64, Response),
     /// Begins a sync. `None` draws its duration from the conditions; a node with the planted bug
     /// sets a fixed duration.
@@ -28,28 +28,18 @@ pub(crate) enum NodeEffect<M> {
 }
 
 /// Effects and notes of one event.
-#[derive(Debug)]
-pub(crate) struct NodeOutput<M> {
-    pub(crate) effects: Vec<NodeEffect<M>>,
-    pub(crate) notes: Vec<Note>,
-    /// Transactions that were committed (true) or aborted.
-    pub(crate) ended: Vec<(TransactionId, bool)>,
-}
-
-impl<M> NodeOutput<M> {
-    pub(crate) const fn new() -> NodeOutput<M> {
-        NodeOutput { effects: Vec::new(), notes: Vec::new(), ended: Vec::new() }
-    }
+#[derive(Debug, Default)]
+pub(crate) struct NodeOutput {
+    pub(crate) effects: Vec<NodeEffect>,
+    /// Notes and ended transactions. Its effects have been executed, or are in `effects`.
+    pub(crate) of_core: CoreOutput,
 }
 
 /// Running process of a node.
 #[derive(Debug)]
-pub(crate) struct RunningNode<C: Core> {
-    pub(crate) core: C,
-    out: Effects<C>,
-    gate: DurabilityGate<C>,
-    ready: Vec<Effect<C>>,
-    store: RecordStore<SimDisk, C::Record>,
+pub(crate) struct RunningNode {
+    pub(crate) core: Box<dyn AnyCore>,
+    store: Store<SimDisk>,
     clock: ClockModel,
     /// Virtual time of the start.
     started: Nanos,
@@ -63,25 +53,23 @@ pub(crate) struct RunningNode<C: Core> {
     is_lazy: bool,
 }
 
-impl<C: Core> RunningNode<C> {
+impl RunningNode {
     /// Starts a node on a disk. If the node refuses to start, returns the disk and the reason.
     pub(crate) fn start(
+        protocol: Protocol,
         config: &Config,
         me: NodeId,
         disk: SimDisk,
         (now, wall): (Nanos, Nanos),
-    ) -> Result<RunningNode<C>, Box<(SimDisk, String)>> {
-        let (store, opened) = RecordStore::open_or_return(disk, config.segment_bytes)
+    ) -> Result<RunningNode, Box<(SimDisk, String)>> {
+        let (store, opened) = Store::open_or_return(disk, config.segment_bytes)
             .map_err(|unopened| Box::new((unopened.0, unopened.1.to_string())))?;
-        let core = match C::recover(config, me, opened.recovered) {
+        let core = match (protocol.recover)(config, me, opened.recovered) {
             Ok(core) => core,
             Err(refused) => return Err(Box::new((store.into_disk(), refused.to_string()))),
         };
         Ok(RunningNode {
             core,
-            out: Effects::new(),
-            gate: DurabilityGate::new(),
-            ready: Vec::new(),
             store,
             clock: ClockModel::new(wall),
             started: now,
@@ -98,12 +86,12 @@ impl<C: Core> RunningNode<C> {
     }
 
     pub(crate) const fn disk_mut(&mut self) -> &mut SimDisk {
-        self.store.store_mut().disk_mut()
+        self.store.disk_mut()
     }
 
     /// Number of bytes that a power cut would lose.
     pub(crate) fn unsynced(&self) -> u64 {
-        self.store.store().disk().unsynced()
+        self.store.disk().unsynced()
     }
 
     /// Passes an event to the core.
@@ -114,24 +102,15 @@ impl<C: Core> RunningNode<C> {
         &mut self,
         now: Nanos,
         entropy: u64,
-        event: Event<C::Message>,
-        output: &mut NodeOutput<C::Message>,
+        event: Event<AnyMessage>,
+        output: &mut NodeOutput,
     ) -> Result<(), String> {
         let uptime = self.uptime(now);
         let (monotonic, wall) = (self.clock.monotonic(uptime), self.clock.wall(uptime));
-        self.core.handle(EventContext { monotonic, wall, entropy }, event, &mut self.out);
-        move_all(&mut self.out.notes, &mut output.notes);
-        move_all(&mut self.out.ended, &mut output.ended);
-        let mut effects = std::mem::take(&mut self.out.effects);
-        for effect in effects.drain(..) {
-            match self.gate.must_wait(&effect) {
-                true => self.gate.hold(effect),
-                false => self.execute(effect, output)?,
-            }
-        }
-        self.out.effects = effects;
-        if self.is_lazy && self.gate.durable_up_to() < self.out.last_write() {
-            return self.durable(now, entropy, self.out.last_write(), output);
+        self.core.handle(EventContext { monotonic, wall, entropy }, event, &mut output.of_core);
+        self.execute(output)?;
+        if self.is_lazy && self.core.durable_up_to() < self.core.last_write() {
+            return self.durable(now, entropy, self.core.last_write(), output);
         }
         Ok(())
     }
@@ -152,15 +131,15 @@ impl<C: Core> RunningNode<C> {
         &mut self,
         now: Nanos,
         entropy: u64,
-        output: &mut NodeOutput<C::Message>,
+        output: &mut NodeOutput,
     ) -> Result<(), String> {
         let Some(target) = self.syncing.take() else { return Ok(()) };
         self.store.sync().map_err(|error| error.to_string())?;
         if !self.is_lazy {
             self.durable(now, entropy, target, output)?;
         }
-        if self.out.last_write() > target {
-            self.begin_sync(output);
+        if self.core.last_write() > target {
+            self.begin_sync(&mut output.effects);
         }
         Ok(())
     }
@@ -170,47 +149,37 @@ impl<C: Core> RunningNode<C> {
         now: Nanos,
         entropy: u64,
         write: WriteId,
-        output: &mut NodeOutput<C::Message>,
+        output: &mut NodeOutput,
     ) -> Result<(), String> {
-        let mut ready = std::mem::take(&mut self.ready);
-        self.gate.durable(write, &mut ready);
-        ready.drain(..).try_for_each(|effect| self.execute(effect, output))?;
-        self.ready = ready;
+        self.core.release(write, &mut output.of_core);
+        self.execute(output)?;
         self.handle(now, entropy, Event::Durable(write), output)
     }
 
-    fn begin_sync(&mut self, output: &mut NodeOutput<C::Message>) {
+    fn begin_sync(&mut self, effects: &mut Vec<NodeEffect>) {
         if self.syncing.is_none() {
-            self.syncing = Some(self.out.last_write());
-            output.effects.push(NodeEffect::Sync(self.is_lazy.then_some(LAZY_SYNC)));
+            self.syncing = Some(self.core.last_write());
+            effects.push(NodeEffect::Sync(self.is_lazy.then_some(LAZY_SYNC)));
         }
     }
 
-    #[inline(always)]
-    fn execute(
-        &mut self,
-        effect: Effect<C>,
-        output: &mut NodeOutput<C::Message>,
-    ) -> Result<(), String> {
-        match effect {
-            Effect::Write { ops, .. } => self.write(ops, output)?,
-            Effect::Send { to, message, .. } => output.effects.push(NodeEffect::Send(to, message)),
-            Effect::Reply { client, request, response, .. } => {
-                output.effects.push(NodeEffect::Reply(client, request, response));
+    /// Executes the core's writes and timers, and leaves its other effects to the world.
+    fn execute(&mut self, output: &mut NodeOutput) -> Result<(), String> {
+        for effect in output.of_core.effects.drain(..) {
+            match effect {
+                ReadyEffect::Write(_, ops) => {
+                    self.store.write_records(&ops).map_err(|error| error.to_string())?;
+                    self.begin_sync(&mut output.effects);
+                }
+                ReadyEffect::Send(to, message) => {
+                    output.effects.push(NodeEffect::Send(to, message))
+                }
+                ReadyEffect::Reply(client, request, response) => {
+                    output.effects.push(NodeEffect::Reply(client, request, response));
+                }
+                ReadyEffect::Timer(id, at) => self.set_timer(id, at),
             }
-            Effect::Timer { id, at } => self.set_timer(id, at),
         }
-        Ok(())
-    }
-
-    #[inline(never)]
-    fn write(
-        &mut self,
-        ops: Vec<WriteOp<C::Record>>,
-        output: &mut NodeOutput<C::Message>,
-    ) -> Result<(), String> {
-        self.store.write(&ops).map_err(|error| error.to_string())?;
-        self.begin_sync(output);
         Ok(())
     }
 
@@ -280,14 +249,5 @@ impl<C: Core> RunningNode<C> {
     /// Virtual time since the start of the process.
     fn uptime(&self, now: Nanos) -> Nanos {
         now.since(self.started)
-    }
-}
-
-/// Appends the items of `from` to `to`, without a copy if one of them is empty.
-fn move_all<T>(from: &mut Vec<T>, to: &mut Vec<T>) {
-    match (from.is_empty(), to.is_empty()) {
-        (true, _) => {}
-        (false, true) => std::mem::swap(from, to),
-        (false, false) => to.append(from),
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use tribunal_history::Nanos;
-use tribunal_nodes::Core;
+use tribunal_nodes::erased::AnyMessage;
 
 use crate::event::{Packet, SimEvent};
 use crate::sim_link::Fate;
@@ -66,12 +66,12 @@ impl<M> SendQueue<M> {
     }
 }
 
-impl<C: Core> World<'_, C> {
+impl World<'_> {
     /// Adds a packet to the send queue of a link. Returns false if the queue is full.
     pub(crate) fn enqueue(
         &mut self,
         link: usize,
-        packet: Packet<C::Message>,
+        packet: Packet<AnyMessage>,
         (bytes, fate): (u64, Fate),
     ) -> bool {
         let send_queue = &mut self.links[link].send_queue;

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use tribunal_cluster::NodeOutage;
 use tribunal_history::{FaultId, Nanos, NodeId, Role};
-use tribunal_nodes::{Core, VecMap};
+use tribunal_nodes::VecMap;
+use tribunal_nodes::erased::AnyMessage;
 
 use crate::crash_faults::PlannedCrash;
 use crate::disk::SimDisk;
@@ -14,9 +15,9 @@ use crate::event::SimEvent;
 use crate::running_node::RunningNode;
 
 #[derive(Debug)]
-pub(crate) struct SimNode<C: Core> {
+pub(crate) struct SimNode {
     pub(crate) node: NodeId,
-    pub(crate) running: Option<RunningNode<C>>,
+    pub(crate) running: Option<RunningNode>,
     /// Disk of a stopped node; a running node owns its disk.
     pub(crate) disk: Option<SimDisk>,
     /// Crashes planned at a write, a sync or a message of the node.
@@ -33,7 +34,7 @@ pub(crate) struct SimNode<C: Core> {
     /// True from the start until the `Ready` event.
     pub(crate) is_starting: bool,
     /// Events that arrived while the node was paused.
-    pub(crate) backlog: Vec<SimEvent<C::Message>>,
+    pub(crate) backlog: Vec<SimEvent<AnyMessage>>,
     /// Time of the node's next `Timer` event in the queue.
     pub(crate) timer_at: Option<Nanos>,
     /// Client of each connection that the node accepted.
@@ -45,8 +46,8 @@ pub(crate) struct SimNode<C: Core> {
     pub(crate) term: u64,
 }
 
-impl<C: Core> SimNode<C> {
-    pub(crate) fn new(node: NodeId) -> SimNode<C> {
+impl SimNode {
+    pub(crate) fn new(node: NodeId) -> SimNode {
         SimNode {
             node,
             running: None,

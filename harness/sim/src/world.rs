@@ -5,7 +5,8 @@ use std::collections::{BTreeMap, VecDeque};
 
 use tribunal_cluster::{ActiveFaults, Command, DriverEvent, Entry, Interpreter};
 use tribunal_history::{FaultId, FaultRecord, Nanos, NodeId, NodeRole, ProcessId, Record, Roles};
-use tribunal_nodes::{Core, Invariants, VecMap};
+use tribunal_nodes::erased::{AnyMessage, Protocol};
+use tribunal_nodes::{Invariants, VecMap};
 use tribunal_systems::ClientEffect;
 
 use crate::clock_faults::Strobe;
@@ -34,23 +35,24 @@ const STEPS_PER_INSTANT_MAX: u64 = 1_000_000;
 const LINE_CHARS_MAX: usize = 400;
 
 /// State of a simulated run.
-pub(crate) struct World<'a, C: Core> {
+pub(crate) struct World<'a> {
+    pub(crate) protocol: Protocol,
     pub(crate) options: SimOptions,
     pub(crate) seeds: DrawSeeds,
     pub(crate) now: Nanos,
-    pub(crate) queue: Queue<SimEvent<C::Message>>,
-    pub(crate) nodes: Vec<SimNode<C>>,
+    pub(crate) queue: Queue<SimEvent<AnyMessage>>,
+    pub(crate) nodes: Vec<SimNode>,
     /// Number of nodes that a fault pauses, running or not.
     pub(crate) pauses: usize,
     /// Links between all pairs of endpoints. Endpoint 0 stands for the clients: the index is `from
     /// * (nodes + 1) + to`.
-    pub(crate) links: Vec<SimLink<C::Message>>,
+    pub(crate) links: Vec<SimLink<AnyMessage>>,
     pub(crate) clients: Vec<Option<SimClient>>,
     /// Client of each process.
     pub(crate) client_of: VecMap<ProcessId, u32>,
     pub(crate) connections: u64,
     /// Memory for the output of the next event of a node: empty, or `None` during an event.
-    pub(crate) output: Option<Box<NodeOutput<C::Message>>>,
+    pub(crate) output: Option<Box<NodeOutput>>,
     /// Memory for the effects of the next event of a client; empty between events.
     pub(crate) client_effects: Vec<ClientEffect>,
     /// Memory for encoding an answer.
@@ -93,12 +95,13 @@ pub(crate) struct World<'a, C: Core> {
     problem: Option<String>,
 }
 
-impl<'a, C: Core> World<'a, C> {
+impl<'a> World<'a> {
     pub(crate) fn new(
+        protocol: Protocol,
         options: SimOptions,
         interpreter: &'a mut dyn Interpreter,
         watch: &'a mut dyn Watch,
-    ) -> World<'a, C> {
+    ) -> World<'a> {
         let nodes = options.config.nodes.clone();
         let endpoints = nodes.len() + 1;
         let seeds = DrawSeeds::new(options.seed);
@@ -110,6 +113,7 @@ impl<'a, C: Core> World<'a, C> {
             ..SimLink::new()
         };
         World {
+            protocol,
             seeds,
             now: Nanos::ZERO,
             queue: Queue::new(),
@@ -203,12 +207,12 @@ impl<'a, C: Core> World<'a, C> {
         end(from) * (self.nodes.len() + 1) + end(to)
     }
 
-    pub(crate) fn schedule_after(&mut self, wait: Nanos, event: SimEvent<C::Message>) {
+    pub(crate) fn schedule_after(&mut self, wait: Nanos, event: SimEvent<AnyMessage>) {
         self.schedule_at(self.now + wait, event);
     }
 
     #[inline]
-    pub(crate) fn schedule_at(&mut self, time: Nanos, event: SimEvent<C::Message>) {
+    pub(crate) fn schedule_at(&mut self, time: Nanos, event: SimEvent<AnyMessage>) {
         if !self.queue.push(time.max(self.now), event) {
             self.give_up("the run exceeded the maximum number of events");
         }
@@ -247,7 +251,7 @@ impl<'a, C: Core> World<'a, C> {
     }
 
     #[cold]
-    fn print_event(&mut self, event: &SimEvent<C::Message>) {
+    fn print_event(&mut self, event: &SimEvent<AnyMessage>) {
         let text: String = format!("{event:?}").chars().take(LINE_CHARS_MAX).collect();
         self.lines.push(format!("{} {} ns {text}", self.events, self.now.0));
     }
@@ -342,7 +346,7 @@ impl<'a, C: Core> World<'a, C> {
     }
 
     fn roles(&self) -> Roles {
-        let role = |sim_node: &SimNode<C>| NodeRole {
+        let role = |sim_node: &SimNode| NodeRole {
             node: sim_node.node,
             role: sim_node.role.filter(|_| sim_node.running.is_some() && !sim_node.is_paused()),
             term: sim_node.term,

@@ -29,19 +29,15 @@ const WRITE_BUFFER_BYTES: usize = 64 * 1024;
 
 /// Server for client connections.
 #[derive(Debug)]
-pub(super) struct Clients<M> {
+pub(super) struct Clients {
     security: Security,
     hello: Bytes,
-    inbox: mpsc::Sender<Input<M>>,
+    inbox: mpsc::Sender<Input>,
 }
 
-impl<M: Send + 'static> Clients<M> {
+impl Clients {
     /// Creates a server that sends `hello` to every client and passes the requests to `inbox`.
-    pub(super) fn new(
-        security: Security,
-        hello: Bytes,
-        inbox: mpsc::Sender<Input<M>>,
-    ) -> Clients<M> {
+    pub(super) fn new(security: Security, hello: Bytes, inbox: mpsc::Sender<Input>) -> Clients {
         Clients { security, hello, inbox }
     }
 
@@ -56,12 +52,12 @@ impl<M: Send + 'static> Clients<M> {
     }
 }
 
-async fn serve<M>(
+async fn serve(
     client: ClientId,
     stream: TcpStream,
     security: Security,
     hello: Bytes,
-    inbox: mpsc::Sender<Input<M>>,
+    inbox: mpsc::Sender<Input>,
 ) {
     // Ignore an error: without the option, messages only take longer.
     let _ = stream.set_nodelay(true);
@@ -83,10 +79,10 @@ async fn serve<M>(
     let _ = inbox.send(Input::ClientClosed { client }).await;
 }
 
-async fn read_requests<M>(
+async fn read_requests(
     (client, right): (ClientId, Right),
     read: ReadHalf<MaybeTls>,
-    inbox: &mpsc::Sender<Input<M>>,
+    inbox: &mpsc::Sender<Input>,
 ) {
     let mut frames = FramedRead::new(read, framing::codec(FRAME_BYTES_MAX));
     while let Some(frame) = frames.next().await {

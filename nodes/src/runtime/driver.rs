@@ -8,11 +8,12 @@ use tokio::time::sleep_until;
 use tribunal_history::admin::{Ask, Reply};
 use tribunal_history::{Nanos, NodeId, Random, Role};
 
+use crate::erased::{AnyCore, AnyMessage, CoreOutput, ReadyEffect};
 use crate::store::StoreError;
 use crate::tls::Right;
 use crate::{
-    AdminRequest, Answer, ClientId, ClockFault, ClockModel, Core, DurabilityGate, Effect, Effects,
-    Event, EventContext, Refusal, Request, RequestBody, Response, WriteId,
+    AdminRequest, Answer, ClientId, ClockFault, ClockModel, Event, EventContext, Refusal, Request,
+    RequestBody, Response, WriteId,
 };
 
 use super::NodeError;
@@ -24,11 +25,9 @@ use super::timers::Timers;
 
 /// Driver of a core: passes events to it one at a time and executes its effects, without waiting
 /// for an effect to finish.
-pub(super) struct Driver<C: Core> {
-    core: C,
-    gate: DurabilityGate<C>,
-    out: Effects<C>,
-    ready: Vec<Effect<C>>,
+pub(super) struct Driver {
+    core: Box<dyn AnyCore>,
+    out: CoreOutput,
     started: Instant,
     clock: ClockModel,
     random: Random,
@@ -38,14 +37,14 @@ pub(super) struct Driver<C: Core> {
     unchecked_forwards: bool,
     timers: Timers,
     notes: Notes,
-    peers: BTreeMap<NodeId, PeerQueue<C::Message>>,
+    peers: BTreeMap<NodeId, PeerQueue<AnyMessage>>,
     clients: BTreeMap<ClientId, mpsc::Sender<Answer>>,
-    store: std_mpsc::Sender<StoreRequest<C::Record>>,
+    store: std_mpsc::Sender<StoreRequest>,
 }
 
 /// Channels from which a driver receives events.
-pub(super) struct Sources<M> {
-    pub(super) inbox: mpsc::Receiver<Input<M>>,
+pub(super) struct Sources {
+    pub(super) inbox: mpsc::Receiver<Input>,
     pub(super) admin: mpsc::Receiver<AdminInput>,
     pub(super) store: mpsc::UnboundedReceiver<StoreEvent>,
     /// Stops the node when a message arrives or the sender is dropped.
@@ -64,18 +63,16 @@ pub(super) struct DriverContext {
     pub(super) unchecked_forwards: bool,
 }
 
-impl<C: Core> Driver<C> {
+impl Driver {
     pub(super) fn new(
-        core: C,
+        core: Box<dyn AnyCore>,
         context: DriverContext,
-        peers: BTreeMap<NodeId, PeerQueue<C::Message>>,
-        store: std_mpsc::Sender<StoreRequest<C::Record>>,
-    ) -> Driver<C> {
+        peers: BTreeMap<NodeId, PeerQueue<AnyMessage>>,
+        store: std_mpsc::Sender<StoreRequest>,
+    ) -> Driver {
         Driver {
             core,
-            gate: DurabilityGate::new(),
-            out: Effects::new(),
-            ready: Vec::new(),
+            out: CoreOutput::default(),
             started: context.started,
             clock: context.clock,
             random: context.random,
@@ -90,7 +87,7 @@ impl<C: Core> Driver<C> {
     }
 
     /// Runs until the node is stopped or its disk fails.
-    pub(super) async fn run(mut self, mut from: Sources<C::Message>) -> Result<(), NodeError> {
+    pub(super) async fn run(mut self, mut from: Sources) -> Result<(), NodeError> {
         self.step(Event::Started);
         if self.leaves {
             self.step(Event::Admin(AdminRequest::Leave));
@@ -126,7 +123,7 @@ impl<C: Core> Driver<C> {
         self.started + due.unwrap_or(latest).min(latest).to_duration()
     }
 
-    fn step(&mut self, event: Event<C::Message>) {
+    fn step(&mut self, event: Event<AnyMessage>) {
         let now = self.now();
         let at = EventContext {
             monotonic: self.clock.monotonic(now),
@@ -139,12 +136,11 @@ impl<C: Core> Driver<C> {
         for note in self.out.notes.drain(..) {
             self.notes.report(note);
         }
-        self.gate.admit(self.out.effects.drain(..), &mut self.ready);
         self.execute();
     }
 
     fn durable(&mut self, id: WriteId) {
-        self.gate.durable(id, &mut self.ready);
+        self.core.release(id, &mut self.out);
         self.execute();
         self.step(Event::Durable(id));
     }
@@ -156,19 +152,21 @@ impl<C: Core> Driver<C> {
     }
 
     fn execute(&mut self) {
-        for effect in std::mem::take(&mut self.ready) {
+        for effect in std::mem::take(&mut self.out.effects) {
             match effect {
                 // Ignore a failed send: the store thread has reported why it ended, and `run` stops
                 // when it receives that report.
-                Effect::Write { id, ops } => drop(self.store.send(StoreRequest::Write { id, ops })),
-                Effect::Send { to, message, .. } => match self.peers.get(&to) {
+                ReadyEffect::Write(id, ops) => {
+                    drop(self.store.send(StoreRequest::Write { id, ops }))
+                }
+                ReadyEffect::Send(to, message) => match self.peers.get(&to) {
                     Some(peer) => peer.send(message),
                     None => tracing::debug!(%to, "dropped a message to an unknown peer"),
                 },
-                Effect::Reply { client, request, response, .. } => {
+                ReadyEffect::Reply(client, request, response) => {
                     self.answer(client, Answer { id: request, response });
                 }
-                Effect::Timer { id, at } => self.timers.set(id, at),
+                ReadyEffect::Timer(id, at) => self.timers.set(id, at),
             }
         }
     }
@@ -183,7 +181,7 @@ impl<C: Core> Driver<C> {
         }
     }
 
-    fn handle_input(&mut self, input: Input<C::Message>) {
+    fn handle_input(&mut self, input: Input) {
         match input {
             Input::Peer { from, message } => self.step(Event::Message { from, message }),
             Input::ClientOpened { client, answers } => {
@@ -284,7 +282,7 @@ impl<C: Core> Driver<C> {
     fn ask_disk(
         &self,
         reply: oneshot::Sender<Reply>,
-        ask: fn(oneshot::Sender<u64>) -> StoreRequest<C::Record>,
+        ask: fn(oneshot::Sender<u64>) -> StoreRequest,
     ) {
         let (count_sender, answered) = oneshot::channel();
         drop(self.store.send(ask(count_sender)));

@@ -19,11 +19,15 @@ pub(super) fn codec(max: usize) -> LengthDelimitedCodec {
 /// Appends a frame with the message, encoded by [`encode_frame`], to `out`. Returns false and
 /// appends nothing if the frame is longer than `max`.
 pub(super) fn encode(message: &impl Serialize, max: usize, out: &mut BytesMut) -> bool {
-    let body = encode_frame(message);
+    append(&encode_frame(message), max, out)
+}
+
+/// As [`encode`], for a message that is encoded already.
+pub(super) fn append(body: &[u8], max: usize, out: &mut BytesMut) -> bool {
     let fits = body.len() <= max;
     if fits {
         out.put_u32(body.len() as u32);
-        out.put_slice(&body);
+        out.put_slice(body);
     }
     fits
 }

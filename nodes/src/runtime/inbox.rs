@@ -3,6 +3,7 @@
 use tokio::sync::{mpsc, oneshot};
 use tribunal_history::{NodeId, admin};
 
+use crate::erased::AnyMessage;
 use crate::tls::Right;
 use crate::{Answer, ClientId, Request};
 
@@ -15,9 +16,9 @@ pub(super) const ANSWERS_MAX: usize = 4_096;
 
 /// Event from a connection of a peer or client.
 #[derive(Debug)]
-pub(super) enum Input<M> {
+pub(super) enum Input {
     /// A message from a peer arrived.
-    Peer { from: NodeId, message: M },
+    Peer { from: NodeId, message: AnyMessage },
     /// A client has connected; its answers are sent to `answers`.
     ClientOpened { client: ClientId, answers: mpsc::Sender<Answer> },
     /// A client with this right has sent a request.

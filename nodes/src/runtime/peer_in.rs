@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::StreamExt as _;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, oneshot};
@@ -17,6 +16,7 @@ use super::accept::accept_each;
 use super::framing::{self, PEER_FRAME_BYTES_MAX};
 use super::inbox::Input;
 use crate::decode_frame;
+use crate::erased::Protocol;
 use crate::tls::{Right, Security};
 
 /// Version of the protocol between peers. Connections with another version are refused.
@@ -50,24 +50,33 @@ impl PeerHello {
 
 /// Server for connections of peers.
 #[derive(Debug)]
-pub(super) struct PeerIn<M> {
+pub(super) struct PeerIn {
+    protocol: Protocol,
     security: Security,
     cluster: String,
     peers: Vec<NodeId>,
-    inbox: mpsc::Sender<Input<M>>,
+    inbox: mpsc::Sender<Input>,
     /// Connections of each peer, oldest first. Dropping a sender closes its connection.
     open: Mutex<BTreeMap<NodeId, VecDeque<oneshot::Sender<()>>>>,
 }
 
-impl<M: DeserializeOwned + Send + 'static> PeerIn<M> {
+impl PeerIn {
     /// Creates a server that passes the messages of `peers` to `inbox`.
     pub(super) fn new(
+        protocol: Protocol,
         security: Security,
         cluster: &str,
         peers: Vec<NodeId>,
-        inbox: mpsc::Sender<Input<M>>,
+        inbox: mpsc::Sender<Input>,
     ) -> Self {
-        PeerIn { security, cluster: cluster.to_owned(), peers, inbox, open: Mutex::default() }
+        PeerIn {
+            protocol,
+            security,
+            cluster: cluster.to_owned(),
+            peers,
+            inbox,
+            open: Mutex::default(),
+        }
     }
 
     /// Accepts connections until the node stops.
@@ -112,7 +121,7 @@ impl<M: DeserializeOwned + Send + 'static> PeerIn<M> {
                 },
                 _ = &mut superseded => return,
             };
-            let Some(message) = decode_frame(&body) else {
+            let Some(message) = (self.protocol.decode)(&body) else {
                 tracing::warn!(%from, "closed a connection for a damaged frame");
                 return;
             };

@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::{Bytes, BytesMut};
-use serde::Serialize;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, ReadHalf, WriteHalf};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
@@ -15,6 +14,7 @@ use tokio::time::{sleep, timeout};
 use tribunal_history::NodeId;
 
 use crate::Config;
+use crate::erased::AnyMessage;
 use crate::tls::{MaybeTls, Security};
 
 use super::framing::{self, PEER_FRAME_BYTES_MAX};
@@ -27,6 +27,18 @@ const WRITE_BUFFER_BYTES: usize = 256 * 1024;
 
 /// First delay before another connection attempt. It doubles up to the shortest election timeout.
 const RETRY_DELAY_MIN: Duration = Duration::from_millis(50);
+
+/// Message for a peer. It is encoded only when the connection has room, because waiting messages
+/// share their log entries.
+pub(super) trait Framed {
+    fn frame(&self) -> Vec<u8>;
+}
+
+impl Framed for AnyMessage {
+    fn frame(&self) -> Vec<u8> {
+        AnyMessage::frame(self)
+    }
+}
 
 /// Queue into which the driver puts messages for a peer.
 #[derive(Debug)]
@@ -67,7 +79,7 @@ enum Ended {
     Lost(io::Error),
 }
 
-impl<M: Serialize> PeerOut<M> {
+impl<M: Framed> PeerOut<M> {
     /// Creates the queue to a peer and the task that sends its messages. `hello` is the first frame
     /// of every connection.
     pub(super) fn new(
@@ -195,7 +207,7 @@ impl<M: Serialize> PeerOut<M> {
     }
 
     fn encode(&self, message: &M, buffer: &mut BytesMut) {
-        if !framing::encode(message, PEER_FRAME_BYTES_MAX, buffer) {
+        if !framing::append(&message.frame(), PEER_FRAME_BYTES_MAX, buffer) {
             self.dropped.fetch_add(1, Ordering::Relaxed);
             tracing::warn!(to = %self.to, "dropped a message too long for a frame");
         }
@@ -234,6 +246,12 @@ mod tests {
     use super::*;
 
     const TEST_TIMEOUT: Duration = Duration::from_secs(20);
+
+    impl<M: serde::Serialize> Framed for M {
+        fn frame(&self) -> Vec<u8> {
+            crate::encode_frame(self)
+        }
+    }
 
     fn config() -> Config {
         let mut config = Config::new(NodeId::all(2).collect());

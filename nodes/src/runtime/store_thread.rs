@@ -4,12 +4,11 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc as tokio_mpsc, oneshot};
 use tracing::Dispatch;
 
-use crate::store::{RecordStore, StoreError};
+use crate::erased::AnyRecord;
+use crate::store::{Store, StoreError};
 use crate::{LossyDisk, RealDisk, WriteId, WriteOp};
 
 /// Disk of a running node. Without the option `lossy`, `write_through` is called at the start.
@@ -23,9 +22,9 @@ const LAZY_SYNC_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Request to the store thread.
 #[derive(Debug)]
-pub(super) enum StoreRequest<R> {
+pub(super) enum StoreRequest {
     /// Writes operations durably, after all earlier writes.
-    Write { id: WriteId, ops: Vec<WriteOp<R>> },
+    Write { id: WriteId, ops: Vec<WriteOp<Box<dyn AnyRecord>>> },
     /// Writes all unsynced changes to the disk, and keeps none in memory from now on. The answer is
     /// the number of bytes that are still unsynced.
     WriteThrough { count_sender: oneshot::Sender<u64> },
@@ -44,22 +43,22 @@ pub(super) enum StoreEvent {
 
 /// Handle of the store thread, with its two channels. The thread ends when `requests` is dropped.
 #[derive(Debug)]
-pub(super) struct StoreThread<R> {
+pub(super) struct StoreThread {
     /// Unbounded: the core already limits its pending requests, and a full channel would delay the
     /// core's heartbeats.
-    pub(super) requests: mpsc::Sender<StoreRequest<R>>,
+    pub(super) requests: mpsc::Sender<StoreRequest>,
     pub(super) events: tokio_mpsc::UnboundedReceiver<StoreEvent>,
     pub(super) thread: JoinHandle<()>,
 }
 
-impl<R: Serialize + DeserializeOwned + Send + 'static> StoreThread<R> {
+impl StoreThread {
     /// Starts the thread. With `ack_before_fsync`, a planted bug, a write is reported as durable
     /// before it is synced; the sync follows within a second.
     pub(super) fn start(
-        store: RecordStore<NodeDisk, R>,
+        store: Store<NodeDisk>,
         ack_before_fsync: bool,
         log: Dispatch,
-    ) -> std::io::Result<StoreThread<R>> {
+    ) -> std::io::Result<StoreThread> {
         let (requests, incoming) = mpsc::channel();
         let (event_sender, events) = tokio_mpsc::unbounded_channel();
         let lazy = ack_before_fsync;
@@ -72,9 +71,9 @@ impl<R: Serialize + DeserializeOwned + Send + 'static> StoreThread<R> {
     }
 }
 
-struct Worker<R> {
-    store: RecordStore<NodeDisk, R>,
-    incoming: mpsc::Receiver<StoreRequest<R>>,
+struct Worker {
+    store: Store<NodeDisk>,
+    incoming: mpsc::Receiver<StoreRequest>,
     event_sender: tokio_mpsc::UnboundedSender<StoreEvent>,
     lazy: bool,
     /// Time of the oldest unsynced write; set only with `lazy`.
@@ -84,13 +83,13 @@ struct Worker<R> {
 }
 
 /// Reason why the waiting thread continues.
-enum Wake<R> {
-    Asked(StoreRequest<R>),
+enum Wake {
+    Asked(StoreRequest),
     LazySyncDue,
     End,
 }
 
-impl<R: Serialize + DeserializeOwned> Worker<R> {
+impl Worker {
     fn run(mut self) {
         if let Err(error) = self.serve() {
             tracing::error!(%error, "the disk failed");
@@ -112,7 +111,7 @@ impl<R: Serialize + DeserializeOwned> Worker<R> {
         }
     }
 
-    fn wait(&self) -> Wake<R> {
+    fn wait(&self) -> Wake {
         let Some(since) = self.unsynced_since else {
             return self.incoming.recv().map_or(Wake::End, Wake::Asked);
         };
@@ -125,14 +124,14 @@ impl<R: Serialize + DeserializeOwned> Worker<R> {
 
     /// Handles a request and the ones already waiting, then makes all their writes durable with one
     /// sync.
-    fn handle_batch(&mut self, first: StoreRequest<R>) -> Result<(), StoreError> {
+    fn handle_batch(&mut self, first: StoreRequest) -> Result<(), StoreError> {
         self.handle(first)?;
         for _ in 1..WRITES_PER_SYNC_MAX {
             let Ok(next) = self.incoming.try_recv() else { break };
             self.handle(next)?;
         }
         if self.lazy {
-            let dirty = self.store.store().unsynced_records() > 0;
+            let dirty = self.store.unsynced_records() > 0;
             self.unsynced_since = dirty.then(|| self.unsynced_since.unwrap_or_else(Instant::now));
         } else {
             self.store.sync()?;
@@ -143,19 +142,19 @@ impl<R: Serialize + DeserializeOwned> Worker<R> {
         Ok(())
     }
 
-    fn handle(&mut self, ask: StoreRequest<R>) -> Result<(), StoreError> {
+    fn handle(&mut self, ask: StoreRequest) -> Result<(), StoreError> {
         match ask {
             StoreRequest::Write { id, ops } => {
-                self.store.write(&ops)?;
+                self.store.write_records(&ops)?;
                 self.written = Some(id);
             }
             // The requester may have ended; the request is handled anyway.
             StoreRequest::WriteThrough { count_sender } => {
-                self.store.store_mut().disk_mut().write_through()?;
-                let _ = count_sender.send(self.store.store().disk().unsynced());
+                self.store.disk_mut().write_through()?;
+                let _ = count_sender.send(self.store.disk().unsynced());
             }
             StoreRequest::Unsynced { count_sender } => {
-                let _ = count_sender.send(self.store.store().disk().unsynced());
+                let _ = count_sender.send(self.store.disk().unsynced());
             }
         }
         Ok(())

@@ -49,6 +49,7 @@ mod store;
 
 pub use error::StoreError;
 pub use record_store::RecordStore;
+pub(crate) use record_store::{decode_records, encode_record};
 pub use recovery::{Opened, Repair, store_exists};
 pub use store::{SEGMENT_BYTES, Store, Unopened};
 

@@ -41,21 +41,9 @@ impl<D: Disk, R: Serialize + DeserializeOwned> RecordStore<D, R> {
     /// As [`RecordStore::open`], with the disk.
     pub fn open_or_return(disk: D, segment_bytes: u64) -> Result<(Self, Opened<R>), Unopened<D>> {
         let (store, opened) = Store::open_or_return(disk, segment_bytes)?;
-        let records = opened
-            .recovered
-            .records
-            .iter()
-            .enumerate()
-            .map(|(position, bytes)| decode(bytes, position))
-            .collect();
-        let records = match records {
-            Ok(records) => records,
+        let recovered = match decode_records(opened.recovered) {
+            Ok(recovered) => recovered,
             Err(error) => return Err(Box::new((store.into_disk(), error))),
-        };
-        let recovered = Recovered {
-            snapshot: opened.recovered.snapshot,
-            records,
-            repaired: opened.recovered.repaired,
         };
         let opened = Opened { recovered, repair: opened.repair, fresh: opened.fresh };
         Ok((RecordStore { store, records: PhantomData }, opened))
@@ -66,7 +54,7 @@ impl<D: Disk, R: Serialize + DeserializeOwned> RecordStore<D, R> {
     /// # Errors
     /// As [`Store::write`].
     pub fn write(&mut self, ops: &[WriteOp<R>]) -> Result<(), StoreError> {
-        self.store.write_with(ops, encode)
+        self.store.write_with(ops, encode_record)
     }
 
     /// Makes everything written so far durable, as [`Store::sync`].
@@ -93,9 +81,19 @@ impl<D: Disk, R: Serialize + DeserializeOwned> RecordStore<D, R> {
     }
 }
 
-fn encode<R: Serialize>(record: &R, out: &mut Vec<u8>) {
+pub(crate) fn encode_record<R: Serialize>(record: &R, out: &mut Vec<u8>) {
     out.push(RECORD_VERSION);
     encode_into(record, out);
+}
+
+pub(crate) fn decode_records<R: DeserializeOwned>(
+    Recovered { snapshot, records: stored, repaired }: Recovered<Vec<u8>>,
+) -> Result<Recovered<R>, StoreError> {
+    let mut records = Vec::with_capacity(stored.len());
+    for bytes in &stored {
+        records.push(decode(bytes, records.len())?);
+    }
+    Ok(Recovered { snapshot, records, repaired })
 }
 
 fn decode<R: DeserializeOwned>(bytes: &[u8], position: usize) -> Result<R, StoreError> {

@@ -1,3 +1,4 @@
+use crate::erased::AnyRecord;
 use crate::{Disk, WriteOp};
 
 use super::frame::{Frame, Header, Kind};
@@ -65,8 +66,11 @@ impl<D: Disk> Store<D> {
     }
 
     /// As [`Store::open_with`], but returns the disk with an error.
+    ///
+    /// # Errors
+    /// As [`Store::open_with`].
     #[expect(clippy::type_complexity, reason = "the result of `open_with`, with another error")]
-    pub(super) fn open_or_return(
+    pub fn open_or_return(
         mut disk: D,
         segment_bytes: u64,
     ) -> Result<(Store<D>, Opened<Vec<u8>>), Unopened<D>> {
@@ -97,6 +101,12 @@ impl<D: Disk> Store<D> {
     /// shows which operations were written.
     pub fn write(&mut self, ops: &[WriteOp<Vec<u8>>]) -> Result<(), StoreError> {
         self.write_with(ops, |bytes, out| out.extend_from_slice(bytes))
+    }
+
+    /// As [`Store::write`], for the records of an erased core.
+    #[doc(hidden)]
+    pub fn write_records(&mut self, ops: &[WriteOp<Box<dyn AnyRecord>>]) -> Result<(), StoreError> {
+        self.write_with(ops, |record, out| record.encode(out))
     }
 
     /// As [`Store::write`], for records whose bytes `payload` appends to a buffer.

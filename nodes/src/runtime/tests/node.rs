@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 use tribunal_history::NodeId;
 use tribunal_history::admin::{self, FromNode, Reply};
 
+use crate::erased::Protocol;
 use crate::runtime::start::{Bound, serve};
 use crate::runtime::{NodeError, NodeOptions, framing};
 use crate::{Answer, Config, Core, Hello, Request, Response, decode_frame};
@@ -45,7 +46,7 @@ impl Running {
         let (stop, stopped) = oneshot::channel();
         let (ready, is_ready) = std::sync::mpsc::channel();
         let thread = thread::spawn(move || {
-            serve::<C>(options, stopped, move |bound| ready.send(*bound).unwrap())
+            serve(Protocol::of::<C>(), options, stopped, move |bound| ready.send(*bound).unwrap())
         });
         match is_ready.recv() {
             Ok(bound) => Ok(Running { bound, stop: Some(stop), thread: Some(thread) }),
