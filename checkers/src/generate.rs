@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use tribunal_history::{Random, Seed, ValueId};
 
-use crate::interval::{Interval, NEVER, moment};
+use crate::linearizability::interval::{Interval, NEVER, moment};
 use crate::{Cell, CellInput, CellOutput, Datum, Model};
 
 /// Generator of random histories of reads, writes, appends and compare-and-set operations.
@@ -293,7 +293,8 @@ impl Key {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Budget, Ruling, decide};
+    use crate::linearizability::decide::decide;
+    use crate::{Budget, Ruling};
 
     fn rulings(generator: Generator, seeds: u64) -> (usize, usize) {
         let (mut legal, mut impossible) = (0, 0);

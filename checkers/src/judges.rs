@@ -4,11 +4,11 @@ use tribunal_history::{Nanos, Object, Promise, Value};
 
 use crate::accounting::final_reads::FinalReads;
 use crate::accounting::{self, CounterBounds, NothingInvented, PnCounter, TotalQueue, UniqueIds};
-use crate::catalog::{CatalogOrder, Listings};
-use crate::converges::Converges;
-use crate::jobs::{DeadWorkers, WordCount};
-use crate::leased_locks::{Exclusive, Fenced};
-use crate::non_blocking::NonBlocking;
+use crate::services::catalog::{CatalogOrder, Listings};
+use crate::services::converges::Converges;
+use crate::services::jobs::{DeadWorkers, WordCount};
+use crate::services::leased_locks::{Exclusive, Fenced};
+use crate::services::non_blocking::NonBlocking;
 use crate::{
     CausalConsistency, Checker, CommonLeader, Convergence, Counter, EndsWithin, FencedLock,
     FifoQueue, IdGenerator, Isolation, IsolationLevel, Linearizable, Log, MultiRegister,

@@ -1,8 +1,8 @@
 //! Formats texts and numbers for all outputs. This is also the only place that removes dangerous
 //! characters from strings of the system under test.
 //!
-//! Escaping is done elsewhere: for HTML in the templates and in [`crate::svg`], for Markdown in
-//! [`crate::markdown`].
+//! Escaping is done elsewhere: for HTML in the templates and in [`crate::drawing::svg`], for
+//! Markdown in [`crate::run::markdown`].
 
 use tribunal_history::Nanos;
 pub(crate) use tribunal_history::with_thousands as thousands;

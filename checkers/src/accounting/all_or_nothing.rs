@@ -14,8 +14,8 @@ use super::key_result::KeyResult;
 use super::key_totals::{Account, Failed, check, check_from};
 use super::unknown_reason::UnknownReason;
 use crate::micro_operation::Micro;
-use crate::precedence::{Precedence, short_cycle};
 use crate::start::{Begins, Start};
+use crate::structures::precedence::{Precedence, short_cycle};
 use crate::{Budget, Checker};
 use registers::Transaction;
 

@@ -6,7 +6,7 @@ use tribunal_history::{Witness, WitnessOperation, WitnessRole};
 
 use super::key_calls::KeyCalls;
 use super::key_result::KeyViolation;
-use crate::witness::shown_call::{SHOWN_MAX, entry, introduction};
+use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
 
 /// Selected calls of one key, named A, B, … in order of invocation.
 pub(crate) struct Proof<'a> {

@@ -12,8 +12,8 @@ use super::proof::Verifier;
 use super::reads::INITIAL;
 use super::transactions::{Datatype, Ending};
 use super::violations::Violation;
+use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
 use crate::models::text::show;
-use crate::witness::shown_call::{SHOWN_MAX, entry, introduction};
 
 /// Number of elements at the end of a list, and of steps of a transaction, that a text shows.
 const ELEMENTS_MAX: usize = 6;

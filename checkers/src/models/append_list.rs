@@ -9,9 +9,9 @@ use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::chain::Chain;
 use super::text::{answer, bad_argument, bad_result, no_function, show, title};
-use crate::algorithm::Algorithm;
-use crate::near_linear::list;
-use crate::notation::Decoded;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::list;
+use crate::linearizability::notation::Decoded;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// Maximum number of elements that are printed.
@@ -103,7 +103,8 @@ impl Model for AppendList {
         conflict: &[Interval<AppendList>],
         all: &[Interval<AppendList>],
     ) -> bool {
-        is_projection(conflict, all) || crate::certificate::is_plain_reduction(self, conflict, all)
+        is_projection(conflict, all)
+            || crate::linearizability::certificate::is_plain_reduction(self, conflict, all)
     }
 }
 

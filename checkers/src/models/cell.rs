@@ -12,12 +12,12 @@ pub(crate) mod reductions;
 mod remarks;
 pub(crate) mod tokens;
 
-use crate::algorithm::{Algorithm, Attempt};
+use crate::linearizability::algorithm::{Algorithm, Attempt};
+use crate::linearizability::near_linear::{register, text};
+use crate::linearizability::normal::Applied;
+use crate::linearizability::notation::Decoded;
+use crate::linearizability::online::blocks::Blocks;
 use crate::models::text::{function_name, shorten};
-use crate::near_linear::{register, text};
-use crate::normal::Applied;
-use crate::notation::Decoded;
-use crate::online::blocks::Blocks;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, Stream, WhyNot};
 
 /// One key of a store, nil at first.

@@ -16,11 +16,11 @@ pub(crate) mod normal;
 mod reductions;
 mod text;
 
-use crate::algorithm::{Algorithm, Attempt};
+use crate::linearizability::algorithm::{Algorithm, Attempt};
+use crate::linearizability::near_linear::container::matching;
+use crate::linearizability::normal::Applied;
+use crate::linearizability::notation::Decoded;
 use crate::models::text::{function_name, shorten};
-use crate::near_linear::container::matching;
-use crate::normal::Applied;
-use crate::notation::Decoded;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// An object that elements are put into and taken out of, empty at first.

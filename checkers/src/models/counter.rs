@@ -6,9 +6,9 @@ mod text;
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{answer, bad_argument, bad_result, no_function, number, show, title};
-use crate::algorithm::Algorithm;
-use crate::near_linear::{counter_bounds, unit_counter};
-use crate::notation::Decoded;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::{counter_bounds, unit_counter};
+use crate::linearizability::notation::Decoded;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// A counter, 0 at first, to which any integer can be added. It never overflows.
@@ -103,7 +103,7 @@ impl Model for Counter {
     }
 
     fn is_reduction(&self, conflict: &[Interval<Counter>], all: &[Interval<Counter>]) -> bool {
-        crate::certificate::is_plain_reduction(self, conflict, all)
+        crate::linearizability::certificate::is_plain_reduction(self, conflict, all)
             || bounds::is_reduction(conflict, all, 1)
             || bounds::is_reduction(conflict, all, -1)
     }

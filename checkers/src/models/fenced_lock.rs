@@ -4,9 +4,9 @@ use tribunal_history::{Call, Values};
 
 use super::holds::{self, Lock, LockInput};
 use super::text::{answer, bad_result, no_function, number, show, title, truth};
-use crate::algorithm::Algorithm;
-use crate::near_linear::lock_holds;
-use crate::notation::Decoded;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::lock_holds;
+use crate::linearizability::notation::Decoded;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// A lock with one holder and a token for each hold: the *fence*, with which a resource can refuse

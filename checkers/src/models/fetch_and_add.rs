@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{Class, answer, bad_argument, bad_result, no_function, number, show, title};
-use crate::algorithm::Algorithm;
-use crate::near_linear::sums;
-use crate::notation::Decoded;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::sums;
+use crate::linearizability::notation::Decoded;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// A number, 0 at first, that never overflows. A fetch-and-add returns the value before the
@@ -102,7 +102,7 @@ impl Model for FetchAndAdd {
     ) -> bool {
         omits_additions(conflict, all)
             || is_unreached(conflict, all)
-            || crate::certificate::is_plain_reduction(self, conflict, all)
+            || crate::linearizability::certificate::is_plain_reduction(self, conflict, all)
     }
 }
 

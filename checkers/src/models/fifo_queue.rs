@@ -2,12 +2,12 @@
 
 use tribunal_history::{Function, ValueId, Values};
 
-use crate::algorithm::Algorithm;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::container::fifo;
 use crate::models::container::chain::PersistentQueue;
 use crate::models::container::{
     Container, ContainerInput, ContainerOutput, Discipline, Ordered, Vocabulary, ordered_step,
 };
-use crate::near_linear::container::fifo;
 use crate::{Interval, WhyNot};
 
 /// A queue with `enqueue`, `dequeue` and `peek` (the oldest element, or nil) and `drain` (all

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_history::{Call, Function};
 
 use super::text::{Class, last_end};
-use crate::certificate::is_plain_reduction;
+use crate::linearizability::certificate::is_plain_reduction;
 use crate::{Interval, Model, Reductions, WhyNot};
 
 /// Input of a lock operation.

@@ -8,10 +8,10 @@ use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
 use super::text::{Class, answer, bad_result, no_function, show, title};
-use crate::algorithm::Algorithm;
-use crate::near_linear::unique_ids;
-use crate::notation::Decoded;
-use crate::persistent::PersistentMap;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::unique_ids;
+use crate::linearizability::notation::Decoded;
+use crate::structures::persistent::PersistentMap;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// A generator that never returns an id twice. The ids need not be in any order.

@@ -9,9 +9,9 @@ use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::chain::Chain;
 use super::text::{answer, bad_argument, bad_result, no_function, number, show, title};
-use crate::algorithm::Algorithm;
-use crate::near_linear::numbered;
-use crate::notation::Decoded;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::numbered;
+use crate::linearizability::notation::Decoded;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// Maximum number of entries that are printed.
@@ -167,7 +167,7 @@ impl Model for Log {
     fn is_reduction(&self, conflict: &[Interval<Log>], all: &[Interval<Log>]) -> bool {
         reduction::is_impossible_alone(conflict, all)
             || reduction::omits_messages(conflict, all)
-            || crate::certificate::is_plain_reduction(self, conflict, all)
+            || crate::linearizability::certificate::is_plain_reduction(self, conflict, all)
     }
 }
 

@@ -10,10 +10,10 @@ use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
 use super::text::{self, answer, bad_argument, bad_result, no_function, show, title};
+use crate::linearizability::normal::Applied;
+use crate::linearizability::notation::Decoded;
 use crate::micro_operation::{Micro, answer_all};
-use crate::normal::Applied;
-use crate::notation::Decoded;
-use crate::persistent::PersistentMap;
+use crate::structures::persistent::PersistentMap;
 use crate::{Interval, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// Registers by key, all nil at first. A transaction reads and writes some of them atomically. Its

@@ -2,12 +2,12 @@
 
 use tribunal_history::{Function, Value, ValueId, Values};
 
-use crate::algorithm::Algorithm;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::container::coverage;
 use crate::models::container::multiset::Multiset;
 use crate::models::container::{
     Container, ContainerInput, ContainerOutput, Discipline, Ordered, Vocabulary, ordered_step,
 };
-use crate::near_linear::container::coverage;
 use crate::{Interval, WhyNot};
 
 /// A priority queue of integers, which are their own priorities: `enqueue`, `dequeue` and `peek`

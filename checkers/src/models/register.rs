@@ -6,9 +6,9 @@ use std::fmt;
 use std::marker::PhantomData;
 
 use super::Data;
-use crate::algorithm::Algorithm;
-use crate::normal::Applied;
-use crate::persistent::PersistentMap;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::normal::Applied;
+use crate::structures::persistent::PersistentMap;
 use crate::{Interval, Model, WhyNot};
 
 /// A map of registers, each nil at first: the counterpart of [`Cell`](crate::Cell) for Rust values.

@@ -3,10 +3,10 @@
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{answer, bad_argument, last_end, no_function, number, show, title, truth};
-use crate::algorithm::Algorithm;
-use crate::certificate::is_plain_reduction;
-use crate::near_linear::semaphore_sweep;
-use crate::notation::Decoded;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::certificate::is_plain_reduction;
+use crate::linearizability::near_linear::semaphore_sweep;
+use crate::linearizability::notation::Decoded;
 use crate::{Interval, Kind, Malformed, Model, Notation, Speaker, WhyNot};
 
 /// A number of permits that clients take and give back. A client can give back permits that another

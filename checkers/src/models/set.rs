@@ -11,11 +11,11 @@ use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
 use super::text::{self, answer, show, title, truth};
-use crate::algorithm::Algorithm;
-use crate::near_linear::{grow_only_set, set_elements};
-use crate::normal::Applied;
-use crate::notation::Decoded;
-use crate::persistent::PersistentMap;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::{grow_only_set, set_elements};
+use crate::linearizability::normal::Applied;
+use crate::linearizability::notation::Decoded;
+use crate::structures::persistent::PersistentMap;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// Maximum number of elements of a state that are printed.

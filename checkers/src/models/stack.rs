@@ -2,12 +2,12 @@
 
 use tribunal_history::{Function, ValueId, Values};
 
-use crate::algorithm::Algorithm;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::container::lifo;
 use crate::models::container::chain::PersistentStack;
 use crate::models::container::{
     Container, ContainerInput, ContainerOutput, Discipline, Ordered, Vocabulary, ordered_step,
 };
-use crate::near_linear::container::lifo;
 use crate::{Interval, WhyNot};
 
 /// A stack with `push`, `pop` and `peek` (the newest element, or nil).

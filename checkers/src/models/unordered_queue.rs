@@ -2,13 +2,13 @@
 
 use tribunal_history::{Function, ValueId, Values};
 
-use crate::algorithm::Algorithm;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::container::matching;
 use crate::models::container::multiset::Multiset;
 use crate::models::container::{
     Container, ContainerInput, ContainerOutput, Discipline, NOT_EMPTY, OTHER_CONTENTS, OTHER_NEXT,
     Vocabulary,
 };
-use crate::near_linear::container::matching;
 use crate::{Interval, WhyNot};
 
 /// An unordered queue with `enqueue`, `dequeue` and `peek` (any element, or nil) and `drain` (all

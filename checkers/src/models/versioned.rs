@@ -6,9 +6,9 @@ mod text;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::text::{answer, bad_argument, bad_result, no_function, number, show, title};
-use crate::algorithm::Algorithm;
-use crate::near_linear::numbered;
-use crate::notation::Decoded;
+use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::near_linear::numbered;
+use crate::linearizability::notation::Decoded;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// A register that contains nil at revision 0 at first. Each write makes the next revision.
@@ -190,7 +190,7 @@ impl Model for Versioned {
         reduction::is_impossible_alone(conflict, all)
             || reduction::is_unmade(conflict, all)
             || reduction::omits_revisions(conflict, all)
-            || crate::certificate::is_plain_reduction(self, conflict, all)
+            || crate::linearizability::certificate::is_plain_reduction(self, conflict, all)
     }
 }
 

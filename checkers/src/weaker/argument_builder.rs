@@ -3,7 +3,7 @@
 use tribunal_history::{Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole};
 
 use super::trace::Trace;
-use crate::witness::shown_call::{SHOWN_MAX, entry, introduction};
+use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
 use crate::{Cell, Notation};
 
 /// Maximum number of lines in an argument.

@@ -12,7 +12,7 @@ use super::sequential::settle_doubt;
 use super::trace::Trace;
 use super::verdict;
 use super::writes::Writes;
-use crate::engine::Exhausted;
+use crate::linearizability::engine::Exhausted;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
 

@@ -2,7 +2,7 @@
 
 use super::relation::Relation;
 use super::trace::Trace;
-use crate::adjacent::Adjacent;
+use crate::structures::adjacent::Adjacent;
 
 /// Number of clock components that form one block.
 const BLOCK: usize = 16;

@@ -8,8 +8,8 @@ use tribunal_history::ValueId;
 use super::meter::Meter;
 use super::relation::Relation;
 use super::trace::{Trace, by_number};
-use crate::adjacent::Adjacent;
-use crate::engine::Exhausted;
+use crate::linearizability::engine::Exhausted;
+use crate::structures::adjacent::Adjacent;
 
 /// Result of the search.
 #[derive(Clone, Debug, PartialEq, Eq)]

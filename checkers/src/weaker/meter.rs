@@ -5,7 +5,7 @@ use tribunal_history::Cost;
 use super::phrase::plural;
 use super::trace::Trace;
 use crate::Budget;
-use crate::engine::Exhausted;
+use crate::linearizability::engine::Exhausted;
 
 /// Number of states between two calls of `Budget::stop`.
 const STOP_INTERVAL: u64 = 4_096;

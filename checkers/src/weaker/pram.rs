@@ -11,7 +11,7 @@ use super::sequential::settle_doubt;
 use super::trace::Trace;
 use super::verdict;
 use crate::checker::plain_finding;
-use crate::engine::Exhausted;
+use crate::linearizability::engine::Exhausted;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
 

@@ -6,7 +6,7 @@ use super::argument_builder::ArgumentBuilder;
 use super::phrase::plural;
 use super::read_sources::ReadSources;
 use super::relation::{Hop, Pair, Relation, Why};
-use crate::adjacent::Adjacent;
+use crate::structures::adjacent::Adjacent;
 
 /// Contradiction that excludes every order of the operations, or of the versions of a key.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 
 use super::read_sources::ReadSources;
 use super::trace::Trace;
-use crate::adjacent::Adjacent;
+use crate::structures::adjacent::Adjacent;
 
 /// Reason why one access precedes another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -10,7 +10,7 @@ use super::proof::Contradiction;
 use super::read_sources::{ReadSources, Source};
 use super::relation::{Pair, Relation, Why};
 use super::writes::Writes;
-use crate::engine::Exhausted;
+use crate::linearizability::engine::Exhausted;
 
 /// Rules by which the inference derives new pairs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

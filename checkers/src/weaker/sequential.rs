@@ -16,7 +16,7 @@ use super::saturate::{Rules, Saturated, saturate};
 use super::trace::Trace;
 use super::verdict;
 use crate::checker::plain_finding;
-use crate::engine::Exhausted;
+use crate::linearizability::engine::Exhausted;
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
 

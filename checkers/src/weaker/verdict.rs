@@ -8,7 +8,7 @@ use super::proof::Proven;
 use super::read_sources::ReadSources;
 use crate::Malformed;
 use crate::checker::plain_finding;
-use crate::engine::Exhausted;
+use crate::linearizability::engine::Exhausted;
 
 /// Finding for a history with an operation that the model does not have.
 pub(crate) fn malformed(checker: &str, malformed: &Malformed, calls: &[Call]) -> Finding {

@@ -14,7 +14,7 @@ use super::frame::{Frame, Link, Pager, rendered};
 use super::query::Query;
 use super::site::Site;
 use super::status::Status;
-use crate::batch::length;
+use crate::batches::batch::length;
 use crate::text::{clean, counted, thousands};
 
 /// Maximum number of campaigns on the page, and of links to the pages of one campaign.

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use tribunal_history::{Nanos, RunLine, Verdict};
 
 use super::status::Status;
-use crate::batch::Passed;
-use crate::run_status::RunStatus;
+use crate::batches::batch::Passed;
+use crate::run::status::RunStatus;
 use crate::text::clean;
 
 /// Contents of one or more stores.

@@ -2,7 +2,7 @@
 
 use super::catalog::{ListedBatch, ListedRun, Subject};
 use super::status::Status;
-use crate::run_line::slug;
+use crate::figures::run_line::slug;
 
 /// Conditions that a run must all meet. An empty text is no condition.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use tribunal_history::{Check, Nanos, RATE_MAX, Trial};
 
 use super::catalog::{ListedRun, readable_time};
-use crate::batch::length;
+use crate::batches::batch::length;
 use crate::text::{clean, thousands};
 
 /// Maximum number of facts in a group.

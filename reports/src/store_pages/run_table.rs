@@ -3,7 +3,7 @@
 use tribunal_history::RunState;
 
 use super::catalog::{ListedRun, Subject};
-use crate::batch::{length, operations};
+use crate::batches::batch::{length, operations};
 use crate::style::Style;
 use crate::text::{clean, shortened, thousands};
 

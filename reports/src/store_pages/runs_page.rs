@@ -10,7 +10,7 @@ use super::frame::{Frame, Link, Pager, rendered};
 use super::query::Query;
 use super::site::Site;
 use super::status::Status;
-use crate::batch::{length, operations};
+use crate::batches::batch::{length, operations};
 use crate::text::{clean, counted, thousands};
 
 /// Maximum number of running batches above the list.

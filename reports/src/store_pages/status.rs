@@ -1,6 +1,6 @@
 //! Status of a run or batch in a list: a verdict, or the reason why there is none.
 
-use crate::run_status::RunStatus;
+use crate::run::status::RunStatus;
 
 /// Status of a run, a batch or a campaign. The order is that of precedence: a batch has the least
 /// status of its parts.

@@ -1,6 +1,6 @@
 //! Small chart of one figure over nights.
 
-use crate::svg::{Anchor, Svg, escaped, line_to, move_to, number};
+use crate::drawing::svg::{Anchor, Svg, escaped, line_to, move_to, number};
 
 /// Size in pixels. The chart fits the screen of a phone.
 const SIZE: (f64, f64) = (356.0, 132.0);

@@ -16,7 +16,7 @@ use super::query::Query;
 use super::run_facts::rate_text;
 use super::site::Site;
 use super::trend_chart::{Point, Scale, trend_chart};
-use crate::batch::length;
+use crate::batches::batch::length;
 use crate::text::{clean, counted, thousands};
 
 /// Maximum number of charts for throughput, and for recovery time.

@@ -5,7 +5,7 @@ use tribunal_history::ValueId;
 use super::{Reason, Store, Violation};
 use crate::accounting::key_result::KeyViolation;
 use crate::accounting::proof::Proof;
-use crate::precedence::Precedence;
+use crate::structures::precedence::Precedence;
 
 const HALF_TRANSACTION: &str = "half a transaction";
 

@@ -10,7 +10,7 @@ use foldhash::fast::FixedState;
 
 use super::tokens::{Tokens, is_made_of};
 use super::{Cell, CellInput, Datum};
-use crate::interval::{Interval, NEVER};
+use crate::linearizability::interval::{Interval, NEVER};
 
 /// Maximum size of a conflict that is classified. Larger ones remain only if the budget for
 /// shrinking ran out.

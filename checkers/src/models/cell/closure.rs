@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::projection::is_projection;
 use super::{Cell, CellInput, CellOutput, Datum};
 use crate::Interval;
-use crate::certificate::is_plain_reduction;
+use crate::linearizability::certificate::is_plain_reduction;
 
 type Operation = Interval<Cell>;
 

@@ -20,8 +20,8 @@ use std::collections::{BinaryHeap, HashMap};
 use foldhash::fast::FixedState;
 
 use super::{Cell, CellInput, CellOutput, Datum};
-use crate::interval::{Interval, NEVER};
-use crate::normal::Applied;
+use crate::linearizability::interval::{Interval, NEVER};
+use crate::linearizability::normal::Applied;
 
 /// Maximum number of characters compared in the search for appended text in results.
 const COMPARED_MAX: u64 = 1 << 28;

@@ -9,7 +9,7 @@ use super::anomaly::first_from_nowhere;
 use super::normal::drop_needless;
 use super::{Cell, CellInput, CellOutput, Datum};
 use crate::Reductions;
-use crate::interval::{Interval, NEVER};
+use crate::linearizability::interval::{Interval, NEVER};
 
 type Operation = Interval<Cell>;
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use foldhash::fast::FixedState;
 
 use super::{Cell, CellInput, Datum};
-use crate::interval::Interval;
+use crate::linearizability::interval::Interval;
 
 /// Maximum length of a text that [`is_made_of`] examines, in bytes.
 const TEXT_MAX: usize = 1 << 16;

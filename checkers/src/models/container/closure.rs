@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Container, ContainerInput, Discipline};
 use crate::Interval;
-use crate::interval::NEVER;
+use crate::linearizability::interval::NEVER;
 
 type Operation<D> = Interval<Container<D>>;
 

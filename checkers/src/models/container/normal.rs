@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use foldhash::fast::FixedState;
 
 use super::{Container, ContainerInput, ContainerOutput, Discipline};
-use crate::interval::{Interval, NEVER};
-use crate::normal::Applied;
+use crate::linearizability::interval::{Interval, NEVER};
+use crate::linearizability::normal::Applied;
 
 type Operation<D> = Interval<Container<D>>;
 

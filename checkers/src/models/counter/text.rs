@@ -157,7 +157,8 @@ pub(super) fn remark(call: &Call, operation: &Interval<Counter>) -> &'static str
 
 /// Whether an add in a conflict replaces several adds. It then has another interval than its call.
 fn is_sum(call: &Call, operation: &Interval<Counter>) -> bool {
-    let begun = crate::interval::moment(call.invoked) == operation.begin;
-    let ended = operation.is_pending() || crate::interval::moment(call.completed) == operation.end;
+    let begun = crate::linearizability::interval::moment(call.invoked) == operation.begin;
+    let ended = operation.is_pending()
+        || crate::linearizability::interval::moment(call.completed) == operation.end;
     !begun || !ended
 }

@@ -7,8 +7,8 @@ use std::hash::BuildHasher;
 use foldhash::fast::FixedState;
 
 use super::{MicroOperation, MultiRegister};
+use crate::linearizability::normal::{Applied, drop_pure};
 use crate::models::Data;
-use crate::normal::{Applied, drop_pure};
 use crate::{Interval, Reductions};
 
 type Operation<K, V> = Interval<MultiRegister<K, V>>;

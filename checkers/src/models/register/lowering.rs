@@ -7,11 +7,11 @@ use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
 
 use super::{Kv, KvOp, RegisterOp, RegisterRet};
-use crate::algorithm::{Attempt, Obstacle};
-use crate::certificate::is_plain_reduction;
+use crate::linearizability::algorithm::{Attempt, Obstacle};
+use crate::linearizability::certificate::is_plain_reduction;
+use crate::linearizability::normal::{Applied, drop_pure};
 use crate::models::Data;
 use crate::models::cell::{Cell, CellInput, CellOutput, Datum};
-use crate::normal::{Applied, drop_pure};
 use crate::{Interval, Model};
 
 type Operation<K, V> = Interval<Kv<K, V>>;

@@ -6,9 +6,9 @@ use std::hash::BuildHasher;
 use foldhash::fast::FixedState;
 
 use super::{Set, SetInput, SetOutput, saw};
+use crate::linearizability::normal::{Applied, drop_pure};
 use crate::models::Data;
 use crate::models::text::last_end;
-use crate::normal::{Applied, drop_pure};
 use crate::{Interval, Model, Reductions};
 
 type Operation<V> = Interval<Set<V>>;

@@ -1,0 +1,367 @@
+//! Reduction of thousands of operations to a few that have no legal order.
+//!
+//! Every reduction is *monotone*: it turns a linearizable history into a linearizable one. So if
+//! the result has no legal order, the original had none, and the small history is a proof about the
+//! large one. The reductions are:
+//!
+//! - *cut*: keep the operations that began before some moment, and make later ends unknown;
+//! - *drop* an operation that changes no state;
+//! - *weaken* an operation: its end and its answer become unknown;
+//! - *leave out units* that the model defines: values, elements, keys, clients of a lock;
+//! - *start at a write*: drop the operations that ended before the write began, after weakening
+//!   those that overlap the write and observe something;
+//! - the normal form, which is exact.
+//!
+//! No reduction drops a single write, because a read may need it. Each candidate is judged again.
+
+use crate::linearizability::engine::{Aim, Answer, Engine, Outcome};
+use crate::linearizability::interval::{Interval, NEVER, order_by_moment};
+use crate::{Budget, Model, Reductions};
+
+/// Number of states that a candidate may take in the first pass, besides two for each of its
+/// operations. Most candidates need far fewer, and an expensive one is rarely a good step.
+const FIRST_CANDIDATE_STATES: u64 = 100;
+
+/// Factor by which each further pass raises the states of a candidate.
+const PASS_FACTOR: u64 = 16;
+
+/// Maximum number of states for one candidate.
+const CANDIDATE_STATES_MAX: u64 = 100_000;
+
+/// States and operations of all candidates together: so many for each state and operation of the
+/// verdict, within these bounds.
+const COST_FACTOR: u64 = 64;
+const TOTAL_COST: std::ops::RangeInclusive<u64> = 200_000..=3_000_000;
+
+/// Maximum size of a history of which every possible start is tried.
+const EVERY_START_MAX: usize = 256;
+
+/// Number of operations in the first window at the end of a larger history; each next window has
+/// twice as many.
+const WINDOW_MIN: usize = 8;
+
+/// Maximum number of starts tried in each window.
+const STARTS_PER_WINDOW_MAX: usize = 4;
+
+/// Operations that have no legal order.
+pub(crate) struct Conflict<M: Model> {
+    /// The operations, sorted by their beginnings. A weakened operation has no end.
+    pub operations: Vec<Interval<M>>,
+    /// Whether no reduction makes the conflict smaller; false if the budget ended first, or if some
+    /// candidate was too expensive to judge.
+    pub minimal: bool,
+    /// Number of states explored.
+    pub states: u64,
+}
+
+/// Shrinks `operations`, which have no legal order. The part up to `until` is known to have none
+/// already. Finding that out took `states` states; the cost of shrinking is in proportion.
+pub(crate) fn shrink<M: Model>(
+    model: &M,
+    original: &[Interval<M>],
+    (until, states): (u64, u64),
+    budget: &Budget<'_>,
+) -> Conflict<M> {
+    let order = order_by_moment(original.iter().map(|operation| operation.begin));
+    let original: Vec<_> = order.into_iter().map(|at| original[at].clone()).collect();
+    let cost = states.saturating_add(original.len() as u64).saturating_mul(COST_FACTOR);
+    let mut shrinker = Shrinker {
+        model,
+        budget,
+        reductions: model.reductions(),
+        // Moments of events are odd. `until` may be the even moment just before an event, which
+        // `| 1` includes.
+        operations: cut(&original, until | 1),
+        candidate_states: FIRST_CANDIDATE_STATES,
+        left: cost.clamp(*TOTAL_COST.start(), *TOTAL_COST.end()),
+        states: 0,
+        gave_up: false,
+    };
+    // Late starts come first, because they are cheap however long the history is. An accepted one
+    // also shows that the cut has no legal order, which otherwise needs a search.
+    if !shrinker.start_in_windows() {
+        let cut = std::mem::replace(&mut shrinker.operations, original.clone());
+        shrinker.candidate_states += states;
+        shrinker.accept(cut);
+        shrinker.candidate_states -= states;
+    }
+    loop {
+        shrinker.pass();
+        if !shrinker.gave_up
+            || shrinker.is_spent()
+            || shrinker.candidate_states >= CANDIDATE_STATES_MAX
+        {
+            break;
+        }
+        shrinker.candidate_states =
+            CANDIDATE_STATES_MAX.min(shrinker.candidate_states * PASS_FACTOR);
+        shrinker.start_in_windows();
+    }
+    let minimal = !shrinker.is_spent() && !shrinker.gave_up;
+    let mut operations = shrinker.operations;
+    restore(model, &mut operations, &original);
+    Conflict { operations, minimal, states: shrinker.states }
+}
+
+/// Restores the ends and answers of weakened operations that observe nothing, so that they are
+/// shown as recorded.
+///
+/// *Sound*: an end only excludes orders, so the operations still have none. A silent operation does
+/// not influence any other reduction, so the same reductions without weakening it give this result.
+/// Other operations stay weakened, because the operations that explain them may be gone.
+fn restore<M: Model>(model: &M, operations: &mut [Interval<M>], original: &[Interval<M>]) {
+    let is_silent = model.reductions().is_silent;
+    for operation in operations.iter_mut().filter(|operation| operation.is_pending()) {
+        if let Ok(index) = original.binary_search_by_key(&operation.call, |o| o.call)
+            && original[index].input == operation.input
+            && is_silent(model, &original[index])
+        {
+            *operation = original[index].clone();
+        }
+    }
+}
+
+struct Shrinker<'a, M: Model> {
+    model: &'a M,
+    budget: &'a Budget<'a>,
+    reductions: Reductions<M>,
+    operations: Vec<Interval<M>>,
+    /// Number of states that a candidate may take, besides two for each of its operations.
+    candidate_states: u64,
+    /// Number of states and operations that may still be examined.
+    left: u64,
+    states: u64,
+    /// Whether a candidate of the last round was too expensive to judge.
+    gave_up: bool,
+}
+
+impl<M: Model> Shrinker<'_, M> {
+    /// Size that every accepted candidate reduces: the number of operations, and of those that must
+    /// happen.
+    fn size(&self) -> (usize, usize) {
+        let definite = self.operations.iter().filter(|operation| !operation.is_pending()).count();
+        (self.operations.len(), definite)
+    }
+
+    fn is_spent(&self) -> bool {
+        self.left == 0 || (self.budget.stop)()
+    }
+
+    /// Applies all reductions in rounds, until none makes the conflict smaller.
+    fn pass(&mut self) {
+        self.try_guesses();
+        loop {
+            let before = self.size();
+            self.gave_up = false;
+            self.leave_out_units();
+            self.reduce(&self.pure(), without);
+            self.reduce(&self.completed(), weakened);
+            self.cut_at_blocking_end();
+            self.start_late();
+            if self.size() == before || self.is_spent() {
+                return;
+            }
+        }
+    }
+
+    fn judge(&mut self, candidate: &[Interval<M>], aim: Aim) -> Answer {
+        let mut operations = candidate.to_vec();
+        self.model.normalise(&mut operations);
+        let states = self.candidate_states + 2 * candidate.len() as u64;
+        let budget = Budget { states, ..*self.budget };
+        let Outcome { answer, states, .. } =
+            Engine::JustInTime.search(self.model, &operations, &budget, aim);
+        self.states += states;
+        self.left = self.left.saturating_sub(states + candidate.len() as u64);
+        match answer {
+            Answer::Impossible(mut stuck) => {
+                // The normal form changes positions, so `blocked` becomes the call number of its
+                // operation.
+                stuck.blocked = stuck.blocked.map(|wall| operations[wall].call);
+                Answer::Impossible(stuck)
+            }
+            other => other,
+        }
+    }
+
+    /// Accepts the candidate if it has no legal order.
+    fn accept(&mut self, mut candidate: Vec<Interval<M>>) -> bool {
+        (self.reductions.drop_needless)(self.model, &mut candidate);
+        if self.is_spent() {
+            return false;
+        }
+        match self.judge(&candidate, Aim::Verdict) {
+            Answer::Impossible(_) => {
+                self.operations = candidate;
+                true
+            }
+            Answer::Exhausted(..) => {
+                self.gave_up = true;
+                false
+            }
+            Answer::Legal(_) => false,
+        }
+    }
+
+    /// Tries to leave out `units`: first all together, then halves, quarters and finally single
+    /// ones (after Zeller and Hildebrandt 2002).
+    fn reduce<U: Clone>(
+        &mut self,
+        units: &[U],
+        apply: impl Fn(&[Interval<M>], &[U]) -> Vec<Interval<M>>,
+    ) {
+        let mut units = units.to_vec();
+        let mut width = units.len();
+        while width > 0 {
+            let mut from = 0;
+            while from < units.len() {
+                if self.is_spent() {
+                    return;
+                }
+                let to = (from + width).min(units.len());
+                let candidate = apply(&self.operations, &units[from..to]);
+                if self.accept(candidate) {
+                    units.drain(from..to);
+                } else {
+                    from = to;
+                }
+            }
+            width = if width == 1 { 0 } else { width.div_ceil(2) };
+        }
+    }
+
+    /// Accepts the first candidate of the model that has no legal order.
+    fn try_guesses(&mut self) {
+        for guess in (self.reductions.guesses)(self.model, &self.operations) {
+            if self.accept(guess) {
+                return;
+            }
+        }
+    }
+
+    fn leave_out_units(&mut self) {
+        let (model, without) = (self.model, self.reductions.without);
+        let units = (self.reductions.units)(model, &self.operations);
+        self.reduce(&units, |operations, units| without(model, operations, units));
+    }
+
+    fn cut_at_blocking_end(&mut self) {
+        let operations = self.operations.clone();
+        if let Answer::Impossible(stuck) = self.judge(&operations, Aim::Prefix)
+            && let Some(wall) = stuck.blocked
+            && let Some(wall) = operations.iter().find(|operation| operation.call == wall)
+            && !wall.is_pending()
+        {
+            self.accept(cut(&operations, wall.end));
+        }
+    }
+
+    /// Searches for a late start in windows at the end, each twice as long as the one before. Most
+    /// contradictions need few earlier operations, and small candidates are judged quickly.
+    /// Returns whether one was found.
+    fn start_in_windows(&mut self) -> bool {
+        let starts = self.starts();
+        let (mut width, mut tried) = (WINDOW_MIN, usize::MAX);
+        while width < self.operations.len() {
+            let before = self.operations.len() - width;
+            let late = starts.partition_point(|(place, _)| *place <= before);
+            for (place, call) in starts[..late].iter().rev().take(STARTS_PER_WINDOW_MAX) {
+                // An earlier window may have tried this start.
+                if *place < tried && self.start_at(*call) {
+                    return true;
+                }
+                tried = tried.min(*place);
+            }
+            width *= 2;
+        }
+        false
+    }
+
+    /// Starts at the latest operation for which the remaining operations have no legal order.
+    fn start_late(&mut self) {
+        if self.operations.len() > EVERY_START_MAX {
+            self.start_in_windows();
+            return;
+        }
+        for (_, call) in self.starts().into_iter().rev() {
+            if self.start_at(call) {
+                return;
+            }
+        }
+    }
+
+    /// Starts at the operation with this call number, if the rest has no legal order. If the model
+    /// does not allow this start, the operations that overlap it are weakened first, so that none
+    /// of them depends on earlier ones.
+    fn start_at(&mut self, call: usize) -> bool {
+        let start_at = self.reductions.start_at;
+        if let Some(candidate) = start_at(self.model, &self.operations, call) {
+            return self.accept(candidate);
+        }
+        let Some(first) = self.operations.iter().find(|operation| operation.call == call) else {
+            return false;
+        };
+        let overlaps = |o: &&Interval<M>| {
+            o.call != call && !o.is_pending() && !o.precedes(first) && !first.precedes(o)
+        };
+        let mut calls: Vec<usize> =
+            self.operations.iter().filter(overlaps).map(|operation| operation.call).collect();
+        calls.sort_unstable();
+        let eased = weakened(&self.operations, &calls);
+        start_at(self.model, &eased, call).is_some_and(|candidate| self.accept(candidate))
+    }
+
+    /// Operations at which a history may start, as pairs of position and call number.
+    fn starts(&self) -> Vec<(usize, usize)> {
+        let may_start =
+            |(_, o): &(usize, &Interval<M>)| !o.is_pending() && self.model.is_blind(&o.input);
+        let starts = self.operations.iter().enumerate().filter(may_start);
+        starts.map(|(place, operation)| (place, operation.call)).collect()
+    }
+
+    /// Call numbers of the operations that must happen.
+    fn completed(&self) -> Vec<usize> {
+        let completed = self.operations.iter().filter(|operation| !operation.is_pending());
+        completed.map(|operation| operation.call).collect()
+    }
+
+    /// Call numbers of the operations that change no state.
+    fn pure(&self) -> Vec<usize> {
+        let is_pure = |o: &&Interval<M>| self.model.is_pure(&o.input, o.output.as_ref());
+        self.operations.iter().filter(is_pure).map(|operation| operation.call).collect()
+    }
+}
+
+/// Operations that began before `until`, with later ends made unknown.
+fn cut<M: Model>(operations: &[Interval<M>], until: u64) -> Vec<Interval<M>> {
+    let mut kept: Vec<_> =
+        operations.iter().filter(|operation| operation.begin < until).cloned().collect();
+    for operation in kept.iter_mut().filter(|operation| operation.end > until) {
+        operation.weaken();
+    }
+    kept
+}
+
+/// Operations without these calls, which change no state; `calls` must be in ascending order.
+fn without<M: Model>(operations: &[Interval<M>], calls: &[usize]) -> Vec<Interval<M>> {
+    operations
+        .iter()
+        .filter(|operation| calls.binary_search(&operation.call).is_err())
+        .cloned()
+        .collect()
+}
+
+/// Copy of the operations in which the ends and outputs of `calls` are unknown. `calls` must be in
+/// ascending order.
+fn weakened<M: Model>(operations: &[Interval<M>], calls: &[usize]) -> Vec<Interval<M>> {
+    let mut operations = operations.to_vec();
+    for operation in &mut operations {
+        if operation.end != NEVER && calls.binary_search(&operation.call).is_ok() {
+            operation.weaken();
+        }
+    }
+    operations
+}
+
+#[cfg(test)]
+mod tests;

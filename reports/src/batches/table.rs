@@ -1,0 +1,171 @@
+//! Many runs as a table for a terminal.
+
+use crate::Style;
+use crate::batches::batch::{Batch, BatchRun, length, operations};
+use crate::batches::figures::{FIGURES, figures};
+use crate::batches::groups::Group;
+use crate::batches::parts::push_table as push_parts;
+use crate::batches::standing::{Standing, reason};
+use crate::run::status::RunStatus;
+use crate::text::{clean, counted, shortened, thousands};
+
+/// Maximum number of runs in a batch whose table shows all of them.
+const ALL_MAX: usize = 50;
+/// Maximum number of rows.
+const ROWS_MAX: usize = 100;
+/// Maximum number of seeds in the line about other runs that failed in the same way.
+const SEEDS_MAX: usize = 10;
+/// Maximum length of the last column, in characters.
+const WHAT_MAX: usize = 70;
+/// Maximum length of the sentence below a row, in characters.
+const SENTENCE_MAX: usize = 300;
+
+/// Row of the table.
+struct Row<'a> {
+    run: &'a BatchRun,
+    /// Text of the last column.
+    what: String,
+    /// Lines below the row.
+    below: Vec<String>,
+}
+
+/// Renders a table of the failures and a summary of all runs, with a line end at the end. Runs that
+/// failed in the same way share a row, which shows the smallest of them, and lines with the other
+/// seeds, the rate and the shrunk example. A batch of at most 50 runs also shows the runs that
+/// passed. A campaign has a row for each combination instead.
+pub fn batch_table(batch: &Batch, style: Style) -> String {
+    let tally = batch.tally();
+    let standing = batch.standing();
+    let word = style.paint(standing.class(), standing.word());
+    let mut out = format!("{word}  {}\n\n", style.paint("strong", &clean(&batch.title, 200)));
+    out.push_str(&format!("  {}: {}\n\n", tally.sentence(), tally.effort()));
+    if !batch.parts.is_empty() {
+        push_parts(&mut out, &batch.parts, style);
+        push_remarks(&mut out, batch);
+        return out;
+    }
+    let (groups, runs) = (batch.groups(), batch.tested());
+    let failed = groups.iter().map(group_row);
+    let passed = runs.iter().filter(|run| Standing::of_line(&run.line) == Standing::PASSED);
+    let (shown, hidden) =
+        if runs.len() <= ALL_MAX { (ALL_MAX, 0) } else { (0, passed.clone().count()) };
+    let passed = passed.take(shown).map(|run| Row { run, what: String::new(), below: Vec::new() });
+    let rows: Vec<Row<'_>> = failed.chain(passed).collect();
+    if !rows.is_empty() {
+        push_table(&mut out, &rows[..rows.len().min(ROWS_MAX)], style);
+    }
+    let omitted = hidden as u64 + batch.passed.runs;
+    if omitted > 0 {
+        let noun = counted(omitted, "valid run is", "valid runs are");
+        out.push_str(&format!("  ({noun} not shown)\n"));
+    }
+    if rows.len() > ROWS_MAX {
+        out.push_str(&format!("  (not shown: {} more rows)\n", rows.len() - ROWS_MAX));
+    }
+    for row in batch.coverage.iter().take(ROWS_MAX) {
+        let failed = row.passed == Some(false);
+        let run_status = if failed { RunStatus::Unknown } else { RunStatus::Valid };
+        let mark = if row.passed.is_some() { run_status.mark() } else { "·" };
+        let mut text = format!("{} {mark} {}", clean(&row.name, 100), clean(&row.figure, 600));
+        if failed && !row.remedy.is_empty() {
+            text.push_str(&format!(": {}", clean(&row.remedy, 200)));
+        }
+        let class = if failed { run_status.class() } else { "" };
+        out.push_str(&format!("  {}\n", style.paint(class, &text)));
+    }
+    push_remarks(&mut out, batch);
+    out
+}
+
+fn push_remarks(out: &mut String, batch: &Batch) {
+    for remark in batch.remarks() {
+        out.push_str(&format!("  ({remark})\n"));
+    }
+}
+
+/// Row of a group's smallest run, with its whole sentence if the column cuts it, the other seeds,
+/// the rate and the shrunk example below it.
+fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
+    let count = group.runs.len();
+    let others = (count > 1).then(|| {
+        format!(
+            "and in {}: {} {}",
+            counted(count as u64 - 1, "other run", "other runs"),
+            if count == 2 { "seed" } else { "seeds" },
+            group.seeds(1, SEEDS_MAX)
+        )
+    });
+    let rate = (group.total > 1).then(|| format!("{}: {}", group.share(), group.percent()));
+    let shrunk = group
+        .shrunk
+        .map(|run| format!("shrunk to {}: run {}", group.size(), clean(&run.line.run_id, 100)));
+    let run = group.runs[0];
+    let what = if group.shrunk.is_some() { reason(&run.line) } else { group.sentence() };
+    // The column cuts a long sentence before its anomaly and its fault.
+    let whole = (what.chars().count() > WHAT_MAX).then(|| clean(&what, SENTENCE_MAX));
+    Row { run, what, below: whole.into_iter().chain(others).chain(rate).chain(shrunk).collect() }
+}
+
+/// Appends the rows, each followed by its further lines.
+fn push_table(out: &mut String, runs: &[Row<'_>], style: Style) {
+    let titles = FIGURES.iter().map(|figure| figure.title.to_lowercase());
+    let head = whole_row(["seed", "verdict"].map(str::to_owned), titles, "what".to_owned());
+    let rows: Vec<Vec<String>> = runs.iter().map(row).collect();
+    let all = || std::iter::once(&head).chain(&rows);
+    let width = |column: usize| all().map(|row| row[column].chars().count()).max().unwrap_or(0);
+    let widths: Vec<usize> = (0..head.len()).map(width).collect();
+    for (number, row) in all().enumerate() {
+        let mut text = String::from(" ");
+        for (column, cell) in row.iter().enumerate() {
+            let pad = " ".repeat(widths[column] - cell.chars().count());
+            // Figures are aligned to the right.
+            text.push_str(&match column {
+                2.. if column < head.len() - 1 => format!(" {pad}{cell} "),
+                1 if number > 0 => {
+                    let class = Standing::of_line(&runs[number - 1].run.line).class();
+                    let class = if class == "valid" { "" } else { class };
+                    format!(" {}{pad} ", style.paint(class, cell))
+                }
+                _ => format!(" {cell}{pad} "),
+            });
+        }
+        out.push_str(text.trim_end());
+        out.push('\n');
+        for line in number.checked_sub(1).iter().flat_map(|at| &runs[*at].below) {
+            out.push_str(&format!("    {}\n", style.paint("dim", line)));
+        }
+    }
+}
+
+fn whole_row(
+    first: [String; 2],
+    figures: impl Iterator<Item = String>,
+    last: String,
+) -> Vec<String> {
+    first.into_iter().chain(figures).chain([last]).collect()
+}
+
+fn row(Row { run, what, .. }: &Row<'_>) -> Vec<String> {
+    let line = &run.line;
+    let standing = Standing::of_line(line);
+    let first = [line.seed.to_string(), format!("{} {}", standing.mark(), standing.word())];
+    whole_row(first, figures(line), shortened(&clean(what, WHAT_MAX), WHAT_MAX))
+}
+
+/// One line about a run, for progress output.
+pub fn run_words(run: &tribunal_history::RunLine) -> String {
+    let standing = Standing::of_line(run);
+    let mut text = format!(
+        "{} {:13} {:>7} operations   {:>3}/{} faults   {}",
+        standing.mark(),
+        standing.word(),
+        thousands(operations(run)),
+        run.faults_installed,
+        run.faults_planned,
+        length(run.duration)
+    );
+    if standing != Standing::PASSED {
+        text.push_str(&format!("   {}", shortened(&clean(&reason(run), 120), 120)));
+    }
+    text
+}

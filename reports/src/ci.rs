@@ -1,0 +1,4 @@
+//! Outputs that CI systems read.
+
+pub(crate) mod annotations;
+pub(crate) mod junit;

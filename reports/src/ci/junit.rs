@@ -1,0 +1,312 @@
+//! JUnit XML, so that a dashboard shows *which* property failed.
+//!
+//! A violation or a missed threshold is a `failure`; any other problem that leaves a run without a
+//! verdict is an `error`.
+//! No test is `skipped`, because a test that was not meaningful enough must not look green.
+
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use tribunal_history::{
+    Check, ExpectedViolation, Finding, Nanos, Point, Record, RunLine, Seed, Trial, Verdict,
+};
+
+use crate::batches::batch::{Batch, Gap, cell, cell_of};
+use crate::batches::standing::{Standing, missed};
+use crate::faults::view::fault_views;
+use crate::figures::run_line::{finding, gate, harness, slug};
+use crate::run::status::RunStatus;
+use crate::run::summary::{Summary, worst};
+use crate::text::clean;
+
+/// Maximum number of test cases for one run.
+const CASES_MAX: usize = 64;
+/// Maximum number of suites in one file.
+pub(crate) const SUITES_MAX: usize = 2_000;
+/// Maximum number of lines that explain one failure.
+const LINES_MAX: usize = 80;
+/// Maximum length of a line that explains a failure, in characters.
+const LINE_MAX: usize = 300;
+
+/// Renders a run as a JUnit file: a suite with a test case for each property, gate and health
+/// check. The size is bounded, the XML is well-formed whatever the system under test wrote, and the
+/// same run always gives the same file.
+pub fn junit(trial: &Trial, record: &Record) -> String {
+    let plan = &trial.plan;
+    let names = [&plan.workload, &plan.nemesis, &plan.cluster, &plan.system].map(String::as_str);
+    let name = suite_name(&cell_of(names, plan.bugs.names()), plan.seed, &trial.run_id);
+    let mut suite = TestSuite::new(name.as_str());
+    let class = class_name(&trial.plan.workload, &trial.plan.nemesis);
+    let ended = trial.phases.iter().filter_map(|span| span.ended).max();
+    set_times(&mut suite, &trial.started, ended);
+    let seed = trial.plan.seed.to_string();
+    let version = trial.environment.facts.iter().find(|(name, _)| name == "tribunal");
+    for (name, value) in [
+        ("run", trial.run_id.as_str()),
+        ("seed", &seed),
+        ("system", &trial.plan.system),
+        ("bugs", &trial.plan.bugs.names().join(",")),
+        ("tribunal", version.map_or("", |(_, version)| version)),
+    ] {
+        property(&mut suite, name, value);
+    }
+    for expected in trial.expected.iter().take(CASES_MAX) {
+        let ExpectedViolation { finding, reason } = expected;
+        property(&mut suite, "expected violation", &format!("{}: {reason}", finding.summary));
+    }
+    let worst_finding = worst(trial);
+    let mut cases: Vec<TestCase> = trial
+        .findings
+        .iter()
+        .map(|it| {
+            let is_worst = worst_finding.is_some_and(|worst| std::ptr::eq(worst, it));
+            case(&class, &finding(it), &explanation(trial, it, is_worst))
+        })
+        .collect();
+    cases.extend(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
+    cases.extend(trial.health.iter().map(|check| health(&class, check)));
+    cases.extend(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
+    if !cases.iter().any(is_unsuccessful) && RunStatus::of(trial) != RunStatus::Valid {
+        let summary = Summary::new(trial, record, &fault_views(trial, record));
+        cases.push(undecided(&class, &summary.sentence, &repeat(trial)));
+    }
+    for check in &trial.thresholds {
+        let point = threshold(&check.name, &check.figure, check.passed == Some(true));
+        cases.push(case(&class, &point, &repeat(trial)));
+    }
+    add_bounded(&mut suite, cases);
+    file("tribunal", [suite])
+}
+
+/// Renders many runs as a JUnit file: a suite for each, failed runs first. If runs are missing, the
+/// first suite reports this. The size is bounded.
+pub fn batch_junit(batch: &Batch) -> String {
+    let runs = batch.worst_first();
+    let gap = batch.gap.iter().map(|gap| gap_suite(batch, gap));
+    let together = together_suite(batch);
+    let suites =
+        gap.chain(together).chain(runs.iter().take(SUITES_MAX).map(|run| line_suite(&run.line)));
+    let mut suites: Vec<TestSuite> = suites.collect();
+    make_names_unique(&mut suites);
+    let rest = runs.len().saturating_sub(SUITES_MAX);
+    if let (Some(last), true) = (suites.last_mut(), rest > 0) {
+        last.set_system_out(format!("{rest} more runs are left out of this file"));
+    }
+    file(&batch.title, suites)
+}
+
+/// Suite of the batch as a whole: its valid parts, the number of runs without a summary, and the
+/// coverage of all runs.
+fn together_suite(batch: &Batch) -> Option<TestSuite> {
+    if batch.passed.runs == 0 && batch.coverage.is_empty() && batch.parts.is_empty() {
+        return None;
+    }
+    let mut suite = TestSuite::new(batch_suite_name("together", batch));
+    // Any other combination of a campaign appears as failed test cases of its runs, coverage or
+    // gap.
+    let valid = batch.parts.iter().filter(|part| part.standing() == Standing::PASSED);
+    for part in valid.take(SUITES_MAX) {
+        let name = format!("{}: {} runs", part.name(), part.runs());
+        suite.add_test_case(case("together", &passed_point(&name), &[]));
+    }
+    if batch.passed.runs > 0 && batch.parts.is_empty() {
+        let name = format!("{} runs that are only counted", batch.passed.runs);
+        suite.add_test_case(case("together", &passed_point(&name), &[]));
+    }
+    for row in batch.coverage.iter().take(SUITES_MAX) {
+        let mut point = passed_point(&row.name);
+        if row.passed == Some(false) {
+            point.verdict = Verdict::Unknown;
+            point.kind = "gate".into();
+            let words = [row.figure.as_str(), &row.remedy].into_iter().filter(|it| !it.is_empty());
+            point.words = clean(&words.collect::<Vec<_>>().join(": "), 300);
+        }
+        suite.add_test_case(case("together", &point, &[]));
+    }
+    (!suite.test_cases.is_empty()).then_some(suite)
+}
+
+fn gap_suite(batch: &Batch, gap: &Gap) -> TestSuite {
+    let mut suite = TestSuite::new(batch_suite_name("batch", batch));
+    let point = Point {
+        name: "every run was made".into(),
+        verdict: Verdict::Unknown,
+        kind: if gap.is_failure { "harness-error" } else { "unknown" }.into(),
+        words: gap.describe(),
+    };
+    suite.add_test_case(case("batch", &point, &[]));
+    suite
+}
+
+fn line_suite(line: &RunLine) -> TestSuite {
+    let mut suite = TestSuite::new(suite_name(&cell(line), line.seed, &line.run_id));
+    let class = class_name(&line.workload, &line.nemesis);
+    set_times(&mut suite, &line.started, Some(line.duration));
+    let seed = line.seed.to_string();
+    for (name, value) in [
+        ("run", line.run_id.as_str()),
+        ("seed", &seed),
+        ("system", &line.system),
+        ("bugs", &line.bugs.join(",")),
+        ("report", line.report.as_deref().unwrap_or("")),
+        ("tribunal", &line.version),
+    ] {
+        property(&mut suite, name, value);
+    }
+    let mut lines = line.words.clone();
+    lines.push(format!("repeat: {}", line.repeat));
+    let mut cases: Vec<TestCase> =
+        line.points.iter().map(|point| case(&class, point, &lines)).collect();
+    if !cases.iter().any(is_unsuccessful) && RunStatus::of_line(line) != RunStatus::Valid {
+        cases.push(undecided(&class, &line.sentence, &lines));
+    }
+    let repeat = &lines[line.words.len()..];
+    let missed = missed(line).map(|(name, figure)| threshold(name, figure, false));
+    cases.extend(missed.map(|point| case(&class, &point, repeat)));
+    if cases.is_empty() {
+        cases.push(case(&class, &passed_point("verdict"), &[]));
+    }
+    add_bounded(&mut suite, cases);
+    suite
+}
+
+/// Name of a run's suite. The name must be unique: GitLab identifies a test case by its suite,
+/// class and name among all files of a job, so it would hide the second of two equal suites.
+fn suite_name(cell: &str, seed: Seed, run_id: &str) -> String {
+    safe(&format!("{cell} seed {seed}, run {}", clean(run_id, 100)))
+}
+
+/// Name of a suite about the whole batch. Title and id of the batch make the name unique.
+fn batch_suite_name(what: &str, batch: &Batch) -> String {
+    let id = batch.runs.iter().find_map(|run| run.line.batch.as_deref()).unwrap_or("");
+    let id = if id.is_empty() { String::new() } else { format!(" ({})", clean(id, 100)) };
+    safe(&format!("{what}: {}{id}", clean(&batch.title, 200)))
+}
+
+/// Numbers suites that still have equal names, for example because a store was given twice.
+fn make_names_unique(suites: &mut [TestSuite]) {
+    let mut seen = std::collections::BTreeMap::<String, u64>::new();
+    for suite in suites {
+        let count = seen.entry(suite.name.as_str().to_owned()).or_default();
+        *count += 1;
+        if *count > 1 {
+            suite.name = format!("{} ({count})", suite.name.as_str()).into();
+        }
+    }
+}
+
+/// Class name such as `register.partition_kill`.
+fn class_name(workload: &str, nemesis: &str) -> String {
+    let nemesis = slug(&clean(nemesis, 100)).replace('-', "_");
+    safe(&format!("{}.{nemesis}", slug(&clean(workload, 60)).replace('-', "_")))
+}
+
+fn set_times(suite: &mut TestSuite, started: &str, took: Option<Nanos>) {
+    if let Ok(started) = chrono::DateTime::parse_from_rfc3339(started) {
+        suite.set_timestamp(started);
+    }
+    if let Some(took) = took {
+        suite.set_time(took.to_duration());
+    }
+}
+
+fn property(suite: &mut TestSuite, name: &str, value: &str) {
+    if !value.is_empty() {
+        suite.add_property((name, safe(&clean(value, LINE_MAX)).as_str()));
+    }
+}
+
+fn case(class: &str, point: &Point, lines: &[String]) -> TestCase {
+    let kind = match point.verdict {
+        Verdict::Valid => None,
+        Verdict::Unknown => Some(NonSuccessKind::Error),
+        Verdict::Invalid => Some(NonSuccessKind::Failure),
+    };
+    let mut status = kind.map_or_else(TestCaseStatus::success, TestCaseStatus::non_success);
+    if kind.is_some() {
+        let mut text: Vec<String> =
+            lines.iter().take(LINES_MAX).map(|line| clean(line, LINE_MAX * 4)).collect();
+        if lines.len() > LINES_MAX {
+            text.push(format!("({} more lines are left out)", lines.len() - LINES_MAX));
+        }
+        status.set_type(safe(&point.kind));
+        status.set_message(safe(&point.words));
+        status.set_description(safe(&text.join("\n")));
+    }
+    let mut case = TestCase::new(safe(&point.name), status);
+    case.set_classname(class);
+    case
+}
+
+fn passed_point(name: &str) -> Point {
+    Point { name: name.into(), verdict: Verdict::Valid, kind: String::new(), words: String::new() }
+}
+
+/// Result of a threshold, with its measured figure.
+fn threshold(name: &str, figure: &str, is_met: bool) -> Point {
+    let name = clean(name, 100);
+    Point {
+        words: format!("missed {name}: {}", clean(figure, 200)),
+        name: format!("threshold: {name}"),
+        verdict: if is_met { Verdict::Valid } else { Verdict::Invalid },
+        kind: "threshold".into(),
+    }
+}
+
+/// Test case for a health check. A failed check does not change the verdict, so the test case
+/// contains a warning and stays green.
+fn health(class: &str, check: &Check) -> TestCase {
+    let mut case = case(class, &passed_point(&format!("health: {}", clean(&check.name, 100))), &[]);
+    if check.passed == Some(false) {
+        let words = format!("warning: {}; {}", check.figure, check.remedy);
+        case.set_system_out(safe(&clean(&words, LINE_MAX)));
+    }
+    case
+}
+
+/// Test case for a run that has no valid verdict, although no property and no gate failed.
+fn undecided(class: &str, sentence: &str, lines: &[String]) -> TestCase {
+    let point = Point {
+        name: "verdict".into(),
+        verdict: Verdict::Unknown,
+        kind: "unknown".into(),
+        words: sentence.into(),
+    };
+    case(class, &point, lines)
+}
+
+fn explanation(trial: &Trial, finding: &Finding, is_worst: bool) -> Vec<String> {
+    let witness = finding.witness.as_ref().filter(|_| is_worst);
+    let words = witness.map(|witness| witness.words.clone()).unwrap_or_default();
+    [words, finding.details.clone(), repeat(trial)].concat()
+}
+
+fn repeat(trial: &Trial) -> Vec<String> {
+    trial.commands.iter().take(1).map(|(_, command)| format!("repeat: {command}")).collect()
+}
+
+fn is_unsuccessful(case: &TestCase) -> bool {
+    matches!(case.status, TestCaseStatus::NonSuccess { .. })
+}
+
+fn add_bounded(suite: &mut TestSuite, mut cases: Vec<TestCase>) {
+    let rest = cases.len().saturating_sub(CASES_MAX);
+    if rest > 0 {
+        // Failed cases come first, so that they are kept.
+        cases.sort_by_key(|case| !is_unsuccessful(case));
+        cases.truncate(CASES_MAX);
+        suite.set_system_out(format!("{rest} more test cases are left out"));
+    }
+    suite.add_test_cases(cases);
+}
+
+fn file(name: &str, suites: impl IntoIterator<Item = TestSuite>) -> String {
+    let mut report = Report::new(safe(&clean(name, 200)));
+    report.add_test_suites(suites);
+    let took = report.test_suites.iter().filter_map(|suite| suite.time).sum();
+    report.set_time(took);
+    report.to_string().expect("invariant: a report is written to memory")
+}
+
+/// Removes the characters that XML 1.0 forbids and the writer does not strip itself.
+fn safe(text: &str) -> String {
+    text.chars().filter(|c| !matches!(c, '\u{fffe}' | '\u{ffff}')).collect()
+}

@@ -1,0 +1,8 @@
+//! Outputs for one run.
+
+pub(crate) mod logs;
+pub(crate) mod markdown;
+pub(crate) mod page;
+pub(crate) mod status;
+pub(crate) mod summary;
+pub(crate) mod terminal;

@@ -1,0 +1,449 @@
+//! Texts that describe one run. The page, the terminal output and the Markdown all contain them.
+
+use std::collections::BTreeSet;
+
+use tribunal_history::{
+    Check, EventKind, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial,
+    Verdict,
+};
+
+use crate::faults::view::{Fate, FaultView};
+use crate::figures::partitions::Partitions;
+use crate::run::status::RunStatus;
+use crate::text::{capitalised, clean, counted, listed, thousands};
+use crate::violation::cause::Cause;
+use crate::violation::decisive_pair::{DecisivePair, WitnessRow, decisive_pair};
+use crate::violation::text_counterexample::TextCounterexample;
+
+/// Maximum number of rows in each of the three tables.
+const ROWS_MAX: usize = 16;
+/// Maximum number of further violations below the sentence. The table of properties has the rest.
+const OTHER_VIOLATIONS_MAX: usize = 3;
+/// Checkers whose summaries contain measurements. Reports show these summaries for a pass as well.
+const MEASURING_CHECKERS: [&str; 2] = ["failure-detector", "converges"];
+/// Maximum length of a sentence from outside this crate, in characters.
+const SENTENCE_MAX: usize = 240;
+
+/// Row in the table of properties, of gates or of health checks.
+pub(crate) struct Row {
+    pub(crate) name: String,
+    /// Mark that has the same meaning as the colour.
+    pub(crate) mark: &'static str,
+    /// `valid`, `invalid`, `unknown`, `warning` or `plain`.
+    pub(crate) class: &'static str,
+    pub(crate) figure: String,
+    /// Number of keys and operations that were checked, or the remedy if the check failed.
+    pub(crate) remark: String,
+}
+
+impl Row {
+    /// Whether the row shows a violation, an undecided property or a failed check.
+    pub(crate) fn is_failed(&self) -> bool {
+        !matches!(self.class, "valid" | "plain")
+    }
+}
+
+/// Texts that describe a run.
+pub(crate) struct Summary {
+    pub(crate) run_status: RunStatus,
+    /// Title such as `register × partition,kill`.
+    pub(crate) title: String,
+    /// One sentence without full stop.
+    pub(crate) sentence: String,
+    /// Further sentences, in order.
+    pub(crate) paragraph: Vec<String>,
+    /// Facts about the violation that the sentence names.
+    pub(crate) cause: Option<Cause>,
+    pub(crate) decisive_pair: Option<DecisivePair>,
+    /// The counterexample of a violation, if there is one.
+    pub(crate) text_counterexample: Option<TextCounterexample>,
+    pub(crate) properties: Vec<Row>,
+    pub(crate) coverage: Vec<Row>,
+    pub(crate) health: Vec<Row>,
+    pub(crate) thresholds: Vec<Row>,
+    pub(crate) partitions: Partitions,
+    /// Number of operations invoked.
+    pub(crate) operations: u64,
+    /// Text about rows that did not fit.
+    pub(crate) cuts: Vec<String>,
+}
+
+impl Summary {
+    pub(crate) fn new(trial: &Trial, record: &Record, faults: &[FaultView<'_>]) -> Summary {
+        let run_status = RunStatus::of(trial);
+        let worst = worst(trial);
+        let shown = match run_status {
+            RunStatus::Invalid => worst,
+            _ => expected_in_sentence(trial, run_status).map(|it| &it.finding),
+        };
+        let witness = shown.and_then(|finding| finding.witness.as_ref());
+        let decisive_pair = witness.and_then(|witness| decisive_pair(trial, faults, witness));
+        let text_counterexample = witness
+            .map(|witness| TextCounterexample::new(trial, faults, witness, decisive_pair.as_ref()));
+        let cause = shown.map(|finding| {
+            let at = finding.at.or(decisive_pair.as_ref().map(|it| it.at));
+            Cause::new((trial, record), faults, finding, at)
+        });
+        let invocations = record.history.events().iter().filter(|it| it.kind == EventKind::Invoke);
+        let operations = invocations.count() as u64;
+        let mut cuts = Vec::new();
+        let mut summary = Summary {
+            run_status,
+            title: title(trial),
+            sentence: String::new(),
+            paragraph: Vec::new(),
+            properties: bounded_rows(properties(trial), "properties", &mut cuts),
+            coverage: bounded_rows(trial.gates.iter().map(gate), "gates", &mut cuts),
+            health: bounded_rows(trial.health.iter().map(health), "health checks", &mut cuts),
+            thresholds: bounded_rows(trial.thresholds.iter().map(gate), "thresholds", &mut cuts),
+            partitions: Partitions::of(trial, record, faults),
+            cause,
+            operations,
+            decisive_pair,
+            text_counterexample,
+            cuts,
+        };
+        match run_status {
+            RunStatus::Invalid => {
+                summary.describe_invalid(worst);
+                summary.add_other_violations(trial, worst);
+            }
+            RunStatus::Unknown => summary.describe_unknown(trial),
+            RunStatus::HarnessError => summary.describe_harness_error(trial),
+            RunStatus::Valid => summary.describe_valid(trial, faults),
+        }
+        summary.add_measurements(trial);
+        summary.add_not_judged(trial);
+        summary.add_expected_violations(trial);
+        if trial.state != RunState::Running {
+            summary.paragraph.extend(summary.partitions.sentence());
+        }
+        summary.add_missed_thresholds();
+        summary.add_conditions(trial);
+        summary
+    }
+
+    fn describe_invalid(&mut self, worst: Option<&Finding>) {
+        let (Some(finding), Some(cause)) = (worst, &self.cause) else {
+            self.sentence = "A violation was found, but no finding describes it".into();
+            return;
+        };
+        self.sentence = headline(finding, cause);
+        if let Some(decisive_pair) = &self.decisive_pair {
+            self.paragraph.extend(pair_lines(decisive_pair));
+        }
+    }
+
+    /// Adds the violations besides the one in the sentence. A violated invariant often names the
+    /// node at fault, whereas a counterexample names the node that a client asked.
+    fn add_other_violations(&mut self, trial: &Trial, worst: Option<&Finding>) {
+        // Expected violations have sentences of their own.
+        let unexpected = trial.findings.iter().filter(|it| it.verdict == Verdict::Invalid);
+        let others = unexpected.filter(|it| worst.is_none_or(|worst| !std::ptr::eq(*it, worst)));
+        for finding in others.take(OTHER_VIOLATIONS_MAX) {
+            self.paragraph.push(format!("Also: {}.", clean(&finding.summary, SENTENCE_MAX)));
+        }
+    }
+
+    fn describe_unknown(&mut self, trial: &Trial) {
+        if let Some(violation) = expected_in_sentence(trial, self.run_status) {
+            self.sentence = format!("Expected: {}", short_name(&violation.finding));
+            if let Some(decisive_pair) = &self.decisive_pair {
+                self.paragraph.extend(pair_lines(decisive_pair));
+            }
+            self.paragraph.push(
+                "This run only repeats the operations and faults that cause this violation, so it \
+                 shows nothing else about the system."
+                    .into(),
+            );
+            return;
+        }
+        let undecided = trial.findings.iter().find(|it| it.verdict == Verdict::Unknown);
+        let failed: Vec<&Check> =
+            trial.gates.iter().filter(|it| it.passed == Some(false)).collect();
+        self.sentence = match (trial.state, failed.first(), undecided) {
+            (RunState::Running, _, _) => "Not known: the run has not come to its end".into(),
+            (_, Some(gate), _) => format!("Not known: {}", gate_text(gate)),
+            (_, None, Some(finding)) => {
+                format!("Not known: {}", clean(&finding.summary, SENTENCE_MAX))
+            }
+            (_, None, None) if trial.findings.is_empty() => "Not known: nothing was judged".into(),
+            (RunState::Interrupted, None, None) => "Not known: the run ended early".into(),
+            (_, None, None) => "Not known: neither a checker nor a gate gives a reason".into(),
+        };
+        let operations = counted(self.operations, "operation", "operations");
+        self.paragraph.push(match trial.state {
+            RunState::Running => {
+                "The run is still in progress, or it was killed; nothing was judged.".into()
+            }
+            RunState::Finished | RunState::Interrupted | RunState::HarnessError => format!(
+                "No violation was found in {operations}, but that is not enough to call it a pass."
+            ),
+        });
+        if let (Some(finding), false) = (undecided, failed.is_empty()) {
+            let summary = capitalised(&clean(&finding.summary, SENTENCE_MAX));
+            self.paragraph.push(format!("{summary}."));
+        }
+        for gate in failed.iter().take(ROWS_MAX).filter(|it| !it.remedy.is_empty()) {
+            let (name, remedy) = (clean(&gate.name, 80), clean(&gate.remedy, SENTENCE_MAX));
+            self.paragraph.push(format!("To fix “{name}”: {remedy}."));
+        }
+    }
+
+    fn describe_harness_error(&mut self, trial: &Trial) {
+        let defect = trial.findings.iter().find(|it| it.is_defect()).map(|it| it.summary.as_str());
+        let error = trial.harness_error.as_deref().or(defect).unwrap_or("the cause is unknown");
+        self.sentence = "The harness broke: this says nothing about the system".into();
+        self.paragraph.push(format!("{}.", capitalised(&clean(error, SENTENCE_MAX))));
+    }
+
+    fn describe_valid(&mut self, trial: &Trial, faults: &[FaultView<'_>]) {
+        let installed = faults.iter().filter(|it| it.fate == Fate::Installed).count() as u64;
+        let under = match installed {
+            0 => "without faults".into(),
+            some => format!("under {}", counted(some, "fault", "faults")),
+        };
+        let operations = counted(self.operations, "operation", "operations");
+        self.sentence = match expected(trial) {
+            None => format!("No violation found in {operations} {under}"),
+            Some(ExpectedViolation { finding, .. }) => format!(
+                "No unexpected violation found in {operations} {under}. Expected: {}",
+                short_name(finding)
+            ),
+        };
+        if let Some(decisive_pair) = &self.decisive_pair {
+            self.paragraph.extend(pair_lines(decisive_pair));
+        }
+    }
+
+    /// Adds the measurements of the checkers in [`MEASURING_CHECKERS`].
+    fn add_measurements(&mut self, trial: &Trial) {
+        let is_measured = |finding: &&Finding| {
+            finding.verdict == Verdict::Valid
+                && MEASURING_CHECKERS.contains(&finding.checker.as_str())
+        };
+        for finding in trial.findings.iter().filter(is_measured) {
+            let figures = capitalised(&clean(&finding.summary, SENTENCE_MAX));
+            self.paragraph.push(format!("{figures}."));
+        }
+    }
+
+    /// Adds what the checkers did not judge, unless a violation decides the result anyway.
+    fn add_not_judged(&mut self, trial: &Trial) {
+        if self.run_status == RunStatus::Invalid {
+            return;
+        }
+        let findings = trial.findings.iter().chain(trial.expected.iter().map(|it| &it.finding));
+        let lines = findings.flat_map(|it| it.details.iter().map(move |line| (&it.checker, line)));
+        let parts: BTreeSet<_> = lines
+            .filter_map(|(by, line)| Some((by, line.strip_prefix(Finding::NOT_JUDGED)?)))
+            .collect();
+        for (checker, part) in parts.into_iter().take(ROWS_MAX) {
+            let (checker, part) = (clean(checker, 60), clean(part, SENTENCE_MAX));
+            self.paragraph.push(format!("Not judged by {checker}: {part}."));
+        }
+    }
+
+    /// Adds the violations that the system's claim allows under these faults.
+    fn add_expected_violations(&mut self, trial: &Trial) {
+        for ExpectedViolation { finding, reason } in trial.expected.iter().take(ROWS_MAX) {
+            let summary = capitalised(&clean(&finding.summary, SENTENCE_MAX));
+            self.paragraph.push(format!("{summary}."));
+            self.paragraph.push(format!("This is expected: {}.", clean(reason, SENTENCE_MAX)));
+        }
+    }
+
+    fn add_missed_thresholds(&mut self) {
+        for row in self.thresholds.iter().filter(|row| row.is_failed()) {
+            self.paragraph.push(format!("The threshold {} was missed: {}.", row.name, row.figure));
+        }
+    }
+
+    /// Adds facts that matter for every verdict: planted bugs, an interruption, a harness error.
+    fn add_conditions(&mut self, trial: &Trial) {
+        let bugs: Vec<String> =
+            trial.plan.bugs.names().iter().take(8).map(|name| clean(name, 60)).collect();
+        if !bugs.is_empty() {
+            let (noun, verb) = if bugs.len() == 1 { ("bug", "was") } else { ("bugs", "were") };
+            self.paragraph
+                .push(format!("The {noun} {} {verb} planted in the nodes.", listed(&bugs)));
+        }
+        if trial.state == RunState::Interrupted {
+            let judged = if trial.findings.is_empty() {
+                "nothing was judged"
+            } else {
+                "the part recorded until then was judged"
+            };
+            self.paragraph.push(format!("The run was interrupted; {judged}."));
+        }
+        if let (Some(error), RunStatus::Invalid) = (&trial.harness_error, self.run_status) {
+            self.paragraph.push(format!(
+                "The harness broke as well ({}); the violation stands.",
+                clean(error, SENTENCE_MAX)
+            ));
+        }
+    }
+}
+
+/// Finding that reports show first: one with the worst verdict, if possible with a witness.
+pub(crate) fn worst(trial: &Trial) -> Option<&Finding> {
+    let verdict = trial.findings.iter().map(|it| it.verdict).max()?;
+    let mut worst = trial.findings.iter().filter(|it| it.verdict == verdict);
+    worst.clone().find(|it| it.witness.is_some()).or_else(|| worst.next())
+}
+
+/// Expected violation that the sentence of a report describes. A shrunk run exists only to show
+/// this violation.
+fn expected_in_sentence(trial: &Trial, run_status: RunStatus) -> Option<&ExpectedViolation> {
+    let is_shown = match run_status {
+        RunStatus::Valid => true,
+        RunStatus::Unknown => trial.plan.script.is_some(),
+        RunStatus::Invalid | RunStatus::HarnessError => false,
+    };
+    expected(trial).filter(|_| is_shown)
+}
+
+/// Expected violation that reports show first: one with a witness, if possible.
+fn expected(trial: &Trial) -> Option<&ExpectedViolation> {
+    let with_witness = trial.expected.iter().find(|it| it.finding.witness.is_some());
+    with_witness.or_else(|| trial.expected.first())
+}
+
+fn title(trial: &Trial) -> String {
+    let workload = clean(&trial.plan.workload, 40);
+    match clean(&trial.plan.nemesis, 60) {
+        _ if trial.plan.script.is_some() => format!("{workload}: {}", ingredients(&trial.plan)),
+        none if none.is_empty() || none == "none" => format!("{workload} × no faults"),
+        nemesis => format!("{workload} × {nemesis}"),
+    }
+}
+
+/// Parts that a shrunk run still needs, such as `4 operations and 1 kill fault on 3 nodes`.
+fn ingredients(plan: &Plan) -> String {
+    let operations = plan.script.as_ref().map_or(0, |script| script.operations.len());
+    let mut parts = vec![counted(operations as u64, "operation", "operations")];
+    for family in FaultFamily::ALL {
+        let count = plan.schedule.faults.iter().filter(|it| it.family == *family).count() as u64;
+        if count > 0 {
+            parts.push(counted(count, &format!("{family} fault"), &format!("{family} faults")));
+        }
+    }
+    if parts.len() == 1 {
+        parts.push("no fault".into());
+    }
+    format!("{} on {}", listed(&parts), counted(u64::from(plan.nodes), "node", "nodes"))
+}
+
+fn headline(finding: &Finding, cause: &Cause) -> String {
+    let mut sentence = capitalised(&clean(&finding.summary, SENTENCE_MAX));
+    let anomaly = clean(&finding.anomaly, 60);
+    if !anomaly.is_empty() && !sentence.to_lowercase().contains(&anomaly.to_lowercase()) {
+        sentence.push_str(&format!(": {anomaly}"));
+    }
+    if cause.is_repetition {
+        sentence.push_str(", as if an operation was applied twice");
+    }
+    sentence + &cause.circumstances
+}
+
+/// Anomaly of a finding, or its checker if it has no anomaly.
+fn short_name(finding: &Finding) -> String {
+    let name = if finding.anomaly.is_empty() { &finding.checker } else { &finding.anomaly };
+    clean(name, 60)
+}
+
+fn pair_lines(decisive_pair: &DecisivePair) -> Vec<String> {
+    let stance = |text: &str| if text.is_empty() { String::new() } else { format!(", {text}") };
+    let via = |text: &str| if text.is_empty() { String::new() } else { format!(" via {text}") };
+    let line = |witness_row: &WitnessRow| {
+        let WitnessRow { letter, client, label, outcome, when, .. } = witness_row;
+        let (via, stance) = (via(&witness_row.via), stance(&witness_row.stance));
+        format!("{letter}: {client} {label}{via} ({outcome}, {when}{stance}).")
+    };
+    let witness_rows = decisive_pair.a.iter().chain(std::iter::once(&decisive_pair.b));
+    witness_rows.map(line).chain(std::iter::once(decisive_pair.explanation.clone())).collect()
+}
+
+/// Rows for all findings, followed by the violations that the claim allows.
+fn properties(trial: &Trial) -> Vec<Row> {
+    let expected = trial.expected.iter().map(|it| Row {
+        mark: "",
+        class: "plain",
+        figure: format!("{} (expected)", clean(&it.finding.anomaly, 60)),
+        ..property(&it.finding)
+    });
+    trial.findings.iter().map(property).chain(expected).collect()
+}
+
+fn property(finding: &Finding) -> Row {
+    let checker = clean(&finding.checker, 60);
+    let subject = clean(&finding.subject, 60);
+    let name = match (finding.verdict, subject.is_empty()) {
+        (Verdict::Valid, _) | (_, true) => checker,
+        (_, false) => format!("{checker}: {subject}"),
+    };
+    let figure = match finding.verdict {
+        Verdict::Valid => "valid".into(),
+        Verdict::Invalid if finding.anomaly.is_empty() => "violated".into(),
+        Verdict::Invalid => clean(&finding.anomaly, 60),
+        Verdict::Unknown => "unknown".into(),
+    };
+    let remark = match (finding.cost.keys, finding.cost.operations) {
+        (0, 0) => String::new(),
+        (0, operations) => counted(operations, "operation", "operations"),
+        (keys, operations) => format!(
+            "{}, {}",
+            counted(keys, "key", "keys"),
+            counted(operations, "operation", "operations")
+        ),
+    };
+    let class = match finding.verdict {
+        Verdict::Valid => "valid",
+        Verdict::Unknown => "unknown",
+        Verdict::Invalid => "invalid",
+    };
+    Row { name, mark: finding.verdict.mark(), class, figure, remark }
+}
+
+fn gate(check: &Check) -> Row {
+    check_row(check, ("✗", "unknown"))
+}
+
+fn health(check: &Check) -> Row {
+    check_row(check, ("!", "warning"))
+}
+
+fn check_row(check: &Check, failed: (&'static str, &'static str)) -> Row {
+    let (mark, class) = match check.passed {
+        Some(true) => ("✓", "valid"),
+        Some(false) => failed,
+        None => ("", "plain"),
+    };
+    let remedy = if check.passed == Some(false) { check.remedy.as_str() } else { "" };
+    Row {
+        name: clean(&check.name, 100),
+        mark,
+        class,
+        figure: clean(&check.figure, 60),
+        remark: clean(remedy, SENTENCE_MAX),
+    }
+}
+
+fn gate_text(check: &Check) -> String {
+    let (name, figure) = (clean(&check.name, 100), clean(&check.figure, 60));
+    if figure.is_empty() { name } else { format!("{name}: {figure}") }
+}
+
+fn bounded_rows(
+    rows: impl IntoIterator<Item = Row>,
+    what: &str,
+    cuts: &mut Vec<String>,
+) -> Vec<Row> {
+    let mut rows = rows.into_iter();
+    let shown = rows.by_ref().take(ROWS_MAX).collect();
+    match rows.count() as u64 {
+        0 => {}
+        rest => cuts.push(format!("{} more {what}", thousands(rest))),
+    }
+    shown
+}

@@ -1,0 +1,217 @@
+//! The first facts about a violation: the broken rule, the nodes, and the faults that matter.
+
+use tribunal_history::{
+    FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness, leaderships,
+};
+
+use crate::faults::relevance::{Evidence, RelevantFaults, beginning, relevant_faults};
+use crate::faults::sides;
+use crate::faults::view::{Fate, FaultView};
+use crate::text::{clean, counted, listed, seconds};
+use crate::violation::rules::rule;
+
+/// Beginning of the line in a finding's details that says which operation was repeated.
+pub const APPLIED_TWICE: &str = "applied twice: ";
+
+/// Maximum number of nodes, of faults and of messages that are named.
+const NAMED_MAX: usize = 3;
+/// Maximum length of a text from outside this crate, in characters.
+const TEXT_MAX: usize = 240;
+
+/// Facts about a violation.
+pub(crate) struct Cause {
+    /// Names such as `rule`, each with a text without a full stop.
+    pub(crate) lines: Vec<(&'static str, String)>,
+    /// Faults that matter, the most likely cause first.
+    pub(crate) faults: Vec<FaultId>,
+    /// End of the headline, such as ` under partition #2`; empty if no fault matters.
+    pub(crate) circumstances: String,
+    /// Whether a repeated operation explains the violation.
+    pub(crate) is_repetition: bool,
+    /// Interval in which the violation came about.
+    pub(crate) interval: Option<(Nanos, Nanos)>,
+}
+
+/// Violation that reports show first: one that the claim does not allow, if there is any, and one
+/// with a counterexample, if possible.
+pub fn first_violation(trial: &Trial) -> Option<&Finding> {
+    let is_unexpected = trial.findings.iter().any(|it| it.verdict == Verdict::Invalid);
+    let count = match is_unexpected {
+        true => trial.violations().count() - trial.expected.len(),
+        false => trial.expected.len(),
+    };
+    let first = |wanted: fn(&&Finding) -> bool| trial.violations().take(count).find(wanted);
+    first(|it| it.witness.is_some()).or_else(|| first(|_| true))
+}
+
+impl Cause {
+    pub(crate) fn new(
+        (trial, record): (&Trial, &Record),
+        faults: &[FaultView<'_>],
+        finding: &Finding,
+        at: Option<Nanos>,
+    ) -> Cause {
+        let nodes = nodes(trial, finding);
+        let ids: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect();
+        let relevant = relevant_faults(trial, (finding, at), &ids, faults);
+        let mut lines = vec![("rule", rule_text(finding))];
+        if !nodes.is_empty() {
+            let text = |node| node_text((trial, record), node, at, &relevant);
+            lines.push((
+                "node",
+                nodes.iter().take(NAMED_MAX).map(text).collect::<Vec<_>>().join("; "),
+            ));
+        }
+        // The faults during a history from a file are unknown.
+        if trial.plan.cluster != "none" || !faults.is_empty() {
+            lines.push(("fault", fault_text(&relevant, at, faults)));
+        }
+        lines.extend(message_text(trial, record).map(|text| ("message", text)));
+        let repetition = finding.details.iter().find_map(|line| line.strip_prefix(APPLIED_TWICE));
+        lines.extend(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
+        Cause {
+            lines,
+            faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect(),
+            circumstances: circumstances(&relevant, at),
+            is_repetition: repetition.is_some(),
+            interval: at.map(|at| (beginning(finding, at), at)),
+        }
+    }
+}
+
+fn rule_text(finding: &Finding) -> String {
+    let name = if finding.checker == "invariants" { &finding.anomaly } else { &finding.checker };
+    match rule(name) {
+        Some(rule) => format!("{name}: {rule}"),
+        None => clean(name, 60),
+    }
+}
+
+/// Nodes on which the violation shows, each with the names of the operations that it answered.
+fn nodes(trial: &Trial, finding: &Finding) -> Vec<(NodeId, Vec<String>)> {
+    let mut nodes: Vec<(NodeId, Vec<String>)> = Vec::new();
+    let mut add = |node: NodeId, name: Option<String>| {
+        let known = nodes.iter().position(|it| it.0 == node).unwrap_or(nodes.len());
+        if known == nodes.len() {
+            nodes.push((node, Vec::new()));
+        }
+        nodes[known].1.extend(name);
+    };
+    let words = finding.subject.split(|c: char| !c.is_alphanumeric());
+    let words = words.chain(finding.summary.split(|c: char| !c.is_alphanumeric())).take(200);
+    let named = words.filter_map(|word| word.strip_prefix('n')?.parse().ok());
+    named.filter(|it| (1..=trial.plan.nodes).contains(it)).for_each(|it| add(NodeId(it), None));
+    if let Some(witness) = &finding.witness {
+        let refused = witness.refused.first().map(|(position, _)| usize::from(*position));
+        for (position, operation) in witness.operations.iter().enumerate().rev().take(NAMED_MAX * 4)
+        {
+            if let Some(node) = operation.node.filter(|_| refused.is_none_or(|it| it == position)) {
+                add(node, Some(Witness::name(position)));
+            }
+        }
+    }
+    nodes
+}
+
+/// Text such as `n4 answered B (leader of term 3, minority side of partition #2)`.
+fn node_text(
+    (trial, record): (&Trial, &Record),
+    (node, answered): &(NodeId, Vec<String>),
+    at: Option<Nanos>,
+    relevant: &RelevantFaults<'_, '_>,
+) -> String {
+    let leads = leaderships(&record.node_events).into_iter().rfind(|it| {
+        it.node == *node
+            && at.is_some_and(|at| it.from <= at && it.until.is_none_or(|end| at <= end))
+    });
+    let stance = relevant.faults.iter().find_map(|fault| {
+        let stance = sides::stance(fault.record.resolved.as_ref()?, *node, trial.plan.nodes)?;
+        let earlier = if at.is_some_and(|at| !fault.acts_at(at)) { "earlier " } else { "" };
+        Some(format!("{earlier}{} {}", stance.trim_start_matches("node "), fault.name))
+    });
+    let facts: Vec<String> =
+        leads.map(|it| format!("leader of term {}", it.term)).into_iter().chain(stance).collect();
+    let mut text = node.to_string();
+    if !answered.is_empty() {
+        text +=
+            &format!(" answered {}", listed(&answered.iter().rev().cloned().collect::<Vec<_>>()));
+    }
+    if !facts.is_empty() {
+        text += &format!(" ({})", facts.join(", "));
+    }
+    text
+}
+
+fn fault_text(
+    relevant: &RelevantFaults<'_, '_>,
+    at: Option<Nanos>,
+    all: &[FaultView<'_>],
+) -> String {
+    let describe = |it: &&FaultView<'_>| {
+        let what = if it.what.starts_with(it.family.as_str()) {
+            String::new()
+        } else {
+            format!(" ({})", it.what)
+        };
+        format!("{}{what} on {}, {}", it.name, it.resolved, it.actual)
+    };
+    let mut named: Vec<String> = relevant.faults.iter().take(NAMED_MAX).map(describe).collect();
+    let count = relevant.faults.len();
+    if count > NAMED_MAX {
+        named.push(format!("and {} more", count - NAMED_MAX));
+    }
+    let named = named.join("; ");
+    match (relevant.evidence, count, at) {
+        (Evidence::NoneNeeded, ..) => {
+            "none is needed: simulated without faults, the violation stays".into()
+        }
+        (Evidence::Needed, 1, _) => {
+            format!("{named}. Simulated without it, the violation goes away")
+        }
+        (Evidence::Needed, ..) => {
+            format!("{named}. Simulated without any one of them, the violation goes away")
+        }
+        (Evidence::Time, 1.., _) => named,
+        (Evidence::Time, 0, _) if all.is_empty() => "none was planned".into(),
+        (Evidence::Time, 0, None) => "unknown, because the violation has no time".into(),
+        (Evidence::Time, 0, Some(at)) => {
+            let healed = all.iter().filter(|it| it.fate == Fate::Installed);
+            let healed = healed.filter_map(|it| Some((it.ended.filter(|end| *end <= at)?, it)));
+            match healed.max_by_key(|(ended, _)| *ended) {
+                Some((ended, last)) => format!(
+                    "none at that time; the last was {} on {}, healed {} earlier",
+                    last.name,
+                    last.resolved,
+                    at.since(ended)
+                ),
+                None => format!("none had an effect before {}", seconds(at)),
+            }
+        }
+    }
+}
+
+/// Results of withholding messages; `None` if the violation needs none of them.
+fn message_text(trial: &Trial, record: &Record) -> Option<String> {
+    let messages = &record.messages.as_ref()?.messages;
+    let tried = trial.removals.iter().filter_map(|it| match it.removed {
+        Removed::Message(position) => Some((messages.get(position as usize)?, it.violation_stays)),
+        Removed::AllFaults | Removed::Fault(_) => None,
+    });
+    let (last, _) = tried.clone().find(|(_, stays)| !stays)?;
+    let needed = tried.clone().filter(|(_, stays)| !stays).count();
+    Some(format!(
+        "the violation needs {needed} of the last {}; the latest is “{}” from {} to {}",
+        counted(tried.count() as u64, "message", "messages"),
+        clean(&last.label, 60),
+        last.from?,
+        last.to?,
+    ))
+}
+
+fn circumstances(relevant: &RelevantFaults<'_, '_>, at: Option<Nanos>) -> String {
+    let Some(first) = relevant.faults.first() else { return String::new() };
+    let is_over = |fault: &FaultView<'_>| at.is_some_and(|at| !fault.acts_at(at));
+    let alike = relevant.faults.iter().filter(|it| is_over(it) == is_over(first));
+    let names: Vec<String> = alike.take(2).map(|it| it.name.clone()).collect();
+    format!("{} {}", if is_over(first) { ", after" } else { " under" }, listed(&names))
+}

@@ -1,0 +1,127 @@
+//! The two operations that decide a counterexample, found in its witness.
+
+use tribunal_history::{EventKindName, Nanos, TimeBase, Trial, Witness, WitnessOperation};
+
+use crate::faults::sides;
+use crate::faults::view::FaultView;
+use crate::text::{clean, seconds};
+
+/// One operation of a counterexample, as text.
+pub(crate) struct WitnessRow {
+    /// Name of the operation in the explanation.
+    pub(crate) letter: String,
+    pub(crate) client: String,
+    pub(crate) label: String,
+    pub(crate) outcome: &'static str,
+    pub(crate) when: String,
+    pub(crate) via: String,
+    /// Position of the node in a fault, such as `minority side of partition #2`; empty if no fault
+    /// affected the node.
+    pub(crate) stance: String,
+}
+
+/// The two operations that contradict each other: B fits into no order, and A is the last operation
+/// before B that changed the state.
+pub(crate) struct DecisivePair {
+    pub(crate) a: Option<WitnessRow>,
+    pub(crate) b: WitnessRow,
+    /// Sentence that explains the contradiction between A and B.
+    pub(crate) explanation: String,
+    /// Time at which B ended, or began if it never ended.
+    pub(crate) at: Nanos,
+}
+
+/// Decisive pair of a witness; `None` if the witness has no refused operation.
+pub(crate) fn decisive_pair(
+    trial: &Trial,
+    faults: &[FaultView<'_>],
+    witness: &Witness,
+) -> Option<DecisivePair> {
+    let (position, reason) = witness.refused.first()?;
+    let index = usize::from(*position);
+    let b = witness.operations.get(index)?;
+    let reason = clean(reason, 200);
+    let witness_row = |index: usize| witness_row(trial, faults, witness, index);
+    let (later, a) = (witness_row(index)?, last_change_before(witness, b));
+    let explanation =
+        match a.and_then(|a| Some((witness_row(a)?, witness.operations[a].completed?))) {
+            Some((earlier, end)) => {
+                let gap = witness.clock.gap(end, b.invoked);
+                let (a, b) = (&earlier.letter, &later.letter);
+                format!("{a} finished {gap}before {b} began, yet {b} fits no order: {reason}.")
+            }
+            None => format!("{} fits no order: {reason}.", later.letter),
+        };
+    Some(DecisivePair {
+        a: a.and_then(witness_row),
+        b: later,
+        explanation,
+        at: b.completed.unwrap_or(b.invoked),
+    })
+}
+
+/// Last operation in the legal order that changed the state and had ended when `b` began.
+fn last_change_before(witness: &Witness, b: &WitnessOperation) -> Option<usize> {
+    let before = std::iter::once(&witness.initial).chain(witness.order.iter().map(|it| &it.state));
+    let changes = witness.order.iter().zip(before).filter(|(step, before)| step.state != **before);
+    let has_ended = |index: &usize| {
+        let end = witness.operations.get(*index).and_then(|it| it.completed);
+        end.is_some_and(|end| end <= b.invoked)
+    };
+    changes.map(|(step, _)| usize::from(step.operation)).filter(has_ended).last()
+}
+
+/// Text of the operation at this index; `None` if there is none.
+pub(crate) fn witness_row(
+    trial: &Trial,
+    faults: &[FaultView<'_>],
+    witness: &Witness,
+    index: usize,
+) -> Option<WitnessRow> {
+    let operation = witness.operations.get(index)?;
+    let end = operation.completed.unwrap_or(operation.invoked);
+    let stance = operation.node.and_then(|node| {
+        faults
+            .iter()
+            .filter(|fault| fault.acts_at(operation.invoked) || fault.acts_at(end))
+            .find_map(|fault| {
+                let resolved = fault.record.resolved.as_ref()?;
+                let stance = sides::stance(resolved, node, trial.plan.nodes)?;
+                Some(format!("{stance} {}", fault.name))
+            })
+    });
+    Some(WitnessRow {
+        letter: Witness::name(index),
+        client: format!("client {}", operation.process),
+        label: clean(&operation.label, 120),
+        outcome: outcome_word(operation.outcome),
+        when: span(witness, operation),
+        via: operation.node.map_or(String::new(), |node| node.to_string()),
+        stance: stance.unwrap_or_default(),
+    })
+}
+
+/// Text such as `30.911–31.204 s` or `line 3 – line 4`. An operation without end has only its
+/// beginning.
+pub(crate) fn span(witness: &Witness, operation: &WitnessOperation) -> String {
+    let instant = |at: Nanos| match witness.clock {
+        TimeBase::Time => seconds(at),
+        clock => clock.instant(at),
+    };
+    let begin = instant(operation.invoked);
+    match operation.completed {
+        Some(end) if witness.clock.is_time() => {
+            format!("{}–{}", begin.trim_end_matches(" s"), instant(end))
+        }
+        Some(end) => format!("{begin} – {}", instant(end)),
+        None => format!("{begin} – open"),
+    }
+}
+
+pub(crate) const fn outcome_word(outcome: EventKindName) -> &'static str {
+    match outcome {
+        EventKindName::Ok => "ok",
+        EventKindName::Fail => "fail",
+        EventKindName::Info => "info",
+    }
+}
