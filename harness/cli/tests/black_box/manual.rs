@@ -153,3 +153,12 @@ fn the_workload_of_the_manual_is_accepted() {
     let run = ["run", "--system", system, "--workload", "mostly-reads", "--dry-run"];
     tribunal.call(&run).exits(0).prints("mostly-reads");
 }
+
+#[test]
+fn the_program_can_be_loaded_at_a_random_address() {
+    // The type in an ELF header: 2 has a fixed address, and 3 is independent of its position.
+    let mut header = [0; 18];
+    let mut program = fs::File::open(Tribunal::new().command(&[]).get_program()).unwrap();
+    std::io::Read::read_exact(&mut program, &mut header).unwrap();
+    assert_eq!(u16::from_ne_bytes([header[16], header[17]]), 3);
+}

@@ -1,10 +1,10 @@
 //! Rules for source files that the compiler does not check: line length, open tasks, ignored tests,
 //! one title for each page, and the links between pages.
 
-mod sources;
-
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
+
+use crate::sources;
 
 /// Largest number of characters of a line.
 const LINE_CHARS_MAX: usize = 100;
@@ -31,7 +31,7 @@ fn sources_have_no_open_tasks_or_disabled_tests() {
         _ => "XXX".to_owned(),
     });
     for (name, text) in sources::read(".rs") {
-        if name.ends_with("tests/tidy.rs") {
+        if name.ends_with("repository/tidy.rs") {
             continue;
         }
         for mark in &marks {

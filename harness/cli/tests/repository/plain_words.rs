@@ -1,6 +1,6 @@
 //! The part of "How we write" in CONTRIBUTING.md that a program can check.
 
-mod sources;
+use crate::sources;
 
 /// Forbidden phrases, each with its plain equivalent.
 const PHRASES: &[(&str, &str)] = &[

@@ -65,7 +65,7 @@ fn named(text: &str, start: &str) -> BTreeSet<String> {
 
 #[test]
 fn workflows_have_minimal_permissions_and_time_limits() {
-    assert_eq!(workflows().len(), 2);
+    assert_eq!(workflows().len(), 3);
     for (name, text) in workflows() {
         let workflow = parse(&text);
         let permissions = get(&workflow, "permissions").expect("permissions");
@@ -77,10 +77,10 @@ fn workflows_have_minimal_permissions_and_time_limits() {
             let limit = get(yaml, "timeout-minutes").and_then(Yaml::as_integer);
             assert!(limit.is_some_and(|limit| limit <= 120), "{name}: {job} has a time limit");
             assert!(get(yaml, "runs-on").is_some(), "{name}: {job}");
-            assert!(
-                get(yaml, "permissions").is_none(),
-                "{name}: {job} requests no more permissions"
-            );
+            let publishes = name.ends_with("release.yml") && job == "publish";
+            let more = get(yaml, "permissions").map(|it| keys(Some(it)));
+            let needed = publishes.then(|| BTreeSet::from(["contents".to_owned()]));
+            assert_eq!(more, needed, "{name}: {job} requests no more permissions than it needs");
             if let Some(strategy) = get(yaml, "strategy") {
                 let fast = get(strategy, "fail-fast").and_then(Yaml::as_bool);
                 assert_eq!(fast, Some(false), "{name}: one failure does not hide the others");
@@ -282,5 +282,16 @@ fn the_script_refuses_unknown_flags_and_values() {
         assert_eq!(output.status.code(), Some(64), "{bad:?}");
         let printed = String::from_utf8_lossy(&output.stderr);
         assert!(printed.starts_with("error: ") && printed.contains("help: "), "{printed}");
+    }
+}
+
+#[test]
+fn a_tag_of_another_version_is_not_released() {
+    for step in ["build", "publish"] {
+        let output = Command::new(root().join(".ci/release")).args([step, "v0.0.0"]).output();
+        let output = output.expect("it starts");
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(64), "{error}");
+        assert!(error.contains(concat!("has version ", env!("CARGO_PKG_VERSION"))), "{error}");
     }
 }

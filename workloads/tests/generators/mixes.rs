@@ -1,7 +1,5 @@
 //! Properties of the operation mixes over long runs.
 
-mod stand_in;
-
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_checkers::Budget;
@@ -12,7 +10,7 @@ use tribunal_history::{
 use tribunal_nodes::machine::{State, asked_by};
 use tribunal_workloads::{Generator, GeneratorOptions, WORKLOADS, Workload, find};
 
-use stand_in::StandIn;
+use crate::stand_in::StandIn;
 
 /// Number of nodes over which the threads are spread.
 const NODES: usize = 3;

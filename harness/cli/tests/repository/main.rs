@@ -1,0 +1,7 @@
+//! Rules for the files of the repository.
+
+mod crate_dependencies;
+mod plain_words;
+mod sources;
+mod tidy;
+mod workflows;

@@ -1,0 +1,7 @@
+//! Tests of the nemeses through their public interface.
+
+mod catalogue;
+mod members;
+mod packets;
+mod resolution;
+mod schedules;

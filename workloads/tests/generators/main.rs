@@ -1,0 +1,5 @@
+//! Tests of the generators through their public interface.
+
+mod mixes;
+mod scripts;
+mod stand_in;
