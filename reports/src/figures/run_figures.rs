@@ -8,8 +8,8 @@ use crate::faults::view::{Fate, fault_views};
 
 /// Time for which the departure of a node counts as a fault. A departure is never healed.
 const DEPARTURE_WINDOW: Nanos = Nanos::from_secs(1);
-/// Longest time at the start of the load in which failed operations are left out. The load does not
-/// wait for the first election, so even a healthy cluster refuses its first operations.
+/// Longest time at the start of the load in which failed operations are left out. Not every load
+/// waits for the first election, so even a healthy cluster may refuse its first operations.
 const WARM_UP_MAX: Nanos = Nanos::from_secs(3);
 
 /// Measures a run. An operation is *outside faults* if no fault was in force, or being installed,
