@@ -142,6 +142,7 @@ impl<'a> Analysis<'a> {
 
     /// Whether a transaction counts as committed. Levels that allow dirty reads prove nothing by
     /// a read, unless the system promises that reads return versions of a key.
+    #[inline]
     pub(super) fn commits(&self, txn: u32, level: IsolationLevel) -> bool {
         match level.base.implies(Base::ReadCommitted) || self.inference != Inference::NONE {
             true => self.reads.committed[txn as usize],

@@ -130,7 +130,7 @@ impl<'a> Dependencies<'a> {
     }
 
     /// Edge for a dependency between two steps.
-    #[inline]
+    #[inline(always)]
     pub(super) fn hop(&self, reason: Reason) -> Hop {
         let all = &self.analysis.all;
         let (from, to) = reason.steps().expect("invariant: only steps depend on each other here");
@@ -142,7 +142,7 @@ impl<'a> Dependencies<'a> {
     }
 
     /// Passes a dependency to `take`, unless both of its steps belong to one transaction.
-    #[inline]
+    #[inline(always)]
     pub(super) fn direct(&self, reason: Reason, take: &mut dyn FnMut(Hop)) {
         let hop = self.hop(reason);
         if hop.from >> self.split != hop.to >> self.split {

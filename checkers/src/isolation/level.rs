@@ -136,17 +136,14 @@ impl fmt::Display for IsolationLevel {
 }
 
 impl Base {
-    pub(super) fn implies(self, other: Base) -> bool {
-        let weaker: &[Base] = match self {
-            Base::NothingInvented => &[],
-            Base::ReadUncommitted => &[Base::NothingInvented],
-            Base::ReadCommitted => &[Base::ReadUncommitted],
-            Base::ReadAtomic | Base::RepeatableRead => &[Base::ReadCommitted],
-            Base::Causal => &[Base::ReadAtomic],
-            Base::Snapshot => &[Base::Causal],
-            Base::Serializable => &[Base::Snapshot, Base::RepeatableRead],
-        };
-        self == other || weaker.iter().any(|weaker| weaker.implies(other))
+    #[inline]
+    pub(super) const fn implies(self, other: Base) -> bool {
+        // Apart from repeatable read, the variants ascend. Replays ask for each transaction.
+        match (self, other) {
+            (Base::RepeatableRead, Base::ReadAtomic | Base::Causal)
+            | (Base::Snapshot, Base::RepeatableRead) => false,
+            _ => self as u8 >= other as u8,
+        }
     }
 
     /// Whether anti-dependencies are edges of the level's graph.

@@ -98,6 +98,8 @@ fn check_one(judge: &Judge<'_>, target: &Target, args: &CheckArgs) -> Result<Exi
         output::json(&row);
     }
     let Judged { subject: Subject { trial, record, notes, .. }, exit, .. } = outcome?;
+    // The program ends after this, and freeing millions of values takes time.
+    let record = std::mem::ManuallyDrop::new(record);
     for note in notes {
         output::progress(format!("note: {}", output::without_controls(&note, false)));
     }
