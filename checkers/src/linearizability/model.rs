@@ -124,7 +124,7 @@ pub trait Model: Sized + Send + Sync {
     /// state.
     ///
     /// An implementation may assume that no operation begins at the moment at which another ends.
-    /// [`crate::linearizability::decide`] ensures this, and every other caller must ensure it too.
+    /// [`crate::decide`] ensures this, and every other caller must ensure it too.
     fn normalise(&self, operations: &mut Vec<Interval<Self>>) -> Applied {
         drop_pure(self, operations)
     }
