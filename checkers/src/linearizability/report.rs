@@ -65,7 +65,7 @@ where
 ///
 /// A *valid* verdict rests on an order that was replayed. An *invalid* verdict rests on a few
 /// operations of which every order was tried. If they have too many orders for that, the verdict
-/// rests on the search, and the summary states it; see [`decide`](crate::linearizability::decide).
+/// rests on the search, and the summary states it; see [`decide`](crate::decide).
 ///
 /// # Panics
 ///
