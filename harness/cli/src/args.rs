@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use tribunal_history::Nanos;
 
 use crate::bench::BenchArgs;
 use crate::campaign::{CampaignArgs, MergeArgs};
@@ -292,18 +291,4 @@ pub(crate) enum AgentAction {
     Heal,
     /// Report which kernel features are available.
     Probe,
-}
-
-/// Parses a duration such as `90s`, `1m 30s` or `500ms`.
-///
-/// # Errors
-/// If `text` is not a duration, is negative, or is longer than a year.
-pub(crate) fn parse_time(text: &str) -> Result<Nanos, String> {
-    let duration = humantime::parse_duration(text)
-        .map_err(|error| format!("'{text}' is not a duration such as 20s or 1m30s: {error}"))?;
-    let nanos = Nanos::from(duration);
-    if nanos > Nanos::from_secs(365 * 86_400) {
-        return Err(format!("'{text}' is longer than a year"));
-    }
-    Ok(nanos)
 }

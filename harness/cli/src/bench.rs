@@ -17,8 +17,9 @@ use std::time::Duration;
 
 use tribunal_history::Verdict;
 use tribunal_reports::growth_svg;
+use tribunal_runner::unstable::parse_time;
 
-use crate::args::{Cli, Format, parse_time};
+use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
 use crate::output;
 use args::BenchCheckArgs;

@@ -8,18 +8,17 @@ use std::path::Path;
 
 use tribunal_history::RunLine;
 use tribunal_reports::{Batch, BatchRun, annotations, cut_markdown, summary_markdown};
+use tribunal_runner::unstable::{FailOn, FinishedRun, counts, workload_and_nemesis};
 
 use crate::args::Cli;
-use crate::exit::Exit;
-use crate::run::{FailOn, FinishedRun, after_fail_on};
-use crate::{output, run};
+use crate::output;
 
 /// Largest number of bytes of a step's summary. GitHub rejects a summary of more than 1,024 KiB.
 const SUMMARY_MAX: u64 = 900 << 10;
 
 /// Reports one run, as [`report_batch`] does.
 pub(crate) fn report_run(cli: &Cli, done: &FinishedRun, line: RunLine, fail_on: &[FailOn]) {
-    let title = run::workload_and_nemesis(&done.trial.plan);
+    let title = workload_and_nemesis(&done.trial.plan);
     let report = line.report.as_ref().map(|it| cli.store.join(it).display().to_string());
     let runs = vec![BatchRun { line, report }];
     let batch = Batch { title, runs, ..Batch::default() };
@@ -30,11 +29,6 @@ pub(crate) fn report_run(cli: &Cli, done: &FinishedRun, line: RunLine, fail_on: 
 pub(crate) fn report_batch(batch: &Batch, summary: &str, fail_on: &[FailOn]) {
     annotate(batch, |line| counts(line, fail_on));
     summarise(summary);
-}
-
-/// Whether a run has failed after `--fail-on` is applied.
-pub(crate) fn counts(line: &RunLine, fail_on: &[FailOn]) -> bool {
-    after_fail_on(Exit::of_code(line.exit), fail_on) != Exit::Valid
 }
 
 /// On GitHub, prints an annotation for each kind of failure: an error if its runs count.

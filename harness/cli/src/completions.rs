@@ -7,11 +7,11 @@ use clap::{Arg, Command, CommandFactory};
 use clap_complete::Shell;
 use tribunal_checkers::{CHECKERS, IsolationLevel};
 use tribunal_nemesis::NEMESES;
+use tribunal_runner::unstable::CLUSTERS;
 use tribunal_systems::SYSTEMS;
 use tribunal_workloads::WORKLOADS;
 
 use crate::args::{Cli, CompletionsArgs};
-use crate::clusters::CLUSTERS;
 use crate::exit::{Exit, Failure};
 use crate::{manual, output};
 

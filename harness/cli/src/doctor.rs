@@ -9,12 +9,11 @@ use std::path::Path;
 use nix::sys::resource::{Resource, getrlimit};
 use serde::Serialize;
 use tribunal_nemesis::{NEMESES, SupportedOn};
+use tribunal_runner::unstable::{Context, Settings, environment, prepare};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::plan::settle;
-use crate::run::RunArgs;
-use crate::{environment, output};
+use crate::output;
 
 /// Limit of open files that suffices except for large clusters or many clients.
 const FILES_MIN: u64 = 1_024;
@@ -145,7 +144,8 @@ fn other_users() -> Finding {
 /// If the default flags do not give a valid plan, which is a bug.
 fn open_files(store: &Path) -> Result<Finding, Failure> {
     let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).unwrap_or((0, 0));
-    let usual = settle(&RunArgs { seed: Some(0), ..RunArgs::default() }, store)?.plan;
+    let usual =
+        prepare(&Settings { seed: Some(0), ..Settings::default() }, &Context::new(store))?.plan;
     let needed = environment::files_needed(&usual);
     let mut found = format!("{soft}; runs raise it as needed, up to {hard}");
     if hard < needed {

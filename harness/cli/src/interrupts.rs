@@ -1,21 +1,19 @@
 //! Interrupts by the user: Ctrl-C, SIGTERM and SIGHUP.
 
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
-
-use crate::exit::{Exit, Failure};
+use tribunal_runner::Interrupt;
 
 /// Signals within this time of a counted one are the same interrupt. `timeout` signals a program
 /// and then its process group, and a second interrupt would end a run without judging it.
 const SAME_INTERRUPT: Duration = Duration::from_millis(250);
 
-/// Counts each Ctrl-C, SIGTERM or SIGHUP in `counter`, and reports it to the receiver. Signals that
-/// this process was started to ignore, as by `nohup`, stay ignored. This function must be called
-/// inside a Tokio runtime. It counts signals until the runtime ends.
-pub(crate) fn count_into(counter: &Arc<AtomicU32>) -> mpsc::UnboundedReceiver<()> {
+/// Reports each Ctrl-C, SIGTERM or SIGHUP to the receiver. Signals that this process was started to
+/// ignore, as by `nohup`, stay ignored. This function must be called inside a Tokio runtime, and
+/// listens until that ends.
+pub(crate) fn listen() -> mpsc::UnboundedReceiver<()> {
     use tokio::signal::unix::{SignalKind, signal};
     let (interrupts, receiver) = mpsc::unbounded_channel();
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -24,7 +22,7 @@ pub(crate) fn count_into(counter: &Arc<AtomicU32>) -> mpsc::UnboundedReceiver<()
     for kind in kinds.into_iter().filter(|kind| !is_ignored(&status, kind.as_raw_value())) {
         let interrupts = interrupts.clone();
         let Ok(mut signals) = signal(kind) else { continue };
-        let (counter, last_counted) = (Arc::clone(counter), Arc::clone(&last_counted));
+        let last_counted = Arc::clone(&last_counted);
         tokio::spawn(async move {
             while signals.recv().await.is_some() {
                 let mut last = last_counted.lock().unwrap_or_else(PoisonError::into_inner);
@@ -32,8 +30,6 @@ pub(crate) fn count_into(counter: &Arc<AtomicU32>) -> mpsc::UnboundedReceiver<()
                     continue;
                 }
                 *last = Some(Instant::now());
-                counter.fetch_add(1, Ordering::Relaxed);
-                // The receiver no longer exists while the checkers judge a run that has ended.
                 let _ = interrupts.send(());
             }
         });
@@ -49,45 +45,32 @@ fn is_ignored(status: &str, signal: i32) -> bool {
         .is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
 }
 
-/// Counts interrupts until the program ends, also between the runs of a batch. The first run
-/// replaces the default signal handlers, which end the program, so without this counter an
-/// interrupt between two runs would have no effect.
-#[derive(Debug)]
-pub(crate) struct InterruptCounter {
-    counter: Arc<AtomicU32>,
-}
-
-impl InterruptCounter {
-    /// Starts counting. Every signal after the return is counted.
-    ///
-    /// # Errors
-    /// If a thread or its runtime cannot be started.
-    pub(crate) fn begin() -> Result<InterruptCounter, Failure> {
-        let counter = Arc::new(AtomicU32::new(0));
-        let failed = |error: std::io::Error| {
-            let message = format!("cannot listen for signals: {error}");
-            Failure::new(Exit::Environment, message, "see `tribunal doctor`")
-        };
-        let runtime =
-            tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(failed)?;
-        let mut interrupts = {
+/// Passes every signal after the return to `interrupt`. The first call replaces the default
+/// handlers, which end the program.
+///
+/// # Errors
+/// If a thread or its runtime cannot be started.
+pub(crate) fn forward_to(interrupt: Interrupt) -> std::io::Result<()> {
+    /// Receivers of signals; `None` before the first call. Static, as signals go to the process.
+    static RECEIVERS: Mutex<Option<Vec<Interrupt>>> = Mutex::new(None);
+    let lock = || RECEIVERS.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut receivers = lock();
+    if receivers.is_none() {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let mut signals = {
             let _inside = runtime.enter();
-            count_into(&counter)
+            listen()
         };
-        let listen = move || runtime.block_on(async { while interrupts.recv().await.is_some() {} });
-        std::thread::Builder::new().name("signals".into()).spawn(listen).map_err(failed)?;
-        Ok(InterruptCounter { counter })
+        std::thread::Builder::new().name("signals".into()).spawn(move || {
+            while runtime.block_on(signals.recv()).is_some() {
+                lock().iter().flatten().for_each(Interrupt::send);
+            }
+        })?;
     }
-
-    /// Number of interrupts so far.
-    pub(crate) fn interrupts(&self) -> &AtomicU32 {
-        &self.counter
-    }
-
-    /// Whether there was an interrupt.
-    pub(crate) fn is_interrupted(&self) -> bool {
-        self.counter.load(Ordering::Relaxed) > 0
-    }
+    let receivers = receivers.get_or_insert_default();
+    receivers.retain(|it| !it.is_over());
+    receivers.push(interrupt);
+    Ok(())
 }
 
 #[cfg(test)]

@@ -1,33 +1,24 @@
-//! Tribunal tests distributed systems by injecting faults. This binary parses flags, connects the
-//! crates and returns exit codes.
+//! Tribunal tests distributed systems by injecting faults. This binary parses flags, calls the
+//! runner, prints results and returns exit codes.
 
 mod agent;
 mod args;
 mod batch;
 mod bench;
-mod bundle;
 mod campaign;
-mod causes;
 mod chatter;
 mod check;
 mod ci;
-mod claims;
 mod clean;
-mod clusters;
 mod completions;
 mod demo;
 mod doctor;
-mod environment;
 mod exit;
 mod explore;
-mod failure_detectors;
 mod index;
-mod input;
 mod interrupts;
 mod list;
 mod manual;
-#[cfg(test)]
-mod mutation_tests;
 #[cfg(test)]
 #[path = "../../../fuzz/mutator.rs"]
 mod mutator;
@@ -35,27 +26,22 @@ mod new;
 mod node;
 mod out_of_memory;
 mod output;
-mod plan;
 mod progress;
 mod project;
 mod prune;
-mod record;
 mod replay;
 mod report;
 mod run;
 mod serve;
 mod show;
 mod shrink;
-mod sim;
-mod stored;
-mod suggest;
-mod swarm;
-mod threshold;
+mod terminal;
 mod watchdog;
 
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use tribunal_runner::unstable::environment;
 
 use clap::error::ErrorKind;
 
@@ -86,7 +72,7 @@ fn main() -> ExitCode {
         Ok(Ok(exit)) => exit,
         Ok(Err(failure)) => {
             output::failure(&failure);
-            failure.exit
+            failure.status
         }
         Err(_) => Exit::Bug,
     };
@@ -114,7 +100,7 @@ fn main() -> ExitCode {
 fn with_write_failure(exit: Exit) -> Exit {
     let Some(failure) = output::write_failure() else { return exit };
     output::failure(&failure);
-    exit.merge(failure.exit)
+    exit.merge(failure.status)
 }
 
 /// Numbers of panics so far, on all threads.
@@ -161,7 +147,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
     match &cli.command {
         Command::Run(args) => run::command(cli, args),
         Command::Campaign(args) => campaign::command(cli, args),
-        Command::Merge(args) => campaign::merge(cli, args),
+        Command::Merge(args) => campaign::merge_command(cli, args),
         Command::Demo(args) => demo::command(cli, args),
         Command::Check(args) => check::command(cli, args),
         Command::Explore(args) => explore::command(cli, args),
@@ -183,7 +169,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         Command::Agent(args) => agent::command(args),
         Command::Chatter(args) => chatter::command(args),
         Command::Watchdog(args) => watchdog::command(args),
-        Command::Trace(args) => sim::trace_command(cli, args),
+        Command::Trace(args) => run::trace_command(cli, args),
     }
 }
 

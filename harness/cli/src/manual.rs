@@ -10,12 +10,12 @@ mod terminal;
 pub(crate) use man_pages::{ManArgs, man};
 
 use clap::{Command, CommandFactory};
+use tribunal_runner::unstable::suggest;
 
 use self::block::Block;
 use self::page::{PAGES, Page};
 use crate::args::Cli;
 use crate::exit::{Exit, Failure};
-use crate::suggest;
 
 /// Flags of `help`.
 #[derive(Debug, clap::Args)]

@@ -4,17 +4,20 @@
 //! reported when the command has finished.
 
 use std::borrow::Cow;
-use std::io::{self, ErrorKind, IsTerminal, Write};
+use std::io;
+use std::io::{ErrorKind, IsTerminal, Write};
 use std::sync::OnceLock;
 
 use anstream::AutoStream;
 use anstream::stream::{AsLockedWrite, RawStream};
-use serde::{Serialize, Serializer};
+use serde::Serialize;
 use tribunal_history::{Record, Trial};
 use tribunal_reports::{Style, brief_terminal, terminal};
+use tribunal_runner::unstable::{quoted, without_controls};
 
 use crate::args::Cli;
 use crate::exit::{Exit, Failure};
+use crate::progress::above_bar;
 
 /// Reason why a part of the result was not written. Static, because the process has one standard
 /// output.
@@ -64,7 +67,7 @@ pub(crate) fn write_failure() -> Option<Failure> {
 
 /// Prints a line of progress.
 pub(crate) fn progress(text: impl AsRef<str>) {
-    let _ = write_line(io::stderr(), &printable(text.as_ref()));
+    above_bar(&|| drop(write_line(io::stderr(), &printable(text.as_ref()))));
 }
 
 /// Prints a workflow command for GitHub's runner.
@@ -75,18 +78,17 @@ pub(crate) fn workflow_command(text: impl AsRef<str>) {
 /// Prints a result as indented JSON.
 pub(crate) fn json<T: Serialize>(value: &T) {
     let text = serde_json::to_string_pretty(value);
-    let mut text = text.expect("invariant: results are plain data");
+    json_text(text.expect("invariant: results are plain data"));
+}
+
+/// Prints a result that is JSON already.
+pub(crate) fn json_text(mut text: String) {
     if is_github() {
         // Escape the `[`, which keeps the JSON equal, because the runner interprets `##[` as a
         // command.
         text = text.replace("##[", r"##\u005b");
     }
     keep_write_error(write_line(io::stdout(), &text));
-}
-
-/// Serializes a path as text, also if it is not UTF-8; serde itself would fail.
-pub(crate) fn lossy_path<S: Serializer>(path: &std::path::Path, to: S) -> Result<S::Ok, S::Error> {
-    to.collect_str(&path.display())
 }
 
 /// Whether GitHub's runner reads the output and executes commands in it.
@@ -101,26 +103,6 @@ fn printable(text: &str) -> Cow<'_, str> {
         return escape_for_github(text);
     }
     Cow::Owned(escape_for_github(&without_controls(text, true)).into_owned())
-}
-
-/// Writes control characters as `\u{…}`, except line breaks and tabs, because paths, files and logs
-/// may contain any. With `keeps_styles`, sequences that only set a colour or a style stay.
-pub(crate) fn without_controls(text: &str, keeps_styles: bool) -> String {
-    let is_style = |rest: &str| {
-        let is_parameter = |it: char| it.is_ascii_digit() || it == ';';
-        let parameters = rest.strip_prefix("\x1b[");
-        parameters.is_some_and(|it| it.trim_start_matches(is_parameter).starts_with('m'))
-    };
-    let is_escaped = |it: char| it.is_control() && it != '\n' && it != '\t';
-    let (mut out, mut copied) = (String::with_capacity(text.len()), 0);
-    for (at, control) in text.match_indices(is_escaped) {
-        if !(keeps_styles && is_style(&text[at..])) {
-            out.push_str(&text[copied..at]);
-            out.extend(control.escape_unicode());
-            copied = at + control.len();
-        }
-    }
-    out + &text[copied..]
 }
 
 /// Escapes workflow commands if GitHub's runner reads the output, because a node's log lines may
@@ -188,16 +170,6 @@ pub(crate) fn program() -> String {
     )
 }
 
-/// Quotes a word for a shell if it contains special characters.
-pub(crate) fn quoted(word: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "/._-+=:,@%".contains(c);
-    if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
-}
-
 /// Opens a file in the browser. Prints a message if that fails.
 pub(crate) fn open(path: &std::path::Path) {
     let opened = std::process::Command::new("xdg-open")
@@ -227,14 +199,6 @@ mod tests {
     fn a_url_of_a_missing_file_is_absolute() {
         let url = file_url(std::path::Path::new("nowhere/a b.html"));
         assert!(url.starts_with("file:///") && url.ends_with("/nowhere/a%20b.html"), "{url}");
-    }
-
-    #[test]
-    fn a_shell_restores_quoted_words() {
-        assert_eq!(quoted("./tribunal"), "./tribunal");
-        assert_eq!(quoted("/tmp/für alle"), "'/tmp/für alle'");
-        assert_eq!(quoted("it's $HOME"), r"'it'\''s $HOME'");
-        assert_eq!(quoted(""), "''");
     }
 
     #[test]

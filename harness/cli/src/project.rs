@@ -3,25 +3,19 @@
 
 mod args;
 mod file;
-mod keys;
 mod location;
-mod origins;
 
 pub(crate) use args::ProjectArgs;
-pub(crate) use keys::is_repeated;
 pub(crate) use location::is_found;
-pub(crate) use origins::Origins;
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
+
+use tribunal_runner::unstable::keys::{Key, Kind};
+use tribunal_runner::unstable::{Origins, Settings, Threshold, keys};
 
 use crate::exit::{Failure, usage};
 use crate::output;
-use crate::run::RunArgs;
-use crate::threshold::Threshold;
-
 use file::{DEFAULT_PROFILE, ProjectFile};
-use keys::{KEYS, Key, Kind};
 
 /// Adds the values of the project file to the flags of a run.
 ///
@@ -30,14 +24,16 @@ use keys::{KEYS, Key, Kind};
 ///
 /// # Errors
 /// If the file cannot be read or has an error, or the profile does not exist.
-pub(crate) fn apply(args: &RunArgs) -> Result<RunArgs, Failure> {
-    let is_named = args.project.profile.is_some() || args.project.project.is_some();
-    match &args.plan {
-        None => applied(args, ("settings", &|_| true)),
-        Some(_) if is_named => {
-            applied(args, ("settings that do not change the plan", &|key| !key.changes_run))
-        }
-        Some(_) => Ok(args.clone()),
+pub(crate) fn apply(settings: &Settings, project: &ProjectArgs) -> Result<Settings, Failure> {
+    let is_named = project.profile.is_some() || project.project.is_some();
+    match &settings.plan {
+        None => applied(settings, project, ("settings", &|_| true)),
+        Some(_) if is_named => applied(
+            settings,
+            project,
+            ("settings that do not change the plan", &|key| !key.changes_run),
+        ),
+        Some(_) => Ok(settings.clone()),
     }
 }
 
@@ -47,19 +43,26 @@ pub(crate) fn apply(args: &RunArgs) -> Result<RunArgs, Failure> {
 /// # Errors
 /// As [`apply`].
 pub(crate) fn thresholds(project: &ProjectArgs) -> Result<(Vec<Threshold>, Arc<Origins>), Failure> {
-    let args = RunArgs { project: project.clone(), ..RunArgs::default() };
-    let args = applied(&args, ("thresholds", &|key| key.kind == Kind::Thresholds))?;
-    Ok((Threshold::parse_all(&args.threshold)?, args.origins))
+    let settings = applied(
+        &Settings::default(),
+        project,
+        ("thresholds", &|key| key.kind == Kind::Thresholds),
+    )?;
+    Ok((Threshold::parse_all(&settings.threshold)?, settings.origins))
 }
 
 /// Name of some keys for a message, and the test for them.
 type Selection<'a> = (&'a str, &'a dyn Fn(&Key) -> bool);
 
-fn applied(args: &RunArgs, (what, is_selected): Selection<'_>) -> Result<RunArgs, Failure> {
-    let ProjectArgs { profile, unset, .. } = &args.project;
+fn applied(
+    settings: &Settings,
+    project: &ProjectArgs,
+    (what, is_selected): Selection<'_>,
+) -> Result<Settings, Failure> {
+    let ProjectArgs { profile, unset, .. } = project;
     let unset = unset.iter().map(|name| keys::named(name)).collect::<Result<Vec<_>, _>>()?;
-    let Some(path) = location::chosen(&args.project)? else {
-        let Some(profile) = profile else { return Ok(args.clone()) };
+    let Some(path) = location::chosen(project)? else {
+        let Some(profile) = profile else { return Ok(settings.clone()) };
         return Err(usage(
             format!("--profile {profile}: there is no tribunal.toml in this folder or above"),
             "write one (see docs/project-file.md), or name it with --project FILE",
@@ -68,48 +71,32 @@ fn applied(args: &RunArgs, (what, is_selected): Selection<'_>) -> Result<RunArgs
     let file = ProjectFile::read(&path)?;
     let profile = profile.as_deref().unwrap_or(DEFAULT_PROFILE);
     let is_used = |key: &Key| is_selected(key) && unset.iter().all(|it| it.name != key.name);
-    let args = merged(args, &file, profile, &is_used)?;
-    if !args.origins.is_empty() {
+    let settings = merged(settings, &file, profile, &is_used)?;
+    if !settings.origins.is_empty() {
         output::progress(format!("{what} from {}, profile {profile}", path.display()));
     }
-    Ok(args)
+    Ok(settings)
 }
 
-/// The flags with the values of a profile and of those that it inherits from. Each slot (see
-/// [`Key::slot`]) gets its values from the first of them that has any.
+/// The flags with the values of a profile and of those that it inherits from.
 fn merged(
-    flags: &RunArgs,
+    flags: &Settings,
     file: &ProjectFile,
     profile: &str,
     is_used: &dyn Fn(&Key) -> bool,
-) -> Result<RunArgs, Failure> {
-    let mut args = flags.clone();
-    let mut taken: BTreeSet<String> = KEYS.iter().flat_map(|key| key.taken(&mut args)).collect();
-    let mut origins = Origins::of(file.path());
-    for profile in file.lineage(profile)? {
-        let mut slots = Vec::new();
-        for entry in profile.entries.iter().filter(|entry| is_used(entry.key)) {
-            let slot = entry.key.slot(&entry.value);
-            if taken.contains(&slot) || taken.contains(entry.key.name) {
-                continue;
-            }
-            slots.push(slot);
-            if entry.key.set(&mut args, &entry.value) {
-                origins.add(entry, &profile.name);
-            }
-        }
-        taken.extend(slots);
-    }
-    args.origins = Arc::new(origins);
-    Ok(args)
+) -> Result<Settings, Failure> {
+    let profiles = file.lineage(profile)?;
+    let layers: Vec<_> = profiles.iter().map(|it| (it.name.as_str(), &it.entries[..])).collect();
+    Ok(flags.clone().over(file.path(), &layers, is_used))
 }
 
 #[cfg(test)]
 mod tests {
     use std::path::{Path, PathBuf};
 
+    use tribunal_runner::unstable::FailOn;
+
     use super::*;
-    use crate::run::FailOn;
 
     const FILE: &str = r#"
 [profile.default]
@@ -138,52 +125,52 @@ inherits = "ci"
 thresholds = []
 "#;
 
-    fn with_profile(flags: &RunArgs, profile: &str) -> RunArgs {
+    fn with_profile(flags: &Settings, profile: &str) -> Settings {
         let file = ProjectFile::parse(Path::new("../tribunal.toml"), FILE).unwrap();
         merged(flags, &file, profile, &|_| true).unwrap()
     }
 
     #[test]
     fn a_profile_replaces_the_values_that_it_inherits() {
-        let args = with_profile(&RunArgs::default(), "nightly");
-        assert_eq!((args.nodes, args.swarm, args.nemesis), (Some(5), false, None));
-        assert_eq!(args.options, ["keys=9", "heartbeat-ms=50"]);
-        assert_eq!(args.threshold, ["p99 < 1s", "recovery < 5s"]);
-        assert_eq!(args.fail_on, [FailOn::Invalid, FailOn::Harness]);
-        assert_eq!((args.batch.keep_all, args.batch.keep_failures), (true, None));
-        assert!(with_profile(&RunArgs::default(), "lenient").threshold.is_empty());
+        let settings = with_profile(&Settings::default(), "nightly");
+        assert_eq!((settings.nodes, settings.swarm, settings.nemesis), (Some(5), false, None));
+        assert_eq!(settings.options, ["keys=9", "heartbeat-ms=50"]);
+        assert_eq!(settings.threshold, ["p99 < 1s", "recovery < 5s"]);
+        assert_eq!(settings.fail_on, [FailOn::Invalid, FailOn::Harness]);
+        assert_eq!((settings.batch.keep_all, settings.batch.keep_failures), (true, None));
+        assert!(with_profile(&Settings::default(), "lenient").threshold.is_empty());
     }
 
     #[test]
     fn paths_are_relative_to_the_file() {
-        let args = with_profile(&RunArgs::default(), "nightly");
-        assert_eq!(args.system.as_deref(), Some("../mine"));
-        assert_eq!(args.schedule, Some(PathBuf::from("../faults.json")));
+        let settings = with_profile(&Settings::default(), "nightly");
+        assert_eq!(settings.system.as_deref(), Some("../mine"));
+        assert_eq!(settings.schedule, Some(PathBuf::from("../faults.json")));
     }
 
     #[test]
     fn flags_win_also_over_keys_that_exclude_them() {
-        let flags = RunArgs {
+        let flags = Settings {
             nodes: Some(7),
             maelstrom: Some("./node".into()),
             nemesis: Some("pause".into()),
             options: vec!["heartbeat-ms=20".into()],
             threshold: vec!["recovery < 9s".into()],
-            ..RunArgs::default()
+            ..Settings::default()
         };
-        let args = with_profile(&flags, "nightly");
-        assert_eq!((args.nodes, args.system, args.schedule), (Some(7), None, None));
-        assert_eq!(args.nemesis.as_deref(), Some("pause"));
-        assert_eq!(args.options, ["heartbeat-ms=20", "keys=9"]);
-        assert_eq!(args.threshold, ["recovery < 9s", "p99 < 1s"]);
+        let settings = with_profile(&flags, "nightly");
+        assert_eq!((settings.nodes, settings.system, settings.schedule), (Some(7), None, None));
+        assert_eq!(settings.nemesis.as_deref(), Some("pause"));
+        assert_eq!(settings.options, ["heartbeat-ms=20", "keys=9"]);
+        assert_eq!(settings.threshold, ["recovery < 9s", "p99 < 1s"]);
     }
 
     #[test]
     fn mutated_files_give_flags_or_an_error_with_the_path() {
         crate::mutator::mutate_text(&[FILE], 500, |text| {
-            let args = ProjectFile::parse(Path::new("t.toml"), text)
-                .and_then(|file| merged(&RunArgs::default(), &file, "nightly", &|_| true));
-            args.inspect_err(|it| assert!(it.message.starts_with("t.toml:"), "{it:?}")).is_ok()
+            let settings = ProjectFile::parse(Path::new("t.toml"), text)
+                .and_then(|file| merged(&Settings::default(), &file, "nightly", &|_| true));
+            settings.inspect_err(|it| assert!(it.message.starts_with("t.toml:"), "{it:?}")).is_ok()
         });
     }
 }

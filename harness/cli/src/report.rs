@@ -1,16 +1,11 @@
 //! `tribunal report`: renders the report of a recorded run again.
 
-use tribunal_engine::{RunFolder, timed_log_lines};
-use tribunal_history::{Nanos, Record, Trial};
-use tribunal_reports::render_html_with_logs;
+use tribunal_runner::unstable::check::would_damage_run;
+use tribunal_runner::unstable::{change_since_run, find_run, replace, report_name, report_page};
 
 use crate::args::{Cli, Format, ReportArgs};
-use crate::batch::folder::replace;
-use crate::bundle::change_since_run;
-use crate::check::{find_run, would_damage_run};
 use crate::exit::{Exit, Failure};
 use crate::output;
-use crate::run::report_name;
 
 /// Runs `tribunal report`.
 pub(crate) fn command(cli: &Cli, args: &ReportArgs) -> Result<Exit, Failure> {
@@ -36,7 +31,7 @@ pub(crate) fn command(cli: &Cli, args: &ReportArgs) -> Result<Exit, Failure> {
         output::progress(format!("warning: {warning}"));
     }
     let path = args.output.clone().unwrap_or_else(|| folder.path().join(report_name(&trial)));
-    let page = page(&folder, &trial, &record);
+    let page = report_page(&folder, &trial, &record);
     let written = match &args.output {
         // The file may be a pipe or a device, which a rename would replace.
         Some(path) => std::fs::write(path, page),
@@ -55,10 +50,4 @@ pub(crate) fn command(cli: &Cli, args: &ReportArgs) -> Result<Exit, Failure> {
         output::open(&path);
     }
     Ok(Exit::Valid)
-}
-
-/// Page of a run, with the log lines around its first violation, or around its end.
-pub(crate) fn page(folder: &RunFolder, trial: &Trial, record: &Record) -> String {
-    let around = trial.violations().find_map(|it| it.at).unwrap_or(Nanos::MAX);
-    render_html_with_logs(trial, record, &timed_log_lines(folder, trial.plan.nodes, around))
 }

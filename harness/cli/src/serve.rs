@@ -6,16 +6,16 @@ mod connections;
 mod guard;
 mod route;
 
-use std::io::{self, ErrorKind};
+use std::io;
+use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
-use std::sync::Arc;
+
+use tribunal_runner::unstable::{Links, OpenFolder};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::index::{Links, OpenFolder};
 use crate::{interrupts, output};
-
 use answers::Answers;
 
 /// Port that is tried first without `--port`.
@@ -55,7 +55,7 @@ pub(crate) fn command(cli: &Cli, args: &ServeArgs) -> Result<Exit, Failure> {
     let served = runtime.block_on(async {
         listener.set_nonblocking(true)?;
         let listener = tokio::net::TcpListener::from_std(listener)?;
-        let mut interrupts = interrupts::count_into(&Arc::default());
+        let mut interrupts = interrupts::listen();
         announce(cli, &url);
         if output::write_failure().is_some() {
             // Nobody knows the address. The program reports the failure when the command ends.

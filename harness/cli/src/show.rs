@@ -1,9 +1,10 @@
 //! `tribunal show`: prints the result of a run as Markdown.
 
 use tribunal_reports::summary_markdown;
+use tribunal_runner::unstable::change_since_run;
+use tribunal_runner::unstable::find_run;
 
 use crate::args::{Cli, Format, ShowArgs};
-use crate::check::find_run;
 use crate::exit::{Exit, Failure};
 use crate::output;
 
@@ -13,7 +14,7 @@ pub(crate) fn command(cli: &Cli, args: &ShowArgs) -> Result<Exit, Failure> {
     match cli.format {
         Format::Json => output::json(&trial),
         Format::Text => {
-            if let Some(change) = crate::bundle::change_since_run(&folder) {
+            if let Some(change) = change_since_run(&folder) {
                 output::progress(format!("warning: {change}; the figures count what is left"));
             }
             let (record, warnings) = folder

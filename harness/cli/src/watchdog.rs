@@ -1,13 +1,8 @@
-//! Process that ends the remains of a run if the controller is killed.
-//!
-//! The kernel then kills the nodes, but not the processes that they started, such as a server below
-//! a start script. The watchdog waits for the end of a pipe that only the controller can write to.
+//! `tribunal watchdog`: ends the remains of a run if its controller is killed.
 
-use std::os::unix::process::CommandExt;
-use std::path::{Path, PathBuf};
-use std::process::{Child, Stdio};
+use std::path::PathBuf;
 
-use tribunal_cluster::{LEDGER_FILE, end_orphans, this_program};
+use tribunal_cluster::end_orphans;
 
 use crate::exit::{Exit, Failure};
 
@@ -16,31 +11,6 @@ use crate::exit::{Exit, Failure};
 pub(crate) struct WatchdogArgs {
     /// Ledger of the run.
     ledger: PathBuf,
-}
-
-/// Running watchdog. Dropping the value ends it without an effect on the run.
-pub(crate) struct Watchdog(Child);
-
-impl Watchdog {
-    /// Starts the watchdog of the run in `folder`.
-    ///
-    /// # Errors
-    /// If the process cannot be started.
-    pub(crate) fn start(folder: &Path) -> std::io::Result<Watchdog> {
-        let mut command = this_program();
-        command.args(["watchdog", "--"]).arg(folder.join(LEDGER_FILE));
-        command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        // Use a separate process group, so that it survives a signal to that of the controller.
-        command.process_group(0).spawn().map(Watchdog)
-    }
-}
-
-impl Drop for Watchdog {
-    fn drop(&mut self) {
-        // `kill` fails only if the process has already ended.
-        let _ = self.0.kill();
-        let _ = self.0.wait();
-    }
 }
 
 /// Runs the hidden `tribunal watchdog`.

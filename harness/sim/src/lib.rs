@@ -45,6 +45,6 @@ mod world;
 
 pub use conditions::{Conditions, Delay, SIM_OPTIONS, SimOptionError, Transport};
 pub use message_log::MessageLogOptions;
-pub use simulate::{NoWatch, SimOptions, Simulated, Watch, simulate};
+pub use simulate::{NoWatch, SimOptions, Simulated, Watch, simulate, simulate_protocol};
 pub use trace::{TRACE_STEP, Trace};
 pub use violation::Violation;

@@ -57,7 +57,7 @@ impl World<'_> {
             return self.handle_refused_start(slot, reason);
         }
         match RunningNode::start(
-            self.protocol,
+            &self.protocol,
             &self.options.config,
             sim_node.node,
             disk,

@@ -56,7 +56,7 @@ pub(crate) struct RunningNode {
 impl RunningNode {
     /// Starts a node on a disk. If the node refuses to start, returns the disk and the reason.
     pub(crate) fn start(
-        protocol: Protocol,
+        protocol: &Protocol,
         config: &Config,
         me: NodeId,
         disk: SimDisk,

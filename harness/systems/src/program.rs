@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 
 /// Path of an installed program.
-pub(crate) fn in_path(name: &str) -> Option<PathBuf> {
+#[doc(hidden)]
+pub fn in_path(name: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&path).map(|folder| folder.join(name)).find(|path| path.is_file())
 }

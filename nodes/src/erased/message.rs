@@ -79,3 +79,41 @@ impl Debug for AnyMessage {
         self.0.content().fmt(f)
     }
 }
+
+/// Message that cannot be encoded, with the function that labels it. Its frame has only the label,
+/// which is enough for a corruption to fail the checksum.
+struct Opaque<M>(M, fn(&M) -> String);
+
+impl<M: Clone + Debug + Send + 'static> Message for Opaque<M> {
+    fn duplicate(&self) -> AnyMessage {
+        AnyMessage::opaque(self.0.clone(), self.1)
+    }
+
+    fn content(&self) -> &dyn Debug {
+        &self.0
+    }
+
+    fn describe(&self) -> (String, Option<u64>) {
+        (self.1(&self.0), None)
+    }
+
+    fn size(&self) -> usize {
+        0
+    }
+
+    fn frame(&self) -> Vec<u8> {
+        encode_frame(&self.1(&self.0))
+    }
+}
+
+impl AnyMessage {
+    /// Message that only the simulator can carry.
+    pub fn opaque<M: Clone + Debug + Send + 'static>(message: M, label: fn(&M) -> String) -> Self {
+        AnyMessage(Box::new(Opaque(message, label)))
+    }
+
+    /// Content of an [opaque](AnyMessage::opaque) message; `None` if it has another type.
+    pub fn into_opaque<M: 'static>(self) -> Option<M> {
+        (self.0 as Box<dyn Any>).downcast::<Opaque<M>>().ok().map(|own| own.0)
+    }
+}

@@ -3,17 +3,19 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use tribunal_runner::unstable::InterruptCounter;
+
 use super::args::{BenchCheckArgs, FunctionSet};
-use super::comparison::{self, Comparison, Side, verdict_of};
-use super::files::{self, TemporaryFolder};
+use super::comparison::{Comparison, Side, verdict_of};
+use super::files::TemporaryFolder;
 use super::peer_command::PeerCommand;
 use super::row::Row;
-use super::suite;
-use super::timed::{self, Limits, Timed};
+use super::timed::{Limits, Timed};
+use super::{comparison, files, suite, timed};
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::interrupts::InterruptCounter;
 use crate::output;
+use crate::terminal::Terminal;
 
 const REPEAT_DEFAULT: u32 = 5;
 const REPEAT_MAX: u32 = 10_000;
@@ -120,7 +122,8 @@ impl<'a> Contest<'a> {
         if limits.bytes == 0 || limits.time.is_zero() {
             return Err(bad("a limit of 0 is out of range; give a larger one".to_owned()));
         }
-        let (program, interrupts) = (super::this_program()?, InterruptCounter::begin()?);
+        let (program, interrupts) =
+            (super::this_program()?, InterruptCounter::begin(&Terminal::default())?);
         Ok(Contest { args, program, peer, repeat, limits, interrupts })
     }
 

@@ -3,9 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use tribunal_runner::unstable::FailOn;
 
 use crate::project::ProjectArgs;
-use crate::run::FailOn;
 
 /// Flags of `campaign`.
 #[derive(Debug, Args)]
@@ -46,7 +46,7 @@ pub(crate) struct CampaignArgs {
         long,
         value_name = "LIST",
         value_delimiter = ',',
-        value_enum,
+        value_parser = crate::run::fail_on_parser(),
         hide_possible_values = true
     )]
     pub fail_on: Vec<FailOn>,

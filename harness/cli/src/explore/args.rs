@@ -118,3 +118,13 @@ pub(crate) enum StartState {
     /// The first node leads, and all logs are equal.
     Elected,
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn mutated_bounds_are_parsed_or_refused() {
+        crate::mutator::mutate_text(&["terms=2,commands=1,prompt=1", "entries=3"], 1_000, |text| {
+            tribunal_explore::Bounds::DEFAULT.with(text).is_ok()
+        });
+    }
+}

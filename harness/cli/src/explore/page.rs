@@ -5,13 +5,14 @@ use std::path::Path;
 use tribunal_explore::{Step, Trail, messages};
 use tribunal_history::Nanos;
 use tribunal_reports::{Steps, render_steps_html};
+use tribunal_runner::unstable::quoted;
 
 use super::summary;
 use crate::output;
 
 /// Renders the counterexample in `file` as a page.
 pub(super) fn page(trail: &Trail, file: &Path) -> String {
-    let again = output::quoted(&file.display().to_string());
+    let again = quoted(&file.display().to_string());
     let steps = || (1..).map(Nanos).zip(&trail.steps);
     let labels =
         steps().filter_map(|(at, entry)| Some((at, entry.step.node(), step_label(&entry.step)?)));

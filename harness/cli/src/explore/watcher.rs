@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use tribunal_explore::Stop;
 use tribunal_history::with_thousands;
+use tribunal_runner::unstable::InterruptCounter;
 
-use crate::interrupts::InterruptCounter;
 use crate::output;
 
 /// Interval between progress lines if standard error is not a terminal.

@@ -7,11 +7,11 @@ use tribunal_engine::run_ids;
 use tribunal_history::{Nanos, RunFigures, RunState, Seed};
 use tribunal_reports::store_pages::{ListedRun, run_table};
 use tribunal_reports::{Style, clean};
+use tribunal_runner::unstable::{Links, StoreReader};
 
 use super::ListArgs;
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::index::{Links, StoreReader};
 use crate::output;
 
 /// Largest number of runs without a folder in the table, unless `--limit` is given.

@@ -1,9 +1,10 @@
 //! Pages of the manual: their topics, sections and links.
 
-use super::block::{self, Block};
-use super::layout;
+use tribunal_runner::unstable::suggest;
+
+use super::block::Block;
+use super::{block, layout};
 use crate::exit::Failure;
-use crate::suggest;
 
 /// All Markdown files of `docs`, in the order of their paths. `build.rs` lists them.
 pub(super) const PAGES: &[Page] = include!(concat!(env!("OUT_DIR"), "/pages.rs"));

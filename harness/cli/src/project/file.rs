@@ -4,19 +4,17 @@
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use clap::ValueEnum;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use tribunal_runner::ClusterKind;
+use tribunal_runner::unstable::keys::{Key, Kind};
+use tribunal_runner::unstable::{
+    Entry, FailOn, Threshold, at_line, keys, parse_time, read_text, spec, suggest,
+};
 use tribunal_systems::is_folder;
 
-use super::keys::{self, Key, Kind};
 use super::location::{beside, command_beside};
-use crate::args::parse_time;
 use crate::exit::{Failure, usage};
-use crate::plan::spec;
-use crate::run::FailOn;
-use crate::threshold::Threshold;
-use crate::{clusters, input, suggest};
 
 /// Profile that applies without `--profile`, and from which all others inherit.
 pub(super) const DEFAULT_PROFILE: &str = "default";
@@ -28,15 +26,6 @@ const BYTES_MAX: u64 = 256 << 10;
 const NAME_MAX: usize = 32;
 
 type Value<'a> = Spanned<DeValue<'a>>;
-
-/// Value of a key, as a flag would give it. Options and thresholds have an entry each.
-#[derive(Debug)]
-pub(super) struct Entry {
-    pub(super) key: &'static Key,
-    /// Empty for an empty list or table.
-    pub(super) value: String,
-    pub(super) line: usize,
-}
 
 /// Table `[profile.NAME]`.
 #[derive(Debug)]
@@ -62,11 +51,6 @@ struct Source<'a> {
     line_ends: Vec<usize>,
 }
 
-/// Adds the path and the line to an error.
-pub(super) fn at_line(path: &Path, line: usize, failure: Failure) -> Failure {
-    Failure { message: format!("{}:{line}: {}", path.display(), failure.message), ..failure }
-}
-
 impl ProjectFile {
     /// Reads a file.
     ///
@@ -74,7 +58,7 @@ impl ProjectFile {
     /// If the file cannot be read, is not TOML, or has an unknown key or an invalid value.
     pub(super) fn read(path: &Path) -> Result<ProjectFile, Failure> {
         let is_empty = path.metadata().is_ok_and(|it| it.is_file() && it.len() == 0);
-        let text = if is_empty { String::new() } else { input::read_text(path, BYTES_MAX)? };
+        let text = if is_empty { String::new() } else { read_text(path, BYTES_MAX)? };
         ProjectFile::parse(path, &text)
     }
 
@@ -121,10 +105,9 @@ impl ProjectFile {
     /// # Errors
     /// If one of them does not exist, or they inherit in a circle.
     pub(super) fn lineage(&self, name: &str) -> Result<Vec<&Profile>, Failure> {
-        let mut last = self.named(name).map_err(|failure| Failure {
-            message: format!("{}: {}", self.path.display(), failure.message),
-            ..failure
-        })?;
+        let mut last = self
+            .named(name)
+            .map_err(|it| usage(format!("{}: {}", self.path.display(), it.message), it.help))?;
         let mut lineage = vec![last];
         while last.name != DEFAULT_PROFILE {
             let inherits = last.inherits.as_ref();
@@ -268,19 +251,8 @@ impl Source<'_> {
                 parse_time(&text).map_err(refused)?;
             }
             (_, "nemesis") => drop(spec(&text)?),
-            (_, "cluster") if clusters::find(&text).is_none() => {
-                return Err(suggest::unknown("cluster", &text, &clusters::names()));
-            }
-            (_, "fail-on") => {
-                if let Some(name) = text.split(',').find(|it| FailOn::from_str(it, false).is_err())
-                {
-                    return Err(suggest::unknown(
-                        "result",
-                        name,
-                        &["invalid", "unknown", "harness"],
-                    ));
-                }
-            }
+            (_, "cluster") => drop(ClusterKind::named(&text)?),
+            (_, "fail-on") => drop(FailOn::list(&text)?),
             _ => {}
         }
         Ok(text)
@@ -312,7 +284,7 @@ mod tests {
     #[track_caller]
     fn refused(text: &str, message: &str, help: &str) {
         let failure = ProjectFile::parse(Path::new("t.toml"), text).unwrap_err();
-        assert_eq!(failure.exit, Exit::Usage);
+        assert_eq!(failure.status, Exit::Usage);
         assert!(failure.message.starts_with(message), "{}", failure.message);
         assert!(failure.help.contains(help), "{}", failure.help);
     }

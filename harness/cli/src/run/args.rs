@@ -1,11 +1,12 @@
 //! Flags of `tribunal run`.
 
 use std::path::PathBuf;
-use std::sync::Arc;
 
-use clap::{Args, ValueEnum};
+use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
+use tribunal_runner::unstable::{BatchSettings, FailOn, Settings};
 
-use crate::project::{Origins, ProjectArgs};
+use crate::project::ProjectArgs;
 
 /// Flags of `run`.
 #[derive(Clone, Debug, Default, Args)]
@@ -90,7 +91,7 @@ pub(crate) struct RunArgs {
         long,
         value_name = "LIST",
         value_delimiter = ',',
-        value_enum,
+        value_parser = fail_on_parser(),
         hide_possible_values = true
     )]
     pub fail_on: Vec<FailOn>,
@@ -107,9 +108,6 @@ pub(crate) struct RunArgs {
     /// Flags for the project file.
     #[command(flatten)]
     pub project: ProjectArgs,
-    /// Values above that are from the project file.
-    #[arg(skip)]
-    pub origins: Arc<Origins>,
 }
 
 /// Flags of `run` for batches. All others need `--runs`, which the project file may give.
@@ -135,13 +133,79 @@ pub(crate) struct BatchArgs {
     pub shrink: bool,
 }
 
-/// Results that `--fail-on` can name.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum FailOn {
-    /// The run found a violation.
-    Invalid,
-    /// The run was inconclusive.
-    Unknown,
-    /// The harness failed.
-    Harness,
+/// Parser of the values of `--fail-on`.
+pub(crate) fn fail_on_parser() -> impl TypedValueParser<Value = FailOn> {
+    PossibleValuesParser::new(FailOn::ALL.map(FailOn::name)).try_map(|name| FailOn::named(&name))
+}
+
+impl RunArgs {
+    /// The settings that the flags give.
+    pub(crate) fn settings(&self) -> Settings {
+        let flags = self.clone();
+        let BatchArgs { runs, jobs, keep_going, keep_all, keep_failures, shrink } = flags.batch;
+        Settings {
+            system: flags.system,
+            maelstrom: flags.maelstrom,
+            workload: flags.workload,
+            nemesis: flags.nemesis,
+            cluster: flags.cluster,
+            nodes: flags.nodes,
+            concurrency: flags.concurrency,
+            rate: flags.rate,
+            time_limit: flags.time_limit,
+            operation_timeout: flags.operation_timeout,
+            recovery_limit: flags.recovery_limit,
+            seed: flags.seed,
+            bug: flags.bug,
+            options: flags.options,
+            strict_claim: flags.strict_claim,
+            overlap: flags.overlap,
+            swarm: flags.swarm,
+            schedule: flags.schedule,
+            plan: flags.plan,
+            stop_on_violation: flags.stop_on_violation,
+            verify: flags.verify,
+            fail_on: flags.fail_on,
+            threshold: flags.threshold,
+            open: flags.open,
+            batch: BatchSettings { runs, jobs, keep_going, keep_all, keep_failures, shrink },
+            ..Settings::default()
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::{Command, FromArgMatches};
+    use tribunal_runner::unstable::keys;
+
+    use super::*;
+
+    #[test]
+    fn every_flag_of_run_is_a_key_or_is_left_out_on_purpose() {
+        let left_out = ["plan", "dry-run", "profile", "project", "no-project", "unset"];
+        let command = RunArgs::augment_args(Command::new("run"));
+        let mut flags: Vec<&str> = command.get_arguments().filter_map(|it| it.get_long()).collect();
+        let mut keys = [keys::names(), left_out.to_vec()].concat();
+        flags.sort_unstable();
+        keys.sort_unstable();
+        assert_eq!(flags, keys);
+    }
+
+    #[test]
+    fn each_flag_gives_the_same_settings_as_its_key() {
+        for name in keys::names() {
+            let mut words = vec![format!("--{name}")];
+            match keys::named(name).unwrap().kind {
+                keys::Kind::Switch => {}
+                keys::Kind::Names => words.push("harness".into()),
+                _ => words.push("7".into()),
+            }
+            let command = RunArgs::augment_args(Command::new("run").no_binary_name(true));
+            let flags = RunArgs::from_arg_matches(&command.try_get_matches_from(&words).unwrap());
+            let of_flag = format!("{:?}", flags.unwrap().settings());
+            assert_eq!(of_flag, format!("{:?}", Settings::of_words(&words).unwrap()));
+            assert_ne!(of_flag, format!("{:?}", Settings::default()));
+        }
+    }
 }

@@ -1,33 +1,35 @@
 //! `tribunal run --dry-run`: prints a plan and does not run it.
 
 use tribunal_history::{At, PlannedFault, jsonl};
+use tribunal_runner::unstable::{Settings, prepare_first, prepare_run};
 
-use super::run_options;
 use crate::args::{Cli, Format};
 use crate::exit::Failure;
 use crate::output;
-use crate::plan::Settled;
 
 /// Number of operations that a dry run prints.
 const DRY_OPERATIONS: usize = 20;
 
 /// Prints the plan and the first operations, with the answers of a correct system.
-pub(crate) fn dry_run(cli: &Cli, settled: Settled) -> Result<(), Failure> {
-    let options = run_options(&settled, !settled.system.is_in_process());
-    let expected = tribunal_engine::dry_run(options, DRY_OPERATIONS);
+pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
+    let prepared = match settings.batch.runs {
+        Some(_) => prepare_first(&cli.context(), settings).inspect(|_| {
+            output::progress("plan of the first run; the other runs differ in their seeds");
+        })?,
+        None => prepare_run(&cli.context(), settings)?.0,
+    };
     if cli.format == Format::Json {
-        output::json(&settled.plan);
+        output::json(&prepared.plan);
         return Ok(());
     }
-    for setting in &settled.settings {
+    for setting in &prepared.settings {
         output::line(format!("{:18} {:20} ({})", setting.name, setting.value, setting.origin));
     }
-    output::line(format!("\nschedule, {} faults", settled.plan.schedule.faults.len()));
-    for fault in &settled.plan.schedule.faults {
+    output::line(format!("\nschedule, {} faults", prepared.plan.schedule.faults.len()));
+    for fault in &prepared.plan.schedule.faults {
         output::line(format!("  {}", planned_words(fault)));
     }
-    let programs = settled.system.programs();
-    let commands = programs.map(|it| it.commands(&settled.plan)).unwrap_or_default();
+    let commands = prepared.commands();
     if !commands.is_empty() {
         output::line("\ncommands, with example addresses");
     }
@@ -35,7 +37,7 @@ pub(crate) fn dry_run(cli: &Cli, settled: Settled) -> Result<(), Failure> {
         output::line(format!("  {command}"));
     }
     output::line("\nfirst events against a correct system");
-    let history = &expected.record.history;
+    let history = &prepared.first_operations(DRY_OPERATIONS);
     for position in 0..history.len() as u32 {
         let mut line = Vec::new();
         jsonl::write_event(history, position, &mut line);

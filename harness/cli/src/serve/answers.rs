@@ -1,22 +1,23 @@
 //! Answers to the requests that the guard has accepted. All functions block.
 
-use std::io::{self, Read};
+use std::io;
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
 use http_body_util::{Either, Full};
-use hyper::header::{self, HeaderValue};
-use hyper::{Response, StatusCode, Uri};
+use hyper::header::HeaderValue;
+use hyper::{Response, StatusCode, Uri, header};
 use tribunal_history::Trial;
 use tribunal_reports::clean;
 use tribunal_reports::store_pages::{
     Catalog, ComparedRun, ListedRun, Query, RunFiles, Site, content_policy, render_batches,
     render_comparison, render_error, render_run, render_runs, render_trends,
 };
+use tribunal_runner::unstable::{FILE_BYTES_MAX, Links, OpenFolder, StoreReader, parse_trial};
 
 use super::body::{Body, FileBody};
 use super::route::{Route, is_run_file, media_type};
-use crate::index::{FILE_BYTES_MAX, Links, OpenFolder, StoreReader, parse_trial};
 
 /// Request that gets an error page.
 #[derive(Debug)]

@@ -3,8 +3,7 @@
 //! A stored file has its path in the store as its address, so links between stored pages work.
 
 use tribunal_reports::store_pages::percent_decoded;
-
-use crate::index::is_campaign_result;
+use tribunal_runner::unstable::is_campaign_result;
 
 /// Files of a run, besides its report and the findings of later checks. The ledger and everything
 /// below `nodes` are left out on purpose: they contain keys, data and paths of the machine.

@@ -51,12 +51,12 @@ conforms! {
 
 #[tokio::test]
 async fn a_foreign_system_runs_in_processes() {
-    foreign::a_foreign_system_is_judged(rig::ClusterKind::Process).await;
+    foreign::a_foreign_system_is_judged("process");
 }
 
 #[tokio::test]
 async fn a_foreign_system_runs_in_containers() {
-    if let Some(cluster_kind) = rig::ClusterKind::docker().await {
-        foreign::a_foreign_system_is_judged(cluster_kind).await;
+    if prerequisites::has_docker().await {
+        foreign::a_foreign_system_is_judged("docker");
     }
 }

@@ -20,9 +20,25 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("explore", &["history", "nodes"]),
     ("engine", &["history", "checkers", "workloads", "cluster", "nemesis", "systems"]),
     ("reports", &["history"]),
+    (
+        "runner",
+        &[
+            "history",
+            "checkers",
+            "workloads",
+            "cluster",
+            "docker",
+            "nemesis",
+            "nodes",
+            "systems",
+            "sim",
+            "engine",
+            "reports",
+        ],
+    ),
 ];
 
-/// Dependencies that crates without I/O must not have.
+/// Dependencies that crates without I/O, or without a terminal, must not have.
 const BANNED: &[(&str, &[&str])] = &[
     ("history", &["tokio", "rand", "nix"]),
     ("checkers", &["tokio", "rand", "nix"]),
@@ -31,6 +47,7 @@ const BANNED: &[(&str, &[&str])] = &[
     ("reports", &["tokio", "rand", "nix"]),
     ("sim", &["tokio", "rand", "nix"]),
     ("explore", &["tokio", "rand", "nix"]),
+    ("runner", &["clap", "indicatif", "anstream"]),
 ];
 
 fn packages() -> Vec<Package> {

@@ -1,17 +1,14 @@
-//! Complete run in the simulator: plan, interpreter, nodes and checkers.
+//! Run in the simulator, with conditions and configurations that no option gives.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use tribunal_checkers::Budget;
-use tribunal_engine::{JudgeContext, Run, RunJudgement, RunOptions, RunSummary, SetUp, judge};
-use tribunal_history::{
-    BugSet, FaultProfile, Nanos, NodeId, Object, Plan, Promise, Schedule, Seed, Verdict,
-};
-use tribunal_nemesis::{ChangingMembers, GenerateOptions, Medium, Spec, generate};
-use tribunal_nodes::{Config, Membership};
+use tribunal_engine::{Run, RunSummary};
+use tribunal_history::{Object, Promise, Schedule, Verdict};
+use tribunal_nodes::Config;
+use tribunal_runner::Test;
 use tribunal_sim::{Conditions, NoWatch, SimOptions, Simulated, simulate};
-use tribunal_systems::Clients;
-use tribunal_workloads::GeneratorOptions;
 
 /// Parameters of a run.
 #[derive(Clone, Debug)]
@@ -88,16 +85,9 @@ pub(crate) fn run(trial: &Trial) -> Outcome {
     Outcome { summary: run.summary(), simulated, verdict, findings }
 }
 
-/// Judges a run by the system's claim, as `tribunal run` does.
-pub(crate) fn judged(trial: &Trial, outcome: &Outcome) -> RunJudgement {
-    let record = &outcome.simulated.record;
-    let claim = tribunal_systems::find(trial.system).expect("a known system").claim();
-    let effective = FaultProfile::recorded(&record.faults);
-    let workload = tribunal_workloads::find(trial.workload).expect("a known workload");
-    let checkers = workload.checkers(&claim.promises(&effective));
-    let planted = trial.bug.is_some();
-    let context = JudgeContext { claim: &claim, effective: &effective, planted };
-    judge(record, &checkers, &Budget::DEFAULT, context, Vec::new())
+/// Judges a run by the system's claim, as a batch does.
+pub(crate) fn judged(trial: &Trial, outcome: &Outcome) -> tribunal_history::Trial {
+    test(trial).prepare().unwrap().judge(&outcome.summary, &outcome.simulated)
 }
 
 /// Conditions of a simulated network with these options, which are written as on the command line.
@@ -110,78 +100,30 @@ pub(crate) fn network(options: &[&str]) -> Conditions {
 }
 
 pub(crate) fn prepare(trial: &Trial) -> (Run, SimOptions) {
-    let plan = plan(trial);
-    let system = tribunal_systems::find(trial.system).expect("a known system");
-    let workload = tribunal_workloads::find(trial.workload).expect("a known workload");
-    let generator = GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options).unwrap();
-    let Clients::Frames(client) = system.clients(&plan, workload.object) else {
-        panic!("it has nodes")
-    };
-    let mut config =
-        system.core().expect("it has a core").config(NodeId::all(plan.nodes).collect());
-    config.bugs = plan.bugs.clone();
-    config.object = workload.object;
-    (trial.config)(&mut config);
-    let options = SimOptions {
-        core: trial.system,
-        config,
-        client,
-        seed: plan.seed,
-        conditions: trial.conditions,
-        random_spans: None,
-        wall_start: Nanos::from_secs(1_767_225_600),
-        limit: Nanos::from_secs(3_600),
-        window: None,
-        message_log_options: None,
-        withheld: None,
-    };
-    let run = Run::new(RunOptions {
-        plan,
-        object: workload.object,
-        must_agree: workload.object.is_eventual(),
-        generator: (workload.generator)(&generator),
-        start_nodes: true,
-        set_up: SetUp::default(),
-        required: workload.required.to_vec(),
-        unsupported: BTreeMap::new(),
-        leaders: Vec::new(),
-    });
-    (run, options)
+    let (run, mut options) = test(trial).prepare().unwrap().simulation();
+    (trial.config)(&mut options.config);
+    (run, SimOptions { conditions: trial.conditions, ..options })
 }
 
-fn plan(trial: &Trial) -> Plan {
-    let time_limit = Nanos::from_secs(trial.secs);
-    let spec: Spec = trial.nemesis.parse().expect("a known nemesis");
-    let mut config = Config::new(NodeId::all(trial.nodes).collect());
+fn test(trial: &Trial) -> Test {
+    let mut config = Config::new(Vec::new());
     (trial.config)(&mut config);
-    let first = config.first_members().len() as u16;
-    let members = (config.membership != Membership::Fixed)
-        .then_some(ChangingMembers { first, joiners: trial.nodes - first });
-    let options =
-        GenerateOptions { medium: Medium::Packets, members, ..GenerateOptions::default() };
-    Plan {
-        tribunal_plan: Plan::VERSION,
-        system: trial.system.into(),
-        options: BTreeMap::new(),
-        bugs: BugSet::new(trial.bug, tribunal_systems::find(trial.system).unwrap().bugs())
-            .expect("a known bug"),
-        workload: trial.workload.into(),
-        nemesis: trial.nemesis.into(),
-        cluster: "sim".into(),
-        nodes: trial.nodes,
-        concurrency: 10,
-        rate: trial.rate,
-        time_limit,
-        operation_timeout: Nanos::from_secs(1),
-        recovery_limit: Nanos::from_secs(30),
-        seed: Seed(trial.seed),
-        schedule: trial
-            .schedule
-            .clone()
-            .unwrap_or_else(|| generate(&spec, Seed(trial.seed), time_limit, &options)),
-        system_digest: None,
-        mix: None,
-        strict_claim: false,
-        script: None,
+    let mut test = Test::new(trial.system)
+        .cluster("sim")
+        .workload(trial.workload)
+        .nemesis(trial.nemesis)
+        .nodes(trial.nodes)
+        .rate(trial.rate)
+        .time_limit(Duration::from_secs(trial.secs))
+        .seed(trial.seed)
+        // The schedule depends on these options. With datagrams it has every packet fault.
+        .set("option", "transport=datagram")
+        .set("option", format!("membership={:?}", config.membership).to_lowercase());
+    if let Some(bug) = trial.bug {
+        test = test.set("bug", bug);
+    }
+    match &trial.schedule {
+        Some(schedule) => test.schedule(schedule.clone()),
+        None => test,
     }
 }

@@ -1,0 +1,49 @@
+//! A counter on the first node, to which all nodes forward, under partitions and power cuts.
+
+use tribunal_runner::*;
+
+#[derive(Clone, Debug)]
+enum Message {
+    Forward(u64, Operation),
+    Done(u64, Value),
+}
+
+/// The count, and a planted bug: whether it answers before it writes.
+struct Counter(i64, bool);
+
+impl Node for Counter {
+    type Message = Message;
+
+    fn request(&mut self, id: u64, operation: Operation, io: &mut Io<Message>) {
+        io.send(NodeId(1), Message::Forward(id, operation));
+    }
+
+    fn receive(&mut self, from: NodeId, message: Message, io: &mut Io<Message>) {
+        match message {
+            Message::Forward(id, Operation { function: Function::Add, value, .. }) => {
+                if self.1 {
+                    io.send(from, Message::Done(id, value.clone()));
+                }
+                self.0 += 1;
+                io.write(b"+1".to_vec());
+                io.send(from, Message::Done(id, value)); // leaves once the record is synced
+            }
+            Message::Forward(id, _read) => io.send(from, Message::Done(id, self.0.into())),
+            Message::Done(id, value) => io.reply(id, Outcome::Ok(value)),
+        }
+    }
+}
+
+pub(crate) fn test(has_bug: bool) -> Test {
+    let nodes = SimulatedNodes::new("mine", move |disk, _io| Counter(disk.len() as i64, has_bug));
+    Test::new(nodes).workload("counter").nemesis("partition,power").seed(1)
+}
+
+#[test]
+fn only_an_early_answer_loses_additions() -> Result<(), Failure> {
+    test(false).runs(20)?.assert_valid();
+    let failed = test(true).runs(1_000)?.worst().expect("a failing seed");
+    let small = test(true).shrink(&failed, std::time::Duration::from_secs(10))?;
+    assert_eq!(small.status(), Status::Invalid, "{small}");
+    test(true).replay(&small) // the same events again
+}

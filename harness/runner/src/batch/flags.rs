@@ -1,0 +1,50 @@
+//! Flags that only a batch accepts. In a project file they are ignored where they have no effect,
+//! so that one profile serves single runs and batches on every cluster.
+
+use crate::clusters::SIM;
+use crate::failure::{Failure, usage};
+use crate::plan::PreparedTest;
+use crate::settings::Settings;
+
+/// Refuses the flags of batches for a single run.
+///
+/// # Errors
+/// If the user gave one.
+pub(crate) fn refuse_flags(settings: &Settings) -> Result<(), Failure> {
+    let flags = [
+        ("jobs", settings.batch.jobs.is_some()),
+        ("keep-going", settings.batch.keep_going),
+        ("keep-all", settings.batch.keep_all),
+        ("keep-failures", settings.batch.keep_failures.is_some()),
+        ("shrink", settings.batch.shrink),
+    ];
+    match flags.into_iter().find(|(name, is_given)| *is_given && !settings.origins.has(name)) {
+        Some((name, _)) => {
+            Err(usage(format!("--{name} works only for a batch"), "add --runs N, or leave it out"))
+        }
+        None => Ok(()),
+    }
+}
+
+/// Refuses `--shrink` for live runs.
+///
+/// # Errors
+/// If the user gave it, and the runs are not simulations.
+pub(super) fn require_simulations(
+    settings: &Settings,
+    first: &PreparedTest,
+) -> Result<(), Failure> {
+    if settings.batch.shrink && !settings.origins.has("shrink") && first.plan.cluster != SIM {
+        let help = "use --cluster sim, or leave --shrink out";
+        return Err(usage("--shrink works only for simulations", help));
+    }
+    Ok(())
+}
+
+/// Note that names the thresholds of a batch, since runs that meet them leave no report. Empty
+/// without thresholds.
+pub(super) fn thresholds_note(first: &PreparedTest) -> Vec<String> {
+    let names: Vec<String> = first.thresholds.iter().map(ToString::to_string).collect();
+    let note = || format!("thresholds of each run: {}", names.join(", "));
+    (!names.is_empty()).then(note).into_iter().collect()
+}

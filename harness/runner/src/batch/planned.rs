@@ -1,0 +1,136 @@
+//! Batch before its first run: the check of its settings, and its folder.
+
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::path::PathBuf;
+use std::time::Instant;
+
+use tribunal_history::{Nanos, Status};
+use tribunal_reports::Batch;
+
+use super::kept_folders::KeptFolders;
+use super::series::Series;
+use super::simulated::{jobs, runs_in_parallel};
+use super::tallies::Tallies;
+use super::{RunningBatch, flags, folder};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::plan::PreparedTest;
+use crate::settings::Settings;
+use crate::{environment, run};
+
+/// Batch that has not begun. Its settings are valid.
+pub(super) struct PlannedBatch<'a> {
+    context: &'a Context,
+    settings: &'a Settings,
+    series: Series,
+    kept_folders: KeptFolders,
+    /// Plan of the first run.
+    pub(super) first: PreparedTest,
+    runs_in_parallel: bool,
+}
+
+impl<'a> PlannedBatch<'a> {
+    /// Checks the settings of a batch and determines the plan of its first run.
+    ///
+    /// # Errors
+    /// If a setting is invalid.
+    pub(super) fn new(
+        context: &'a Context,
+        settings: &'a Settings,
+    ) -> Result<PlannedBatch<'a>, Failure> {
+        let series = Series::new(settings, &context.store)?;
+        let kept_folders = KeptFolders::new(&settings.batch)?;
+        let first = series.prepare(0, context)?;
+        flags::require_simulations(settings, &first)?;
+        let runs_in_parallel = runs_in_parallel(settings, &first);
+        if !runs_in_parallel {
+            series.require_sequential()?;
+        }
+        Ok(PlannedBatch { context, settings, series, kept_folders, first, runs_in_parallel })
+    }
+
+    /// Number of simulations to run in parallel.
+    ///
+    /// # Errors
+    /// If `--jobs` is out of range or has no effect.
+    pub(super) fn jobs(&self) -> Result<u64, Failure> {
+        let jobs = jobs(&self.settings.batch)?;
+        let is_flag = self.settings.batch.jobs.is_some() && !self.settings.origins.has("jobs");
+        if is_flag && !self.runs_in_parallel {
+            return Err(Failure::new(
+                Status::Usage,
+                "--jobs works only for simulations without --keep-all and --verify",
+                "use --cluster sim without those flags, or leave --jobs out",
+            ));
+        }
+        Ok(jobs)
+    }
+
+    /// Makes the folder of a new batch.
+    ///
+    /// # Errors
+    /// If the folder cannot be made.
+    pub(super) fn begin(self) -> Result<RunningBatch<'a>, Failure> {
+        let started = environment::wall_clock().replace(':', "-");
+        let name = format!("{started}-{}-x{}", self.first.plan.seed, self.series.count);
+        let (id, folder, lock) = folder::create(&self.context.store, &name)?;
+        let mut batch = self.running(id, folder, lock);
+        // Write `batch.json` now, so that `tribunal clean` recognizes the folder of a batch even if
+        // this process is killed.
+        batch.write_so_far();
+        Ok(batch)
+    }
+
+    /// Continues the batch of an earlier process.
+    ///
+    /// # Errors
+    /// If the batch's checkpoint or the store's log is damaged.
+    pub(super) fn resume(self, id: String) -> Result<RunningBatch<'a>, Failure> {
+        let folder = self.context.store.join("batches").join(&id);
+        let lock = folder::lock(&folder);
+        let mut batch = self.running(id, folder, lock);
+        batch.is_continuable = true;
+        batch.restore()?;
+        let (done, count) = (batch.done, batch.series.count);
+        batch.context.say(format!("continues after {done} of {count} runs"));
+        Ok(batch)
+    }
+
+    fn running(self, id: String, folder: PathBuf, lock: Option<File>) -> RunningBatch<'a> {
+        let PlannedBatch { context, settings, series, kept_folders, first, runs_in_parallel } =
+            self;
+        let subject = match (settings.swarm, &settings.nemesis) {
+            (true, None) => format!("{} × swarm", first.plan.workload),
+            _ => run::workload_and_nemesis(&first.plan),
+        };
+        let title = format!("{subject}, {}", series.describe(&first));
+        context.say(format!("batch {id}   {title}   {}", first.plan.cluster));
+        let (plan, bugs) = (&first.plan, first.plan.bugs.names());
+        RunningBatch {
+            tested: serde_json::json!({"system": plan.system, "cluster": plan.cluster, "bugs": bugs}),
+            context,
+            settings,
+            series,
+            kept_folders,
+            id,
+            folder,
+            _lock: lock,
+            batch: Batch { title, notes: flags::thresholds_note(&first), ..Batch::default() },
+            status: None,
+            failed: 0,
+            next: None,
+            unsaved: None,
+            runs_in_parallel,
+            tallies: Tallies::default(),
+            marks: first.system.marks(),
+            started: Instant::now(),
+            is_continuable: false,
+            done: 0,
+            is_over: false,
+            earlier_time: Nanos::default(),
+            recorded: BTreeMap::new(),
+            lost: 0,
+        }
+    }
+}

@@ -1,0 +1,213 @@
+//! Kinds of clusters: the built-in ones, and those that a caller brings.
+
+mod live;
+
+pub use live::LiveParts;
+pub(crate) use live::{cluster_and_access, require_program};
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use tribunal_checkers::OneAtATime;
+use tribunal_cluster::Cluster;
+use tribunal_docker::{LIMIT_OPTIONS, Limits};
+use tribunal_history::{Nanos, Plan};
+use tribunal_nemesis::Medium;
+use tribunal_sim::{Conditions, SIM_OPTIONS, Transport};
+use tribunal_systems::Foreign;
+
+use crate::failure::{Failure, usage};
+use crate::suggest;
+use crate::system::SystemUnderTest;
+
+/// Name of the default cluster, whose nodes are processes on this machine.
+pub(crate) const PROCESS: &str = "process";
+/// Name of the simulated cluster.
+pub(crate) const SIM: &str = "sim";
+
+/// Values of a run's options, by the names of the options.
+pub(crate) type Options = BTreeMap<String, String>;
+
+/// Kind of cluster: where the nodes run, and how faults reach them.
+#[derive(Clone)]
+pub struct ClusterKind {
+    /// Name, as `--cluster` accepts it.
+    pub name: &'static str,
+    /// Description in one line.
+    pub about: &'static str,
+    /// Options that only this kind has.
+    pub(crate) options: &'static [&'static str],
+    /// Refuses invalid values of these options.
+    pub(crate) check: fn(&Options) -> Result<(), Failure>,
+    /// Medium of the cluster's links: streams or packets. Determines how packet faults are drawn.
+    pub(crate) medium: fn(&Plan, &dyn SystemUnderTest) -> Medium,
+    /// Whether the nodes are child processes of tribunal. They then count against the limits that
+    /// apply to tribunal.
+    pub(crate) starts_processes: bool,
+    driver: Driver,
+}
+
+#[derive(Clone)]
+enum Driver {
+    Processes,
+    Containers,
+    Simulator,
+    Own(Arc<MakeCluster>),
+}
+
+type MakeCluster = dyn Fn(LiveParts<'_>) -> Box<dyn Cluster> + Send + Sync;
+
+/// All kinds of clusters.
+pub const CLUSTERS: &[ClusterKind] = &[
+    ClusterKind {
+        name: PROCESS,
+        about: "processes on this machine, with proxies between them; needs no root",
+        options: &[],
+        check: |_options| Ok(()),
+        medium: |_plan, system| match system.programs().and_then(Foreign::messages) {
+            Some(_) => Medium::Packets,
+            None => Medium::Streams,
+        },
+        starts_processes: true,
+        driver: Driver::Processes,
+    },
+    ClusterKind {
+        name: "docker",
+        about: "containers of a Docker engine, with their own network and limits",
+        options: LIMIT_OPTIONS,
+        check: |options| match Limits::read(options) {
+            Ok(_) => Ok(()),
+            Err(error) => Err(usage(error.to_string(), "see docs/docker.md")),
+        },
+        medium: |_plan, _system| Medium::Packets,
+        starts_processes: false,
+        driver: Driver::Containers,
+    },
+    ClusterKind {
+        name: SIM,
+        about: "a simulation in virtual time: fast, and the same for the same seed",
+        options: SIM_OPTIONS,
+        check: |options| match Conditions::read(options) {
+            Ok(_) => Ok(()),
+            Err(error) => Err(usage(error.to_string(), "see docs/simulator.md")),
+        },
+        medium: simulated_medium,
+        starts_processes: false,
+        driver: Driver::Simulator,
+    },
+];
+
+/// Names of all kinds of clusters.
+pub(crate) fn names() -> Vec<&'static str> {
+    CLUSTERS.iter().map(|cluster| cluster.name).collect()
+}
+
+/// Largest delay with which reports of nodes reach the record of a run in this cluster.
+pub(crate) fn report_delay(cluster: &str) -> Nanos {
+    if cluster == SIM { Nanos::ZERO } else { OneAtATime::LIVE_DELAY }
+}
+
+/// Kind of cluster with this name.
+pub(crate) fn find(name: &str) -> Option<&'static ClusterKind> {
+    CLUSTERS.iter().find(|cluster| cluster.name == name)
+}
+
+impl ClusterKind {
+    /// Kind of live cluster that `make` creates for each run, without starting it. Packet faults are
+    /// drawn for links that carry streams.
+    pub fn new(
+        name: &'static str,
+        make: impl Fn(LiveParts<'_>) -> Box<dyn Cluster> + Send + Sync + 'static,
+    ) -> ClusterKind {
+        ClusterKind {
+            name,
+            about: "",
+            options: &[],
+            check: |_options| Ok(()),
+            medium: |_plan, _system| Medium::Streams,
+            starts_processes: false,
+            driver: Driver::Own(Arc::new(make)),
+        }
+    }
+
+    /// Built-in kind with this name.
+    ///
+    /// # Errors
+    /// If there is none.
+    #[doc(hidden)]
+    pub fn named(name: &str) -> Result<ClusterKind, Failure> {
+        find(name).cloned().ok_or_else(|| suggest::unknown("cluster", name, &names()))
+    }
+
+    /// Reason why a system cannot run in this cluster, with advice; `None` if it can.
+    pub(crate) fn refuses(&self, system: &dyn SystemUnderTest) -> Option<(String, &'static str)> {
+        let (name, system_name) = (self.name, system.name());
+        if system.is_in_process() && name != PROCESS {
+            let reason =
+                format!("system '{system_name}' runs inside tribunal, not in cluster '{name}'");
+            return Some((reason, "leave --cluster out"));
+        }
+        if system.is_only_simulated() {
+            let reason = format!("the nodes of system '{system_name}' run only in the simulator");
+            return (name != SIM).then_some((reason, "leave --cluster out"));
+        }
+        if name == SIM && system.core().is_none() {
+            let reason = format!(
+                "system '{system_name}' cannot be simulated: its programs run in real time only"
+            );
+            return Some((reason, "use --cluster process or --cluster docker"));
+        }
+        let reason = system.programs().and_then(Foreign::not_in_containers);
+        if let Some(reason) = reason.filter(|_| matches!(self.driver, Driver::Containers)) {
+            let reason = format!("system '{system_name}' cannot run in containers: {reason}");
+            return Some((reason, "use --cluster process"));
+        }
+        None
+    }
+}
+
+fn simulated_medium(plan: &Plan, _system: &dyn SystemUnderTest) -> Medium {
+    let conditions = Conditions::read(&plan.options);
+    match conditions.is_ok_and(|conditions| conditions.transport == Transport::Datagram) {
+        true => Medium::Packets,
+        false => Medium::Streams,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_cluster::SpecFn;
+    use tribunal_history::{Claim, Object, Promise};
+    use tribunal_nodes::NodeCount;
+    use tribunal_systems::Callers;
+
+    use super::*;
+
+    #[derive(Debug)]
+    struct Unstarted;
+
+    impl Foreign for Unstarted {
+        fn spec(&self, _plan: &Plan) -> Box<SpecFn> {
+            unreachable!("no node is started")
+        }
+
+        fn callers(&self, _plan: &Plan, _object: Object) -> Arc<dyn Callers> {
+            unreachable!("no client is made")
+        }
+
+        fn claim(&self) -> Claim {
+            Claim::one(Vec::new(), Promise::Linearizable)
+        }
+    }
+
+    #[test]
+    fn a_foreign_system_runs_live_and_is_not_simulated() {
+        let nodes = NodeCount { min: 1, max: 3, default: 3 };
+        let objects = &[Object::Register];
+        let system = System::foreign(("other", "other programs"), nodes, objects, &Unstarted);
+        let refusals = CLUSTERS.iter().filter_map(|it| Some((it.name, it.refuses(&system)?.0)));
+        let reason = "system 'other' cannot be simulated: its programs run in real time only";
+        assert_eq!(refusals.collect::<Vec<_>>(), [(SIM, reason.to_owned())]);
+        assert!(system.core().is_none() && system.bugs().is_empty());
+    }
+}

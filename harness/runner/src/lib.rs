@@ -1,0 +1,63 @@
+//! Runs a fault-injection test of a distributed system from `cargo test`, and judges it.
+//!
+//! # Your server, your client, your workload
+//!
+//! ```ignore
+#![doc = include_str!("../example/tests/own_server.rs")]
+//! ```
+//!
+//! # Your protocol in the simulator
+//!
+//! ```ignore
+#![doc = include_str!("../example/tests/own_protocol.rs")]
+//! ```
+//!
+//! Start with [`Test`]. The folder `example` has both tests, the server, and a test of the crate
+//! `raft`. `tribunal help rust` has the limits.
+
+#![deny(clippy::print_stdout, clippy::print_stderr, clippy::exit)]
+
+mod batch;
+mod campaign;
+mod check;
+mod clusters;
+mod commands;
+mod context;
+mod environment;
+mod failure;
+mod input;
+mod interrupts;
+#[cfg(test)]
+mod mutation_tests;
+#[cfg(test)]
+#[path = "../../../fuzz/mutator.rs"]
+mod mutator;
+mod observer;
+mod plan;
+mod replay;
+mod run;
+mod settings;
+mod shrink;
+mod store;
+mod suggest;
+mod system;
+mod test;
+mod text;
+#[doc(hidden)]
+pub mod unstable;
+mod workload;
+
+pub use clusters::{ClusterKind, LiveParts};
+pub use failure::Failure;
+pub use interrupts::Interrupt;
+pub use observer::{Activity, BatchPosition, Observer};
+pub use system::{Client, ClientError, Io, Node, Servers, SimulatedNodes};
+pub use test::{ClusterChoice, Run, Runs, SystemChoice, Test, WorkloadChoice};
+pub use tribunal_cluster::NodeContext;
+pub use tribunal_history::{
+    Claim, ErrorClass, FaultFamily, Function, NodeId, Object, Operation, Outcome, Promise, Role,
+    Status, Value,
+};
+pub use tribunal_workloads::{Generator, GeneratorOptions};
+pub use workload::{Draw, OwnWorkload};
+pub use {tribunal_checkers as checkers, tribunal_cluster as cluster, tribunal_history as history};

@@ -1,0 +1,203 @@
+//! Makes a plan of settings, a stored plan, the swarm and defaults, and records the origin of each
+//! value.
+
+mod files;
+mod numbers;
+mod options;
+mod prepared_test;
+pub(crate) mod recorded;
+mod recovery;
+mod schedule;
+mod swarm;
+mod system;
+
+pub(crate) use files::with_absolute_paths;
+pub use prepared_test::PreparedTest;
+pub use schedule::spec;
+pub use system::served_by;
+
+use tribunal_history::{BugSet, Plan, Seed, Setting};
+use tribunal_systems::Foreign;
+use tribunal_workloads::GeneratorOptions;
+
+use crate::clusters::{ClusterKind, PROCESS, SIM};
+use crate::context::Context;
+use crate::failure::{Failure, usage};
+use crate::plan::swarm::DrawnSettings;
+use crate::run::threshold::Threshold;
+use crate::settings::Settings;
+use crate::system::SystemUnderTest;
+use crate::{environment, suggest};
+
+/// Sources of a run's settings, and the settings determined so far, each with its origin.
+struct SettingSources<'a> {
+    settings: &'a Settings,
+    /// Stored plan that the run repeats.
+    base: Option<Plan>,
+    /// Values drawn by `--swarm`.
+    drawn: Option<DrawnSettings>,
+    decided: Vec<Setting>,
+    context: &'a Context,
+}
+
+impl SettingSources<'_> {
+    /// Value from the flag, the stored plan, the swarm or the default, in this order.
+    fn value(
+        &mut self,
+        name: &str,
+        flag: Option<String>,
+        base: impl Fn(&Plan) -> String,
+        default: impl FnOnce() -> String,
+    ) -> String {
+        let (value, origin) = match (flag, &self.base) {
+            (Some(value), _) => (value, "flag"),
+            (None, Some(plan)) => (base(plan), "plan"),
+            (None, None) => match self.drawn.as_ref().and_then(|drawn| drawn.setting(name)) {
+                Some(drawn) => (drawn.to_owned(), "seed"),
+                None => (default(), "default"),
+            },
+        };
+        let origin = origin.into();
+        self.decided.push(Setting { name: name.into(), value: value.clone(), origin });
+        value
+    }
+}
+
+/// Determines the plan of a run.
+///
+/// # Errors
+/// If a name is unknown, a number is out of range, a file cannot be read, or the system does not
+/// support the workload.
+pub fn prepare(settings: &Settings, context: &Context) -> Result<PreparedTest, Failure> {
+    let base =
+        settings.plan.as_deref().map(|name| files::read_plan(&context.store, name)).transpose()?;
+    prepare_with(settings, base, context)
+}
+
+/// Determines the plan of a run that repeats `base`; flags take precedence.
+///
+/// # Errors
+/// As [`prepare`].
+pub(crate) fn prepare_with(
+    settings: &Settings,
+    base: Option<Plan>,
+    context: &Context,
+) -> Result<PreparedTest, Failure> {
+    if settings.swarm && base.is_some() {
+        return Err(usage("--swarm and --plan exclude each other", "leave one of them out"));
+    }
+    let mut sources = SettingSources { settings, base, drawn: None, decided: Vec::new(), context };
+    let (shared, workload) = system::system_and_workload(&mut sources)?;
+    let system = &*shared;
+    let cluster = cluster(&mut sources, system)?;
+    let seed = seed(&mut sources)?;
+    sources.drawn =
+        settings.swarm.then(|| DrawnSettings::new(seed, system, workload.name, cluster.name));
+    let mut plan = numbers::numbers(&mut sources, system, seed)?;
+    plan.cluster = cluster.name.into();
+    plan.system = system.name().into();
+    plan.system_digest = system.programs().and_then(Foreign::digest);
+    plan.workload = workload.name.into();
+    plan.mix = system::own_mix(context, system, workload.name);
+    plan.options = options::options(&mut sources, system, &plan.cluster)?;
+    plan.bugs = bugs(&mut sources, system)?;
+    recovery::raise_limit(&mut sources, &mut plan, system);
+    plan.strict_claim = strict_claim(&mut sources);
+    plan.script = sources.base.as_ref().and_then(|base| base.script.clone());
+    require_nodes(&plan)?;
+    GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
+        .map_err(|error| usage(error.to_string(), "see `tribunal list workloads`"))?;
+    schedule::schedule(&mut sources, &mut plan, system, &cluster)?;
+    let stop_on_violation = settings.stop_on_violation;
+    let verify = settings.verify;
+    if verify && plan.cluster != SIM {
+        return Err(usage(
+            format!("--verify compares simulations, but cluster '{}' is real", plan.cluster),
+            "use --cluster sim, or leave --verify out",
+        ));
+    }
+    let (mut decided, thresholds) = (sources.decided, Threshold::parse_all(&settings.threshold)?);
+    decided.extend(thresholds.iter().map(Threshold::setting));
+    settings.origins.restate(&mut decided);
+    let (leaders, shares_gates) = (Vec::new(), false);
+    Ok(PreparedTest {
+        plan,
+        settings: decided,
+        system: shared,
+        workload,
+        cluster,
+        context: context.clone(),
+        stop_on_violation,
+        verify,
+        leaders,
+        thresholds,
+        shares_gates,
+    })
+}
+
+fn cluster(
+    sources: &mut SettingSources<'_>,
+    system: &dyn SystemUnderTest,
+) -> Result<ClusterKind, Failure> {
+    let name = sources.settings.cluster.clone();
+    let default = if system.is_only_simulated() { SIM } else { PROCESS };
+    let name = sources.value("cluster", name, |plan| plan.cluster.clone(), || default.into());
+    let own = sources.context.own.cluster.clone().filter(|own| own.name == name);
+    let cluster = own.map_or_else(|| ClusterKind::named(&name), Ok)?;
+    if let Some((reason, help)) = cluster.refuses(system) {
+        return Err(usage(reason, help));
+    }
+    Ok(cluster)
+}
+
+fn seed(sources: &mut SettingSources<'_>) -> Result<Seed, Failure> {
+    let flag = sources.settings.seed.map(|seed| seed.to_string());
+    if let Some(plan) = sources.base.as_ref().filter(|_| flag.is_none()) {
+        let seed = plan.seed;
+        sources.value("seed", None, |_| seed.to_string(), String::new);
+        return Ok(seed);
+    }
+    // At most eight digits, which are easy to copy by hand.
+    let drawn = environment::random_bits()? % 100_000_000;
+    let seed = sources.settings.seed.unwrap_or(drawn);
+    sources.value("seed", flag, |plan| plan.seed.to_string(), || drawn.to_string());
+    Ok(Seed(seed))
+}
+
+fn bugs(sources: &mut SettingSources<'_>, system: &dyn SystemUnderTest) -> Result<BugSet, Failure> {
+    let flags = &sources.settings.bug;
+    let stored = sources.base.as_ref().map(|plan| plan.bugs.names().to_vec());
+    let names = if flags.is_empty() { stored.unwrap_or_default() } else { flags.clone() };
+    let known: Vec<_> = system.bugs().iter().map(|bug| bug.name).collect();
+    let set = BugSet::new(names.iter().map(String::as_str), system.bugs())
+        .map_err(|error| suggest::unknown("bug", &error.0, &known))?;
+    if !set.is_empty() {
+        let value = set.names().join(",");
+        let origin = if flags.is_empty() { "plan" } else { "flag" }.into();
+        sources.decided.push(Setting { name: "bug".into(), value, origin });
+    }
+    Ok(set)
+}
+
+fn strict_claim(sources: &mut SettingSources<'_>) -> bool {
+    let is_stored = sources.base.as_ref().is_some_and(|base| base.strict_claim);
+    let is_flag = sources.settings.strict_claim;
+    if is_flag || is_stored {
+        let origin = if is_flag { "flag" } else { "plan" }.into();
+        sources.decided.push(Setting { name: "strict-claim".into(), value: "true".into(), origin });
+    }
+    is_flag || is_stored
+}
+
+/// Refuses recorded operations on nodes that the cluster does not have.
+fn require_nodes(plan: &Plan) -> Result<(), Failure> {
+    let operations = plan.script.iter().flat_map(|script| &script.operations);
+    let last = operations.map(|operation| operation.node.0).max().unwrap_or(0);
+    if last <= plan.nodes {
+        return Ok(());
+    }
+    Err(usage(
+        format!("the plan has operations for n{last}, but --nodes is {}", plan.nodes),
+        "leave --nodes out, or change the operations in the plan",
+    ))
+}

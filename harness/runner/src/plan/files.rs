@@ -1,0 +1,93 @@
+//! Files that `--plan` and `--schedule` name.
+
+use std::path::{Path, PathBuf};
+
+use tribunal_engine::RunFolder;
+use tribunal_history::{Plan, Schedule};
+
+use crate::failure::{Failure, usage};
+use crate::input;
+use crate::settings::Settings;
+use crate::store::stored::plan_of;
+
+/// Largest number of bytes of a plan or schedule file. This suffices for several hundred thousand
+/// operations.
+const PLAN_BYTES_MAX: u64 = 64 << 20;
+
+/// Replaces the names of the plan and the schedule by absolute paths. The flags then stay valid in
+/// other folders, with other stores, and when `latest` changes.
+///
+/// # Errors
+/// If the plan does not exist.
+pub(crate) fn with_absolute_paths(settings: &Settings, store: &Path) -> Result<Settings, Failure> {
+    let mut settings = settings.clone();
+    if let Some(name) = &settings.plan {
+        let path = plan_path(store, name)?;
+        settings.plan = Some(path.canonicalize().unwrap_or(path).display().to_string());
+    }
+    // A missing schedule is reported when it is read.
+    settings.schedule = settings.schedule.map(|path| path.canonicalize().unwrap_or(path));
+    Ok(settings)
+}
+
+fn plan_path(store: &Path, name: &str) -> Result<PathBuf, Failure> {
+    let direct = Path::new(name);
+    // Accept any file, also a pipe.
+    if direct.exists() && !direct.is_dir() {
+        return Ok(direct.to_path_buf());
+    }
+    let folder = RunFolder::find(store, name)
+        .map_err(|error| usage(error.to_string(), "see `tribunal list runs`"))?;
+    Ok(folder.path().join("plan.json"))
+}
+
+pub(super) fn read_plan(store: &Path, name: &str) -> Result<Plan, Failure> {
+    let path = plan_path(store, name)?;
+    let text = read_flag("--plan", &path)?;
+    plan_of(text.as_bytes()).map_err(|invalid_plan| {
+        let message = format!("--plan {}: {}", path.display(), invalid_plan.reason);
+        usage(message, "give a run or its plan.json")
+    })
+}
+
+pub(super) fn read_schedule(path: &Path) -> Result<Schedule, Failure> {
+    let text = read_flag("--schedule", path)?;
+    serde_json::from_str(&text).map_err(|error| {
+        usage(
+            format!("--schedule {}: {error}", path.display()),
+            "give a file in the format of a run's schedule.json",
+        )
+    })
+}
+
+/// Reads the file given with a flag.
+fn read_flag(flag: &str, path: &Path) -> Result<String, Failure> {
+    input::read_text(path, PLAN_BYTES_MAX)
+        .map_err(|failure| Failure { message: format!("{flag} {}", failure.message), ..failure })
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_history::Status;
+
+    use super::*;
+
+    #[test]
+    fn latest_is_replaced_by_the_path_of_the_run() {
+        let store = tempfile::tempdir().unwrap();
+        let folder = RunFolder::create(store.path(), "a").unwrap();
+        for name in ["run.json", "plan.json", "schedule.json"] {
+            folder.replace(name, b"{}").unwrap();
+        }
+        let schedule = Some(store.path().join("latest/schedule.json"));
+        let settings = Settings { plan: Some("latest".into()), schedule, ..Settings::default() };
+        let settings = with_absolute_paths(&settings, store.path()).unwrap();
+        assert_eq!(settings.schedule, Some(folder.path().join("schedule.json")));
+        assert_eq!(settings.plan, Some(folder.path().join("plan.json").display().to_string()));
+        let schedule = Some(PathBuf::from("nowhere.json"));
+        let settings = Settings { schedule: schedule.clone(), ..Settings::default() };
+        assert_eq!(with_absolute_paths(&settings, store.path()).unwrap().schedule, schedule);
+        let settings = Settings { plan: Some("b".into()), ..Settings::default() };
+        assert_eq!(with_absolute_paths(&settings, store.path()).unwrap_err().status, Status::Usage);
+    }
+}

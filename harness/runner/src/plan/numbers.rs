@@ -1,0 +1,122 @@
+//! Numbers and times of a plan, and their ranges.
+
+use std::collections::BTreeMap;
+
+use tribunal_history::{BugSet, Nanos, Plan, RATE_MAX, Schedule, Seed};
+
+use super::SettingSources;
+use crate::failure::{Failure, usage};
+use crate::settings::parse_time;
+use crate::system::SystemUnderTest;
+
+/// Largest number of clients of a run.
+const CONCURRENCY_MAX: i64 = 1_000;
+/// Largest value of `--rate`.
+const RATE_LIMIT: u64 = 1_000_000;
+/// Largest value of `--time-limit` and of the other flags for times.
+const TIME_LIMIT_MAX: Nanos = Nanos::from_secs(7 * 86_400);
+
+pub(super) fn numbers(
+    sources: &mut SettingSources<'_>,
+    system: &dyn SystemUnderTest,
+    seed: Seed,
+) -> Result<Plan, Failure> {
+    let settings = sources.settings;
+    let count = |number: Option<i64>| number.map(|number| number.to_string());
+    let nodes = sources.value(
+        "nodes",
+        count(settings.nodes),
+        |plan| plan.nodes.to_string(),
+        || system.nodes().default.to_string(),
+    );
+    let range = (i64::from(system.nodes().min), i64::from(system.nodes().max));
+    let nodes = whole_number("--nodes", &nodes, range.0, range.1)?;
+    let concurrency = sources.value(
+        "concurrency",
+        count(settings.concurrency),
+        |plan| plan.concurrency.to_string(),
+        || "10".into(),
+    );
+    let concurrency = whole_number("--concurrency", &concurrency, 1, CONCURRENCY_MAX)?;
+    let show_rate = |plan: &Plan| match plan.rate {
+        RATE_MAX => "max".into(),
+        rate => rate.to_string(),
+    };
+    let rate = sources.value("rate", settings.rate.clone(), show_rate, || "200".into());
+    let rate = parse_rate(&rate)?;
+    let time_limit =
+        time(sources, "time-limit", settings.time_limit.clone(), "20s", |plan| plan.time_limit)?;
+    let operation_timeout =
+        time(sources, "operation-timeout", settings.operation_timeout.clone(), "1s", |plan| {
+            plan.operation_timeout
+        })?;
+    let recovery_limit =
+        time(sources, "recovery-limit", settings.recovery_limit.clone(), "30s", |plan| {
+            plan.recovery_limit
+        })?;
+    Ok(Plan {
+        tribunal_plan: Plan::VERSION,
+        system: String::new(),
+        options: BTreeMap::new(),
+        bugs: BugSet::default(),
+        workload: String::new(),
+        nemesis: String::new(),
+        cluster: String::new(),
+        nodes: nodes as u16,
+        concurrency: concurrency as u32,
+        rate,
+        time_limit,
+        operation_timeout,
+        recovery_limit,
+        seed,
+        schedule: Schedule::default(),
+        system_digest: None,
+        mix: None,
+        strict_claim: false,
+        script: None,
+    })
+}
+
+pub(super) fn whole_number(flag: &str, text: &str, low: i64, high: i64) -> Result<i64, Failure> {
+    match text.parse() {
+        Ok(number) if (low..=high).contains(&number) => Ok(number),
+        _ => Err(usage(
+            format!("{flag} {text} is out of range"),
+            format!("give a whole number from {low} to {high}"),
+        )),
+    }
+}
+
+fn parse_rate(text: &str) -> Result<u64, Failure> {
+    if text == "max" {
+        return Ok(RATE_MAX);
+    }
+    match text.parse() {
+        Ok(rate) if (1..=RATE_LIMIT).contains(&rate) => Ok(rate),
+        _ => Err(usage(
+            format!("--rate {text} is out of range"),
+            format!("give 1 to {RATE_LIMIT} operations per second, or max"),
+        )),
+    }
+}
+
+fn time(
+    sources: &mut SettingSources<'_>,
+    name: &str,
+    flag: Option<String>,
+    default: &str,
+    base: impl Fn(&Plan) -> Nanos,
+) -> Result<Nanos, Failure> {
+    let show = |plan: &Plan| humantime::format_duration(base(plan).to_duration()).to_string();
+    let text = sources.value(name, flag, show, || default.into());
+    let nanos = parse_time(&text)
+        .map_err(|reason| usage(format!("--{name}: {reason}"), "write it as 500ms, 20s or 2m"))?;
+    let least = Nanos::from_millis(10);
+    if nanos < least || nanos > TIME_LIMIT_MAX {
+        return Err(usage(
+            format!("--{name} {text} is out of range"),
+            format!("give a time from {least} to 7 days"),
+        ));
+    }
+    Ok(nanos)
+}

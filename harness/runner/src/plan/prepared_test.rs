@@ -1,0 +1,86 @@
+//! Test that is ready to run: its plan, and the parts that the plan names.
+
+use std::sync::Arc;
+
+use tribunal_checkers::Monitor;
+use tribunal_engine::Obligations;
+use tribunal_history::{Claim, FaultProfile, History, Nanos, NodeId, Plan, Setting};
+use tribunal_nodes::Config;
+use tribunal_workloads::Workload;
+
+use crate::clusters::ClusterKind;
+use crate::context::Context;
+use crate::run::claims::obligations;
+use crate::run::run_options;
+use crate::run::threshold::Threshold;
+use crate::system::SystemUnderTest;
+use crate::workload::OwnWorkload;
+
+/// Test that is ready to run.
+#[derive(Clone)]
+pub struct PreparedTest {
+    /// The plan.
+    pub plan: Plan,
+    /// All values with their origins.
+    pub settings: Vec<Setting>,
+    /// The system of the plan.
+    pub(crate) system: Arc<dyn SystemUnderTest>,
+    /// The workload of the plan.
+    pub(crate) workload: Workload,
+    /// The kind of cluster of the plan.
+    pub(crate) cluster: ClusterKind,
+    pub(crate) context: Context,
+    /// Whether the load ends at the first violation.
+    pub stop_on_violation: bool,
+    /// Whether to simulate the plan again and compare the runs.
+    pub verify: bool,
+    /// Leaders of the recorded run, each with the start of its leadership since the load began.
+    /// Where the plan names the node that was leader at that time, the replay uses the current
+    /// leader. Empty if the replay uses the named nodes.
+    pub leaders: Vec<(Nanos, NodeId)>,
+    /// Limits for the figures of the run.
+    pub thresholds: Vec<Threshold>,
+    /// Whether the run leaves to its batch the gates that only one run of a batch must pass.
+    pub shares_gates: bool,
+}
+
+impl PreparedTest {
+    /// Configuration of the system's nodes; `None` unless they run a protocol of `tribunal-nodes`.
+    pub(crate) fn config(&self) -> Option<Config> {
+        self.system.config(&self.plan, self.workload.object)
+    }
+
+    /// Claim by which the run is judged.
+    pub(crate) fn claim(&self) -> Claim {
+        let claim = self.workload.judged_part(self.system.claim_of(&self.plan));
+        if self.plan.strict_claim { claim.strict() } else { claim }
+    }
+
+    /// Monitors that check the history during the run.
+    pub(crate) fn monitors(&self) -> Vec<Box<dyn Monitor>> {
+        let planned = FaultProfile::planned(&self.plan.schedule.faults);
+        self.obligations(planned).monitors()
+    }
+
+    /// Checks that a run with these faults must pass.
+    pub(crate) fn obligations(&self, faults: FaultProfile) -> Obligations {
+        let own = self.own_workload().map(OwnWorkload::checkers).unwrap_or_default();
+        obligations(&self.plan, self.claim(), &self.workload, faults).with_checkers(own)
+    }
+
+    /// The workload, if the caller brought it.
+    pub(crate) fn own_workload(&self) -> Option<&OwnWorkload> {
+        self.context.own.workload.as_ref().filter(|own| own.info.name == self.workload.name)
+    }
+
+    /// Commands that start the nodes and clients of another project, with example addresses.
+    pub fn commands(&self) -> Vec<String> {
+        self.system.programs().map(|it| it.commands(&self.plan)).unwrap_or_default()
+    }
+
+    /// The first operations, with the answers of a correct system.
+    pub fn first_operations(&self, count: usize) -> History {
+        let options = run_options(self, !self.system.is_in_process());
+        tribunal_engine::dry_run(options, count).record.history
+    }
+}

@@ -1,0 +1,148 @@
+//! Fault schedule of a plan: from a file, from a stored plan, or drawn for `--nemesis`.
+
+use tribunal_history::{At, Plan, Schedule};
+use tribunal_nemesis::{
+    ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, generate, validate,
+};
+use tribunal_systems::usual_nemesis;
+
+use super::SettingSources;
+use super::files::read_schedule;
+use crate::clusters::ClusterKind;
+use crate::failure::{Failure, usage};
+use crate::suggest;
+use crate::system::SystemUnderTest;
+
+/// Value of a plan's `nemesis` if its schedule was read from a file.
+const NEMESIS_FROM_FILE: &str = "schedule";
+
+pub(super) fn schedule(
+    sources: &mut SettingSources<'_>,
+    plan: &mut Plan,
+    system: &dyn SystemUnderTest,
+    cluster: &ClusterKind,
+) -> Result<(), Failure> {
+    let default = match system.programs() {
+        _ if system.is_in_process() => "none",
+        Some(programs) => programs.default_nemesis(plan.nodes),
+        None => usual_nemesis(plan.nodes),
+    };
+    let given = match &sources.settings.schedule {
+        Some(path) => Some(read_schedule(path)?),
+        None => sources.settings.faults.clone(),
+    };
+    let from_file = given.is_some().then(|| NEMESIS_FROM_FILE.to_owned());
+    let flag = from_file.or_else(|| sources.settings.nemesis.clone());
+    let is_nemesis_given = flag.is_some();
+    if sources.settings.overlap && plan.script.is_some() && !is_nemesis_given {
+        let message = "--overlap has no effect on the recorded faults of this plan";
+        return Err(usage(message, "leave --overlap out, or select new faults with --nemesis"));
+    }
+    let text = sources.value("nemesis", flag, |plan| plan.nemesis.clone(), || default.into());
+    (plan.nemesis, plan.schedule) = match (given, &sources.base) {
+        (Some(schedule), _) => (text, schedule),
+        (None, Some(base)) if !is_nemesis_given && base.nemesis == NEMESIS_FROM_FILE => {
+            (text, base.schedule.clone())
+        }
+        (None, _) => {
+            let spec = spec(&text)?;
+            (
+                spec.to_string(),
+                stored_or_drawn(sources, (plan, system, cluster), is_nemesis_given, &spec)?,
+            )
+        }
+    };
+    if system.is_in_process() && (!plan.schedule.faults.is_empty() || plan.nemesis != "none") {
+        return Err(usage(
+            format!("system '{}' has no nodes for faults", system.name()),
+            "use --nemesis none",
+        ));
+    }
+    require_marks(&plan.schedule, system)?;
+    validate(&plan.schedule, plan.nodes).map_err(|error| {
+        usage(format!("the schedule cannot be run: {error}"), "see docs/results.md")
+    })
+}
+
+/// Refuses faults that wait for an event which the system's nodes never report.
+fn require_marks(schedule: &Schedule, system: &dyn SystemUnderTest) -> Result<(), Failure> {
+    let unknown = schedule.faults.iter().find_map(|fault| match fault.at {
+        At::Mark { mark } if !system.marks().contains(&mark) => Some((fault.id, mark)),
+        _ => None,
+    });
+    let Some((id, mark)) = unknown else { return Ok(()) };
+    let (name, known) = (mark.name(), system.marks().iter());
+    let known: Vec<&str> = known.map(|mark| mark.name()).collect();
+    Err(usage(
+        format!("fault {id} waits for '{name}', which system '{}' never reports", system.name()),
+        if known.is_empty() {
+            "set a time for the fault".into()
+        } else {
+            format!("it reports: {}", known.join(", "))
+        },
+    ))
+}
+
+/// Parses names of nemeses, separated by commas.
+///
+/// # Errors
+/// If a name is unknown.
+pub fn spec(text: &str) -> Result<Spec, Failure> {
+    text.parse().map_err(|error: SpecError| match error {
+        SpecError::Unknown { name } => {
+            let known: Vec<_> = NEMESES.iter().map(|nemesis| nemesis.name).collect();
+            suggest::unknown("nemesis", &name, &known)
+        }
+        other => usage(other.to_string(), "write it as --nemesis partition,kill"),
+    })
+}
+
+/// Returns the schedule of the stored plan if that plan was recorded from a run, or if the settings
+/// from which the schedule was drawn are unchanged. Otherwise draws a new schedule.
+///
+/// # Errors
+/// If a nemesis needs options that the plan lacks.
+fn stored_or_drawn(
+    sources: &SettingSources<'_>,
+    (plan, system, cluster): (&Plan, &dyn SystemUnderTest, &ClusterKind),
+    is_nemesis_given: bool,
+    spec: &Spec,
+) -> Result<Schedule, Failure> {
+    let overlap = sources.settings.overlap;
+    let stored = sources.base.as_ref().filter(|base| {
+        let is_unchanged = !overlap && base.seed == plan.seed && base.time_limit == plan.time_limit;
+        !is_nemesis_given && (is_unchanged || base.script.is_some())
+    });
+    match stored {
+        Some(base) => Ok(base.schedule.clone()),
+        None => {
+            let medium = (cluster.medium)(plan, system);
+            let drawn = sources.drawn.as_ref();
+            let overlap = overlap || drawn.is_some_and(|drawn| drawn.overlap);
+            let interval = drawn.and_then(|drawn| drawn.interval);
+            let members = changing_members(plan, system, spec)?;
+            let options = GenerateOptions { overlap, medium, interval, members };
+            Ok(generate(spec, plan.seed, plan.time_limit, &options))
+        }
+    }
+}
+
+/// Members of the plan's cluster, if it can change them.
+///
+/// # Errors
+/// If a nemesis needs a change that the cluster cannot make.
+fn changing_members(
+    plan: &Plan,
+    system: &dyn SystemUnderTest,
+    spec: &Spec,
+) -> Result<Option<ChangingMembers>, Failure> {
+    let first = system.first_members(plan);
+    let members = first.map(|first| ChangingMembers { first, joiners: plan.nodes - first });
+    for nemesis in spec.items() {
+        if let Some(option) = nemesis.missing_option(members) {
+            let message = format!("nemesis '{}' cannot change these members", nemesis.name);
+            return Err(usage(message, format!("give {option}")));
+        }
+    }
+    Ok(members)
+}

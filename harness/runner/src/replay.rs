@@ -1,0 +1,108 @@
+//! Repeats a recorded run. A simulation is reproduced byte for byte. On a live
+//! cluster the schedule is repeated several times, and the failures are counted.
+
+mod compare;
+mod live;
+mod live_plan;
+mod rate;
+mod reproduce;
+mod tally;
+
+use serde_json::Value;
+use tribunal_history::{RunState, Status};
+
+use crate::clusters;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::store::find_run;
+use crate::store::stored::StoredRun;
+
+/// Default of `--times`.
+const TIMES_DEFAULT: i64 = 20;
+/// Largest value of `--times`.
+const TIMES_MAX: i64 = 10_000;
+
+/// Settings of a replay.
+#[derive(Debug, Default)]
+pub struct ReplaySettings {
+    /// Name of the cluster; `None` for that of the run.
+    pub cluster: Option<String>,
+    /// Folder of the system, if one describes it.
+    pub system: Option<String>,
+    /// Program, if the run tested one that speaks Maelstrom's protocol.
+    pub maelstrom: Option<String>,
+    /// Number of runs on a live cluster.
+    pub times: Option<i64>,
+    /// Whether faults hit the nodes and links of the recorded run, instead of resolving the roles
+    /// of the plan again.
+    pub keeps_targets: Option<bool>,
+}
+
+/// Result of replaying a run.
+pub struct Replayed {
+    /// *Valid* if the run was reproduced.
+    pub status: Status,
+    /// The result as data.
+    pub document: Value,
+    /// The result as text.
+    pub lines: Vec<String>,
+    /// Error that explains the status, if there is one.
+    pub failure: Option<Failure>,
+}
+
+impl ReplaySettings {
+    /// Number of runs on a live cluster.
+    ///
+    /// # Errors
+    /// If it is out of range.
+    pub fn times(&self) -> Result<u64, Failure> {
+        let times = self.times.unwrap_or(TIMES_DEFAULT);
+        if (1..=TIMES_MAX).contains(&times) {
+            return Ok(times as u64);
+        }
+        let message = format!("--times {times} is out of range");
+        Err(Failure::new(
+            Status::Usage,
+            message,
+            format!("give a whole number from 1 to {TIMES_MAX}"),
+        ))
+    }
+}
+
+/// Replays the run with this name or folder.
+///
+/// # Errors
+/// If the run cannot be replayed with these settings.
+pub fn replay(
+    context: &Context,
+    settings: &ReplaySettings,
+    name: &str,
+) -> Result<Replayed, Failure> {
+    let (folder, trial) = find_run(&context.store, name)?;
+    if trial.state == RunState::Running {
+        let message =
+            format!("run {} is still running or was killed, so it is incomplete", folder.id());
+        let help = format!("`tribunal run --plan {}` repeats its plan", folder.id());
+        return Err(Failure::new(Status::History, message, help));
+    }
+    let was_simulated = trial.plan.cluster == clusters::SIM;
+    let cluster = settings.cluster.clone().unwrap_or_else(|| trial.plan.cluster.clone());
+    let id = folder.id();
+    let stored = StoredRun { folder, trial };
+    if cluster != clusters::SIM {
+        return live::play(context, settings, &stored, &cluster, settings.times()?);
+    }
+    if !was_simulated {
+        let message = format!("run {id} used a live cluster, so a simulation cannot reproduce it");
+        let help = format!("`tribunal run --plan {id} --cluster sim` simulates its plan");
+        return Err(Failure::new(Status::Usage, message, help));
+    }
+    if settings.times.is_some() || settings.keeps_targets.is_some() {
+        return Err(Failure::new(
+            Status::Usage,
+            "--times and --targets need a live cluster, because simulations are deterministic",
+            "add --cluster process or --cluster docker, or leave them out",
+        ));
+    }
+    reproduce::reproduce(context, &stored)
+}

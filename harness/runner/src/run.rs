@@ -1,0 +1,108 @@
+//! One run, live or simulated, from its plan to the verdict.
+
+mod attempt;
+mod causes;
+pub(crate) mod claims;
+pub(crate) mod failure_detectors;
+mod message_diagram;
+mod options;
+mod post_run;
+pub(crate) mod sim;
+mod sim_summary;
+pub(crate) mod threshold;
+mod trial;
+mod watchdog;
+
+pub(crate) use attempt::attempt;
+pub(crate) use options::run_options;
+pub use post_run::{report_name, report_page};
+pub(crate) use sim_summary::{
+    Examined, FailureKind, Repeated, SimSummary, examine, expected_failure_kinds, failure_kinds,
+    repeat_simulation, sim_summary,
+};
+
+use std::path::PathBuf;
+
+use tribunal_history::{Nanos, Plan, RunLine, Status, Trial};
+
+use crate::batch;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::plan::{PreparedTest, prepare, with_absolute_paths};
+use crate::run::claims::warn_of_unknown_anomalies;
+use crate::settings::Settings;
+use crate::store::run_log;
+
+/// Checks the settings of a single run. Also returns them with absolute paths.
+///
+/// # Errors
+/// If a setting is invalid, or belongs to a batch.
+pub fn prepare_run(
+    context: &Context,
+    settings: &Settings,
+) -> Result<(PreparedTest, Settings), Failure> {
+    batch::refuse_flags(settings)?;
+    let settings = with_absolute_paths(settings, &context.store)?;
+    let prepared = prepare(&settings, context)?;
+    warn_of_unknown_anomalies(&prepared);
+    Ok((prepared, settings))
+}
+
+/// Performs one run, and appends its line to the store's log.
+///
+/// # Errors
+/// If a setting is invalid, or the run cannot start.
+pub fn run(context: &Context, settings: &Settings) -> Result<(FinishedRun, RunLine), Failure> {
+    let (prepared, settings) = prepare_run(context, settings)?;
+    let done = attempt(prepared, None)?;
+    let line = run_log::append_run(context, &settings, &done);
+    Ok((done, line))
+}
+
+/// Finished run.
+pub struct FinishedRun {
+    /// Description with the findings and the verdict.
+    pub trial: Trial,
+    /// History, faults and node events.
+    pub record: tribunal_history::Record,
+    /// Path of the report.
+    pub report: PathBuf,
+    /// Digest of all events; `None` unless the run is a completed simulation.
+    pub trace: Option<u64>,
+    /// Error in writing the files of the run.
+    pub unsaved: Option<String>,
+    /// Error that prevented the setup, or a panic of tribunal.
+    pub failure: Option<Failure>,
+    /// Failure of `--verify`: the repeated simulation differed or could not be completed.
+    pub unverified: Option<Failure>,
+    /// Real time of the run, including the checkers and the report.
+    pub took: Nanos,
+}
+
+impl FinishedRun {
+    /// Status for the run, considering all errors.
+    pub fn status(&self) -> Status {
+        let status = match &self.failure {
+            Some(failure) => failure.status,
+            None => Status::of_trial(&self.trial),
+        };
+        let status =
+            self.unverified.as_ref().map_or(status, |failure| status.merge(failure.status));
+        if self.unsaved.is_some() { status.merge(Status::Harness) } else { status }
+    }
+}
+
+/// Workload and nemesis of a plan, as `register × partition,kill`.
+pub fn workload_and_nemesis(plan: &Plan) -> String {
+    let nemesis = if plan.nemesis == "none" { "no faults" } else { plan.nemesis.as_str() };
+    format!("{} × {nemesis}", plan.workload)
+}
+
+/// Description of a run at its start, for tests.
+#[cfg(test)]
+pub(crate) fn begun_for_tests(
+    folder: &tribunal_engine::RunFolder,
+    prepared: &crate::plan::PreparedTest,
+) -> Trial {
+    trial::begun(folder.id(), "2026-11-20T02:14:07Z", prepared)
+}

@@ -1,0 +1,274 @@
+//! One run of a prepared plan, live or simulated, from its folder to its report.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU32;
+use std::time::Instant;
+
+use tokio::sync::{mpsc, watch};
+use tribunal_cluster::ClusterError;
+use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, drive_on_this_thread};
+use tribunal_history::{Plan, RunState, Status, StoredTrace, Trial};
+
+use super::{FinishedRun, post_run, run_options, trial};
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::interrupts::InterruptCounter;
+use crate::observer::{Activity, BatchPosition, Observer};
+use crate::plan::PreparedTest;
+use crate::run::sim;
+use crate::run::watchdog::Watchdog;
+use crate::store::bundle;
+use crate::{clusters, environment};
+
+/// Free disk space that the store needs at the start of a run, in bytes.
+const ROOM_BYTES: u64 = 64 << 20;
+/// Largest number of attempts to find an unused folder name.
+const NAMES_MAX: u32 = 100;
+
+/// Performs the run of a prepared plan and writes its folder.
+///
+/// `position` is the run's position in a batch. The batch then reports the result.
+///
+/// # Errors
+/// If the run cannot start, because the store is not writable or the machine does not meet a
+/// requirement.
+pub(crate) fn attempt(
+    prepared: PreparedTest,
+    position: Option<BatchPosition>,
+) -> Result<FinishedRun, Failure> {
+    let context = prepared.context.clone();
+    let store = &context.store;
+    environment::require_room(store, ROOM_BYTES)?;
+    environment::require_files(&prepared.plan)?;
+    require_programs(&prepared)?;
+    clusters::require_program(&prepared)?;
+    let started = environment::wall_clock();
+    let folder = new_folder(store, &started, &prepared.plan)?;
+    let origin = Instant::now();
+    let mut begun = trial::begun(folder.id(), &started, &prepared);
+    begun.environment = environment::describe(&prepared.plan);
+    write_inputs(&folder, &begun)?;
+    if position.is_none() {
+        announce(&context, &begun);
+    }
+    let catchable =
+        AssertUnwindSafe(|| perform(begun.clone(), &folder, origin, prepared, position));
+    let mut done = match catch_unwind(catchable) {
+        Ok(done) => done?,
+        Err(panic) => post_run::panicked(&context, begun, &folder, &*panic),
+    };
+    done.took = origin.elapsed().into();
+    Ok(done)
+}
+
+/// Checks that the programs of a system are installed.
+fn require_programs(prepared: &PreparedTest) -> Result<(), Failure> {
+    let programs = prepared.system.programs();
+    let missing = programs.and_then(|programs| programs.missing_program(&prepared.plan));
+    let Some(program) = missing else { return Ok(()) };
+    let message = format!("system '{}' needs the program '{program}'", prepared.system.name());
+    let system = prepared.settings.iter().find(|it| it.name == "system");
+    let help = if system.is_some_and(|it| Path::new(&it.value).join(&program).is_file()) {
+        format!("for the file beside system.toml, write program = \"{{here}}/{program}\"")
+    } else {
+        "install it, or add its folder to PATH".to_owned()
+    };
+    Err(Failure::new(Status::Environment, message, help))
+}
+
+/// Performs the run, from the start of the cluster to the report.
+fn perform(
+    begun: Trial,
+    folder: &RunFolder,
+    origin: Instant,
+    prepared: PreparedTest,
+    position: Option<BatchPosition>,
+) -> Result<FinishedRun, Failure> {
+    if prepared.plan.cluster == clusters::SIM {
+        let is_first_failure = position.is_none_or(|it| it.failed == 0);
+        return perform_simulated(begun, folder, &prepared, is_first_failure);
+    }
+    let runtime = background_runtime()?;
+    let (program, observer) = (prepared.context.program.as_deref(), &prepared.context.observer);
+    // Our own nodes start no processes, so they need no watchdog.
+    let watchdog =
+        prepared.system.programs().map(|_| Watchdog::start(program, folder.path())).transpose();
+    let _watchdog =
+        watchdog.map_err(|error| environment_failure("cannot start the watchdog", &error))?;
+    // One token for the nodes and one for the agents.
+    let token = (environment::token()?, environment::token()?);
+    let (counter, interrupts) = InterruptCounter::with_receiver(&**observer)?;
+    let (progress, watching) = watch::channel(Progress::default());
+    let follower =
+        runtime.spawn(follow(watching, Arc::clone(observer), prepared.plan.clone(), position));
+    let run_output = live(&runtime, folder, token, origin, &prepared, (progress, interrupts));
+    let _ = runtime.block_on(follower);
+    let done = match run_output {
+        Ok(run_output) => {
+            let done =
+                post_run::conclude(begun, folder, &prepared, run_output, counter.interrupts());
+            bundled(done, folder, &prepared, None)
+        }
+        Err(error) => post_run::not_set_up(begun, folder, &error),
+    };
+    runtime.shutdown_background();
+    Ok(done)
+}
+
+/// Performs a simulated run, in virtual time on this thread.
+fn perform_simulated(
+    begun: Trial,
+    folder: &RunFolder,
+    prepared: &PreparedTest,
+    is_first_failure: bool,
+) -> Result<FinishedRun, Failure> {
+    let counter = prepared.context.count_interrupts()?;
+    let interrupts = counter.interrupts();
+    let (run_output, details) =
+        sim::drive(folder, prepared, run_options(prepared, true), interrupts);
+    let (mut trial, mut record) = post_run::judged(begun, prepared, run_output, interrupts);
+    if prepared.shares_gates {
+        tribunal_engine::leave_gates_to_batch(&mut trial);
+    }
+    if trial.violations().next().is_some() {
+        record.messages = sim::messages(folder, prepared, (&trial, &record), interrupts);
+        crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
+        // A batch with many failures would spend most of its time on these experiments.
+        if is_first_failure {
+            trial.removals = crate::run::causes::removals(prepared, &trial, &record, interrupts);
+        }
+    }
+    let done = post_run::save(trial, record, folder);
+    let mut done = bundled(done, folder, prepared, Some(details.stored()));
+    done.trace = Some(details.trace.hash());
+    done.unverified = verified(&done.trial, folder, prepared, &details, interrupts).err();
+    Ok(done)
+}
+
+/// If `--verify` was given, repeats a simulation and compares all events. Skips runs that did not
+/// finish, because a repetition would continue to the end of the plan.
+fn verified(
+    trial: &Trial,
+    folder: &RunFolder,
+    prepared: &PreparedTest,
+    details: &sim::SimDetails,
+    interrupts: &AtomicU32,
+) -> Result<(), Failure> {
+    if !prepared.verify {
+        return Ok(());
+    }
+    let why = match trial.state {
+        RunState::Finished => {
+            return sim::verify(folder, details, prepared, interrupts);
+        }
+        RunState::Interrupted => "the run was interrupted",
+        RunState::HarnessError | RunState::Running => "the harness failed",
+    };
+    prepared.context.say(format!("--verify is skipped: {why}"));
+    Ok(())
+}
+
+/// Writes the bundle of a finished run.
+fn bundled(
+    mut done: FinishedRun,
+    folder: &RunFolder,
+    prepared: &PreparedTest,
+    trace: Option<StoredTrace>,
+) -> FinishedRun {
+    if done.unsaved.is_none() {
+        let written = bundle::write(folder, prepared.stop_on_violation, trace);
+        done.unsaved = written.err().map(|error| error.to_string());
+    }
+    done
+}
+
+/// Runtime with one thread of its own, for the tasks of a cluster.
+fn background_runtime() -> Result<tokio::runtime::Runtime, Failure> {
+    tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(1)
+        .enable_all()
+        .build()
+        .map_err(|error| environment_failure("cannot start the runtime", &error))
+}
+
+fn environment_failure(what: &str, error: &dyn std::fmt::Display) -> Failure {
+    Failure::new(Status::Environment, format!("{what}: {error}"), "see `tribunal doctor`")
+}
+
+/// Creates the folder of a new run. Runs with the same second and seed get different folders, even
+/// if they start at the same moment, because creating a folder is atomic.
+fn new_folder(store: &Path, started: &str, plan: &Plan) -> Result<RunFolder, Failure> {
+    let first = format!("{}-{}", started.replace(':', "-"), plan.seed);
+    let mut attempt = 1;
+    loop {
+        let name = if attempt == 1 { first.clone() } else { format!("{first}-{attempt}") };
+        match RunFolder::create(store, &name) {
+            Ok(folder) => return Ok(folder),
+            Err(error) if error.is_taken() && attempt < NAMES_MAX => attempt += 1,
+            Err(error) => {
+                let help = "choose another folder with --store";
+                return Err(Failure::new(Status::Environment, error.to_string(), help));
+            }
+        }
+    }
+}
+
+fn write_inputs(folder: &RunFolder, trial: &Trial) -> Result<(), Failure> {
+    let written = folder
+        .replace_json("plan.json", &trial.plan)
+        .and_then(|()| folder.replace_json("schedule.json", &trial.plan.schedule))
+        .and_then(|()| folder.replace_json("run.json", trial));
+    written.map_err(|error| environment_failure("cannot start the run", &error))
+}
+
+fn announce(context: &Context, trial: &Trial) {
+    let plan = &trial.plan;
+    let noun = if plan.nodes == 1 { "node" } else { "nodes" };
+    context.say(format!("run {}   seed {}   {} {noun}", trial.run_id, plan.seed, plan.nodes));
+    let bugs = plan.bugs.names().join(", ");
+    let planted = if bugs.is_empty() { bugs } else { format!("   planted: {bugs}") };
+    context.say(format!(
+        "  {} × {}   system {}   cluster {}{planted}",
+        plan.workload, plan.nemesis, plan.system, plan.cluster
+    ));
+}
+
+fn live(
+    runtime: &tokio::runtime::Runtime,
+    folder: &RunFolder,
+    token: (String, String),
+    origin: Instant,
+    prepared: &PreparedTest,
+    (progress, interrupts): (watch::Sender<Progress>, mpsc::UnboundedReceiver<()>),
+) -> Result<RunOutput, ClusterError> {
+    let _inside = runtime.enter();
+    let (cluster, access) = clusters::cluster_and_access(folder, token, origin, prepared)?;
+    let options = LiveOptions {
+        run: run_options(prepared, cluster.is_some()),
+        cluster,
+        access,
+        folder: folder.clone(),
+        origin,
+        progress,
+        interrupts,
+        monitors: prepared.monitors(),
+        stop_on_violation: prepared.stop_on_violation,
+    };
+    drive_on_this_thread(options, runtime.handle())
+}
+
+/// Passes the progress of a live run to the observer, until the sender is dropped.
+async fn follow(
+    mut progress: watch::Receiver<Progress>,
+    observer: Arc<dyn Observer>,
+    plan: Plan,
+    position: Option<BatchPosition>,
+) {
+    while progress.changed().await.is_ok() {
+        let now = progress.borrow_and_update().clone();
+        observer.activity(Activity::Live { plan: &plan, now: &now, position });
+    }
+    observer.activity(Activity::Ended);
+}

@@ -1,0 +1,28 @@
+//! Messages for the diagram of a report.
+
+use tribunal_engine::RunFolder;
+use tribunal_history::{Messages, Nanos, Record, Trial};
+
+use crate::context::Context;
+
+/// Largest number of messages in a diagram.
+pub(crate) const MESSAGES_MAX: usize = 400;
+
+/// Time at which the diagram ends: that of the first violation, or of the last event.
+pub(crate) fn end_of_diagram(trial: &Trial, record: &Record) -> Nanos {
+    let last = record.history.events().last().map_or(Nanos::ZERO, |event| event.time);
+    trial.violations().filter_map(|it| it.at).min().unwrap_or(last)
+}
+
+/// Stores and returns the last messages of a live run, if the harness carried them.
+pub(super) fn routed_messages(
+    context: &Context,
+    folder: &RunFolder,
+    (trial, record): (&Trial, &Record),
+) -> Option<Messages> {
+    let messages = folder.routed_messages(end_of_diagram(trial, record), MESSAGES_MAX)?;
+    if let Err(error) = folder.replace_json("messages.json", &messages) {
+        context.say(format!("warning: {error}"));
+    }
+    Some(messages)
+}

@@ -1,0 +1,45 @@
+//! Options of the engine for a prepared plan.
+
+use tribunal_engine::{Load, Obligations, RunOptions, SetUp};
+use tribunal_workloads::GeneratorOptions;
+
+use crate::plan::PreparedTest;
+
+/// Options of a run; `start_nodes` is false for a system without nodes.
+pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOptions {
+    let plan = &prepared.plan;
+    let mut options = GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
+        .expect("invariant: preparing the test read these options");
+    options.mix = plan.mix.clone();
+    let load = Obligations::load(&prepared.claim(), &prepared.workload);
+    options.has_one_key = load.has_one_key;
+    options.has_stale_polls = load.has_stale_polls;
+    RunOptions {
+        plan: plan.clone(),
+        object: prepared.workload.object,
+        must_agree: must_agree(prepared, load),
+        generator: match prepared.own_workload() {
+            Some(own) => own.generator(&options),
+            None => (prepared.workload.generator)(&options),
+        },
+        start_nodes,
+        set_up: match prepared.system.programs() {
+            Some(programs) => SetUp {
+                start_timeout: programs.start_timeout(),
+                prepare_clients: programs.prepares_clients(),
+                has_fault_commands: programs.existing().is_some(),
+            },
+            None => SetUp::default(),
+        },
+        required: prepared.workload.required.to_vec(),
+        unsupported: prepared.system.refused(plan),
+        leaders: prepared.leaders.clone(),
+    }
+}
+
+/// Whether all nodes must give the same answer some time after the last heal. The answers can be
+/// compared if the clients ask for the leader, or use a single key whose copies must converge.
+fn must_agree(prepared: &PreparedTest, load: Load) -> bool {
+    let has_one_key = prepared.plan.mix.as_ref().is_some_and(|mix| mix.operations == 0);
+    prepared.workload.object.is_eventual() || load.has_one_key || has_one_key && load.has_agreement
+}

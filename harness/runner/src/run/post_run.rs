@@ -1,0 +1,271 @@
+//! Checks a finished run and writes its files.
+
+use std::any::Any;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+
+use tribunal_checkers::Budget;
+use tribunal_cluster::{ClusterError, DISK_IS_FULL};
+use tribunal_engine::{
+    Evidence, Obligations, RunFolder, RunOutput, judge_run, log_matches, timed_log_lines,
+};
+use tribunal_history::{FaultFamily, Nanos, Phase, Record, RunState, Status, Trial};
+use tribunal_reports::{junit, render_html_with_logs, summary_markdown};
+
+use super::FinishedRun;
+use super::message_diagram::routed_messages;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::plan::PreparedTest;
+
+/// Time limit for all checkers together.
+const CHECK_LIMIT: Duration = Duration::from_secs(60);
+/// Largest number of characters of the nemesis in a file name.
+const NEMESIS_CHARS_MAX: usize = 100;
+/// If the kernel did not schedule this process for longer than this time, the nodes may have been
+/// paused as well. Half of the default election timeout.
+const GAP_LIMIT: Nanos = Nanos::from_millis(250);
+
+/// Checks a run, writes its remaining files, and renders the report.
+pub(super) fn conclude(
+    trial: Trial,
+    folder: &RunFolder,
+    prepared: &PreparedTest,
+    mut run_output: RunOutput,
+    interrupts: &AtomicU32,
+) -> FinishedRun {
+    // A node that ends on a full disk logs a fatal line first. So may the other nodes, which share
+    // the disk, and none of them is at fault.
+    let error = run_output.summary.harness_error.as_deref().unwrap_or_default();
+    if !error.contains(DISK_IS_FULL) {
+        run_output.record.log_matches = log_matches(folder, trial.fatal_texts.as_deref());
+    }
+    let (mut trial, mut record) = judged(trial, prepared, run_output, interrupts);
+    crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
+    record.messages = routed_messages(&prepared.context, folder, (&trial, &record));
+    save(trial, record, folder)
+}
+
+/// Adds the results of a run to its description, and checks the run.
+pub(super) fn judged(
+    mut trial: Trial,
+    prepared: &PreparedTest,
+    run_output: RunOutput,
+    interrupts: &AtomicU32,
+) -> (Trial, Record) {
+    let record = run_output.record;
+    let summary = run_output.summary;
+    trial.phases = summary.phases;
+    trial.health = [run_output.health, summary.health].concat();
+    trial.exits = summary.exits;
+    trial.logs = run_output.logs;
+    trial.environment.facts.extend(run_output.facts);
+    trial.timings = run_output.timings;
+    let errors: Vec<String> =
+        summary.harness_error.into_iter().chain(run_output.harness_errors).collect();
+    trial.harness_error = (!errors.is_empty()).then(|| errors.join("; "));
+    trial.state = match (&trial.harness_error, summary.interrupted || run_output.cut_short) {
+        (Some(_), _) => RunState::HarnessError,
+        (None, true) => RunState::Interrupted,
+        (None, false) => RunState::Finished,
+    };
+    trial.gates = summary.gates;
+    let mut effective = summary.effective;
+    let were_paused = run_output.longest_gap > GAP_LIMIT && run_output.has_nodes;
+    if were_paused {
+        effective.insert(FaultFamily::Pause);
+    }
+    let has_load = trial.phases.iter().any(|span| span.phase == Phase::Load);
+    let mut evidence = Evidence::default();
+    evidence.observed = run_output.findings;
+    evidence.alarm = run_output.violation;
+    evidence.is_cut_short = !has_load || run_output.cut_short;
+    let obligations = prepared.obligations(effective);
+    judge_in_time(&mut trial, &record, &obligations, evidence, interrupts);
+    (trial, record)
+}
+
+/// Judges the run within the time limit of the checkers. Another interrupt, after those that ended
+/// the run, stops them too.
+fn judge_in_time(
+    trial: &mut Trial,
+    record: &Record,
+    obligations: &Obligations,
+    evidence: Evidence,
+    interrupts: &AtomicU32,
+) {
+    let began = Instant::now();
+    let interrupts_before = interrupts.load(Ordering::Relaxed);
+    let stop =
+        || began.elapsed() > CHECK_LIMIT || interrupts.load(Ordering::Relaxed) > interrupts_before;
+    let is_checked = !evidence.is_cut_short;
+    judge_run(trial, record, obligations, evidence, &Budget { stop: &stop, ..Budget::DEFAULT });
+    if is_checked {
+        trial.timings.push(("check".into(), began.elapsed().into()));
+    }
+}
+
+/// Measures the thresholds of a checked run, writes its remaining files, and renders the report.
+pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> FinishedRun {
+    crate::run::threshold::measure(&mut trial, &record);
+    let name = report_name(&trial);
+    let page = report_page(folder, &trial, &record);
+    let summary = summary_markdown(&trial, &record);
+    // Write the verdict first. If the disk is full, the page can be rendered later from the other
+    // files.
+    let written = folder
+        .replace_json("run.json", &trial)
+        .and_then(|()| folder.replace_lines("faults.jsonl", &record.faults))
+        .and_then(|()| folder.replace(&name, page.as_bytes()))
+        .and_then(|()| folder.replace("junit.xml", junit(&trial, &record).as_bytes()))
+        .and_then(|()| folder.replace("summary.md", summary.as_bytes()));
+    let report = folder.path().join(name);
+    let unsaved = written.err().map(|error| error.to_string());
+    FinishedRun {
+        trial,
+        record,
+        report,
+        trace: None,
+        unsaved,
+        failure: None,
+        unverified: None,
+        took: Nanos::ZERO,
+    }
+}
+
+/// File name of the report, from workload, nemesis and seed, without characters that artifact
+/// stores refuse.
+pub fn report_name(trial: &Trial) -> String {
+    let plan = &trial.plan;
+    // File names are limited to 255 bytes, and a list of all nemeses is longer.
+    let nemesis: String = plan.nemesis.chars().take(NEMESIS_CHARS_MAX).collect();
+    let name = format!("report-{}-{nemesis}-{}.html", plan.workload, plan.seed);
+    let plain = |c: char| if c.is_ascii_alphanumeric() || "-_.,".contains(c) { c } else { '-' };
+    name.chars().map(plain).collect()
+}
+
+/// Records that the cluster could not be set up, and returns the failure.
+pub(super) fn not_set_up(
+    mut trial: Trial,
+    folder: &RunFolder,
+    error: &ClusterError,
+) -> FinishedRun {
+    let is_interrupted = matches!(error, ClusterError::Interrupted);
+    trial.state = if is_interrupted { RunState::Interrupted } else { RunState::HarnessError };
+    trial.harness_error = (!is_interrupted).then(|| error.to_string());
+    let done = save(trial, Record::default(), folder);
+    let failure = match error {
+        ClusterError::Start { .. } | ClusterError::LeftBehind(_) => {
+            let has_logs = folder.path().join("nodes").is_dir();
+            let help = match has_logs {
+                true => "its logs are in the run's folder, under nodes/",
+                false => "see `tribunal doctor`",
+            };
+            Failure::new(Status::Harness, error.to_string(), help)
+        }
+        ClusterError::Environment { what, remedy } if !remedy.is_empty() => {
+            Failure::new(Status::Environment, what, remedy)
+        }
+        ClusterError::AndTearDown { .. } => Failure::new(
+            Status::Harness,
+            error.to_string(),
+            "remove the remains with `tribunal clean`",
+        ),
+        ClusterError::Interrupted => {
+            let help = "the nodes that had been started are removed";
+            Failure::new(Status::Interrupted, error.to_string(), help)
+        }
+        ClusterError::Environment { .. }
+        | ClusterError::Address { .. }
+        | ClusterError::File { .. } => {
+            Failure::new(Status::Environment, error.to_string(), "see `tribunal doctor`")
+        }
+    };
+    FinishedRun { failure: Some(failure), ..done }
+}
+
+/// Records a panic. The results of the run are unreliable and are dropped.
+pub(super) fn panicked(
+    context: &Context,
+    mut trial: Trial,
+    folder: &RunFolder,
+    panic: &(dyn Any + Send),
+) -> FinishedRun {
+    let (who, status, help) = match context.own.is_empty() {
+        true => ("tribunal", Status::Bug, "please report it with the run's folder"),
+        false => ("the test", Status::Harness, "the message of the panic names its place"),
+    };
+    let message = format!("{who} panicked: {}", tribunal_nodes::words_of(panic));
+    trial.state = RunState::HarnessError;
+    trial.harness_error = Some(message.clone());
+    let failure = Some(Failure::new(status, message, help));
+    // Rendering the report may have caused the panic, so catch a second one.
+    let saved = AssertUnwindSafe(|| save(trial.clone(), Record::default(), folder));
+    match catch_unwind(saved) {
+        Ok(done) => FinishedRun { failure, ..done },
+        Err(_) => {
+            let report = folder.path().join(report_name(&trial));
+            FinishedRun {
+                trial,
+                record: Record::default(),
+                report,
+                trace: None,
+                unsaved: Some("it has no report".into()),
+                failure,
+                unverified: None,
+                took: Nanos::ZERO,
+            }
+        }
+    }
+}
+
+/// Page of a run, with the log lines around its first violation, or around its end.
+pub fn report_page(folder: &RunFolder, trial: &Trial, record: &Record) -> String {
+    let around = trial.violations().find_map(|it| it.at).unwrap_or(Nanos::MAX);
+    render_html_with_logs(trial, record, &timed_log_lines(folder, trial.plan.nodes, around))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::plan::prepare;
+    use crate::run::trial::begun;
+    use crate::settings::Settings;
+    use crate::store::run_log;
+
+    fn begin(store: &Path) -> (Trial, RunFolder) {
+        let settings = Settings { seed: Some(5), ..Settings::default() };
+        let prepared = prepare(&settings, &Context::new(store)).unwrap();
+        let folder = RunFolder::create(store, "a").unwrap();
+        (begun(folder.id(), "2026-11-20T02:14:07Z", &prepared), folder)
+    }
+
+    #[test]
+    fn a_panic_is_recorded_in_the_run() {
+        let store = tempfile::tempdir().unwrap();
+        let (trial, folder) = begin(store.path());
+        let panic = std::panic::catch_unwind(|| panic!("of {}", 3)).unwrap_err();
+        let done = panicked(&Context::new(store.path()), trial, &folder, &*panic);
+        assert_eq!(done.status(), Status::Bug);
+        let line =
+            run_log::line(&Context::new(store.path()), &Settings::default(), &done, None, true);
+        assert_eq!((line.exit, line.state), (70, RunState::HarnessError));
+        assert_eq!(line.sentence, "tribunal panicked: of 3");
+        assert!(store.path().join(line.report.unwrap()).is_file());
+        assert_eq!(folder.trial().unwrap().state, RunState::HarnessError);
+    }
+
+    #[test]
+    fn a_missing_requirement_is_reported_with_its_remedy() {
+        let store = tempfile::tempdir().unwrap();
+        let (trial, folder) = begin(store.path());
+        let (what, remedy) = ("no engine".into(), "start it".into());
+        let done = not_set_up(trial, &folder, &ClusterError::Environment { what, remedy });
+        let failure = done.failure.unwrap();
+        assert_eq!((failure.status, failure.help.as_str()), (Status::Environment, "start it"));
+        assert_eq!(failure.message, "no engine");
+    }
+}

@@ -1,0 +1,327 @@
+//! Simulation that writes no files and returns only a summary. Batches perform thousands of them.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::AtomicU32;
+
+use tribunal_engine::leave_gates_to_batch;
+use tribunal_history::{
+    Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
+    Record, RunState, Seed, Status, Trial, Verdict,
+};
+use tribunal_reports::partition_totals;
+
+use super::{FinishedRun, post_run, run_options, trial};
+use crate::plan::PreparedTest;
+use crate::run::sim::SimDetails;
+use crate::run::{sim, threshold};
+
+/// Summary of a simulation.
+#[derive(Clone, Debug)]
+pub(crate) struct SimSummary {
+    /// Seed of the run.
+    pub seed: Seed,
+    /// Status for the run, ignoring failed gates that only one run of a batch must pass.
+    pub status: Status,
+    /// Whether the run missed a threshold, which a more severe status hides.
+    pub is_missed: bool,
+    /// Whether an interrupt cut the run short. A repetition then differs.
+    pub is_cut: bool,
+    /// Verdict; `None` if tribunal panicked.
+    pub verdict: Option<Verdict>,
+    /// Gates that only one run of a batch must pass.
+    pub shared_gates: Vec<Check>,
+    /// Kinds of violation that the system's claim allows.
+    pub expected: BTreeSet<FailureKind>,
+    /// Number of operations that ended `ok`, `fail` or `info`.
+    pub operations: u64,
+    /// Number of faults that were certainly installed.
+    pub faults: u64,
+    /// Coverage marks that were reached.
+    pub marks: BTreeSet<CoverageMark>,
+    /// Digest of all events.
+    pub trace: u64,
+    /// Duration in virtual time.
+    pub lasted: Nanos,
+    /// Time from the end of the load until all copies agreed, if a checker measured it.
+    pub converged: Option<Nanos>,
+    /// Operations during partitions; all zero unless they were asked for.
+    pub partitions: PartitionTotals,
+}
+
+/// Simulates and checks a run on this thread, without writing files.
+pub(crate) fn sim_summary(
+    prepared: &PreparedTest,
+    measures_partitions: bool,
+    interrupts: &AtomicU32,
+) -> SimSummary {
+    let summary =
+        catch_unwind(AssertUnwindSafe(|| summarize(prepared, measures_partitions, interrupts)));
+    summary.unwrap_or_else(|_| SimSummary {
+        seed: prepared.plan.seed,
+        status: if prepared.context.own.is_empty() { Status::Bug } else { Status::Harness },
+        is_missed: false,
+        is_cut: false,
+        verdict: None,
+        shared_gates: Vec::new(),
+        expected: BTreeSet::new(),
+        operations: 0,
+        faults: 0,
+        marks: BTreeSet::new(),
+        trace: 0,
+        lasted: Nanos::ZERO,
+        converged: None,
+        partitions: PartitionTotals::default(),
+    })
+}
+
+fn summarize(
+    prepared: &PreparedTest,
+    measures_partitions: bool,
+    interrupts: &AtomicU32,
+) -> SimSummary {
+    let begun = trial::begun(String::new(), "", prepared);
+    let (run_output, details) = sim::simulate_for_verdict(prepared, interrupts);
+    let (mut trial, record) = post_run::judged(begun, prepared, run_output, interrupts);
+    threshold::measure(&mut trial, &record);
+    let is_end = |kind| matches!(kind, EventKind::Ok | EventKind::Fail | EventKind::Info);
+    let events = record.history.events();
+    let agreed =
+        trial.findings.iter().find(|it| it.checker == "converges" && it.verdict == Verdict::Valid);
+    let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
+    let converged = agreed.and_then(|it| Some(it.at?.since(load?.ended?)));
+    let shared_gates = trial.gates.iter().filter(|gate| gate.shared).cloned().collect();
+    let verdict = Some(trial.verdict);
+    leave_gates_to_batch(&mut trial);
+    SimSummary {
+        converged,
+        partitions: match measures_partitions {
+            true => partition_totals(&trial, &record),
+            false => PartitionTotals::default(),
+        },
+        seed: prepared.plan.seed,
+        status: Status::of_trial(&trial),
+        is_missed: threshold::is_missed(&trial),
+        is_cut: trial.state == RunState::Interrupted,
+        verdict,
+        expected: expected_failure_kinds(&trial).into_iter().collect(),
+        operations: events.iter().filter(|event| is_end(event.kind)).count() as u64,
+        faults: record.faults.iter().filter(|fault| FaultRecord::is_installed(fault)).count()
+            as u64,
+        marks: details.marks,
+        trace: details.trace.hash(),
+        lasted: details.lasted,
+        shared_gates,
+    }
+}
+
+impl SimSummary {
+    /// Describes the contradiction between this run and its repetition: different events or
+    /// different verdicts. Ignores differences that may come from the time limit of the checkers or
+    /// from write errors.
+    pub(crate) fn contradiction(&self, again: &FinishedRun) -> Option<String> {
+        if self.is_cut || again.trial.state == RunState::Interrupted {
+            return None;
+        }
+        let (first, second) = match (self.verdict, again.trace) {
+            (None, None) => return None,
+            (Some(one), Some(trace)) if trace == self.trace => {
+                let other = again.trial.verdict;
+                if one == other || [one, other].contains(&Verdict::Unknown) {
+                    return None;
+                }
+                (one.to_string(), other.to_string())
+            }
+            (_, trace) => {
+                let words = |trace: Option<u64>| match trace {
+                    Some(trace) => format!("with trace {trace:016x}"),
+                    None => "in a panic".to_owned(),
+                };
+                (words(self.verdict.map(|_| self.trace)), words(trace))
+            }
+        };
+        Some(format!(
+            "seed {} ended {first} when it was simulated first, and {second} when it was simulated \
+             again",
+            self.seed
+        ))
+    }
+}
+
+/// Kind of failure: the checker that found it and its anomaly.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct FailureKind {
+    /// Whether the system's claim allows the violation.
+    pub(crate) is_expected: bool,
+    pub(crate) checker: String,
+    pub(crate) anomaly: String,
+}
+
+impl FailureKind {
+    /// Kind of failure of a finding.
+    fn of(finding: &Finding) -> FailureKind {
+        let Finding { checker, anomaly, .. } = finding.clone();
+        FailureKind { is_expected: false, checker, anomaly }
+    }
+
+    /// Whether the failure concerns the recovery after the load, not the load itself.
+    pub(crate) fn is_about_recovery(&self) -> bool {
+        self.anomaly == tribunal_engine::PROGRESS
+    }
+}
+
+impl fmt::Display for FailureKind {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let FailureKind { is_expected, checker, anomaly } = self;
+        f.write_str(checker)?;
+        if !anomaly.is_empty() {
+            write!(f, ": {anomaly}")?;
+        }
+        if *is_expected { f.write_str(" (expected)") } else { Ok(()) }
+    }
+}
+
+/// Result of repeating a simulation.
+pub(crate) struct Repeated {
+    /// Description with the findings and the verdict.
+    pub trial: Trial,
+    /// History, faults and node events.
+    pub record: Record,
+    /// Details of the simulation.
+    pub details: SimDetails,
+}
+
+/// Simulates and checks a run on this thread, without writing files.
+pub(crate) fn repeat_simulation(prepared: &PreparedTest, interrupts: &AtomicU32) -> Repeated {
+    let begun = trial::begun(String::new(), "", prepared);
+    let (run_output, details) =
+        sim::simulate_in_memory(prepared, run_options(prepared, true), None, interrupts);
+    let (trial, record) = post_run::judged(begun, prepared, run_output, interrupts);
+    Repeated { trial, record, details }
+}
+
+/// Kinds of failure of a run, in order of its findings.
+pub(crate) fn failure_kinds(trial: &Trial) -> Vec<FailureKind> {
+    let bad = trial.findings.iter().filter(|finding| finding.verdict == Verdict::Invalid);
+    bad.map(FailureKind::of).collect()
+}
+
+/// Kinds of violation that the system's claim allows.
+pub(crate) fn expected_failure_kinds(trial: &Trial) -> Vec<FailureKind> {
+    let expected = trial.expected.iter();
+    expected.map(|it| FailureKind { is_expected: true, ..FailureKind::of(&it.finding) }).collect()
+}
+
+/// Kinds of failure and the record of a simulation.
+pub(crate) struct Examined {
+    /// Kinds of failure, each once, in order of time; those without a time come last. Violations
+    /// that the system's claim allows follow after all others.
+    pub failing: Vec<FailureKind>,
+    /// Time of the first failure of each kind, since the start of the load.
+    times: Vec<Option<Nanos>>,
+    /// History, faults and node events.
+    pub record: Record,
+    /// Phases of the run.
+    pub phases: Vec<PhaseSpan>,
+    /// Number of events in the simulation.
+    pub events: u64,
+}
+
+impl Examined {
+    /// Time of the first failure of this kind. `None` if the run has no such failure,
+    /// `Some(None)` if the time is unknown.
+    pub(crate) fn fails_as(&self, failing: &FailureKind) -> Option<Option<Nanos>> {
+        let number = self.failing.iter().position(|it| it == failing)?;
+        Some(self.times[number])
+    }
+}
+
+/// Simulates and checks a run, and collects its kinds of failure.
+pub(crate) fn examine(prepared: &PreparedTest, interrupts: &AtomicU32) -> Examined {
+    let Repeated { trial, record, details } = repeat_simulation(prepared, interrupts);
+    let load = trial.phases.iter().find(|span| span.phase == Phase::Load).map(|span| span.began);
+    let kinds = failure_kinds(&trial).into_iter().chain(expected_failure_kinds(&trial));
+    let mut bad: Vec<_> = trial.violations().map(|it| it.at).zip(kinds).collect();
+    bad.sort_by_key(|(at, kind)| (kind.is_expected, at.unwrap_or(Nanos::MAX)));
+    let (mut failing, mut times) = (Vec::new(), Vec::new());
+    for (at, kind) in bad {
+        if !failing.contains(&kind) {
+            failing.push(kind);
+            times.push(at.map(|at| at.since(load.unwrap_or_default())));
+        }
+    }
+    Examined { failing, times, record, phases: trial.phases, events: details.events }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::PathBuf;
+
+    use tribunal_engine::RunFolder;
+
+    use super::*;
+    use crate::context::Context;
+    use crate::plan::prepare;
+    use crate::settings::Settings;
+
+    fn done(verdict: Verdict, trace: Option<u64>) -> FinishedRun {
+        let store = tempfile::tempdir().unwrap();
+        let prepared = prepare(&Settings::default(), &Context::new(store.path())).unwrap();
+        let folder = RunFolder::create(store.path(), "a").unwrap();
+        let begun = crate::run::begun_for_tests(&folder, &prepared);
+        FinishedRun {
+            trial: Trial { verdict, state: RunState::Finished, ..begun },
+            record: Record::default(),
+            report: PathBuf::new(),
+            trace,
+            unsaved: None,
+            failure: None,
+            unverified: None,
+            took: Nanos::ZERO,
+        }
+    }
+
+    fn sim_summary_of(verdict: Option<Verdict>, trace: u64) -> SimSummary {
+        SimSummary {
+            is_cut: false,
+            seed: Seed(3),
+            status: Status::Invalid,
+            is_missed: false,
+            verdict,
+            shared_gates: Vec::new(),
+            expected: BTreeSet::new(),
+            operations: 0,
+            faults: 0,
+            marks: BTreeSet::new(),
+            trace,
+            lasted: Nanos::ZERO,
+            converged: None,
+            partitions: PartitionTotals::default(),
+        }
+    }
+
+    #[test]
+    fn only_different_events_or_verdicts_are_contradictions() {
+        use Verdict::{Invalid, Unknown, Valid};
+        let invalid = sim_summary_of(Some(Invalid), 7);
+        let full = FinishedRun { unsaved: Some("full".into()), ..done(Invalid, Some(7)) };
+        assert_eq!(invalid.contradiction(&full), None);
+        assert_eq!(full.status(), Status::Invalid);
+        let full = FinishedRun { unsaved: Some("full".into()), ..done(Unknown, Some(7)) };
+        assert_eq!((invalid.contradiction(&full), full.status()), (None, Status::Harness));
+        let words = |again: &FinishedRun| invalid.contradiction(again).unwrap();
+        let other = words(&done(Valid, Some(7)));
+        assert!(other.starts_with("seed 3 ended invalid when") && other.contains("and valid when"));
+        assert!(words(&done(Invalid, Some(8))).contains("with trace 0000000000000008"));
+        assert!(words(&done(Unknown, None)).contains("and in a panic when"));
+        let panicked = sim_summary_of(None, 0);
+        assert_eq!(panicked.contradiction(&done(Unknown, None)), None);
+        assert!(panicked.contradiction(&done(Valid, Some(0))).is_some());
+        let mut interrupted = done(Unknown, Some(8));
+        interrupted.trial.state = RunState::Interrupted;
+        assert_eq!(invalid.contradiction(&interrupted), None);
+        let cut = SimSummary { is_cut: true, ..invalid };
+        assert_eq!(cut.contradiction(&done(Invalid, Some(8))), None);
+    }
+}

@@ -1,0 +1,268 @@
+//! Thresholds: limits for the figures of a run, such as `p99 < 200ms`. See `docs/project-file.md`.
+
+use std::fmt;
+
+use tribunal_history::{Check, Nanos, Record, RunFigures, Setting, Trial};
+use tribunal_reports::run_figures;
+
+use crate::failure::{Failure, usage};
+use crate::settings::parse_time;
+use crate::suggest;
+
+/// Largest number of thresholds of a run.
+const THRESHOLDS_MAX: usize = 16;
+/// Largest number of characters of the limit in a threshold.
+const LIMIT_CHARS_MAX: usize = 30;
+/// Parts per million in one percent.
+const PPM_PER_PERCENT: u64 = 10_000;
+const FORM_HELP: &str =
+    "write it as 'recovery < 5s', 'p99 < 200ms', 'ok > 90%' or 'throughput > 100/s'";
+
+/// Figure of a run that a threshold limits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Figure {
+    Recovery,
+    P50,
+    P99,
+    Ok,
+    Throughput,
+}
+
+const FIGURES: [(&str, Figure); 5] = [
+    ("recovery", Figure::Recovery),
+    ("p50", Figure::P50),
+    ("p99", Figure::P99),
+    ("ok", Figure::Ok),
+    ("throughput", Figure::Throughput),
+];
+
+/// Limit for one figure of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Threshold {
+    /// Name of the figure.
+    name: &'static str,
+    figure: Figure,
+    /// `<`, `<=`, `>` or `>=`.
+    sign: &'static str,
+    /// Limit in nanoseconds, parts per million, or operations per second.
+    limit: u64,
+    /// Limit as the user wrote it.
+    written: String,
+}
+
+impl Threshold {
+    /// Parses a threshold such as `p99 < 200ms`. Blanks around the sign are optional.
+    ///
+    /// # Errors
+    /// If the figure is unknown, the sign is missing, or the limit does not suit the figure.
+    pub fn parse(text: &str) -> Result<Threshold, Failure> {
+        let shown = tribunal_reports::clean(text, 60);
+        let refused = |reason: &str| usage(format!("threshold '{shown}' {reason}"), FORM_HELP);
+        if text.contains(char::is_control) {
+            return Err(refused("is not one line of text"));
+        }
+        let split = |sign: &'static str| Some((sign, text.split_once(sign)?));
+        let Some((sign, (name, written))) = ["<=", ">=", "<", ">"].into_iter().find_map(split)
+        else {
+            return Err(refused("has no <, <=, > or >="));
+        };
+        let (name, written) = (name.trim(), written.trim());
+        let Some((name, figure)) = FIGURES.into_iter().find(|(known, _)| *known == name) else {
+            let unknown = suggest::unknown("figure", name, &FIGURES.map(|(name, _)| name));
+            return Err(usage(format!("threshold '{shown}': {}", unknown.message), unknown.help));
+        };
+        if written.chars().count() > LIMIT_CHARS_MAX {
+            return Err(refused(&format!("has a limit of more than {LIMIT_CHARS_MAX} characters")));
+        }
+        let limit = figure.limit(written).map_err(refused)?;
+        Ok(Threshold { name, figure, sign, limit, written: written.to_owned() })
+    }
+
+    /// Parses the thresholds of a run, and drops repetitions.
+    ///
+    /// # Errors
+    /// As [`Threshold::parse`], or if there are more than [`THRESHOLDS_MAX`].
+    pub fn parse_all(texts: &[String]) -> Result<Vec<Threshold>, Failure> {
+        if texts.len() > THRESHOLDS_MAX {
+            let message = format!("the run has {} thresholds", texts.len());
+            return Err(usage(message, format!("give at most {THRESHOLDS_MAX}")));
+        }
+        let mut all = Vec::new();
+        for text in texts {
+            let threshold = Threshold::parse(text)?;
+            if !all.contains(&threshold) {
+                all.push(threshold);
+            }
+        }
+        Ok(all)
+    }
+
+    /// The threshold as a setting that a flag gave.
+    pub(crate) fn setting(&self) -> Setting {
+        Setting { name: "threshold".into(), value: self.to_string(), origin: "flag".into() }
+    }
+
+    /// Row of a run that has not ended yet.
+    pub(crate) fn pending(&self) -> Check {
+        let (name, figure) = (self.to_string(), "not measured yet".to_owned());
+        Check { name, passed: None, figure, remedy: String::new(), shared: false }
+    }
+
+    /// Compares the threshold with the figures of a run. A missing figure is a miss.
+    fn check(&self, figures: &RunFigures) -> Check {
+        let Some(measured) = self.figure.of(figures) else {
+            let (reason, remedy) = self.figure.absence();
+            let (figure, remedy) = (format!("not measured, because {reason}"), remedy.to_owned());
+            return Check { passed: Some(false), figure, remedy, ..self.pending() };
+        };
+        let is_met = match self.sign {
+            "<" => measured < self.limit,
+            "<=" => measured <= self.limit,
+            ">" => measured > self.limit,
+            _ => measured >= self.limit,
+        };
+        Check { passed: Some(is_met), figure: self.figure.describe(measured), ..self.pending() }
+    }
+}
+
+impl fmt::Display for Threshold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {} {}", self.name, self.sign, self.written)
+    }
+}
+
+impl Figure {
+    /// Parses a limit for this figure; the error says what is needed.
+    fn limit(self, text: &str) -> Result<u64, &'static str> {
+        match self {
+            Figure::Recovery | Figure::P50 | Figure::P99 => {
+                parse_time(text).map(|time| time.0).map_err(|_| "needs a time with a unit")
+            }
+            Figure::Ok => {
+                let percent = text.strip_suffix('%').and_then(|it| it.trim().parse::<f64>().ok());
+                let percent = percent.filter(|it| (0.0..=100.0).contains(it));
+                let ppm = percent.map(|it| (it * PPM_PER_PERCENT as f64).round() as u64);
+                ppm.ok_or("needs a share from 0% to 100%")
+            }
+            Figure::Throughput => {
+                let number = text.strip_suffix("/s").unwrap_or(text).trim().parse();
+                number.map_err(|_| "needs a whole number of operations per second")
+            }
+        }
+    }
+
+    fn of(self, figures: &RunFigures) -> Option<u64> {
+        match self {
+            Figure::Recovery => figures.recovery.map(|time| time.0),
+            Figure::P50 => figures.p50.map(|time| time.0),
+            Figure::P99 => figures.p99.map(|time| time.0),
+            Figure::Ok => figures.ok_ppm.map(u64::from),
+            Figure::Throughput => figures.throughput,
+        }
+    }
+
+    fn describe(self, value: u64) -> String {
+        match self {
+            Figure::Recovery | Figure::P50 | Figure::P99 => Nanos(value).to_string(),
+            // Round down, so that only a run in which every operation succeeded has 100 %.
+            Figure::Ok => format!("{}.{:02}%", value / PPM_PER_PERCENT, value / 100 % 100),
+            Figure::Throughput => format!("{value}/s"),
+        }
+    }
+
+    /// Reason why a run lacks this figure, and the remedy.
+    const fn absence(self) -> (&'static str, &'static str) {
+        let calm = "raise --time-limit, or use fewer faults";
+        match self {
+            Figure::Recovery => ("not every node was seen to recover", "raise --recovery-limit"),
+            Figure::P50 | Figure::P99 => ("no operation ended ok outside faults", calm),
+            Figure::Ok => ("no operation ran outside faults", calm),
+            Figure::Throughput => ("the run has no finished load", ""),
+        }
+    }
+}
+
+/// Replaces the pending thresholds of a run by their results. Costs nothing without thresholds.
+pub(crate) fn measure(trial: &mut Trial, record: &Record) {
+    if trial.thresholds.is_empty() {
+        return;
+    }
+    let figures = run_figures(trial, record);
+    for check in &mut trial.thresholds {
+        let threshold = Threshold::parse(&check.name);
+        *check = threshold.expect("invariant: a row is named by its threshold").check(&figures);
+    }
+}
+
+/// Whether a run missed a threshold.
+pub fn is_missed(trial: &Trial) -> bool {
+    trial.thresholds.iter().any(|check| check.passed == Some(false))
+}
+
+/// The thresholds of `upper`, after those of `lower` whose figure `upper` does not limit.
+pub(crate) fn overlaid(lower: &[Threshold], upper: &[Threshold]) -> Vec<Threshold> {
+    let is_kept = |it: &&Threshold| upper.iter().all(|other| other.figure != it.figure);
+    lower.iter().filter(is_kept).chain(upper).cloned().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn checked(text: &str, figures: &RunFigures) -> (Option<bool>, String) {
+        let check = Threshold::parse(text).unwrap().check(figures);
+        (check.passed, check.figure)
+    }
+
+    #[test]
+    fn each_sign_compares_its_figure_with_the_limit() {
+        let figures = RunFigures {
+            throughput: Some(150),
+            p50: Some(Nanos::from_millis(2)),
+            p99: Some(Nanos::from_millis(200)),
+            ok_ppm: Some(999_990),
+            recovery: Some(Nanos::from_millis(1_500)),
+        };
+        for (text, is_met, figure) in [
+            ("p99 < 200ms", false, "200 ms"),
+            ("p99<=200ms", true, "200 ms"),
+            ("p50 < 3ms", true, "2.00 ms"),
+            ("recovery < 1s", false, "1.50 s"),
+            ("recovery < 1.6s", true, "1.50 s"),
+            ("ok > 99.9 %", true, "99.99%"),
+            ("ok >= 100%", false, "99.99%"),
+            ("throughput > 150/s", false, "150/s"),
+            ("throughput >= 150", true, "150/s"),
+        ] {
+            assert_eq!(checked(text, &figures), (Some(is_met), figure.to_owned()), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_figure_that_was_not_measured_is_a_miss() {
+        for text in ["recovery < 1h", "p50 < 1h", "p99 > 0s", "ok >= 0%", "throughput >= 0"] {
+            let (passed, figure) = checked(text, &RunFigures::default());
+            assert!(passed == Some(false) && figure.starts_with("not measured"), "{text}");
+        }
+    }
+
+    #[test]
+    fn errors_say_what_a_threshold_needs() {
+        for (text, words) in [
+            ("p99 = 5s", "has no <"),
+            ("recovry < 5s", "did you mean 'recovery'?"),
+            ("p99 < 200", "needs a time with a unit"),
+            ("p99 << 2s", "needs a time"),
+            ("ok > 0.9", "from 0% to 100%"),
+            ("ok > 101%", "from 0% to 100%"),
+            ("ok > NaN%", "from 0% to 100%"),
+            ("throughput > -1", "whole number"),
+            ("ok > 000000000000000000000000000009%", "more than 30 characters"),
+            ("p99 < 1s\n2s", "one line"),
+        ] {
+            let Failure { message, help, .. } = Threshold::parse(text).unwrap_err();
+            assert!(format!("{message} {help}").contains(words), "{message} {help}");
+        }
+        assert!(Threshold::parse_all(&vec!["ok > 1%".to_owned(); 17]).is_err());
+    }
+}

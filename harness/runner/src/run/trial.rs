@@ -1,0 +1,70 @@
+//! Description of a run at its start.
+
+use tribunal_history::{Environment, RunState, Trial, Verdict};
+
+use crate::clusters;
+use crate::commands::{rust_call, store_flag, system_flag};
+use crate::plan::PreparedTest;
+use crate::run::threshold::Threshold;
+
+/// Description of a run before its start.
+pub(super) fn begun(run_id: String, started: &str, prepared: &PreparedTest) -> Trial {
+    Trial {
+        schema_version: Trial::SCHEMA_VERSION,
+        fatal_texts: prepared.system.programs().map(|it| it.fatal_texts().to_vec()),
+        commands: commands(&run_id, prepared),
+        run_id,
+        state: RunState::Running,
+        started: started.to_owned(),
+        plan: prepared.plan.clone(),
+        settings: prepared.settings.clone(),
+        claim: prepared.claim(),
+        phases: Vec::new(),
+        gates: Vec::new(),
+        health: Vec::new(),
+        exits: Vec::new(),
+        findings: Vec::new(),
+        expected: Vec::new(),
+        thresholds: prepared.thresholds.iter().map(Threshold::pending).collect(),
+        removals: Vec::new(),
+        verdict: Verdict::Unknown,
+        harness_error: None,
+        logs: Vec::new(),
+        environment: Environment::default(),
+        timings: Vec::new(),
+    }
+}
+
+/// Suggested commands for the report, each with a label. They contain the program name that the
+/// user typed. The first command repeats the run.
+fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
+    let context = &prepared.context;
+    let (program, store) = (&context.command, store_flag(&context.store));
+    let system = system_flag(&prepared.settings);
+    let command = |label: &str, verb: &str, flags: &str| {
+        (label.to_owned(), format!("{program} {verb} {run_id}{flags}{store}"))
+    };
+    let often = "count how often real processes fail in this way";
+    let repeat = match prepared.plan.cluster.as_str() {
+        // The program does not have the caller's own parts.
+        _ if !context.own.is_empty() => {
+            vec![("repeat it, in Rust".into(), rust_call(&prepared.plan, run_id))]
+        }
+        clusters::SIM => vec![
+            command("repeat it, byte for byte", "replay", ""),
+            command("shrink it, if it failed", "shrink", ""),
+            command("repeat its plan", "run --plan", ""),
+            command(often, "replay", " --cluster process --times 20"),
+        ],
+        _ => vec![
+            command("repeat the plan", "run --plan", &system),
+            command(
+                "count how often it fails in this way",
+                "replay",
+                &format!(" --times 20{system}"),
+            ),
+        ],
+    };
+    let others = [command("check it again", "check", ""), command("show it as text", "show", "")];
+    repeat.into_iter().chain(others).collect()
+}

@@ -1,0 +1,47 @@
+//! Stores: recorded runs, their bundles, the log of all runs, and readers of whole stores.
+
+pub(crate) mod bundle;
+pub(crate) mod index;
+pub(crate) mod prune;
+pub(crate) mod run_log;
+pub(crate) mod stored;
+
+use std::path::Path;
+
+use serde::Serializer;
+use tribunal_engine::{RunFolder, StoreError};
+use tribunal_history::{Status, Trial};
+
+use crate::failure::Failure;
+
+/// Finds the folder of a run.
+pub(crate) fn find_folder(store: &Path, name: &str) -> Result<RunFolder, Failure> {
+    RunFolder::find(store, name).map_err(|error| match error {
+        StoreError::NoRun { .. } if Path::new(name).is_dir() => {
+            let message = format!("'{name}' is a folder, but not that of a run");
+            let help = format!("give the files in it, as '{}/*'", name.trim_end_matches('/'));
+            Failure::new(Status::Usage, message, &help)
+        }
+        StoreError::NoRun { .. } => {
+            let message = format!("there is no file or run '{name}'");
+            Failure::new(Status::Usage, message, "see `tribunal list runs`")
+        }
+        other => Failure::new(Status::Usage, other.to_string(), "see `tribunal list runs`"),
+    })
+}
+
+/// Finds a run and reads its description.
+///
+/// # Errors
+/// If the run does not exist, or its `run.json` is damaged.
+pub fn find_run(store: &Path, name: &str) -> Result<(RunFolder, Trial), Failure> {
+    let folder = find_folder(store, name)?;
+    let trial =
+        folder.trial().map_err(|error| Failure::new(Status::History, error.to_string(), ""))?;
+    Ok((folder, trial))
+}
+
+/// Serializes a path as text, also if it is not UTF-8; serde itself would fail.
+pub fn lossy_path<S: Serializer>(path: &Path, to: S) -> Result<S::Ok, S::Error> {
+    to.collect_str(&path.display())
+}

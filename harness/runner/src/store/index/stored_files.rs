@@ -1,0 +1,216 @@
+//! Parts of a store's files that lists of runs and batches need.
+
+use std::io;
+use std::sync::Arc;
+use tribunal_history::Status as RunResult;
+
+use serde::Deserialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use tribunal_engine::PassedLine;
+use tribunal_history::{Record, RunLine, RunState, Trial};
+use tribunal_reports::store_pages::{Status, Subject};
+use tribunal_reports::{Ending, run_line};
+
+use crate::run::report_name;
+
+/// End of the reason for missing runs while a batch has recorded no end.
+const UNFINISHED: &str = "running or was killed";
+
+/// Parses a JSON file.
+pub(super) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> io::Result<T> {
+    serde_json::from_slice(bytes).map_err(io::Error::other)
+}
+
+/// Parses `run.json`.
+///
+/// # Errors
+/// If the file is damaged or of another version.
+pub fn parse_trial(bytes: &[u8]) -> io::Result<Trial> {
+    let trial: Trial = parse(bytes)?;
+    match trial.schema_version {
+        Trial::SCHEMA_VERSION => Ok(trial),
+        other => Err(io::Error::other(format!("its format is version {other}"))),
+    }
+}
+
+/// Content of `runs.jsonl`.
+#[derive(Debug, Default)]
+pub(super) struct Log {
+    pub(super) runs: Vec<Arc<RunLine>>,
+    pub(super) passed: Vec<PassedLine>,
+    /// Number of lines that are damaged or of another version.
+    pub(super) invalid: usize,
+}
+
+impl Log {
+    pub(super) fn parse(bytes: &[u8]) -> Log {
+        let mut log = Log::default();
+        for text in bytes.split_inclusive(|byte| *byte == b'\n').filter(|text| text != b"\n") {
+            let passed = || {
+                parse(text).ok().filter(|it: &PassedLine| it.tribunal_passed == PassedLine::VERSION)
+            };
+            match parse::<RunLine>(text) {
+                Ok(line) if line.tribunal_run == RunLine::VERSION => log.runs.push(Arc::new(line)),
+                _ => match passed() {
+                    Some(line) => log.passed.push(line),
+                    // A run may be writing the last line just now.
+                    None => log.invalid += usize::from(text.ends_with(b"\n")),
+                },
+            }
+        }
+        log
+    }
+}
+
+/// Summary of a run that has a folder but no line in the log.
+#[derive(Debug)]
+pub(super) struct UnloggedRun {
+    pub(super) line: Arc<RunLine>,
+    /// Name of the report, which may not exist.
+    pub(super) report: String,
+}
+
+impl UnloggedRun {
+    /// Summarises the `run.json` of the folder `id`. The history is not read, so counts are 0.
+    pub(super) fn parse(id: &str, bytes: &[u8]) -> io::Result<UnloggedRun> {
+        let trial = parse_trial(bytes)?;
+        let ending = Ending { exit: RunResult::of_trial(&trial).code(), ..Ending::default() };
+        let mut line = run_line(&trial, &Record::default(), ending);
+        let worst = line.points.first().map(|point| point.words.clone());
+        line.sentence = match worst.filter(|words| !words.is_empty()) {
+            Some(words) => words,
+            None if trial.state == RunState::Running => String::new(),
+            None => "No violation found".into(),
+        };
+        (line.run_id, line.figures) = (id.to_owned(), None);
+        Ok(UnloggedRun { line: Arc::new(line), report: report_name(&trial) })
+    }
+}
+
+/// Content of `batch.json`.
+#[derive(Debug, Deserialize)]
+pub(super) struct BatchFile {
+    title: String,
+    pub(super) asked: u64,
+    exit: u8,
+    pub(super) missing: Option<String>,
+    #[serde(default)]
+    notes: Vec<String>,
+    /// `None` in files of the first release.
+    passed: Option<u64>,
+    runs: Vec<RunOfBatch>,
+    /// `None` if the batch did not record it.
+    pub(super) tested: Option<TestedSystem>,
+}
+
+#[derive(Debug, Deserialize)]
+struct RunOfBatch {
+    shrunk_from: Option<IgnoredAny>,
+}
+
+/// System that all runs of a batch test.
+#[derive(Clone, Debug, Deserialize)]
+pub(super) struct TestedSystem {
+    pub(super) system: String,
+    pub(super) cluster: String,
+    pub(super) bugs: Vec<String>,
+}
+
+impl BatchFile {
+    /// Whether the batch had not ended when it wrote the file.
+    pub(super) fn is_unfinished(&self) -> bool {
+        self.missing.as_ref().is_some_and(|words| words.ends_with(UNFINISHED))
+    }
+
+    /// Number of runs in the file, except the shrunk ones.
+    pub(super) fn made(&self) -> u64 {
+        let tested = self.runs.iter().filter(|run| run.shrunk_from.is_none());
+        self.passed.unwrap_or(0).saturating_add(tested.count() as u64)
+    }
+
+    /// Number of passed simulations in a batch of the first release, which has no line for them in
+    /// the log. It made all runs, unless a sentence such as `280 of 400 runs …` says otherwise.
+    pub(super) fn unlogged_passes(&self) -> Option<u64> {
+        let of_asked = format!(" of {} runs", self.asked);
+        let mut sentences = self.missing.iter().chain(&self.notes);
+        let made = sentences.find_map(|words| words.split_once(&of_asked)?.0.parse().ok());
+        let passes = made.unwrap_or(self.asked).saturating_sub(self.runs.len() as u64);
+        self.passed.is_none().then_some(passes)
+    }
+
+    /// Status by the exit code, which `--fail-on` may have lowered, and by missing runs.
+    pub(super) fn status(&self) -> Status {
+        let missing = if self.missing.is_some() { RunResult::Unknown } else { RunResult::Valid };
+        RunResult::of_code(self.exit).merge(missing).into()
+    }
+
+    /// Workload and nemesis, from a title such as `register × kill, seeds 1–400`.
+    pub(super) fn workload_and_nemesis(&self) -> Option<(String, String)> {
+        workload_and_nemesis(self.title.split_once(", seed")?.0)
+    }
+}
+
+/// Content of the `checkpoint.json` of a campaign's batch.
+#[derive(Debug, Deserialize)]
+pub(super) struct CheckpointFile {
+    pub(super) done: u64,
+}
+
+/// Record of a campaign's shard.
+#[derive(Debug, Deserialize)]
+pub(super) struct ShardFile {
+    pub(super) combinations: Vec<CombinationName>,
+}
+
+/// Combination in a [`ShardFile`].
+#[derive(Debug, Deserialize)]
+pub(super) struct CombinationName {
+    /// Name of the combination's store.
+    pub(super) id: String,
+    name: String,
+}
+
+impl CombinationName {
+    /// Settings, from a name such as `raft: register × kill (sim), planted: a, b, --nodes 3`.
+    pub(super) fn subject(&self) -> Option<Subject> {
+        let (system, rest) = self.name.split_once(": ")?;
+        let (tested, rest) = rest.split_once(" (")?;
+        let (cluster, rest) = rest.split_once(')')?;
+        let (workload, nemesis) = workload_and_nemesis(tested)?;
+        let planted = rest.strip_prefix(", planted: ").into_iter().flat_map(|it| it.split(", "));
+        let bugs = planted.take_while(|it| !it.starts_with("--")).map(str::to_owned).collect();
+        Some(Subject { system: system.into(), workload, nemesis, cluster: cluster.into(), bugs })
+    }
+}
+
+fn workload_and_nemesis(text: &str) -> Option<(String, String)> {
+    let (workload, nemesis) = text.split_once(" × ")?;
+    Some((workload.into(), if nemesis == "no faults" { "none" } else { nemesis }.into()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_name_of_a_combination_gives_its_settings() {
+        let subject =
+            |name: &str| CombinationName { id: String::new(), name: name.into() }.subject();
+        let planted =
+            subject("raft: kv × kill,power:all (sim), planted: a.b, c, --nodes 3").unwrap();
+        let names = [&planted.system, &planted.workload, &planted.nemesis, &planted.cluster];
+        assert_eq!(names, ["raft", "kv", "kill,power:all", "sim"]);
+        assert_eq!(planted.bugs, ["a.b", "c"]);
+        let plain = subject("single: queue × no faults (process), --nodes 1").unwrap();
+        assert_eq!((plain.nemesis.as_str(), plain.bugs.len()), ("none", 0));
+        assert_eq!(subject("something else"), None);
+    }
+
+    #[test]
+    fn only_complete_lines_of_a_log_can_be_invalid() {
+        let passed =
+            r#"{"tribunal_passed":1,"batch":"a","runs":2,"operations":3,"faults":4,"took":5}"#;
+        let log = Log::parse(format!("damaged\n\n{passed}\n{{\"tribunal_ru").as_bytes());
+        assert_eq!((log.runs.len(), log.passed.len(), log.invalid), (0, 1, 1));
+    }
+}

@@ -1,0 +1,227 @@
+//! A test as a value.
+
+mod choice;
+mod results;
+
+pub use choice::{ClusterChoice, SystemChoice, WorkloadChoice};
+pub use results::{Run, Runs};
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use humantime::format_duration;
+use tribunal_history::Schedule;
+
+use crate::batch::run_batch;
+use crate::clusters;
+use crate::context::Context;
+use crate::failure::{Failure, usage};
+use crate::observer::Observer;
+use crate::plan::{PreparedTest, prepare};
+use crate::replay::{ReplaySettings, replay};
+use crate::run::run;
+use crate::settings::Settings;
+use crate::shrink::shrink;
+
+/// A system, a workload, faults and a cluster, with the defaults of `tribunal run`. It reads no
+/// project file. A wrong setting is reported when the test runs.
+///
+/// The methods that run it block, also in an asynchronous test. Tests may run in parallel.
+#[derive(Clone)]
+#[must_use]
+pub struct Test {
+    context: Context,
+    /// Keys and values of the settings, in the order of the calls.
+    given: Vec<(String, String)>,
+    schedule: Option<Schedule>,
+}
+
+impl Test {
+    /// Test of [`Servers`](crate::Servers), [`SimulatedNodes`](crate::SimulatedNodes), a built-in
+    /// system such as `"etcd"`, or a folder such as `"./mine"`.
+    pub fn new(system: impl Into<SystemChoice>) -> Test {
+        let SystemChoice { name, own } = system.into();
+        let mut context = Context::new(&default_store());
+        context.own.system = own;
+        Test { context, given: Vec::new(), schedule: None }.set("system", name)
+    }
+
+    /// Sets the operations: an [`OwnWorkload`](crate::OwnWorkload), or a name such as `"register"`.
+    pub fn workload(mut self, workload: impl Into<WorkloadChoice>) -> Test {
+        let WorkloadChoice { name, own } = workload.into();
+        self.context.own.workload = own;
+        self.set("workload", name)
+    }
+
+    /// Sets where the nodes run: `"process"`, `"docker"`, `"sim"`, or a
+    /// [`ClusterKind`](crate::ClusterKind). The default is `"process"`, if the system runs there.
+    pub fn cluster(mut self, cluster: impl Into<ClusterChoice>) -> Test {
+        let ClusterChoice { name, own } = cluster.into();
+        self.context.own.cluster = own;
+        self.set("cluster", name)
+    }
+
+    /// Sets the faults, such as `"partition,kill"` or `"none"`; see `tribunal list nemeses`.
+    pub fn nemesis(self, names: &str) -> Test {
+        self.set("nemesis", names)
+    }
+
+    /// Sets each fault, instead of drawing them for a nemesis.
+    pub fn schedule(self, schedule: Schedule) -> Test {
+        Test { schedule: Some(schedule), ..self }
+    }
+
+    /// Sets the number of nodes.
+    pub fn nodes(self, count: u16) -> Test {
+        self.set("nodes", count)
+    }
+
+    /// Sets the number of clients.
+    pub fn concurrency(self, count: u32) -> Test {
+        self.set("concurrency", count)
+    }
+
+    /// Sets the operations per second of all clients together.
+    pub fn rate(self, rate: u64) -> Test {
+        self.set("rate", rate)
+    }
+
+    /// Sets the duration of the load.
+    pub fn time_limit(self, time: Duration) -> Test {
+        self.set("time-limit", format_duration(time))
+    }
+
+    /// Sets the seed of the run, or of the first of many runs. The default is random.
+    pub fn seed(self, seed: u64) -> Test {
+        self.set("seed", seed)
+    }
+
+    /// Sets what the flag of `tribunal run` with this name sets, as `set("swarm", true)`,
+    /// `set("option", "keys=4")` or `set("threshold", "p99 < 200ms")`.
+    pub fn set(mut self, key: &str, value: impl fmt::Display) -> Test {
+        self.given.push((key.to_owned(), value.to_string()));
+        self
+    }
+
+    /// Sets the folder of recorded runs. The default is `tribunal` in cargo's `target`, or `store`
+    /// if this program is not there.
+    pub fn store(mut self, folder: impl Into<PathBuf>) -> Test {
+        self.context.store = folder.into();
+        self
+    }
+
+    /// Sets the path of the executable `tribunal` of this version. Only containers and live runs of
+    /// Tribunal's own nodes need it.
+    pub fn program(mut self, path: impl Into<PathBuf>) -> Test {
+        let path = path.into();
+        self.context.program = Some(std::path::absolute(&path).unwrap_or(path));
+        self
+    }
+
+    /// Sets the receiver of progress, which can also interrupt the test.
+    pub fn observer(mut self, observer: impl Observer + 'static) -> Test {
+        self.context.observer = Arc::new(observer);
+        self
+    }
+
+    /// Performs one run, judges it, and stores it with its report.
+    ///
+    /// # Errors
+    /// If a setting is invalid, or the cluster cannot start. A violation is no error.
+    pub fn run(&self) -> Result<Run, Failure> {
+        let settings = self.settings()?;
+        let (done, line) = outside_runtime(|| run(&self.context, &settings))?;
+        Run::new(done, line)
+    }
+
+    /// Performs `count` runs with consecutive seeds, until one does not pass. Simulations use all
+    /// cores. Only runs that did not pass keep their folders.
+    ///
+    /// # Errors
+    /// As [`Test::run`], or if a failed simulation differs when it is repeated.
+    pub fn runs(&self, count: u32) -> Result<Runs, Failure> {
+        let mut settings = self.settings()?;
+        settings.batch.runs = Some(count.into());
+        Runs::new(outside_runtime(|| run_batch(&self.context, &settings))?, &self.context.store)
+    }
+
+    /// Reduces a failing simulation of this test to a small one that fails in the same way, and
+    /// stores that as a new run. `run` is a [`Run`], its folder or its name. Tries no further
+    /// candidate after `time_limit`.
+    ///
+    /// # Errors
+    /// If the run is missing or changed, was not simulated, or does not fail any more.
+    pub fn shrink(&self, run: impl AsRef<Path>, time_limit: Duration) -> Result<Run, Failure> {
+        let shrunk = shrink(&self.context, &run.as_ref().to_string_lossy(), time_limit)?;
+        Run::new(shrunk.run, shrunk.line)
+    }
+
+    /// Simulates a stored run again with the nodes and the workload of this test, and requires the
+    /// same events.
+    ///
+    /// # Errors
+    /// With the first difference; or if the run is missing, changed, or was not simulated.
+    pub fn replay(&self, run: impl AsRef<Path>) -> Result<(), Failure> {
+        let settings = ReplaySettings { cluster: Some(clusters::SIM.into()), ..Default::default() };
+        let replayed = replay(&self.context, &settings, &run.as_ref().to_string_lossy())?;
+        let Some(failure) = replayed.failure else { return Ok(()) };
+        let message = format!("{}\n{}", failure.message, replayed.lines[1..].join("\n"));
+        Err(Failure { message, ..failure })
+    }
+
+    /// Performs the plan of a stored run, or a `plan.json`, with the parts of this test and without
+    /// its other settings. After a fix, this shows whether a shrunk failure is gone.
+    ///
+    /// # Errors
+    /// As [`Test::run`], or if the plan cannot be read.
+    pub fn run_plan(&self, plan: impl AsRef<Path>) -> Result<Run, Failure> {
+        let plan = Some(plan.as_ref().to_string_lossy().into_owned());
+        let Settings { system, maelstrom, .. } = self.settings()?;
+        let settings = Settings { system, maelstrom, plan, ..Settings::default() };
+        let (done, line) = outside_runtime(|| run(&self.context, &settings))?;
+        Run::new(done, line)
+    }
+
+    /// The plan with its parts, for tests of the simulator itself.
+    #[doc(hidden)]
+    pub fn prepare(&self) -> Result<PreparedTest, Failure> {
+        prepare(&self.settings()?, &self.context)
+    }
+
+    fn settings(&self) -> Result<Settings, Failure> {
+        choice::require_own_names(&self.context.own)?;
+        let mut settings = Settings { faults: self.schedule.clone(), ..Settings::default() };
+        for (key, value) in &self.given {
+            if ["runs", "open"].contains(&key.as_str()) {
+                let help = "use `Test::runs` for many runs, and `Run::report` for the report";
+                return Err(usage(format!("a test cannot set {key}"), help));
+            }
+            settings.set(key, value)?;
+        }
+        Ok(settings)
+    }
+}
+
+impl fmt::Debug for Test {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Test").field("settings", &self.given).finish_non_exhaustive()
+    }
+}
+
+fn default_store() -> PathBuf {
+    let program = std::env::current_exe().unwrap_or_default();
+    // Cargo marks its folder `target` with this file.
+    let target = program.ancestors().find(|folder| folder.join("CACHEDIR.TAG").is_file());
+    target.map_or_else(|| "store".into(), |target| target.join("tribunal"))
+}
+
+/// Calls `work` on a thread without a runtime of tokio, because a live run starts its own.
+fn outside_runtime<T: Send>(work: impl FnOnce() -> T + Send) -> T {
+    if tokio::runtime::Handle::try_current().is_err() {
+        return work();
+    }
+    let ended = std::thread::scope(|scope| scope.spawn(work).join());
+    ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+}

@@ -1,0 +1,55 @@
+//! Items that the program `tribunal` uses. They may change in any release.
+
+pub use crate::batch::folder::replace;
+pub use crate::batch::{EndedBatch, prepare_first, run_batch};
+pub use crate::campaign::{Campaign, CampaignSettings, EndedCampaign, merge};
+pub use crate::clusters::CLUSTERS;
+pub use crate::commands::{bug_flags, next_step};
+pub use crate::context::Context;
+pub use crate::failure::{at_line, usage};
+pub use crate::input::read_text;
+pub use crate::interrupts::InterruptCounter;
+pub use crate::plan::{PreparedTest, prepare, served_by, spec};
+pub use crate::replay::{ReplaySettings, replay};
+pub use crate::run::sim::trace;
+pub use crate::run::threshold::{Threshold, is_missed};
+pub use crate::run::{
+    FinishedRun, prepare_run, report_name, report_page, run, workload_and_nemesis,
+};
+pub use crate::settings::{
+    BatchSettings, Entry, FailOn, Origins, Settings, counted_status, counts, parse_time,
+};
+pub use crate::shrink::shrink;
+pub use crate::store::bundle::change_since_run;
+pub use crate::store::index::{
+    FILE_BYTES_MAX, Links, OpenFolder, StoreReader, is_campaign_result, parse_trial, write_index,
+};
+pub use crate::store::prune::{FailedRemoval, Pruned, RemovedItem, prune};
+pub use crate::store::{find_run, lossy_path};
+pub use crate::text::{quoted, without_controls};
+
+/// Checks of recorded histories.
+pub mod check {
+    pub use crate::check::{
+        Judge, Judged, ModelFlags, Row, Subject, Target, flags, model_named, refuse_overwrite,
+        targets, would_damage_run,
+    };
+}
+
+/// Limits of the machine.
+pub mod environment {
+    pub use crate::environment::{
+        files_needed, fitting_flags, lacks_threads, no_threads, require_command_files,
+        require_threads,
+    };
+}
+
+/// Keys of the settings.
+pub mod keys {
+    pub use crate::settings::keys::{Key, Kind, named, names};
+}
+
+/// Suggestions for unknown names.
+pub mod suggest {
+    pub use crate::suggest::unknown;
+}

@@ -1,0 +1,16 @@
+//! The library as a caller uses it, beginning with the examples of its documentation.
+
+/// Stands in for the variable by which cargo names the server of the example's package.
+macro_rules! env {
+    ("CARGO_BIN_EXE_server") => {
+        crate::servers::example_server()
+    };
+}
+
+#[path = "../../example/tests/own_protocol.rs"]
+mod own_protocol;
+#[path = "../../example/tests/own_server.rs"]
+mod own_server;
+mod servers;
+mod settings;
+mod simulated;
