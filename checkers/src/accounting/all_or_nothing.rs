@@ -16,6 +16,7 @@ use super::unknown_reason::UnknownReason;
 use crate::micro_operation::Micro;
 use crate::start::{Begins, Start};
 use crate::structures::precedence::{Precedence, short_cycle};
+use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 use registers::Transaction;
 
@@ -334,7 +335,7 @@ impl<'a> Store<'a> {
         }
         let mut writers: Vec<(u32, u32)> =
             sources.iter().filter_map(|(register, writer)| Some(((*writer)?, *register))).collect();
-        writers.sort_unstable();
+        writers.sort_ascending();
         writers.dedup_by_key(|(writer, _)| *writer);
         for (writer, seen) in writers {
             for &(register, _) in &self.transactions[writer as usize].writes {

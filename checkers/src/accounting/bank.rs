@@ -1,7 +1,5 @@
 //! The checker `bank`: transfers keep the sum of all balances.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{Call, Finding, Function, Record, Value, ValueId, Values};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -13,6 +11,7 @@ use super::replay::bank::Books;
 use super::statement::{Error, Statement};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Checks that every read of all accounts of a bank shows the right total.
@@ -33,7 +32,7 @@ use crate::{Budget, Checker};
 #[derive(Clone, Debug, Default)]
 pub struct Bank {
     total: Option<i64>,
-    accounts: Option<BTreeSet<Value>>,
+    accounts: Option<SortedSet<Value>>,
     negative: bool,
     has_shards: bool,
 }
@@ -101,7 +100,7 @@ struct Tally {
 struct Expected {
     total: Option<Money>,
     total_from: Option<usize>,
-    accounts: BTreeSet<ValueId>,
+    accounts: SortedSet<ValueId>,
     accounts_from: Option<usize>,
     /// Whether `accounts` has those that transfers name.
     has_named: bool,
@@ -250,7 +249,7 @@ impl Expected {
             return Ok(());
         }
         if !std::mem::replace(&mut self.has_named, true) {
-            let mut named = BTreeSet::new();
+            let mut named = SortedSet::new();
             for call in key_calls.calls.iter().filter(|call| call.function == Function::Transfer) {
                 named.extend(parties(key_calls, call)?);
             }

@@ -1,7 +1,5 @@
 //! The checker `counter`: every read lies within the bounds that the adds allow.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Call, Finding, Function, Record};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -12,6 +10,7 @@ use super::replay::counter::{BoundedRead, Bounds};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
+use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Checker};
 
 /// Checks that each read of a counter is between the least and the greatest possible value.
@@ -79,7 +78,7 @@ impl Account for CounterBounds {
         let (mut certain, mut possible) = ([0_i128; 2], [0_i128; 2]);
         // For each read in progress, the sums and the number of the adds that were certain when the
         // read was invoked.
-        let mut certain_before: BTreeMap<usize, ([i128; 2], u32)> = BTreeMap::new();
+        let mut certain_before: SortedMap<usize, ([i128; 2], u32)> = SortedMap::new();
         let mut evidence = Bounds::default();
         let (mut reads, mut bad) = (0_u64, 0_u64);
         let mut first: Option<Outside> = None;

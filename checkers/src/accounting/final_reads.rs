@@ -5,8 +5,6 @@
 //! *disputed*: its client went on to an operation of unknown outcome, so it may have read on under
 //! another number; or a change of unknown outcome or a fault had not ended when it began.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{
     Call, Completion, EventKind, Function, History, Nanos, NodeId, ProcessId, Record, Verdict,
 };
@@ -15,6 +13,8 @@ use super::key_calls::{KeyCalls, is_fail, is_ok};
 use super::key_result::KeyResult;
 use super::unknown_reason::UnknownReason;
 use crate::start::Start;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 use crate::weaker::last_heal;
 
 /// End of the reason for *unknown* if the verdict depends on disputed reads.
@@ -72,9 +72,9 @@ pub(crate) struct Ending<'a> {
     shift: u32,
     /// Time from which no fault was in force.
     healed: Nanos,
-    crashes: BTreeMap<ProcessId, Crash>,
+    crashes: SortedMap<ProcessId, Crash>,
     /// Invocation of the last operation of unknown outcome on each node.
-    last_attempts: BTreeMap<NodeId, u32>,
+    last_attempts: SortedMap<NodeId, u32>,
 }
 
 impl<'a> Ending<'a> {
@@ -82,17 +82,19 @@ impl<'a> Ending<'a> {
     pub(crate) fn new(record: &'a Record, start: &Start, rule: FinalReads) -> Ending<'a> {
         let history = &record.history;
         let shift = 2 * start.steps.len() as u32;
-        let mut crashes = BTreeMap::new();
+        let mut crashes = SortedMap::new();
         for (position, event) in history.events().iter().enumerate() {
             let (at, process) = ((position as u32).saturating_add(shift), event.process);
             let crashed = || history.is_retired(process) || history.outstanding(process).is_some();
             if event.kind == EventKind::Invoke && crashed() {
                 crashes.insert(process, Crash { node: event.node, invoked: at, ended: at });
-            } else if event.kind == EventKind::Info {
-                crashes.entry(process).and_modify(|crash: &mut Crash| crash.ended = at);
+            } else if event.kind == EventKind::Info
+                && let Some(crash) = crashes.get_mut(&process)
+            {
+                crash.ended = at;
             }
         }
-        let mut last_attempts = BTreeMap::new();
+        let mut last_attempts = SortedMap::new();
         for crash in crashes.values() {
             let Some(node) = crash.node else { continue };
             let last = last_attempts.entry(node).or_insert(crash.invoked);
@@ -135,7 +137,7 @@ impl<'a> Ending<'a> {
                 .map(|&(position, _)| FinalRead { position, is_disputed: false })
                 .collect();
         }
-        let mut lasts: BTreeMap<Observer, (usize, &Call)> = BTreeMap::new();
+        let mut lasts: SortedMap<Observer, (usize, &Call)> = SortedMap::new();
         for &(position, read) in reads {
             let observer = read.node.map_or(Observer::Process(read.process), Observer::Node);
             let last = lasts.entry(observer).or_insert((position, read));
@@ -163,7 +165,7 @@ impl<'a> Ending<'a> {
             };
             finals.extend(is_final.then_some(FinalRead { position, is_disputed }));
         }
-        finals.sort_unstable_by_key(|read| read.position);
+        finals.sort_on(|read| read.position);
         finals
     }
 

@@ -1,13 +1,15 @@
 //! Reads of groups of keys as vectors of versions, and the search for long forks and backward
 //! reads.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
 
 use super::key_calls::KeyCalls;
 use super::versions::NONE;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 /// Versions that one read saw.
 pub(crate) struct Snapshot {
@@ -41,7 +43,7 @@ pub(crate) struct Forks {
 
 impl Forks {
     pub(crate) fn enter(&mut self, mut snapshot: Snapshot) {
-        snapshot.key_versions.sort_unstable();
+        snapshot.key_versions.sort_ascending();
         self.snapshots.push(snapshot);
     }
 
@@ -69,7 +71,7 @@ impl Forks {
 
     /// Number of backward reads, and the first. O(n log n).
     pub(crate) fn backwards(&self, key_calls: KeyCalls<'_>) -> (u64, Option<Backward>) {
-        let mut latest: BTreeMap<(ProcessId, u32), (u32, u32)> = BTreeMap::new();
+        let mut latest: SortedMap<(ProcessId, u32), (u32, u32)> = SortedMap::new();
         let (mut count, mut first) = (0, None);
         for snapshot in &self.snapshots {
             let process = key_calls.calls[snapshot.read as usize].process;
@@ -109,7 +111,7 @@ impl Forks {
         let groups = self.groups();
         let mut order: Vec<usize> =
             (0..self.snapshots.len()).filter(|at| !self.snapshots[*at].from_nowhere).collect();
-        order.sort_by_cached_key(|at| (groups[*at], sum(&self.snapshots[*at])));
+        order.sort_on_cached(|at| (groups[*at], sum(&self.snapshots[*at])));
         let (mut count, mut first): (u64, Option<(u32, Fork)>) = (0, None);
         for two in order.windows(2) {
             let [one, other] = [&self.snapshots[two[0]], &self.snapshots[two[1]]];

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
+use crate::structures::sort::Sort;
 use crate::{Budget, Malformed};
 
 /// Length at which the text of a value is cut, in characters.
@@ -50,7 +51,7 @@ impl<'a> KeyCalls<'a> {
         }
         let events = points.iter().map(|point| point.event as usize + 1).max().unwrap_or(0);
         if events > 2 * points.len() {
-            points.sort_unstable();
+            points.sort_ascending();
             return points;
         }
         // Most events belong to this key, so a table by event is faster than sorting.

@@ -1,7 +1,7 @@
 //! Judges a record key by key and merges the results into one finding. All accounting checkers use
 //! this.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::{
@@ -14,6 +14,8 @@ use super::unknown_reason::UnknownReason;
 use crate::Budget;
 use crate::count::{plural, with_thousands};
 use crate::start::Start;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 /// Maximum number of keys with their own detail line, for each verdict. The key that the summary
 /// describes does not count.
@@ -146,12 +148,12 @@ pub(crate) fn by_key(calls: &mut [Call], values: &Values) -> Vec<(ValueId, usize
         groups[group].1 += 1;
     }
     if groups.len() > 1 {
-        groups.sort_by_cached_key(|(key, _)| values.get(*key));
+        groups.sort_on_cached(|(key, _)| values.get(*key));
         for (rank, (key, _)) in groups.iter().enumerate() {
             group_of.insert(*key, rank);
         }
         // The sort is stable, so the calls of a key stay in order of invocation.
-        calls.sort_by_key(|call| group_of.get(&call.key).copied());
+        calls.sort_on_cached(|call| group_of.get(&call.key).copied());
     }
     let mut end = 0;
     for group in &mut groups {
@@ -167,7 +169,7 @@ struct KeyTotals<'a> {
     first: Option<(ValueId, KeyResult)>,
     figures: Figures,
     /// Sums of [`KeyResult::unjudged`], by noun.
-    unjudged: BTreeMap<&'static str, u64>,
+    unjudged: SortedMap<&'static str, u64>,
     /// Verdict, key and detail line of the first keys that are not valid.
     others: Vec<(Verdict, ValueId, String)>,
     keys: u64,
@@ -183,7 +185,7 @@ impl<'a> KeyTotals<'a> {
             values,
             first: None,
             figures: Vec::new(),
-            unjudged: BTreeMap::new(),
+            unjudged: SortedMap::new(),
             others: Vec::new(),
             keys: 0,
             unknown: 0,

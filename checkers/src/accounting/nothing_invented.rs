@@ -1,6 +1,6 @@
 //! The checker `nothing-invented`: every value that clients saw had been written.
 
-use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
 use tribunal_history::{Call, Finding, Function, Record, ValueId, Values};
@@ -13,6 +13,8 @@ use super::money::Money;
 use super::proof::Proof;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Checks that results contain only values that an earlier operation on the key may have written.
@@ -61,7 +63,7 @@ impl Checker for NothingInvented {
 struct Written<'a> {
     values: HashSet<ValueId, FixedState>,
     /// Written texts by their length in bytes; empty unless the key has appends.
-    texts: BTreeMap<usize, BTreeSet<&'a str>>,
+    texts: SortedMap<usize, SortedSet<&'a str>>,
     has_appends: bool,
     /// Sums of the negative and of the positive adds.
     sums: (Money, Money),
@@ -128,7 +130,7 @@ impl<'a> Written<'a> {
             }
             for (length, texts) in self.texts.range(1..=bytes.len() - from) {
                 let part = text.get(from..from + length);
-                is_reached[from + length] |= part.is_some_and(|part| texts.contains(part));
+                is_reached[from + length] |= part.is_some_and(|part| texts.contains(&part));
             }
         }
         is_reached[bytes.len()]

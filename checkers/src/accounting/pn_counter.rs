@@ -1,7 +1,5 @@
 //! The checker `pn-counter`: the final reads are possible sums of the adds.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{Finding, Function, Record};
 
 use super::counter_bounds::{delta, sum_read};
@@ -15,6 +13,8 @@ use super::sums::{Membership, Origins, Sums};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Checks the final reads of an eventually consistent counter. Each must be the sum of all
@@ -167,8 +167,8 @@ impl<'a> Adds<'a> {
         let key_calls = self.key_calls;
         let sum = FinalSum::new(key_calls.calls, key_calls.values())?;
         let mut reads: Vec<_> = finals.iter().map(|read| &key_calls.calls[*read]).collect();
-        reads.sort_unstable_by_key(|read| read.completed);
-        let mut replayed = BTreeSet::new();
+        reads.sort_on(|read| read.completed);
+        let mut replayed = SortedSet::new();
         for read in reads.into_iter().filter(|read| replayed.insert(read.result())) {
             if (key_calls.budget.stop)() {
                 return Err(UnknownReason::Stopped);

@@ -1,12 +1,12 @@
 //! Witness of a violation: the operations that prove it, and the argument.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{Witness, WitnessOperation, WitnessRole};
 
 use super::key_calls::KeyCalls;
 use super::key_result::KeyViolation;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 
 /// Selected calls of one key, named A, B, … in order of invocation.
 pub(crate) struct Proof<'a> {
@@ -26,14 +26,14 @@ impl<'a> Proof<'a> {
         culprit: usize,
         others: impl IntoIterator<Item = usize>,
     ) -> Proof<'a> {
-        let mut all = BTreeSet::from([culprit]);
+        let mut all = SortedSet::from_iter([culprit]);
         let mut shown = vec![culprit];
         for other in others.into_iter().filter(|other| *other < key_calls.calls.len()) {
             if all.insert(other) && shown.len() < SHOWN_MAX {
                 shown.push(other);
             }
         }
-        shown.sort_unstable();
+        shown.sort_ascending();
         Proof { key_calls, shown, conflict: all.len() as u64, culprit }
     }
 

@@ -2,6 +2,8 @@
 
 use std::fmt::Write as _;
 
+use crate::structures::sort::Sort;
+
 /// Quantiles in thousandths, and their names.
 const POINTS: [(usize, &str); 5] =
     [(0, "0"), (500, "0.5"), (950, "0.95"), (990, "0.99"), (1_000, "1")];
@@ -10,7 +12,7 @@ const POINTS: [(usize, &str); 5] =
 /// `None` if there are none. Quantile q of n latencies is the one at position ⌊q · n⌋ in ascending
 /// order, or the last if q is 1. O(n log n).
 pub(crate) fn quantiles(what: &str, mut latencies: Vec<u64>) -> Option<String> {
-    latencies.sort_unstable();
+    latencies.sort_ascending();
     let last = latencies.len().checked_sub(1)?;
     let mut line = format!("{what}:");
     for (number, (thousandths, name)) in POINTS.iter().enumerate() {

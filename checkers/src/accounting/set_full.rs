@@ -15,6 +15,7 @@ use super::set::FAILED_ADDS;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
+use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checks every element of a grow-only set that is read often.
@@ -287,7 +288,8 @@ impl<'a> Lifetimes<'a> {
                 until_lost.push(self.lost_latency(element));
             }
         }
-        worst.sort_unstable_by(|one, other| other.cmp(one));
+        worst.sort_ascending();
+        worst.reverse();
         let worst = worst.iter().map(|(latency, number)| {
             let name = self.key_calls.show(self.index.id(*number));
             match is_timed {

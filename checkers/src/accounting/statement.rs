@@ -1,12 +1,12 @@
 //! Balances in one read of a bank, and the errors that a read can have.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::KeyCalls;
 use super::money::Money;
 use super::unknown_reason::UnknownReason;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 
 /// Balances of one read, sorted by the ids of their accounts. `None` stands for nil.
 pub(crate) struct Statement {
@@ -72,7 +72,7 @@ impl Statement {
             }
             balances.push((account, amount));
         }
-        balances.sort_unstable_by_key(|(account, _)| *account);
+        balances.sort_on(|(account, _)| *account);
         if balances.windows(2).any(|two| two[0].0 == two[1].0) {
             return Err(malformed());
         }
@@ -87,7 +87,7 @@ impl Statement {
     /// Error for the accounts that are not among `accounts`, except empty ones if `spares_empty`.
     pub(crate) fn unexpected(
         &self,
-        accounts: &BTreeSet<ValueId>,
+        accounts: &SortedSet<ValueId>,
         spares_empty: bool,
     ) -> Option<Error> {
         let is_spared = |balance| spares_empty && balance == Some(Money::whole(0));

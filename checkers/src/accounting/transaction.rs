@@ -5,6 +5,7 @@ use tribunal_history::{Call, Function, ValueId, Values};
 use super::key_calls::{KeyCalls, is_ok};
 use super::unknown_reason::UnknownReason;
 use crate::micro_operation::{Access, Micro};
+use crate::structures::sort::Sort;
 
 /// Effect of a transaction.
 pub(crate) enum Transaction {
@@ -54,8 +55,8 @@ impl Transaction {
         let seen: Option<Vec<Micro>> =
             answered.iter().map(|one| Micro::of_register(*one, values)).collect();
         let mut seen = seen.ok_or_else(malformed)?;
-        seen.sort_unstable_by_key(|one| one.key);
-        asked.sort_unstable_by_key(|one| one.key);
+        seen.sort_on(|one| one.key);
+        asked.sort_on(|one| one.key);
         let same = seen.iter().map(|one| one.key).eq(asked.iter().map(|one| one.key));
         let twice = seen.windows(2).any(|two| two[0].key == two[1].key);
         if !same || twice || seen.iter().any(|one| one.writes()) {

@@ -3,6 +3,7 @@
 use tribunal_history::ValueId;
 
 use super::key_calls::KeyCalls;
+use crate::structures::sort::Sort;
 
 /// Version that cannot be compared with other versions of its key.
 pub(crate) const NONE: u32 = u32::MAX;
@@ -41,7 +42,7 @@ impl Key {
     /// Sorts the writes and checks that their order is certain: each ended `ok` before the next was
     /// invoked, and all values differ. O(n log n).
     pub(crate) fn sort_writes(&mut self, key_calls: KeyCalls<'_>) {
-        self.writes.sort_by_key(|write| write.failed);
+        self.writes.sort_on(|write| write.failed);
         self.possible = self.writes.partition_point(|write| !write.failed);
         let possible = &self.writes[..self.possible];
         let end = |write: &Write| key_calls.calls[write.call as usize].completed;
@@ -49,7 +50,7 @@ impl Key {
         let overlap = possible.windows(2).any(|two| end(&two[0]) > begin(&two[1]));
         let written = possible.iter().map(|write| write.value);
         let mut values: Vec<ValueId> = written.chain([key_calls.first]).collect();
-        values.sort_unstable();
+        values.sort_ascending();
         self.unordered = overlap || values.windows(2).any(|two| two[0] == two[1]);
     }
 

@@ -1,12 +1,12 @@
 //! Conversion of generated operations into a recorded history.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{
     Function, History, HistoryError, Nanos, Operation, Outcome, ProcessId, Seed, Value, Values,
 };
 
 use super::{Functions, Generator};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Cell, CellInput, CellOutput, Datum, Interval};
 
 /// Time between two events.
@@ -33,7 +33,7 @@ impl Generator {
                 }
             }
         }
-        events.sort_unstable();
+        events.sort_ascending();
         let mut processes = Processes::default();
         let mut process_of: Vec<Vec<ProcessId>> =
             keys.iter().map(|operations| vec![ProcessId(0); operations.len()]).collect();
@@ -92,7 +92,7 @@ fn to_value(value: &Datum) -> Value {
 /// Processes without an operation in progress, and the number of the next new process.
 #[derive(Default)]
 struct Processes {
-    free: BTreeSet<ProcessId>,
+    free: SortedSet<ProcessId>,
     next: u32,
 }
 

@@ -11,6 +11,7 @@ use super::level::{Base, IsolationLevel, Order};
 use super::proof::{Basis, Edge, Reason};
 use super::reads::INITIAL;
 use super::transactions::Datatype;
+use crate::structures::sort::Sort;
 
 /// Edge between two vertices, with its meaning.
 #[derive(Clone, Copy, Debug)]
@@ -303,7 +304,7 @@ fn moments(analysis: &Analysis<'_>) -> (Vec<(u32, u32)>, u32) {
     let all = &analysis.all;
     let ok = all.calls.iter().zip(0_u32..).filter(|(call, _)| call.result().is_some());
     let mut ends: Vec<(u32, u32)> = ok.map(|(call, txn)| (call.completed, txn)).collect();
-    ends.sort_unstable();
+    ends.sort_ascending();
     let mut ends = ends.into_iter().peekable();
     let mut moments_of = vec![(NONE, NONE); all.calls.len()];
     let mut count = 0_u32;

@@ -14,6 +14,7 @@ use super::transactions::{Datatype, Ending};
 use super::violations::Violation;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
 use crate::models::text::show;
+use crate::structures::sort::Sort;
 
 /// Number of elements at the end of a list, and of steps of a transaction, that a text shows.
 const ELEMENTS_MAX: usize = 6;
@@ -67,7 +68,7 @@ pub(super) fn explain(
     speaker.shown = speaker.mentioned.take();
     let mentioned = speaker.shown.len();
     speaker.shown.truncate(SHOWN_MAX);
-    speaker.shown.sort_unstable();
+    speaker.shown.sort_ascending();
     let argument = argue(&speaker);
     let all = &analysis.all;
     let calls = || speaker.shown.iter().map(|txn| all.call(*txn));
@@ -111,7 +112,7 @@ impl Speaker<'_> {
     fn keys(&self, steps: &[u32]) -> String {
         let all = &self.analysis.all;
         let mut keys: Vec<u32> = steps.iter().map(|step| all.step(*step).key).collect();
-        keys.sort_unstable();
+        keys.sort_ascending();
         keys.dedup();
         let mut names: Vec<_> =
             keys.iter().take(4).map(|it| self.show(all.keys[*it as usize])).collect();

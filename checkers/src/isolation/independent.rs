@@ -7,6 +7,7 @@ use super::finding::{Judged, judged, summarised};
 use crate::Budget;
 use crate::count::plural;
 use crate::models::text::show;
+use crate::structures::sort::Sort;
 
 /// Findings about all transactions. Of each anomaly, only the first key with it has a finding.
 pub(super) fn findings(
@@ -19,9 +20,9 @@ pub(super) fn findings(
     if calls.iter().all(|call| call.key.is_nil()) {
         return summarised(checker, judged(checker, (history, calls), initial, budget));
     }
-    calls.sort_by_key(|call| call.key);
+    calls.sort_on_cached(|call| call.key);
     let mut parts: Vec<&[Call]> = calls.chunk_by(|one, other| one.key == other.key).collect();
-    parts.sort_by_key(|part| part[0].invoked);
+    parts.sort_on(|part| part[0].invoked);
     let (mut all, mut violated) = (Judged::default(), 0);
     for part in &parts {
         let one = judged(checker, (history, part.to_vec()), initial, budget);
@@ -48,7 +49,7 @@ pub(super) fn findings(
             }
         }
     }
-    all.findings.sort_by_key(|finding| std::cmp::Reverse(finding.verdict));
+    all.findings.sort_on_cached(|finding| std::cmp::Reverse(finding.verdict));
     let mut findings = summarised(checker, all);
     let keys = plural(parts.len() as u64, "independent key");
     let first = &mut findings[0];

@@ -1,7 +1,5 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use tribunal_history::ProcessId;
 
 use super::anomaly::Anomaly;
@@ -11,6 +9,9 @@ use super::graph::Graph;
 use super::groups::NONE;
 use super::reads::{INITIAL, Reads};
 use super::transactions::Transactions;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 
 /// Memory for each fact in bytes, including its edge in the graph.
 const FACT_BYTES: u64 = 64;
@@ -101,7 +102,7 @@ pub(super) fn facts(
             infer(all, reads, inference, key, (&mut facts, meter))?;
         }
     }
-    facts.sort_unstable();
+    facts.sort_ascending();
     facts.dedup_by_key(|fact| (fact.earlier, fact.later));
     remove_contradictions(all, reads, &mut facts);
     Ok(facts)
@@ -110,7 +111,7 @@ pub(super) fn facts(
 fn reported(all: &Transactions<'_>, reads: &mut Reads) -> Vec<Fact> {
     let finals = all.reported.iter().filter(|(write, _)| reads.is_final_write(all, *write));
     let mut writes: Vec<_> = finals.map(|&(it, version)| (all.step(it).key, version, it)).collect();
-    writes.sort_unstable();
+    writes.sort_ascending();
     let mut facts = Vec::new();
     let mut add = |earlier: u32, later: u32| {
         facts.push(Fact { earlier, later, rule: Rule::Reported, steps: (earlier, later) });
@@ -155,10 +156,10 @@ fn infer(
         }
         Ok(())
     };
-    let mut last_of_process: BTreeMap<ProcessId, u32> = BTreeMap::new();
+    let mut last_of_process: SortedMap<ProcessId, u32> = SortedMap::new();
     // Last steps of the transactions that no later one has replaced, by their completions.
-    let mut ended: BTreeMap<u32, u32> = BTreeMap::new();
-    let mut running: BTreeMap<u32, u32> = BTreeMap::new();
+    let mut ended: SortedMap<u32, u32> = SortedMap::new();
+    let mut running: SortedMap<u32, u32> = SortedMap::new();
     for own in all.by_key.get(key).chunk_by(|one, other| all.txn(*one) == all.txn(*other)) {
         // A write takes effect at the commit, after all reads. A transaction with unknown outcome
         // that was seen has only its write.
@@ -181,9 +182,13 @@ fn infer(
         if !inference.linearizable_keys {
             continue;
         }
-        while let Some(next) = running.first_entry().filter(|next| *next.key() < call.invoked) {
-            let (completed, step) = next.remove_entry();
-            ended = ended.split_off(&all.call(all.txn(step)).invoked);
+        while running.first_key_value().is_some_and(|(end, _)| *end < call.invoked)
+            && let Some((completed, step)) = running.pop_first()
+        {
+            let invoked = all.call(all.txn(step)).invoked;
+            while ended.first_key_value().is_some_and(|(end, _)| *end < invoked) {
+                ended.pop_first();
+            }
             ended.insert(completed, step);
         }
         ended.values().try_for_each(|before| add(Rule::Linearizable, (*before, first)))?;
@@ -221,6 +226,6 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
     };
     reads.anomalies.add(Anomaly::CyclicVersions { facts: shown });
     let key = |fact: &Fact| all.step(fact.earlier).key;
-    let keys: BTreeSet<u32> = to_initial.iter().chain(&inside).map(key).collect();
+    let keys: SortedSet<u32> = to_initial.iter().chain(&inside).map(key).collect();
     facts.retain(|fact| !keys.contains(&key(fact)));
 }

@@ -18,6 +18,7 @@ use super::dependencies::Dependencies;
 use super::graph::Graph;
 use super::groups::{Groups, NONE};
 use super::level::Base;
+use crate::structures::sort::Sort;
 use ordered_graph::{Arrow, OrderedGraph};
 
 /// Memory in bytes for each vertex, and for each decision without its lists.
@@ -209,7 +210,7 @@ impl Search<'_> {
         let decisions =
             cycle.iter().filter_map(|arrow| self.decisions.get(arrow.decision as usize));
         let mut all: Vec<u32> = decisions.flat_map(|it| it.assumptions.iter().copied()).collect();
-        all.sort_unstable();
+        all.sort_ascending();
         all.dedup();
         all
     }

@@ -1,7 +1,5 @@
 //! Proof of a violation: a cycle of dependencies, and its verification against the history.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{Completion, ValueId};
 
 use super::decide::Analysis;
@@ -10,6 +8,7 @@ use super::inference::{Fact, Rule};
 use super::level::{Base, IsolationLevel, Order};
 use super::reads::INITIAL;
 use super::transactions::{Datatype, Ending};
+use crate::structures::sorted_set::SortedSet;
 
 /// Reason why one version of a key comes before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -205,10 +204,10 @@ impl Verifier<'_> {
     /// Whether the proof is right.
     pub(super) fn accepts(&self) -> bool {
         // For each choice, the assumptions on which it depends.
-        let mut assumed: Vec<BTreeSet<u32>> = Vec::new();
+        let mut assumed: Vec<SortedSet<u32>> = Vec::new();
         for (number, choice) in (0..).zip(&self.proof.choices) {
             let Some((opposite, cycle)) = &choice.refutes else {
-                assumed.push(BTreeSet::from([number]));
+                assumed.push(SortedSet::from_iter([number]));
                 continue;
             };
             let reversed = Choice { first: choice.second, second: choice.first, refutes: None };
@@ -223,13 +222,13 @@ impl Verifier<'_> {
     }
 
     /// Assumptions under which these edges are a forbidden cycle; `None` if they are not one.
-    fn assumptions(&self, cycle: &[Edge], known: &[BTreeSet<u32>]) -> Option<BTreeSet<u32>> {
-        let mut open = BTreeSet::new();
+    fn assumptions(&self, cycle: &[Edge], known: &[SortedSet<u32>]) -> Option<SortedSet<u32>> {
+        let mut open = SortedSet::new();
         for (edge, next) in with_next(cycle) {
             if let Reason::Ww { basis, .. } | Reason::Rw { basis, .. } = edge.reason
                 && let Basis::Choice(number) = basis
             {
-                open.extend(known.get(number as usize)?);
+                open.extend(known.get(number as usize)?.iter().copied());
             }
             if edge.to != next.from || !self.holds(edge) {
                 return None;

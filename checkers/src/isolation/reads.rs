@@ -7,6 +7,7 @@ use super::groups::NONE;
 use super::transactions::{Datatype, Ending, Transactions};
 use crate::Malformed;
 use crate::models::text::bad_argument;
+use crate::structures::sort::Sort;
 
 /// Number that stands for the write of a key's initial value.
 pub(super) const INITIAL: u32 = NONE - 1;
@@ -90,7 +91,7 @@ impl Reads {
             resolver.resolve_key(all.by_key.get(number))?;
             resolver.reads.keys.push(resolver.key);
         }
-        resolver.reads.lost.sort_unstable();
+        resolver.reads.lost.sort_ascending();
         Ok(resolver.reads)
     }
 
@@ -139,7 +140,7 @@ impl Resolver<'_> {
                 self.writes.push((step.value, step.ending, number));
             }
         }
-        self.writes.sort_unstable();
+        self.writes.sort_ascending();
         let is_repeated =
             |pair: &&[(ValueId, Ending, u32)]| pair[0].0 == pair[1].0 && pair[1].1 != Ending::Fail;
         let repeated = self.writes.windows(2).find(is_repeated).map(|it| it[0].2.max(it[1].2));

@@ -10,8 +10,6 @@ mod key_promises;
 mod tests;
 mod visible;
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Completion, ValueId};
 
 use super::decide::{Meter, Obstacle};
@@ -21,6 +19,7 @@ use super::inference::Inference;
 use super::level::{Base, IsolationLevel, Order};
 use super::reads::INITIAL;
 use super::transactions::{Datatype, Ending, Transactions};
+use crate::structures::sorted_map::SortedMap;
 
 /// State after all commits.
 struct Replay<'a> {
@@ -145,7 +144,7 @@ impl<'a> Replay<'a> {
     fn check_order(&self, order: Order) -> Result<(), Obstacle> {
         let (all, commits) = (self.all, &self.execution.commits);
         if order == Order::Process {
-            let mut last = BTreeMap::new();
+            let mut last = SortedMap::new();
             for txn in (0..all.len()).filter(|txn| self.place(*txn) != NONE) {
                 let before = last.insert(all.call(txn).process, self.place(txn));
                 let follows = before.is_none_or(|before| before < self.snapshot(txn));

@@ -3,6 +3,7 @@
 use super::groups::{Groups, NONE};
 use super::reads::{INITIAL, Reads};
 use super::transactions::{Datatype, Transactions};
+use crate::structures::sort::Sort;
 
 /// Versions of all keys, each named by its write, in chains.
 ///
@@ -84,7 +85,7 @@ impl Versions {
         let position = |write: &u32| reads.position[*write as usize];
         let start = self.writes.len();
         self.writes.extend(appends.clone().filter(|write| position(write) != NONE));
-        self.writes[start..].sort_unstable_by_key(position);
+        self.writes[start..].sort_on(position);
         // If lists disagree, an append that the longest one lacks need not come after it.
         if reads.keys[key as usize].fork != NONE {
             return;

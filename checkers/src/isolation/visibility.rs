@@ -6,7 +6,7 @@
 //!
 //! A transaction that reads a list sees the transactions of all its elements.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::mem::replace;
 
 use super::decide::{self, Analysis, Meter, Obstacle, Sorted, graph_of};
@@ -16,6 +16,8 @@ use super::level::Base;
 use super::proof::{Basis, Choice, Edge, Proof, Reason};
 use super::reads::INITIAL;
 use super::transactions::Datatype;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 /// Number of processes whose vector clocks are in memory at a time.
 const CLOCK_WIDTH: usize = 32;
@@ -171,7 +173,7 @@ impl Visibility<'_> {
             if own.len() < 2 {
                 continue;
             }
-            own.sort_unstable();
+            own.sort_ascending();
             // No read misses a transaction before this place, so most elements need no look.
             let missed = |&(key, read): &(u32, u32)| places.first_missed(key, self.seen_by(read));
             let since = own.iter().map(missed).min().unwrap_or(0);
@@ -326,7 +328,7 @@ impl Visibility<'_> {
         let all = &self.analysis.all;
         let (reader, writer) = (all.txn(hidden.read), all.txn(hidden.write));
         // For each transaction in the reader's past, the next edge towards the reader.
-        let mut onward: BTreeMap<u32, Edge> = BTreeMap::new();
+        let mut onward: SortedMap<u32, Edge> = SortedMap::new();
         let mut waiting = VecDeque::from([reader]);
         while let Some(to) = waiting.pop_front().filter(|_| !onward.contains_key(&writer)) {
             let wr = |read: u32| {

@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use foldhash::fast::FixedState;
 
 use crate::linearizability::interval::{NEVER, order_by_moment};
+use crate::structures::sort::Sort;
 use crate::{Budget, Interval, Model};
 
 /// Maximum number of operations in a conflict. The orders of a larger one are not tried.
@@ -137,7 +138,7 @@ pub(crate) fn is_plain_reduction<M: Model>(
 ) -> bool {
     let until = conflict.iter().map(|operation| operation.end).filter(|end| *end != NEVER).max();
     let mut calls: Vec<usize> = conflict.iter().map(|operation| operation.call).collect();
-    calls.sort_unstable();
+    calls.sort_ascending();
     let once = calls.windows(2).all(|pair| pair[0] < pair[1]);
     let mut known = 0;
     once && all.iter().all(|operation| {

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use crate::Model;
+use crate::structures::sort::Sort;
 
 /// Value of [`Interval::end`] for an operation that may take effect at any later time, or never.
 pub const NEVER: u64 = u64::MAX;
@@ -23,7 +24,7 @@ pub(crate) fn order_by_moment(moments: impl Iterator<Item = u64>) -> Vec<usize> 
 
 fn sorted(moments: Vec<u64>) -> Vec<usize> {
     let mut order: Vec<usize> = (0..moments.len()).collect();
-    order.sort_by_key(|position| moments[*position]);
+    order.sort_on(|position| moments[*position]);
     order
 }
 

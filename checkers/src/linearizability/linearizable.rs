@@ -19,6 +19,7 @@ use crate::linearizability::witness::evidence::Evidence;
 use crate::linearizability::witness::shrink::{Conflict, shrink};
 use crate::models::cell::Cell;
 use crate::start::{Begins, Start};
+use crate::structures::sort::Sort;
 use crate::weaker::ladder::{Subject, judge_all_models};
 use crate::{Budget, Checker, Engine, Malformed, Monitor, Notation};
 use verdicts::{KeyJudgement, KeyVerdict, Verdicts};
@@ -102,7 +103,7 @@ impl<N: Notation> Linearizable<N> {
 /// [`SHARES_MAX`] threads, because each thread judges a key and may use one share of the bytes.
 fn in_parallel(sizes: Vec<usize>, act: &(dyn Fn(usize) + Sync)) {
     let mut places: Vec<usize> = (0..sizes.len()).collect();
-    places.sort_by_key(|place| std::cmp::Reverse(sizes[*place]));
+    places.sort_on(|place| std::cmp::Reverse(sizes[*place]));
     let each = || places.par_iter().with_max_len(1).for_each(|place| act(*place));
     if rayon::current_num_threads() <= SHARES_MAX {
         return each();
@@ -422,6 +423,6 @@ fn by_key(calls: &[Call], values: &Values) -> Vec<(ValueId, Vec<usize>)> {
         });
         groups[group].1.push(index);
     }
-    groups.sort_by_cached_key(|(key, _)| values.get(*key));
+    groups.sort_on_cached(|(key, _)| values.get(*key));
     groups
 }

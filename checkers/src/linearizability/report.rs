@@ -10,6 +10,7 @@ use crate::linearizability::decide::{
 use crate::linearizability::engine::{Aim, Answer, Exhausted, search};
 use crate::linearizability::interval::NEVER;
 use crate::linearizability::witness::shrink::shrink;
+use crate::structures::sort::Sort;
 use crate::{Budget, Confirmation, Interval, Model, Recorder, confirm_within};
 
 /// Maximum number of operations in a conflict that is shown as an algorithm found it, not shrunk.
@@ -159,7 +160,7 @@ impl Counterexample {
             .iter()
             .filter_map(|kept| all.binary_search_by_key(&kept.call, |one| one.call).ok())
             .collect();
-        positions.sort_unstable();
+        positions.sort_ascending();
         let shown = positions
             .iter()
             .map(|position| {
@@ -250,7 +251,7 @@ impl fmt::Display for Counterexample {
             .flat_map(|(_, begin, end)| [*begin, *end])
             .filter(|moment| *moment != NEVER)
             .collect();
-        moments.sort_unstable();
+        moments.sort_ascending();
         moments.dedup();
         let column = |moment: u64| 3 * moments.partition_point(|at| *at < moment);
         let width = self.shown.iter().map(|(label, ..)| label.chars().count()).max().unwrap_or(0);

@@ -2,7 +2,6 @@
 
 mod text;
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tribunal_history::{Call, Function, ValueId, Values};
@@ -12,6 +11,7 @@ use super::text::{answer, bad_argument, bad_result, no_function, show, title};
 use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::list;
 use crate::linearizability::notation::Decoded;
+use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// Maximum number of elements that are printed.
@@ -127,8 +127,8 @@ impl Model for AppendList {
 fn is_projection(conflict: &[Interval<AppendList>], all: &[Interval<AppendList>]) -> bool {
     // For each element that the conflict appends or shows (K), the last end of a read that shows
     // the element; 0 if no read does.
-    let mut kept: BTreeMap<ValueId, u64> = BTreeMap::new();
-    let mut forms: BTreeMap<usize, &Interval<AppendList>> = BTreeMap::new();
+    let mut kept: SortedMap<ValueId, u64> = SortedMap::new();
+    let mut forms: SortedMap<usize, &Interval<AppendList>> = SortedMap::new();
     for operation in conflict {
         forms.insert(operation.call, operation);
         if let Some(element) = operation.appended() {
@@ -155,7 +155,7 @@ fn is_projection(conflict: &[Interval<AppendList>], all: &[Interval<AppendList>]
 fn is_form_of(
     form: &Interval<AppendList>,
     original: &Interval<AppendList>,
-    kept: &BTreeMap<ValueId, u64>,
+    kept: &SortedMap<ValueId, u64>,
 ) -> bool {
     let (Some(left), Some(seen)) = (form.listed(), original.listed()) else {
         return form.is_weaker_form_of(original);

@@ -1,13 +1,12 @@
 //! Model of a number with the operations fetch-and-add and read.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{Class, answer, bad_argument, bad_result, no_function, number, show, title};
 use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::sums;
 use crate::linearizability::notation::Decoded;
+use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// A number, 0 at first, that never overflows. A fetch-and-add returns the value before the
@@ -113,7 +112,7 @@ fn are_forms(
     all: &[Interval<FetchAndAdd>],
     same: impl Fn(&Interval<FetchAndAdd>, &Interval<FetchAndAdd>) -> bool,
 ) -> bool {
-    let forms: BTreeMap<usize, _> = conflict.iter().map(|form| (form.call, form)).collect();
+    let forms: SortedMap<usize, _> = conflict.iter().map(|form| (form.call, form)).collect();
     let is_form = |original: &&Interval<FetchAndAdd>| {
         forms.get(&original.call).is_some_and(|form| same(form, original))
     };

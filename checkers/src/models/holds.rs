@@ -1,12 +1,13 @@
 //! Common parts of the lock models: inputs, outputs, anomaly classes, and the proof that a conflict
 //! made of whole holds is a conflict of the history.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use tribunal_history::{Call, Function};
 
 use super::text::{Class, last_end};
 use crate::linearizability::certificate::is_plain_reduction;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Interval, Model, Reductions, WhyNot};
 
 /// Input of a lock operation.
@@ -105,9 +106,9 @@ fn consists_of_holds<L: Lock>(lock: &L, conflict: &[Interval<L>], all: &[Interva
         return false;
     }
     let until = last_end(conflict);
-    let clients: BTreeSet<u32> =
+    let clients: SortedSet<u32> =
         conflict.iter().map(|operation| operation.input.holder()).collect();
-    let mut kept: BTreeMap<usize, &Interval<L>> =
+    let mut kept: SortedMap<usize, &Interval<L>> =
         conflict.iter().map(|operation| (operation.call, operation)).collect();
     if kept.len() != conflict.len() {
         return false;
@@ -127,7 +128,7 @@ fn consists_of_holds<L: Lock>(lock: &L, conflict: &[Interval<L>], all: &[Interva
             kept.remove(&original.call);
         }
     }
-    relevant_operations.sort_by_key(|operation| (operation.input.holder(), operation.begin));
+    relevant_operations.sort_on(|operation| (operation.input.holder(), operation.begin));
     let mut seen = 0;
     for client in
         relevant_operations.chunk_by(|one, other| one.input.holder() == other.input.holder())
@@ -207,7 +208,7 @@ pub(super) fn reductions<L: Lock>() -> Reductions<L> {
 
 /// Clients of these operations, in ascending order. They are the units that a reduction removes.
 fn clients<L: Lock>(operations: &[Interval<L>]) -> Vec<u64> {
-    let clients: BTreeSet<u64> =
+    let clients: SortedSet<u64> =
         operations.iter().map(|operation| u64::from(operation.input.holder())).collect();
     clients.into_iter().collect()
 }
@@ -230,7 +231,7 @@ fn without<L: Lock>(_: &L, operations: &[Interval<L>], units: &[u64]) -> Vec<Int
 
 /// Classifies a conflict by its operations.
 pub(crate) fn classify<L: Lock>(conflict: &[Interval<L>]) -> Class {
-    let clients: BTreeSet<u32> =
+    let clients: SortedSet<u32> =
         conflict.iter().map(|operation| operation.input.holder()).collect();
     let refused = conflict.iter().any(|operation| L::is_refused(operation.output.as_ref()));
     let acquires = conflict.iter().filter(|operation| operation.input.is_acquire()).count();

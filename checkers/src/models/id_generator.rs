@@ -1,6 +1,5 @@
 //! Model of a generator of ids: all ids differ.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
@@ -12,6 +11,7 @@ use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::unique_ids;
 use crate::linearizability::notation::Decoded;
 use crate::structures::persistent::PersistentMap;
+use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// A generator that never returns an id twice. The ids need not be in any order.
@@ -108,7 +108,7 @@ impl<V: Data> Model for IdGenerator<V> {
     /// Every part of a legal order is legal, because fewer ids were returned before each operation.
     /// O(n log conflict).
     fn is_reduction(&self, conflict: &[Interval<Self>], all: &[Interval<Self>]) -> bool {
-        let mut kept: BTreeMap<usize, &Interval<Self>> =
+        let mut kept: SortedMap<usize, &Interval<Self>> =
             conflict.iter().map(|operation| (operation.call, operation)).collect();
         let known = kept.len() == conflict.len();
         known

@@ -2,7 +2,6 @@
 
 mod reductions;
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
@@ -14,6 +13,7 @@ use crate::linearizability::normal::Applied;
 use crate::linearizability::notation::Decoded;
 use crate::micro_operation::{Micro, answer_all};
 use crate::structures::persistent::PersistentMap;
+use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// Registers by key, all nil at first. A transaction reads and writes some of them atomically. Its
@@ -201,7 +201,7 @@ impl Notation for MultiRegister<ValueId, ValueId> {
     }
 
     fn describe_state(&self, state: &PersistentMap<ValueId, ValueId>, values: &Values) -> String {
-        let entries: BTreeMap<&ValueId, &ValueId> = state.entries().into_iter().collect();
+        let entries: SortedMap<&ValueId, &ValueId> = state.entries().into_iter().collect();
         let shown: Vec<String> = entries
             .into_iter()
             .map(|(key, value)| format!("{}: {}", show(*key, values), show(*value, values)))

@@ -7,6 +7,7 @@ use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::certificate::is_plain_reduction;
 use crate::linearizability::near_linear::semaphore_sweep;
 use crate::linearizability::notation::Decoded;
+use crate::structures::sort::Sort;
 use crate::{Interval, Kind, Malformed, Model, Notation, Speaker, WhyNot};
 
 /// A number of permits that clients take and give back. A client can give back permits that another
@@ -129,7 +130,7 @@ impl Sums {
         let until = last_end(conflict);
         let mut calls: Vec<(usize, &Interval<Semaphore>)> =
             conflict.iter().map(|operation| (operation.call, operation)).collect();
-        calls.sort_unstable_by_key(|(call, _)| *call);
+        calls.sort_on(|(call, _)| *call);
         let once = calls.windows(2).all(|pair| pair[0].0 < pair[1].0);
         let mut sums = Sums::default();
         let mut known = 0;

@@ -16,6 +16,7 @@ use crate::linearizability::near_linear::{grow_only_set, set_elements};
 use crate::linearizability::normal::Applied;
 use crate::linearizability::notation::Decoded;
 use crate::structures::persistent::PersistentMap;
+use crate::structures::sort::Sort;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// Maximum number of elements of a state that are printed.
@@ -289,7 +290,7 @@ impl Notation for Set<ValueId> {
 
     fn describe_state(&self, state: &SetState<ValueId>, values: &Values) -> String {
         let mut ids: Vec<ValueId> = state.entries().into_iter().map(|(id, ())| *id).collect();
-        ids.sort_unstable();
+        ids.sort_ascending();
         let mut shown: Vec<String> =
             ids.iter().take(SHOWN_MAX).map(|id| show(*id, values)).collect();
         if ids.len() > SHOWN_MAX {

@@ -1,10 +1,9 @@
 //! The checker `common-leader`: in the end all nodes name the same leader.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, ValueId, Verdict};
 
 use crate::checker::plain_finding;
+use crate::structures::sorted_map::SortedMap;
 use crate::weaker::last_heal;
 use crate::{Budget, Checker};
 
@@ -38,7 +37,7 @@ impl Checker for CommonLeader {
                 )];
             }
         };
-        let mut last: BTreeMap<NodeId, (Nanos, ValueId)> = BTreeMap::new();
+        let mut last: SortedMap<NodeId, (Nanos, ValueId)> = SortedMap::new();
         for call in record.history.calls() {
             if let (Some(node), Some(answer), Some(at)) =
                 (call.node, call.result(), call.completed_at)

@@ -1,7 +1,5 @@
 //! The checker `ends-within`: clients do not wait for a key longer than a time limit.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use tribunal_history::{
     Call, Completion, Cost, ErrorClass, Finding, History, Nanos, NodeId, Record, ValueId, Verdict,
 };
@@ -11,6 +9,9 @@ use crate::accounting::key_totals::by_key;
 use crate::checker::plain_finding;
 use crate::count::plural;
 use crate::nodes::outages::{Outages, Span};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Maximum number of blocked keys in the details.
@@ -72,7 +73,7 @@ impl EndsWithin {
         calls: &[Call],
         history: &History,
         end: Nanos,
-        impaired: &BTreeMap<Option<NodeId>, Vec<Span>>,
+        impaired: &SortedMap<Option<NodeId>, Vec<Span>>,
     ) -> Option<Blocked> {
         let first = calls.first()?;
         let mut answers: Vec<Nanos> = calls
@@ -80,7 +81,7 @@ impl EndsWithin {
             .filter(|call| is_answered(call, history))
             .filter_map(|call| call.completed_at)
             .collect();
-        answers.sort_unstable();
+        answers.sort_ascending();
         answers.push(end);
         let mut longest: Option<Blocked> = None;
         let mut from = first.invoked_at;
@@ -128,8 +129,8 @@ impl Checker for EndsWithin {
         let outages = Outages::of(record);
         let mut calls = history.calls();
         let cost = Cost { operations: calls.len() as u64, ..Cost::default() };
-        let nodes: BTreeSet<Option<NodeId>> = calls.iter().map(|call| call.node).collect();
-        let impaired: BTreeMap<Option<NodeId>, Vec<Span>> =
+        let nodes: SortedSet<Option<NodeId>> = calls.iter().map(|call| call.node).collect();
+        let impaired: SortedMap<Option<NodeId>, Vec<Span>> =
             nodes.into_iter().map(|node| (node, outages.impaired(node))).collect();
         let is_served = calls.iter().any(|call| is_answered(call, history));
         if !is_served {
@@ -148,7 +149,7 @@ impl Checker for EndsWithin {
             blocked.extend(self.blocked(&calls[from..to], history, outages.end, &impaired));
             from = to;
         }
-        blocked.sort_by_key(|blocked| blocked.at);
+        blocked.sort_on_cached(|blocked| blocked.at);
         let Some(first) = blocked.first() else {
             let summary = format!("clients waited for no key longer than {}", self.limit);
             return vec![plain_finding(self.name(), Verdict::Valid, summary, cost)];
@@ -210,7 +211,7 @@ fn waits(
     (calls, history): (&[Call], &History),
     end: Nanos,
     span: Span,
-    impaired: &BTreeMap<Option<NodeId>, Vec<Span>>,
+    impaired: &SortedMap<Option<NodeId>, Vec<Span>>,
 ) -> Vec<Span> {
     let mut waits = Vec::new();
     for call in calls.iter().take_while(|call| call.invoked_at < span.until) {
@@ -225,7 +226,7 @@ fn waits(
         let until = disturbed.min().unwrap_or(until);
         waits.extend((Span { until, ..attempt }).overlap(span));
     }
-    waits.sort_unstable();
+    waits.sort_ascending();
     let mut apart: Vec<Span> = Vec::with_capacity(waits.len());
     for Span { from, until } in waits {
         let from = apart.last().map_or(from, |last| from.max(last.until));

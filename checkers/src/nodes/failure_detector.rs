@@ -7,6 +7,7 @@ use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, Verdict};
 
 use crate::checker::plain_finding;
 use crate::nodes::outages::{Outages, Span, length, outside};
+use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 use monitoring::{Monitoring, monitorings};
 
@@ -168,7 +169,7 @@ impl FailureDetector {
                 }
             }
         }
-        completeness.delays.sort_unstable();
+        completeness.delays.sort_ascending();
         completeness
     }
 

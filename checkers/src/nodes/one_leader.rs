@@ -1,9 +1,8 @@
 //! The checker `one-leader`: reports terms that two nodes led.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Cost, Finding, Leadership, Record, Verdict, leaderships};
 
+use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Checker};
 
 /// Maximum number of violations in the details.
@@ -26,7 +25,7 @@ impl Checker for OneLeader {
     }
 
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
-        let mut first: BTreeMap<u64, Leadership> = BTreeMap::new();
+        let mut first: SortedMap<u64, Leadership> = SortedMap::new();
         let mut conflicts = Vec::new();
         for leadership in leaderships(&record.node_events) {
             let other = *first.entry(leadership.term).or_insert(leadership);

@@ -1,10 +1,11 @@
 //! Times in which nodes did not run or could not reach each other.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{
     FaultRecord, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
 };
+
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 /// Time after an outage in which nodes may still suspect each other: they must connect again, and
 /// the next heartbeat must arrive.
@@ -34,7 +35,7 @@ impl Span {
 
 /// Parts of `span` that none of the `excluded` spans covers.
 pub(crate) fn outside(span: Span, mut excluded: Vec<Span>) -> Vec<Span> {
-    excluded.sort_unstable();
+    excluded.sort_ascending();
     let (mut left, mut from) = (Vec::new(), span.from);
     for Span { from: begin, until } in excluded {
         let until_here = begin.min(span.until);
@@ -64,7 +65,7 @@ pub(crate) fn timer_restarts(record: &Record) -> Vec<Nanos> {
     let without_majority = record.faults.iter().filter(|fault| !fault.survivable);
     let outages_of_majority = without_majority.flat_map(|fault| [fault.begun, fault.healed]);
     let mut restarts: Vec<Nanos> = elections.chain(outages_of_majority.flatten()).collect();
-    restarts.sort_unstable();
+    restarts.sort_ascending();
     restarts
 }
 
@@ -73,17 +74,17 @@ pub(crate) struct Outages<'a> {
     /// Time of the last recorded event.
     pub(crate) end: Nanos,
     /// Times from each exit of a node until it ran again.
-    crashes: BTreeMap<NodeId, Vec<Span>>,
+    crashes: SortedMap<NodeId, Vec<Span>>,
     /// Times in which each node was down, paused or starting.
-    stops: BTreeMap<NodeId, Vec<Span>>,
+    stops: SortedMap<NodeId, Vec<Span>>,
     faults: Vec<(Span, &'a FaultRecord)>,
 }
 
 impl Outages<'_> {
     pub(crate) fn of(record: &Record) -> Outages<'_> {
         let end = end(record);
-        let (mut crashes, mut stops) = (BTreeMap::new(), BTreeMap::new());
-        let mut last: BTreeMap<NodeId, OpenSpans> = BTreeMap::new();
+        let (mut crashes, mut stops) = (SortedMap::new(), SortedMap::new());
+        let mut last: SortedMap<NodeId, OpenSpans> = SortedMap::new();
         for event in &record.node_events {
             let NodeEvent::State { time, node, state, .. } = event else { continue };
             // If the first recorded state of a node is *running*, the node was stopped until then.
@@ -103,8 +104,8 @@ impl Outages<'_> {
                 }
             }
         }
-        for (node, open) in &mut last {
-            open.close(*node, end, (&mut crashes, &mut stops));
+        for (node, mut open) in last {
+            open.close(node, end, (&mut crashes, &mut stops));
         }
         let was_in_force = |fault: &&FaultRecord| {
             fault.begun.is_some() && !matches!(fault.injection, Some(Injection::Skipped(_)))
@@ -166,7 +167,7 @@ struct OpenSpans {
     crashed: Option<Nanos>,
 }
 
-type SpansOfNodes = BTreeMap<NodeId, Vec<Span>>;
+type SpansOfNodes = SortedMap<NodeId, Vec<Span>>;
 
 impl OpenSpans {
     fn close(

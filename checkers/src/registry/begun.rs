@@ -1,10 +1,9 @@
 //! Gives every object of a checker the same initial value.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{Finding, Function, History, Record, Value, Verdict};
 
 use crate::start::{Begins, Start, Step};
+use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Maximum revision at which a versioned register can begin, because the checker adds one write for
@@ -159,7 +158,7 @@ pub(super) fn token(value: &Value, _: &History) -> Option<Vec<Step<Value>>> {
 /// Transaction that writes the value to every register in the history.
 pub(super) fn everywhere(value: &Value, history: &History) -> Option<Vec<Step<Value>>> {
     let values = history.values();
-    let mut keys = BTreeSet::new();
+    let mut keys = SortedSet::new();
     for event in history.events() {
         let steps = values.list(event.value).into_iter().flatten();
         keys.extend(steps.filter_map(|step| values.list(*step)?.get(1).copied()));

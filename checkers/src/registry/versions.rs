@@ -1,12 +1,12 @@
 //! The checker `versioned`: distinguishes revisions of a key from revisions of a whole store.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use tribunal_history::{Completion, Finding, Record, Value, ValueId, Verdict};
 
 use super::begun::REVISION_MAX;
 use crate::accounting::StoreRevisions;
 use crate::start::{Begins, Start};
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker, Linearizable, Monitor, Versioned};
 
 /// Checker for versioned registers that each count their own writes.
@@ -68,7 +68,7 @@ fn unknown_if_store_allows(
 /// Revisions of a key that the history shows.
 #[derive(Default)]
 struct Seen {
-    revisions: BTreeSet<i64>,
+    revisions: SortedSet<i64>,
     /// Invocation of the first operation that may change the key.
     changed: Option<u32>,
     /// Completion and revision of the operation that ended first, among those that returned a
@@ -94,7 +94,7 @@ impl Seen {
 /// n).
 fn begins_late(record: &Record) -> bool {
     let values = record.history.values();
-    let mut keys: BTreeMap<ValueId, Seen> = BTreeMap::new();
+    let mut keys: SortedMap<ValueId, Seen> = SortedMap::new();
     for call in record.history.calls() {
         let seen = keys.entry(call.key).or_default();
         if !call.function.is_read() && call.completion != Completion::Fail {

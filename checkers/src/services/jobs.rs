@@ -4,8 +4,6 @@
 //! `[committed-tasks counts attempts]`: task n counts text n, and one more task ends the job. An
 //! attempt is `[task node]`. `poll` is a read that is rejected while the job is unfinished.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Call, ErrorClass, Finding, Function, Nanos, NodeId, Record, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -14,6 +12,7 @@ use crate::accounting::key_totals::{Account, check};
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::nodes::outages::{Outages, timer_restarts};
+use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Checker};
 
 /// Time after its submission and the last fault within which a job must end.
@@ -44,7 +43,7 @@ struct Held<'a> {
 /// Result of a read.
 struct Progress<'a> {
     committed: Vec<i64>,
-    counts: BTreeMap<&'a str, i64>,
+    counts: SortedMap<&'a str, i64>,
     attempts: Vec<(i64, NodeId)>,
 }
 
@@ -126,7 +125,7 @@ impl Account for Counted {
         let mut most: (i64, Option<usize>) = (-1, None);
         let (mut known_before, mut backups) = (vec![most; calls.len()], 0);
         // Each committed task, with the first call that showed it.
-        let mut shown = BTreeMap::new();
+        let mut shown = SortedMap::new();
         for point in key_calls.points() {
             let (position, call) = (point.call as usize, &calls[point.call as usize]);
             if point.event == call.invoked {
@@ -209,7 +208,7 @@ fn wrong_count(
     parts: &[ValueId],
     progress: &Progress<'_>,
 ) -> Option<(&'static str, String)> {
-    let mut right: BTreeMap<&str, i64> = progress.counts.keys().map(|word| (*word, 0)).collect();
+    let mut right: SortedMap<&str, i64> = progress.counts.keys().map(|word| (*word, 0)).collect();
     let is_finished = progress.committed.contains(&(parts.len() as i64));
     for (_, part) in
         (0..).zip(parts).filter(|(task, _)| is_finished || progress.committed.contains(task))
@@ -217,7 +216,7 @@ fn wrong_count(
         let words = key_calls.values().text(*part).unwrap_or_default().split_whitespace();
         words.for_each(|word| *right.entry(word).or_default() += 1);
     }
-    let found = |word| progress.counts.get(word).copied().unwrap_or(0);
+    let found = |word| progress.counts.get(&word).copied().unwrap_or(0);
     let (word, count) = right.into_iter().find(|(word, count)| found(*word) != *count)?;
     let anomaly = if found(word) > count { "count too high" } else { "count too low" };
     Some((

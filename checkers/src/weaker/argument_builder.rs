@@ -4,6 +4,7 @@ use tribunal_history::{Call, TimeBase, Values, Witness, WitnessOperation, Witnes
 
 use super::trace::Trace;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
+use crate::structures::sort::Sort;
 use crate::{Cell, Notation};
 
 /// Maximum number of lines in an argument.
@@ -95,7 +96,7 @@ impl<'a> ArgumentBuilder<'a> {
         }
         let conflict = named.len() as u64;
         named.truncate(SHOWN_MAX);
-        named.sort_unstable_by_key(|call| self.calls[*call].invoked);
+        named.sort_on(|call| self.calls[*call].invoked);
         let mut words = vec!["Let:".to_owned()];
         let names = |call: &usize| named.iter().position(|one| one == call);
         words.extend(named.iter().enumerate().map(|(place, call)| self.introduce(place, *call)));

@@ -1,6 +1,7 @@
 //! Blocks of one key: groups of operations that every legal order keeps together.
 
 use super::read_sources::{ReadSources, Source};
+use crate::structures::sort::Sort;
 
 /// Accesses of one key with unique values, grouped into blocks.
 ///
@@ -99,7 +100,7 @@ impl Blocks {
                 pairs.push((from, to));
             }
         }
-        pairs.sort_unstable();
+        pairs.sort_ascending();
         pairs.dedup();
         let mut waiting = vec![0_u32; self.count];
         for (_, to) in &pairs {

@@ -1,8 +1,6 @@
 //! The checker `convergence`: in the end all processes read the same value, and it is one of the
 //! last written.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use tribunal_history::{
     Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
 };
@@ -16,6 +14,9 @@ use crate::accounting::final_reads::{DISPUTE, Ending, FinalReads, REMEDY, positi
 use crate::accounting::key_calls::is_fail;
 use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Checker for eventual convergence (Vogels 2009; Viotti and Vukolić 2016, §3.2, made finite).
@@ -98,7 +99,7 @@ impl Begins for Convergence {
             .iter()
             .map(|part| (part, outcome(part, &ending, last_heal, self.settle)))
             .collect();
-        outcomes.sort_by_key(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
+        outcomes.sort_on_cached(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
         let mut finding = self.finding(&outcomes, &meter);
         if self.settle > Nanos::ZERO {
             finding.details.push(format!("copies are given {} to settle", self.settle));
@@ -183,7 +184,7 @@ impl<'a> Writes<'a> {
     fn of(part: &'a Trace<'a>) -> Writes<'a> {
         let (mut acknowledged, mut pending) = (Vec::new(), Vec::new());
         // A cas of unknown outcome wrote nothing unless its expected value can have existed.
-        let mut waiting: BTreeMap<ValueId, Vec<usize>> = BTreeMap::new();
+        let mut waiting: SortedMap<ValueId, Vec<usize>> = SortedMap::new();
         let mut existing = vec![ValueId::NIL];
         for (position, access) in part.accesses.iter().enumerate() {
             let Some(value) = access.writes else { continue };
@@ -203,7 +204,7 @@ impl<'a> Writes<'a> {
                 existing.extend(part.accesses[cas].writes);
             }
         }
-        pending.sort_unstable();
+        pending.sort_ascending();
         Writes { part, acknowledged, pending }
     }
 
@@ -240,10 +241,12 @@ impl<'a> Writes<'a> {
         };
         // Copies that agree can explain different reads only if all values except one come from
         // writes of unknown outcome, which may have taken effect between the reads.
-        let unsure: BTreeSet<Option<ValueId>> = self.pending.iter().map(written).collect();
-        let seen: BTreeSet<Option<ValueId>> = finals.iter().map(value).collect();
+        let unsure: SortedSet<Option<ValueId>> = self.pending.iter().map(written).collect();
+        let seen: SortedSet<Option<ValueId>> = finals.iter().map(value).collect();
         match self.pending.iter().find(|write| seen.contains(&written(write))) {
-            Some(late) if seen.difference(&unsure).count() <= 1 => Outcome::Unsure(*late),
+            Some(late) if seen.iter().filter(|it| !unsure.contains(it)).count() <= 1 => {
+                Outcome::Unsure(*late)
+            }
             _ => Outcome::Differ(*first, *other),
         }
     }
@@ -281,9 +284,10 @@ fn outcome(
     let finals = ending.select(&late, &open, settle);
     // The last read on a node speaks for all processes that read from it.
     let holder = |read: &Call| read.node.ok_or(read.process);
-    let holders: BTreeSet<_> = finals.iter().map(|read| holder(part.call(read.position))).collect();
+    let holders: SortedSet<_> =
+        finals.iter().map(|read| holder(part.call(read.position))).collect();
     let observers = late.iter().filter(|(_, read)| holders.contains(&holder(read)));
-    let observers = observers.map(|(_, read)| read.process).collect::<BTreeSet<_>>().len() as u64;
+    let observers = observers.map(|(_, read)| read.process).collect::<SortedSet<_>>().len() as u64;
     let outcome = writes.judge(&positions(&finals, true), observers);
     let (Outcome::Lost(read, _) | Outcome::Differ(_, read)) = outcome else { return outcome };
     let undisputed = writes.judge(&positions(&finals, false), observers);

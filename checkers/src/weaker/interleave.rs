@@ -10,6 +10,7 @@ use super::relation::Relation;
 use super::trace::{Trace, by_number};
 use crate::linearizability::engine::Exhausted;
 use crate::structures::adjacent::Adjacent;
+use crate::structures::sort::Sort;
 
 /// Result of the search.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -248,7 +249,7 @@ impl<'a> Search<'a> {
                 candidates.push(head as u32);
             }
         }
-        candidates.sort_by_key(|access| self.relation.trace.call(*access as usize).invoked);
+        candidates.sort_on(|access| self.relation.trace.call(*access as usize).invoked);
         candidates
     }
 

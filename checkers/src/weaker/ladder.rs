@@ -14,6 +14,7 @@ use super::session::{Guarantees, guarantees};
 pub(crate) use super::trace::Subject;
 use super::trace::Trace;
 use crate::start::{Begins, Start};
+use crate::structures::sort::Sort;
 use crate::{Budget, Linearizable, Malformed};
 
 /// Consistency model for one key, strongest first; [`ModelRung::Regular`] is a separate branch.
@@ -192,7 +193,7 @@ fn history(calls: Vec<Call>, values: &Values) -> Option<History> {
             events.push((call.completed, index, false));
         }
     }
-    events.sort_unstable();
+    events.sort_ascending();
     let mut history = History::new();
     for (_, index, begins) in events {
         let call = &calls[index];

@@ -11,6 +11,7 @@ use super::trace::{Access, Trace, by_number};
 use super::verdict;
 use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
+use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checker for weak regularity of registers with several writers (MWRegWeak; Shao, Welch, Pierce
@@ -105,7 +106,7 @@ pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
     let completed = (0..trace.len()).filter(|access| !trace.accesses[*access].pending);
     let mut events: Vec<(u32, usize)> = completed.map(|access| (end(access), access)).collect();
     events.extend((0..trace.len()).map(|access| (begin(access), access)));
-    events.sort_unstable();
+    events.sort_ascending();
     // For each value, the write that ends last among those offered so far.
     let mut sources = by_number::<ValueId, usize>();
     // For each value, the reads that wait for a further write of it, each with its `newer`.

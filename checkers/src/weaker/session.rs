@@ -17,6 +17,7 @@ use super::verdict;
 use crate::checker::plain_finding;
 use crate::linearizability::engine::Exhausted;
 use crate::start::{Begins, Start};
+use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checker for the session guarantees: read your writes, monotonic reads, monotonic writes and
@@ -126,7 +127,7 @@ fn contradictory(
         return Ok(sets);
     }
     let mut subsets: Vec<u8> = (1..=ALL_BITS).collect();
-    subsets.sort_by_key(|subset| (subset.count_ones(), *subset));
+    subsets.sort_on(|subset| (subset.count_ones(), *subset));
     for subset in subsets {
         if sets.iter().any(|(smaller, _)| smaller & !subset == 0) {
             continue;

@@ -14,6 +14,7 @@ use super::verdict;
 use super::zones::{INITIAL, ZoneConflict, Zones};
 use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
+use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checker that measures how stale reads were.
@@ -217,7 +218,7 @@ pub(crate) fn versions_behind(read_sources: &ReadSources<'_>) -> Option<u32> {
         Source::Initial if trace.accesses[access].writes.is_none() => 0,
         _ => blocks.rank[access] / 2 + u32::from(chain != 0),
     };
-    writes.sort_unstable_by_key(|write| trace.call(*write).completed);
+    writes.sort_on(|write| trace.call(*write).completed);
     let ends: Vec<u32> = writes.iter().map(|write| trace.call(*write).completed).collect();
     let mut newest = Vec::with_capacity(writes.len());
     for write in &writes {

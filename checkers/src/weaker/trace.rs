@@ -1,11 +1,13 @@
 //! History as reads and writes of keys, by session: the input of every weaker model.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::{Call, Completion, Function, History, ProcessId, TimeBase, ValueId, Values};
 
 use crate::start::Start;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 use crate::{Datum, Malformed};
 
 /// Name of the model in errors about unsupported operations.
@@ -72,7 +74,7 @@ impl<'a> Trace<'a> {
     pub(crate) fn of(subject: Subject<'a>) -> Result<Trace<'a>, Malformed> {
         let Subject { calls, values, first } = subject;
         let first = nil_if_empty(first, values);
-        let mut sessions: BTreeMap<ProcessId, Vec<Access>> = BTreeMap::new();
+        let mut sessions: SortedMap<ProcessId, Vec<Access>> = SortedMap::new();
         let mut keys = Vec::new();
         let mut key_numbers: HashMap<ValueId, u32, FixedState> = by_number();
         for (position, call) in calls.iter().enumerate() {
@@ -161,7 +163,7 @@ impl<'a> Trace<'a> {
         for part in &mut parts {
             part.starts.push(part.accesses.len() as u32);
         }
-        parts.sort_by_cached_key(|part| self.values.get(part.keys[0]));
+        parts.sort_on_cached(|part| self.values.get(part.keys[0]));
         parts
     }
 

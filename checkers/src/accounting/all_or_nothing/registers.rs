@@ -1,13 +1,13 @@
 //! Registers that a transaction read and wrote.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Call, Function, ValueId};
 
 use crate::accounting::index::Index;
 use crate::accounting::key_calls::KeyCalls;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::micro_operation::{Micro, answer_all};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 const STEPS_FORM: &str = "steps [\"r\" k v] and [\"w\" k v]";
 
@@ -46,7 +46,7 @@ impl Transaction {
             let answered = Micro::of_registers(result, values).filter(|it| answer_all(it, &shown));
             shown = answered.ok_or_else(|| key_calls.bad_result(call, STEPS_FORM))?;
         }
-        let mut writes = BTreeMap::new();
+        let mut writes = SortedMap::new();
         let (mut replaced, mut reads, mut missed) = (Vec::new(), Vec::new(), None);
         for micro @ Micro { key, value, .. } in shown {
             let register = registers.number(key)? as u32;
@@ -57,7 +57,7 @@ impl Transaction {
                 missed = missed.or(writes.get(&register).map(|own| (register, *own, value)));
             }
         }
-        reads.sort_unstable();
+        reads.sort_ascending();
         reads.dedup();
         Ok(Transaction { writes: writes.into_iter().collect(), replaced, reads, missed })
     }

@@ -4,6 +4,7 @@
 use super::class::{Case, Class, Dependency, Tallies};
 use super::contents::Facts;
 use super::steps::NONE;
+use crate::structures::sort::Sort;
 
 /// Progress of the depth-first search at one call.
 #[derive(Clone, Copy)]
@@ -60,7 +61,7 @@ pub(super) fn commit_order(facts: Facts<'_>, senders: &[u32], tallies: &mut Tall
         }
     }
     // The sort is stable, so a writer stays before a reader that commits at the same event.
-    order.sort_by_key(|call| search.visits[*call as usize].earliest);
+    order.sort_on(|call| search.visits[*call as usize].earliest);
     order
 }
 

@@ -1,8 +1,6 @@
 //! Contents of the log under one choice of sends: the calls that committed, the offsets of their
 //! messages, and the messages that no poll returned.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::class::{Case, Class, Sighting, Tallies};
 use super::commit_order::commit_order;
 use super::senders::Senders;
@@ -10,6 +8,9 @@ use super::slots::{Slots, enter_clash};
 use super::steps::{NONE, Steps};
 use super::walk::Walk;
 use crate::accounting::key_calls::is_ok;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 
 /// Facts of a history that hold under every choice of sends.
 #[derive(Clone, Copy)]
@@ -71,8 +72,8 @@ impl Contents {
 
     /// Gives the committed sends without a slot the offsets that they reported, and counts those
     /// that are taken. Returns these offsets.
-    fn place_reported(&mut self, facts: Facts<'_>) -> BTreeMap<(u32, i64), Sighting> {
-        let mut reported = BTreeMap::new();
+    fn place_reported(&mut self, facts: Facts<'_>) -> SortedMap<(u32, i64), Sighting> {
+        let mut reported = SortedMap::new();
         self.unseen.retain(|send| {
             let sent = &facts.steps.sends[*send as usize];
             let (None, Some(offset)) = (self.offsets[*send as usize], sent.offset) else {
@@ -143,10 +144,10 @@ impl Contents {
         &mut self,
         facts: Facts<'_>,
         neighbours: &[[u32; 2]],
-        reported: &BTreeMap<(u32, i64), Sighting>,
+        reported: &SortedMap<(u32, i64), Sighting>,
     ) {
         let sends = &facts.steps.sends;
-        let (mut lost, mut bounded) = (BTreeSet::new(), Vec::new());
+        let (mut lost, mut bounded) = (SortedSet::new(), Vec::new());
         for send in self.unseen.iter().copied() {
             let partition = sends[send as usize].partition;
             let Some(offset) = self.offset(send) else {
@@ -159,8 +160,8 @@ impl Contents {
                 lost.insert(send);
             }
         }
-        bounded.sort_unstable();
-        let mut room = Room { facts, reported, next: BTreeMap::new() };
+        bounded.sort_ascending();
+        let mut room = Room { facts, reported, next: SortedMap::new() };
         for (high, send) in bounded {
             let (partition, [below, above]) =
                 (sends[send as usize].partition, neighbours[send as usize]);
@@ -185,9 +186,9 @@ impl Contents {
 /// Offsets that hold no known message and lie in no span.
 struct Room<'a> {
     facts: Facts<'a>,
-    reported: &'a BTreeMap<(u32, i64), Sighting>,
+    reported: &'a SortedMap<(u32, i64), Sighting>,
     /// For offsets that are known to be taken, a higher one with no free offset in between.
-    next: BTreeMap<(u32, i64), i64>,
+    next: SortedMap<(u32, i64), i64>,
 }
 
 impl Room<'_> {

@@ -12,6 +12,7 @@ use super::contents::{Contents, Facts};
 use super::slots::enter_clash;
 use super::steps::NONE;
 use crate::accounting::key_calls::{is_fail, is_ok};
+use crate::structures::sort::Sort;
 
 /// Steps of the search for each state of the budget, and for each message of a choice it judges.
 const STEPS_PER_STATE: u64 = 20;
@@ -72,14 +73,14 @@ impl Senders {
             .filter(|(_, slot)| slot.acknowledged == NONE)
             .map(|(at, it)| ((it.partition, it.value), steps.ended[it.poll as usize], at))
             .collect();
-        orphans.sort_unstable();
+        orphans.sort_ascending();
         let wanted: HashSet<_, FixedState> = orphans.iter().map(|orphan| orphan.0).collect();
         let mut sends: Vec<((u32, ValueId), u32)> = (0..)
             .zip(&steps.sends)
             .map(|(at, send)| ((send.partition, send.value), at))
             .filter(|(message, _)| wanted.contains(message))
             .collect();
-        sends.sort_unstable();
+        sends.sort_ascending();
         let mut rest = &sends[..];
         for orphans in orphans.chunk_by(|one, other| one.0 == other.0) {
             let count = rest.iter().take_while(|send| send.0 == orphans[0].0).count();
@@ -107,7 +108,7 @@ impl Senders {
                 senders.open.extend(orphans.iter().map(|it| (it.2, first..first + free.len())));
             }
         }
-        senders.open.sort_unstable_by_key(|open| open.0);
+        senders.open.sort_on_cached(|open| open.0);
         senders
     }
 

@@ -5,6 +5,7 @@ use tribunal_history::{Nanos, ValueId};
 use super::class::{Case, Class, Sighting, Tallies};
 use super::steps::{NONE, Steps};
 use crate::accounting::key_calls::{is_fail, is_ok};
+use crate::structures::sort::Sort;
 
 /// A value at an offset of a partition.
 #[derive(Clone, Copy)]
@@ -44,7 +45,7 @@ impl Slots {
                 shown.push((send.partition, offset, send.value, (polls + at) as u32));
             }
         }
-        shown.sort_unstable();
+        shown.sort_ascending();
         let mut slots = Slots { all: Vec::new(), of_polled: vec![NONE; polls] };
         for equal in shown.chunk_by(|a, b| (a.0, a.1, a.2) == (b.0, b.1, b.2)) {
             let (partition, offset, value, _) = equal[0];

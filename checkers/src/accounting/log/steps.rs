@@ -1,6 +1,6 @@
 //! Sends and polls of a history, read from the notation of Tribunal or of Jepsen.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
@@ -12,6 +12,8 @@ use super::Rules;
 use crate::accounting::index::Index;
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
 use crate::accounting::unknown_reason::UnknownReason;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 
 /// Value of an index that refers to nothing.
 pub(super) const NONE: u32 = u32::MAX;
@@ -87,7 +89,7 @@ pub(super) struct Steps<'a> {
     /// Each move with its call.
     pub moves: Vec<(u32, Move)>,
     /// Each call with the partitions that its group took or gave while it ran.
-    pub rebalanced: BTreeSet<(u32, u32)>,
+    pub rebalanced: SortedSet<(u32, u32)>,
     /// For each call, the event of its completion, even of an `info`; [`NONE`] without one.
     pub ended: Vec<u32>,
     /// First invocation of a poll that may have moved a position past messages which the history
@@ -115,7 +117,7 @@ impl<'a> Steps<'a> {
             sends: Vec::new(),
             polled: Vec::new(),
             moves: Vec::new(),
-            rebalanced: BTreeSet::new(),
+            rebalanced: SortedSet::new(),
             ended: ends(key_calls),
             first_blind_poll: NONE,
             is_unnamed: key_calls.calls.iter().any(is_unnamed),
@@ -174,7 +176,7 @@ impl<'a> Steps<'a> {
                         .ok_or_else(|| key_calls.bad_argument(call, "a list of partitions"))?;
                     let kept = names.iter().map(|name| self.partition(*name));
                     let mut kept = kept.collect::<Result<Vec<u32>, _>>()?;
-                    kept.sort_unstable();
+                    kept.sort_ascending();
                     Move::Assign(kept)
                 }
                 "subscribe" => Move::Subscribe,

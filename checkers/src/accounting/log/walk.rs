@@ -1,6 +1,6 @@
 //! Follows the polls of every process, and finds those that go back or skip messages.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::{Nanos, ProcessId};
@@ -9,6 +9,8 @@ use super::class::{Case, Class, Tallies};
 use super::slots::Slots;
 use super::steps::{Batch, Move, Origin, Steps};
 use crate::accounting::key_calls::{is_fail, is_ok};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 /// Offsets of a partition, both included, at which every message must have been polled.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,7 +67,7 @@ impl Place {
 #[derive(Default)]
 struct Client {
     is_in_group: bool,
-    positions: BTreeMap<u32, Place>,
+    positions: SortedMap<u32, Place>,
 }
 
 /// Counts backward steps and skips of all polls. O(n log n).
@@ -73,7 +75,7 @@ pub(super) fn walk(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallies) -> W
     let mut clients: HashMap<ProcessId, Client, FixedState> = HashMap::default();
     let mut walker = Walker { steps, slots, tallies, walk: Walk::default() };
     // The positions that a transaction reached count only when it does not fail.
-    let mut reached: BTreeMap<u32, Option<Place>> = BTreeMap::new();
+    let mut reached: SortedMap<u32, Option<Place>> = SortedMap::new();
     for moves in steps.moves.chunk_by(|one, other| one.0 == other.0) {
         let call = moves[0].0;
         let client = clients.entry(steps.call(call).process).or_default();
@@ -112,7 +114,7 @@ pub(super) fn walk(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallies) -> W
         }
     }
     let mut walk = walker.walk;
-    walk.spans.sort_unstable();
+    walk.spans.sort_ascending();
     walk.spans.dedup_by(|span, kept| span.partition == kept.partition && span.to <= kept.to);
     walk
 }

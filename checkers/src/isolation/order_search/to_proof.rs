@@ -1,12 +1,12 @@
 //! Turns the contradiction that ended a search into a proof.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::Decision;
 use super::ordered_graph::Arrow;
 use crate::isolation::dependencies::{Dependencies, Hop, Link};
 use crate::isolation::groups::NONE;
 use crate::isolation::proof::{Basis, Choice, Edge, Proof, Reason};
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 
 /// Proof from a cycle and the decisions on which it depends.
 pub(super) fn proof(
@@ -15,8 +15,8 @@ pub(super) fn proof(
     cycle: &[Arrow],
 ) -> Proof {
     let versions = &dependencies.analysis.versions;
-    let mut used = BTreeSet::new();
-    let mut links: BTreeMap<(u32, u32), Option<Link>> = BTreeMap::new();
+    let mut used = SortedSet::new();
+    let mut links: SortedMap<(u32, u32), Option<Link>> = SortedMap::new();
     let mut waiting = vec![cycle];
     while let Some(arrows) = waiting.pop() {
         for arrow in arrows {

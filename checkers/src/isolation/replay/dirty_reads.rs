@@ -7,6 +7,7 @@ use crate::isolation::decide::Obstacle;
 use crate::isolation::groups::NONE;
 use crate::isolation::level::Base;
 use crate::isolation::transactions::{Datatype, Ending};
+use crate::structures::sort::Sort;
 
 impl Replay<'_> {
     /// Every value that was read from the key was written to it, and is in its list once. At read
@@ -19,7 +20,7 @@ impl Replay<'_> {
             .filter(|(_, step)| step.is_write)
             .map(|(_, step)| (step.value, self.place(step.txn)))
             .collect();
-        writes.sort_unstable();
+        writes.sort_ascending();
         writes.dedup_by_key(|(value, _)| *value);
         let find = |value: &ValueId| writes.binary_search_by_key(value, |(it, _)| *it).ok();
         let mut listed_by = vec![NONE; writes.len()];

@@ -1,11 +1,11 @@
 //! Replay of the promises about each key, and of the versions that the system reported.
 
-use std::collections::BTreeMap;
-
 use super::Replay;
 use crate::isolation::decide::Obstacle;
 use crate::isolation::inference::Inference;
 use crate::isolation::level::Base;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 impl Replay<'_> {
     pub(super) fn check_promises(&self, promises: Inference) -> Result<(), Obstacle> {
@@ -17,7 +17,7 @@ impl Replay<'_> {
 
     /// Versions are compared by the length of the log that ends with them.
     fn check_key(&self, key: u32, promises: Inference) -> Result<(), Obstacle> {
-        let (all, mut of_process) = (self.all, BTreeMap::new());
+        let (all, mut of_process) = (self.all, SortedMap::new());
         // Transactions with their first version, and completions with their last one.
         let (mut begins, mut ends) = (Vec::new(), Vec::new());
         for own in self.transactions_on(key) {
@@ -41,7 +41,7 @@ impl Replay<'_> {
         if !promises.linearizable_keys {
             return Ok(());
         }
-        ends.sort_unstable();
+        ends.sort_ascending();
         let (mut ends, mut newest) = (ends.into_iter().peekable(), 0);
         for (txn, first) in begins {
             while let Some((_, last)) = ends.next_if(|(end, _)| *end < all.call(txn).invoked) {
@@ -64,7 +64,7 @@ impl Replay<'_> {
                 writes.push((step.key, version, step.txn));
             }
         }
-        writes.sort_unstable();
+        writes.sort_ascending();
         let mut last = None;
         for same in writes.chunk_by(|one, other| (one.0, one.1) == (other.0, other.1)) {
             let (key, _, txn) = same[0];

@@ -1,11 +1,10 @@
 //! Replay of read atomic and causal: no read misses a write of a transaction that its own sees.
 
-use std::collections::BTreeMap;
-
 use super::Replay;
 use crate::isolation::decide::Obstacle;
 use crate::isolation::groups::{Groups, NONE};
 use crate::isolation::transactions::Datatype;
+use crate::structures::sorted_map::SortedMap;
 
 /// Number of processes that one pass follows.
 const WIDTH: usize = 8;
@@ -71,7 +70,7 @@ impl Replay<'_> {
     /// saw. So it sees the transactions of each process up to some place.
     pub(super) fn check_causal(&self) -> Result<(), Obstacle> {
         let all = self.all;
-        let (mut numbers, mut process_of) = (BTreeMap::new(), vec![0; all.calls.len()]);
+        let (mut numbers, mut process_of) = (SortedMap::new(), vec![0; all.calls.len()]);
         for &txn in &self.execution.commits {
             let next = numbers.len();
             process_of[txn as usize] = *numbers.entry(all.call(txn).process).or_insert(next);

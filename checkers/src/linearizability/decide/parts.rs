@@ -5,6 +5,7 @@ use crate::linearizability::algorithm::Obstacle;
 use crate::linearizability::certificate::is_linearization;
 use crate::linearizability::engine::Aim;
 use crate::linearizability::normal::Applied;
+use crate::structures::sort::Sort;
 use crate::{Budget, Interval, Model};
 
 /// Decides each part in turn until one has no legal order. Linearizability is local (Herlihy and
@@ -75,7 +76,7 @@ pub(super) fn decide_parts<M: Model>(
 /// The merged order keeps the order of each part, because these keys ascend there. It keeps real
 /// time, because an operation begins at its key or earlier and ends at its key or later.
 fn merged(mut points: Vec<(u64, usize)>) -> Vec<usize> {
-    points.sort_by_key(|(moment, _)| *moment);
+    points.sort_on(|(moment, _)| *moment);
     points.into_iter().map(|(_, position)| position).collect()
 }
 

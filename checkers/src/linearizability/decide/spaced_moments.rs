@@ -2,6 +2,7 @@
 //! between any two.
 
 use crate::linearizability::interval::{NEVER, moment};
+use crate::structures::sort::Sort;
 use crate::{Interval, Model};
 
 use super::{Decision, Ground, Ruling};
@@ -75,7 +76,7 @@ fn edges(operations: Vec<(u64, u64, usize)>) -> Option<Vec<(u64, Edge)>> {
             edges.push((end, Edge::End(position)));
         }
     }
-    edges.sort_unstable();
+    edges.sort_ascending();
     let has_room = |pair: &[(u64, Edge)]| pair[0].0 < pair[1].0;
     let is_odd = |(at, _): &(u64, Edge)| at % 2 == 1;
     let are_apart = edges.windows(2).all(has_room) && edges.iter().all(is_odd);

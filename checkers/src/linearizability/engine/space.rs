@@ -12,6 +12,7 @@ use super::timeline::{Event, Item, Timeline};
 use super::trail::{Step, Trail};
 use super::window::Window;
 use super::{Aim, Exhausted, is_recorded};
+use crate::structures::sort::Sort;
 use crate::{Interval, Model};
 
 /// A step that may come next.
@@ -334,7 +335,7 @@ impl<'a, M: Model> Space<'a, M> {
             let open = window.open_slots(word) & !now.marks[word];
             placeable.extend(slots(word, open).map(|slot| window.holder(slot)));
         }
-        placeable.sort_unstable_by_key(|item| {
+        placeable.sort_on(|item| {
             let Item { input_number, end, .. } = items[*item as usize];
             (input_number, end)
         });
@@ -356,7 +357,7 @@ impl<'a, M: Model> Space<'a, M> {
             }
         }
         placeable.truncate(kept);
-        placeable.sort_unstable();
+        placeable.sort_ascending();
     }
 
     /// **J2**, **J3a**, **J5**: whether the search must try a crashed operation of this class. It

@@ -6,6 +6,7 @@ use foldhash::fast::FixedState;
 
 use super::configuration::{BITS, Layout};
 use crate::linearizability::interval::order_by_moment;
+use crate::structures::sort::Sort;
 use crate::{Interval, Model};
 
 /// Largest number of operations in a search: a step of the trail stores an operation's number in 30
@@ -103,7 +104,7 @@ impl Timeline {
             items.push(Item { position, slot: 0, input_number, end: 0 });
             kinds.push(kind);
         }
-        ends.sort_unstable();
+        ends.sort_ascending();
         let events = merge(&begins, &ends);
         let classes = classes.classes;
         let layout = assign_slots(&events, &mut items, &kinds);

@@ -5,6 +5,7 @@ use super::Exhausted;
 use super::configuration::Head;
 use super::meter::{Meter, bytes};
 use super::timeline::Timeline;
+use crate::structures::sort::Sort;
 use crate::{Interval, Model};
 
 /// Tip of a configuration to which no step has led yet.
@@ -206,7 +207,7 @@ pub(super) fn order<M: Model>(
             _ => over.push(class),
         }
     }
-    over.sort_unstable();
+    over.sort_ascending();
     over.dedup();
     order.reverse();
     if over.is_empty() { Ok(order) } else { Err(over) }

@@ -2,8 +2,6 @@
 //!
 //! Nothing here depends on the model, so this code is compiled once and not for each model.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Cost, Finding, UnsupportedOperation, ValueId, Values, Verdict};
 
 use super::LINEARIZABLE;
@@ -11,6 +9,7 @@ use crate::count::{plural, with_thousands};
 use crate::linearizability::decide::SEARCH;
 use crate::linearizability::engine::Exhausted;
 use crate::linearizability::normal::Applied;
+use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Datum, Malformed};
 
 /// Largest number of keys that a finding lists for one kind of detail, such as the reasons for
@@ -244,7 +243,7 @@ impl<'a> Verdicts<'a> {
 
     /// Line with the number of keys that each algorithm decided.
     fn decided_by(&self) -> Option<String> {
-        let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
+        let mut counts: SortedMap<&str, u64> = SortedMap::new();
         for key in self.keys.iter().filter(|key| !key.decided_by.is_empty()) {
             *counts.entry(key.decided_by).or_insert(0) += 1;
         }

@@ -7,6 +7,7 @@
 use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
 use crate::models::counter::{Counter, CounterInput, CounterOutput};
+use crate::structures::sort::Sort;
 
 /// Largest number of additions that a counterexample shows one by one; if there are more, it
 /// combines them into one.
@@ -66,7 +67,7 @@ fn first_below(operations: &[Operation], sign: i64) -> Option<(usize, Bound)> {
         }
     }
     let (ups, downs) = (Sums::of(ups), Sums::of(downs));
-    reads.sort_unstable();
+    reads.sort_ascending();
     reads.into_iter().find_map(|(end, position, seen)| {
         let increments = ups.before(operations[position].begin);
         let decrements = downs.before(end);
@@ -83,7 +84,7 @@ struct Sums {
 
 impl Sums {
     fn of(mut deltas: Vec<(u64, i128)>) -> Sums {
-        deltas.sort_unstable();
+        deltas.sort_ascending();
         let mut sum = 0;
         let sums = deltas
             .iter()
@@ -129,7 +130,7 @@ fn conflict_outside_bounds(
         }
         sum
     }));
-    conflict.sort_by_key(|operation| operation.begin);
+    conflict.sort_on_cached(|operation| operation.begin);
     Some(conflict)
 }
 
@@ -174,7 +175,7 @@ fn fewest_additions(operations: &[Operation], reader: usize, sign: i64) -> Optio
         .filter(|add| matches!(add.input, CounterInput::Add(more) if more != 0))
         .filter(|add| add.precedes(read))
         .collect();
-    adds.sort_unstable_by_key(|add| add.begin);
+    adds.sort_on(|add| add.begin);
     let step = adds.first().map_or(1, |add| match add.input {
         CounterInput::Add(more) => wide(more),
         CounterInput::Read | CounterInput::Reach(_) => 1,
@@ -213,7 +214,7 @@ fn fewest_additions(operations: &[Operation], reader: usize, sign: i64) -> Optio
     } else {
         conflict.extend(adds.iter().map(|add| (*add).clone()));
     }
-    conflict.sort_by_key(|operation| operation.begin);
+    conflict.sort_on_cached(|operation| operation.begin);
     Some(conflict)
 }
 
@@ -277,6 +278,6 @@ fn conflict_with_previous_read(
         }
         add
     }));
-    conflict.sort_by_key(|operation| operation.begin);
+    conflict.sort_on_cached(|operation| operation.begin);
     Some(conflict)
 }

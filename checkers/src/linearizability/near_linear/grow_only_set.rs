@@ -13,6 +13,7 @@ use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::models::Data;
 use crate::models::set::reductions::projected;
 use crate::models::set::{Set, SetInput, SetOutput, output_fits, saw};
+use crate::structures::sort::Sort;
 
 type Operation<V> = Interval<Set<V>>;
 
@@ -109,7 +110,7 @@ impl Chain {
             .filter(|at| shown(&operations[*at as usize]).is_some())
             .collect();
         let size = |at: &u32| shown(&operations[*at as usize]).map_or(0, |shown| shown.len());
-        reads.sort_by_key(size);
+        reads.sort_on(size);
         let mut starts: Vec<u32> = Vec::new();
         for (index, at) in reads.iter().enumerate() {
             if index == 0 || size(at) != size(&reads[index - 1]) {
@@ -201,7 +202,7 @@ fn conflict<V: Data>(
     let adds = only.iter().filter_map(|element| elements.find(element));
     let adds = adds.map(|number| elements.adds[number as usize]);
     let mut positions: Vec<u32> = members.iter().copied().chain(adds).collect();
-    positions.sort_unstable();
+    positions.sort_ascending();
     positions.dedup();
     positions
         .into_iter()
@@ -276,7 +277,7 @@ impl<'a, V: Data> Schedule<'a, V> {
         match self.late {
             Some((late, cause)) => Attempt::Impossible(self.contradiction(late, cause)),
             None => {
-                self.points.sort_unstable();
+                self.points.sort_ascending();
                 Attempt::Legal(self.points.iter().map(|(.., at)| *at as usize).collect())
             }
         }

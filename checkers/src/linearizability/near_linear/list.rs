@@ -3,7 +3,7 @@
 //! Every other read must be a prefix of the longest one. The forced-order lemma then decides. See
 //! `docs/checkers/forced-order.md`.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
@@ -12,6 +12,8 @@ use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::models::append_list::{AppendList, ListOutput};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 
 type Operation = Interval<AppendList>;
 
@@ -132,7 +134,7 @@ impl Lists<'_> {
     ) -> Vec<Operation> {
         let kept: Vec<ValueId> = kept.into_iter().collect();
         let owners = kept.iter().filter_map(|element| self.owners.get(element).copied());
-        let positions: BTreeSet<usize> = operations.into_iter().chain(owners).collect();
+        let positions: SortedSet<usize> = operations.into_iter().chain(owners).collect();
         let form = |position: usize| {
             let mut operation = self.operations[position].clone();
             if let Some(seen) = operation.listed() {
@@ -145,7 +147,7 @@ impl Lists<'_> {
             operation
         };
         let mut conflict: Vec<Operation> = positions.into_iter().map(form).collect();
-        conflict.sort_by_key(|operation| (operation.begin, operation.call));
+        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         conflict
     }
 }

@@ -17,6 +17,7 @@ use crate::models::fenced_lock::{FencedLock, FencedOutput};
 use crate::models::holds::{self, Lock};
 use crate::models::mutex::Mutex;
 use crate::models::text::{Class, last_end};
+use crate::structures::sort::Sort;
 
 /// Largest number of operations in a conflict between the operations of one client, such as too
 /// many acquires without a release.
@@ -93,7 +94,7 @@ pub(crate) fn attempt_fenced_lock(
             tokens.push((token, block as u32));
         }
     }
-    tokens.sort_unstable();
+    tokens.sort_ascending();
     let mut rank = vec![0; scan.holds.len()];
     for (number, (_, block)) in tokens.iter().enumerate() {
         rank[*block as usize] = number as u32;
@@ -276,7 +277,7 @@ impl Scan {
             [Some(*first), *last]
         });
         let mut positions: Vec<usize> = ends.flatten().collect();
-        positions.sort_unstable();
+        positions.sort_ascending();
         positions.dedup();
         let mut conflict: Vec<Interval<L>> =
             positions.into_iter().map(|position| operations[position].clone()).collect();

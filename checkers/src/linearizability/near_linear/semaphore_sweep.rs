@@ -11,6 +11,7 @@ use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::linearizability::interval::NEVER;
 use crate::models::semaphore::{Semaphore, SemaphoreInput, SemaphoreOutput};
+use crate::structures::sort::Sort;
 
 /// Largest number of operations in a counterexample.
 const CONFLICT_MAX: usize = 100;
@@ -125,7 +126,7 @@ fn events(operations: &[Interval<Semaphore>]) -> Vec<(u64, bool, u32)> {
             events.push((operation.end, true, position as u32));
         }
     }
-    events.sort_unstable();
+    events.sort_ascending();
     events
 }
 
@@ -151,7 +152,7 @@ fn contradiction(
                     _ => None,
                 })
                 .collect();
-            ended.sort_unstable_by_key(|(operation, _)| Reverse(operation.end));
+            ended.sort_on(|(operation, _)| Reverse(operation.end));
             let mut taken = 0_u64;
             let mut conflict = Vec::new();
             for (operation, count) in ended {
@@ -164,7 +165,7 @@ fn contradiction(
             conflict
         }
     };
-    conflict.sort_by_key(|operation| operation.begin);
+    conflict.sort_on_cached(|operation| operation.begin);
     let small = conflict.len() <= CONFLICT_MAX;
     (small && crate::Model::is_reduction(semaphore, &conflict, operations)).then_some(conflict)
 }

@@ -13,6 +13,7 @@ use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::linearizability::interval::NEVER;
 use crate::models::Data;
 use crate::models::set::{Set, SetInput, output_fits, saw};
+use crate::structures::sort::Sort;
 
 type Operation<V> = Interval<Set<V>>;
 
@@ -53,7 +54,7 @@ pub(crate) fn attempt<V: Data>(_: &Set<V>, operations: &[Operation<V>]) -> Attem
             return Attempt::Impossible(element.conflict());
         }
     }
-    points.sort_unstable();
+    points.sort_ascending();
     Attempt::Legal(points.into_iter().map(|(.., position)| position as usize).collect())
 }
 
@@ -283,7 +284,7 @@ impl<V: Data> Element<'_, V> {
             conflict.extend(self.absent().find(inside));
         }
         conflict.retain(|at| *at != NONE);
-        conflict.sort_unstable();
+        conflict.sort_ascending();
         conflict.dedup();
         conflict.into_iter().map(|at| self.operation(at).clone()).collect()
     }

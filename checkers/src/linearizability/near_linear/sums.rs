@@ -7,6 +7,7 @@ use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::models::fetch_and_add::{FetchAndAdd, FetchAndAddInput, FetchAndAddOutput};
+use crate::structures::sort::Sort;
 
 type Operation = Interval<FetchAndAdd>;
 
@@ -75,8 +76,8 @@ impl<'a> Sums<'a> {
                 None => {}
             }
         }
-        answers.sort_unstable();
-        crashed.sort_by_key(|position| operations[*position].begin);
+        answers.sort_ascending();
+        crashed.sort_on(|position| operations[*position].begin);
         Sums { operations, answers, crashed }
     }
 
@@ -89,7 +90,7 @@ impl<'a> Sums<'a> {
             operation
         };
         let mut conflict: Vec<Operation> = positions.iter().map(reduced).collect();
-        conflict.sort_by_key(|operation| (operation.begin, operation.call));
+        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         conflict
     }
 

@@ -8,6 +8,7 @@ use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
 use crate::models::Data;
 use crate::models::id_generator::IdGenerator;
+use crate::structures::sort::Sort;
 
 /// Judges a generator of ids. Takes O(n) expected time, plus sorting by beginning.
 ///
@@ -27,6 +28,6 @@ pub(crate) fn attempt<V: Data>(
             return Attempt::Impossible(pair.into());
         }
     }
-    order.sort_by_key(|position| operations[*position].begin);
+    order.sort_on(|position| operations[*position].begin);
     Attempt::Legal(order)
 }

@@ -14,6 +14,7 @@ use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::linearizability::interval::NEVER;
 use crate::models::counter::{Counter, CounterInput, CounterOutput};
+use crate::structures::sort::Sort;
 
 /// Marks a missing operation.
 const NONE: u32 = u32::MAX;
@@ -188,6 +189,6 @@ fn events(operations: &[Interval<Counter>]) -> Vec<(u64, bool, u32)> {
             events.push((operation.end, true, position as u32));
         }
     }
-    events.sort_unstable();
+    events.sort_ascending();
     events
 }

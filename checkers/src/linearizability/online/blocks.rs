@@ -17,11 +17,13 @@
 //! reads and writes; the chains of cas operations are our own (`docs/checkers/blocks.md`). The
 //! proofs are in `docs/checkers/online.md`.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::collections::{HashMap, VecDeque};
 
 use foldhash::fast::FixedState;
 
 use super::{Step, Stream};
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Cell, CellInput, CellOutput, Datum};
 
 /// Maximum number of writes whose values no operation has seen yet.
@@ -33,13 +35,13 @@ const UNSEEN_MAX: usize = 1 << 20;
 /// number of open operations, and every write whose outcome stays unknown.
 pub(crate) struct Blocks {
     clusters: HashMap<Datum, Cluster, FixedState>,
-    blocks: BTreeMap<u32, Block>,
+    blocks: SortedMap<u32, Block>,
     next_block: u32,
     /// Values that an operation may have written and that no other operation has seen yet.
     unseen: HashMap<Datum, Unseen, FixedState>,
     open: HashMap<usize, Open, FixedState>,
     /// Beginnings of the open operations.
-    begins: BTreeSet<u64>,
+    begins: SortedSet<u64>,
 }
 
 struct Open {
@@ -75,11 +77,11 @@ impl Blocks {
         let state = FixedState::with_seed(0x6f6e_6c69);
         let mut blocks = Blocks {
             clusters: HashMap::with_hasher(state.clone()),
-            blocks: BTreeMap::new(),
+            blocks: SortedMap::new(),
             next_block: 0,
             unseen: HashMap::with_hasher(state.clone()),
             open: HashMap::with_hasher(state),
-            begins: BTreeSet::new(),
+            begins: SortedSet::new(),
         };
         blocks.add_block(Datum::NIL, 0, 0);
         blocks

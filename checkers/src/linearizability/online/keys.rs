@@ -1,6 +1,6 @@
 //! Watches each key of a history for the checker `linearizable`.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::{Call, Completion, Event, EventKind, History, ProcessId, ValueId, Values};
@@ -10,6 +10,7 @@ use super::{Alarm, Monitor, Step, Stream, Watching};
 use crate::Notation;
 use crate::linearizability::interval::moment;
 use crate::linearizability::linearizable::LINEARIZABLE;
+use crate::structures::sorted_map::SortedMap;
 
 /// Maximum number of operations stored for a key that a stream judges. If the stream gives up
 /// before the key has more, the key is judged again at intervals instead.
@@ -28,7 +29,7 @@ pub(crate) struct Keys<N: Notation> {
 
 /// Calls that have not ended.
 #[derive(Default)]
-struct OpenCalls(BTreeMap<ProcessId, Call>);
+struct OpenCalls(SortedMap<ProcessId, Call>);
 
 impl OpenCalls {
     /// Returns the call that an event begins or ends; `None` for an end without a beginning.

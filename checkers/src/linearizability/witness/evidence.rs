@@ -7,6 +7,7 @@ use tribunal_history::{
 use super::shown_call::{SHOWN_MAX, entry};
 use super::speaker::describe;
 use crate::linearizability::engine::{Answer, is_recorded, search};
+use crate::structures::sort::Sort;
 use crate::{Budget, Interval, Kind, Notation};
 
 /// Maximum number of operations that a witness shows as impossible next steps.
@@ -135,7 +136,7 @@ fn shown(conflict: usize, order: &[usize], refused: &[(usize, String)]) -> Vec<u
             shown.push(position);
         }
     }
-    shown.sort_unstable();
+    shown.sort_ascending();
     shown
 }
 

@@ -16,6 +16,7 @@
 
 use crate::linearizability::engine::{Aim, Answer, Engine, Outcome};
 use crate::linearizability::interval::{Interval, NEVER, order_by_moment};
+use crate::structures::sort::Sort;
 use crate::{Budget, Model, Reductions};
 
 /// Number of states that a candidate may take in the first pass, besides two for each of its
@@ -306,7 +307,7 @@ impl<M: Model> Shrinker<'_, M> {
         };
         let mut calls: Vec<usize> =
             self.operations.iter().filter(overlaps).map(|operation| operation.call).collect();
-        calls.sort_unstable();
+        calls.sort_ascending();
         let eased = weakened(&self.operations, &calls);
         start_at(self.model, &eased, call).is_some_and(|candidate| self.accept(candidate))
     }

@@ -1,12 +1,12 @@
 //! Anomaly classes of conflicts on a list.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::ValueId;
 
 use super::AppendList;
 use crate::Interval;
 use crate::models::text::Class;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 
 /// Returns the first class whose condition is true. Each condition proves that no order is legal.
 pub(super) fn classify(conflict: &[Interval<AppendList>], all: &[Interval<AppendList>]) -> Class {
@@ -58,7 +58,7 @@ fn reordered(conflict: &[Interval<AppendList>]) -> bool {
 /// Whether the read shows an element that no operation had begun to append when the read ended.
 fn shows_unappended(reader: &Interval<AppendList>, all: &[Interval<AppendList>]) -> bool {
     let in_time = all.iter().filter(|append| append.begin < reader.end);
-    let known: BTreeSet<ValueId> = in_time.filter_map(Interval::appended).collect();
+    let known: SortedSet<ValueId> = in_time.filter_map(Interval::appended).collect();
     reader.listed().is_some_and(|seen| seen.iter().any(|element| !known.contains(element)))
 }
 
@@ -66,7 +66,7 @@ fn shows_unappended(reader: &Interval<AppendList>, all: &[Interval<AppendList>])
 fn shows_duplicate(reader: &Interval<AppendList>, all: &[Interval<AppendList>]) -> bool {
     let Some(seen) = reader.listed() else { return false };
     let mut sorted = seen.to_vec();
-    sorted.sort_unstable();
+    sorted.sort_ascending();
     sorted.chunk_by(|one, other| one == other).filter(|same| same.len() > 1).any(|same| {
         all.iter().filter(|append| append.appended() == Some(same[0])).count() < same.len()
     })

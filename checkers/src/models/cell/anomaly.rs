@@ -11,6 +11,8 @@ use foldhash::fast::FixedState;
 use super::tokens::{Tokens, is_made_of};
 use super::{Cell, CellInput, Datum};
 use crate::linearizability::interval::{Interval, NEVER};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 /// Maximum size of a conflict that is classified. Larger ones remain only if the budget for
 /// shrinking ran out.
@@ -137,7 +139,7 @@ pub(crate) fn first_from_nowhere(all: &[Operation]) -> Option<usize> {
     if has_appends(all) {
         return None;
     }
-    let mut earliest = std::collections::BTreeMap::new();
+    let mut earliest = SortedMap::new();
     for operation in all {
         if let Some(value) = operation.value_written() {
             let begin = earliest.entry(value).or_insert(operation.begin);
@@ -146,7 +148,7 @@ pub(crate) fn first_from_nowhere(all: &[Operation]) -> Option<usize> {
     }
     let from_nowhere = |operation: &Operation| {
         operation.observes().is_some_and(|seen| {
-            *seen != Datum::NIL && earliest.get(seen).is_none_or(|begin| *begin > operation.end)
+            *seen != Datum::NIL && earliest.get(&seen).is_none_or(|begin| *begin > operation.end)
         })
     };
     (0..all.len()).filter(|index| from_nowhere(&all[*index])).min_by_key(|index| all[*index].end)
@@ -214,7 +216,7 @@ impl<'a> ClassifiedKey<'a> {
             .enumerate()
             .filter_map(|(index, operation)| Some((index, operation.observes()?)))
             .collect();
-        observers.sort_by_key(|(index, _)| std::cmp::Reverse(self.conflict[*index].end));
+        observers.sort_on(|(index, _)| std::cmp::Reverse(self.conflict[*index].end));
         observers
     }
 

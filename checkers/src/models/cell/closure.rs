@@ -1,11 +1,10 @@
 //! Checks whether a conflict on a cell proves that the whole history has no legal order.
 
-use std::collections::BTreeMap;
-
 use super::projection::is_projection;
 use super::{Cell, CellInput, CellOutput, Datum};
 use crate::Interval;
 use crate::linearizability::certificate::is_plain_reduction;
+use crate::structures::sorted_map::SortedMap;
 
 type Operation = Interval<Cell>;
 
@@ -26,8 +25,8 @@ pub(super) fn is_reduction(cell: &Cell, conflict: &[Operation], all: &[Operation
     if all.iter().any(|operation| matches!(operation.input, CellInput::Append(_))) {
         return is_projection(conflict, all) || is_plain_reduction(cell, conflict, all);
     }
-    let mut kept: BTreeMap<usize, &Operation> = BTreeMap::new();
-    let mut met: BTreeMap<&Datum, u64> = BTreeMap::new();
+    let mut kept: SortedMap<usize, &Operation> = SortedMap::new();
+    let mut met: SortedMap<&Datum, u64> = SortedMap::new();
     for operation in conflict {
         kept.insert(operation.call, operation);
         if let Some(value) = operation.observes().or_else(|| operation.must_meet()) {
@@ -40,7 +39,7 @@ pub(super) fn is_reduction(cell: &Cell, conflict: &[Operation], all: &[Operation
         let kept = kept.get(&original.call);
         found += usize::from(kept.is_some());
         let written = original.value_written();
-        let needed = written.and_then(|v| met.get(v)).is_some_and(|until| original.begin < *until);
+        let needed = written.and_then(|v| met.get(&v)).is_some_and(|until| original.begin < *until);
         match kept {
             Some(form) => {
                 is_form_of(form, original) && (!needed || form.value_written() == written)

@@ -1,13 +1,15 @@
 //! Checks whether a conflict on a key with appends proves that the whole history has no legal
 //! order.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
 
 use super::tokens::{TokenRule, token};
 use super::{CellInput, CellOutput, Datum};
 use crate::Interval;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 type Operation = Interval<super::Cell>;
 
@@ -42,7 +44,7 @@ pub(super) fn is_projection(conflict: &[Operation], all: &[Operation]) -> bool {
     }
     let mut kept: HashSet<&str, FixedState> =
         HashSet::with_hasher(FixedState::with_seed(0x6b65_7074));
-    let mut until = BTreeMap::new();
+    let mut until = SortedMap::new();
     for operation in conflict {
         kept.extend(token(operation));
         for piece in shown(operation).into_iter().flat_map(|text| token_rule.pieces(text)) {
@@ -66,7 +68,7 @@ pub(super) fn is_projection(conflict: &[Operation], all: &[Operation]) -> bool {
     all.iter().all(|operation| {
         let Some(token) = token(operation) else { return true };
         let is_put = matches!(operation.input, CellInput::Write(_));
-        let needed = until.get(token).is_some_and(|end| operation.begin < *end);
+        let needed = until.get(&token).is_some_and(|end| operation.begin < *end);
         !(is_put && firsts.contains(token)) && (!needed || calls.contains(&operation.call))
     })
 }
@@ -85,13 +87,13 @@ fn token_rule(all: &[Operation]) -> Option<TokenRule> {
 /// Original of each operation in the conflict. Fewer are returned if an operation has no original,
 /// or if two have the same.
 fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Vec<&'a Operation> {
-    let mut places: BTreeMap<usize, usize> =
+    let mut places: SortedMap<usize, usize> =
         conflict.iter().enumerate().map(|(place, operation)| (operation.call, place)).collect();
     let mut found: Vec<(usize, &Operation)> = all
         .iter()
         .filter_map(|operation| Some((places.remove(&operation.call)?, operation)))
         .collect();
-    found.sort_unstable_by_key(|(place, _)| *place);
+    found.sort_on(|(place, _)| *place);
     found.into_iter().map(|(_, operation)| operation).collect()
 }
 

@@ -1,6 +1,5 @@
 //! Reductions of a conflict on a cell: they remove values, and operations before a write.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
@@ -10,6 +9,9 @@ use super::normal::drop_needless;
 use super::{Cell, CellInput, CellOutput, Datum};
 use crate::Reductions;
 use crate::linearizability::interval::{Interval, NEVER};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 
 type Operation = Interval<Cell>;
 
@@ -37,7 +39,7 @@ fn units(_: &Cell, operations: &[Operation]) -> Vec<u64> {
     }
     // The units are in the order of the values, so that the reduced conflict does not depend on
     // hashes.
-    let values: BTreeSet<&Datum> = operations.iter().flat_map(touched).collect();
+    let values: SortedSet<&Datum> = operations.iter().flat_map(touched).collect();
     values.into_iter().map(unit).collect()
 }
 
@@ -95,7 +97,7 @@ pub(crate) fn touched(operation: &Operation) -> impl Iterator<Item = &Datum> {
 /// (or none had changed the state). m still writes u, and no other write comes between them, so u
 /// is met again.
 pub(crate) fn without_units(_: &Cell, operations: &[Operation], units: &[u64]) -> Vec<Operation> {
-    let units: BTreeSet<u64> = units.iter().copied().collect();
+    let units: SortedSet<u64> = units.iter().copied().collect();
     let gone = |value: Option<&Datum>| value.is_some_and(|value| units.contains(&unit(value)));
     let reduce = |operation: &Operation| {
         let met = operation.observes().or_else(|| operation.must_meet());
@@ -124,7 +126,7 @@ pub(crate) fn without_units(_: &Cell, operations: &[Operation], units: &[u64]) -
 /// This is only a guess: the operations on these values are judged like any other candidate.
 fn clashing_values(operations: &[Operation]) -> Option<(Datum, Datum)> {
     // For each value, the first end and the last beginning of the operations on it.
-    let mut zones: BTreeMap<&Datum, (u64, u64)> = BTreeMap::new();
+    let mut zones: SortedMap<&Datum, (u64, u64)> = SortedMap::new();
     for operation in operations.iter().filter(|operation| !operation.is_pending()) {
         for value in touched(operation) {
             let (end, begin) = zones.entry(value).or_insert((NEVER, 0));
@@ -138,7 +140,7 @@ fn clashing_values(operations: &[Operation]) -> Option<(Datum, Datum)> {
         let zones = if end < begin { &mut forward } else { &mut backward };
         zones.push((end, begin, value));
     }
-    forward.sort_unstable();
+    forward.sort_ascending();
     for pair in forward.windows(2) {
         if pair[1].0 < pair[0].1 {
             return Some((pair[0].2.clone(), pair[1].2.clone()));

@@ -1,11 +1,12 @@
 //! Splits texts into tokens: the parts that operations wrote and appended.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
+use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::FixedState;
 
 use super::{Cell, CellInput, Datum};
 use crate::linearizability::interval::Interval;
+use crate::structures::sorted_set::SortedSet;
 
 /// Maximum length of a text that [`is_made_of`] examines, in bytes.
 const TEXT_MAX: usize = 1 << 16;
@@ -117,7 +118,7 @@ pub(crate) fn is_made_of<'a>(
     operations: impl Iterator<Item = &'a Interval<Cell>>,
 ) -> bool {
     let tokens: HashSet<&str, FixedState> = operations.filter_map(token).collect();
-    let lengths: BTreeSet<usize> = tokens.iter().map(|token| token.len()).collect();
+    let lengths: SortedSet<usize> = tokens.iter().map(|token| token.len()).collect();
     if text.len() > TEXT_MAX {
         return true;
     }

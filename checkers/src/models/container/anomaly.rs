@@ -1,8 +1,7 @@
 //! Anomaly classes of conflicts on a container.
 
-use std::collections::BTreeMap;
-
 use super::{Container, ContainerInput, ContainerOutput, Discipline};
+use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Kind, Speaker};
 
 type Operation<D> = Interval<Container<D>>;
@@ -26,7 +25,7 @@ pub(crate) enum Anomaly {
 /// conflict.
 pub(crate) fn classify<D: Discipline>(conflict: &[Operation<D>], all: &[Operation<D>]) -> Anomaly {
     // For each element that the conflict returns, the first end of an operation that returned it.
-    let mut ends: BTreeMap<D::Element, u64> = BTreeMap::new();
+    let mut ends: SortedMap<D::Element, u64> = SortedMap::new();
     for operation in conflict {
         for element in operation.output.as_ref().map_or(&[][..], ContainerOutput::elements) {
             let end = ends.entry(*element).or_insert(operation.end);
@@ -35,7 +34,7 @@ pub(crate) fn classify<D: Discipline>(conflict: &[Operation<D>], all: &[Operatio
     }
     // For each of these elements: whether a put of the element began before its first return ended,
     // and the number of puts minus the number of takes.
-    let mut balance: BTreeMap<D::Element, (bool, i64)> = BTreeMap::new();
+    let mut balance: SortedMap<D::Element, (bool, i64)> = SortedMap::new();
     for operation in all {
         for element in operation.elements() {
             let Some(end) = ends.get(element) else { continue };

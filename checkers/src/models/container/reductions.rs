@@ -1,12 +1,12 @@
 //! Reductions of a conflict on a container: they remove elements, with all operations on them.
 
-use std::collections::BTreeSet;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
 
 use super::normal::normalise;
 use super::{Container, ContainerInput, ContainerOutput, Discipline};
+use crate::structures::sorted_set::SortedSet;
 use crate::{Interval, Reductions};
 
 type Operation<D> = Interval<Container<D>>;
@@ -29,7 +29,7 @@ fn unit<D: Discipline>(element: D::Element) -> u64 {
 
 /// Units of all elements except those that a drain returned.
 fn units<D: Discipline>(_: &Container<D>, operations: &[Operation<D>]) -> Vec<u64> {
-    let drained: BTreeSet<D::Element> = operations
+    let drained: SortedSet<D::Element> = operations
         .iter()
         .filter_map(|operation| match &operation.output {
             Some(ContainerOutput::All(elements)) => Some(elements),
@@ -38,9 +38,13 @@ fn units<D: Discipline>(_: &Container<D>, operations: &[Operation<D>]) -> Vec<u6
         .flatten()
         .copied()
         .collect();
-    let elements: BTreeSet<D::Element> =
+    let elements: SortedSet<D::Element> =
         operations.iter().flat_map(Interval::elements).copied().collect();
-    elements.difference(&drained).map(|element| unit::<D>(*element)).collect()
+    elements
+        .iter()
+        .filter(|element| !drained.contains(element))
+        .map(|element| unit::<D>(*element))
+        .collect()
 }
 
 /// Removes the operations that put in or returned only elements in `units`.
@@ -51,7 +55,7 @@ fn without_units<D: Discipline>(
     operations: &[Operation<D>],
     units: &[u64],
 ) -> Vec<Operation<D>> {
-    let units: BTreeSet<u64> = units.iter().copied().collect();
+    let units: SortedSet<u64> = units.iter().copied().collect();
     let is_gone = |operation: &Operation<D>| {
         let elements = operation.elements();
         !elements.is_empty() && elements.iter().all(|element| units.contains(&unit::<D>(*element)))

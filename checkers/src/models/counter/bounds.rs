@@ -1,10 +1,9 @@
 //! Checks whether a conflict on a counter proves that the whole history has no legal order.
 
-use std::collections::BTreeMap;
-
 use super::{Counter, CounterInput, CounterOutput};
 use crate::Interval;
 use crate::models::text::last_end;
+use crate::structures::sorted_map::SortedMap;
 
 type Operation = Interval<Counter>;
 
@@ -37,7 +36,7 @@ type Operation = Interval<Counter>;
 /// replaces are on one side of the reach, and missing downs come before it. A reach after the read
 /// does not matter. So each read of 4 finds at most the value that it states. ∎
 pub(super) fn is_reduction(conflict: &[Operation], all: &[Operation], sign: i128) -> bool {
-    let mut kept: BTreeMap<usize, &Operation> =
+    let mut kept: SortedMap<usize, &Operation> =
         conflict.iter().map(|operation| (operation.call, operation)).collect();
     if kept.len() != conflict.len() {
         return false;

@@ -1,7 +1,7 @@
 //! Independent parts of a history of transactions, its normal form, and the reductions of a
 //! conflict.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
@@ -9,6 +9,8 @@ use foldhash::fast::FixedState;
 use super::{MicroOperation, MultiRegister};
 use crate::linearizability::normal::{Applied, drop_pure};
 use crate::models::Data;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Interval, Reductions};
 
 type Operation<K, V> = Interval<MultiRegister<K, V>>;
@@ -64,7 +66,7 @@ pub(super) fn normalise<K: Data, V: Data>(
     if applied.kept == 0 {
         return applied;
     }
-    let mut last_seen: BTreeMap<(&K, Option<&V>), u64> = BTreeMap::new();
+    let mut last_seen: SortedMap<(&K, Option<&V>), u64> = SortedMap::new();
     for operation in operations.iter() {
         let Some(seen) = &operation.output else { continue };
         let keys = operation.input.iter().filter(|micro| !micro.is_write());
@@ -91,7 +93,7 @@ pub(super) fn normalise<K: Data, V: Data>(
 }
 
 /// Last value that a transaction writes to each of its registers.
-fn last_writes<K: Data, V: Data>(operation: &Operation<K, V>) -> BTreeMap<&K, Option<&V>> {
+fn last_writes<K: Data, V: Data>(operation: &Operation<K, V>) -> SortedMap<&K, Option<&V>> {
     let written = operation.input.iter().filter_map(|micro| match micro {
         MicroOperation::Write(key, value) => Some((key, value.as_ref())),
         MicroOperation::Read(_) => None,
@@ -106,7 +108,7 @@ pub(super) fn reductions<K: Data, V: Data>() -> Reductions<MultiRegister<K, V>> 
     Reductions {
         units: |_, operations| {
             let keys = operations.iter().flat_map(|operation| operation.input.iter());
-            let units: BTreeSet<u64> = keys.map(|micro| unit(micro.key())).collect();
+            let units: SortedSet<u64> = keys.map(|micro| unit(micro.key())).collect();
             units.into_iter().collect()
         },
         without: |_, operations, units| {

@@ -4,6 +4,7 @@ use super::{Set, SetInput, SetOutput, saw};
 use crate::Interval;
 use crate::models::Data;
 use crate::models::text::Class;
+use crate::structures::sort::Sort;
 
 /// Maximum size of a conflict that is classified.
 const CONFLICT_MAX: usize = 64;
@@ -74,7 +75,7 @@ fn elements<V: Data>(conflict: &[Interval<Set<V>>]) -> Vec<&V> {
             elements.extend(seen);
         }
     }
-    elements.sort_unstable();
+    elements.sort_ascending();
     elements.dedup();
     elements
 }

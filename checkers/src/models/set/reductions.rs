@@ -1,6 +1,6 @@
 //! Independent parts of a history of a set, its normal form, and the reductions of a conflict.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
@@ -9,6 +9,9 @@ use super::{Set, SetInput, SetOutput, saw};
 use crate::linearizability::normal::{Applied, drop_pure};
 use crate::models::Data;
 use crate::models::text::last_end;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Interval, Model, Reductions};
 
 type Operation<V> = Interval<Set<V>>;
@@ -65,7 +68,7 @@ pub(super) fn normalise<V: Data>(model: &Set<V>, operations: &mut Vec<Operation<
 struct LastSeen<V> {
     /// For each element, the last end of an operation that found it, and of one that found it
     /// missing.
-    last: BTreeMap<V, (u64, u64)>,
+    last: SortedMap<V, (u64, u64)>,
     /// Last end of a read, which may have found any element missing.
     read: u64,
 }
@@ -83,7 +86,7 @@ impl<V: Data> LastSeen<V> {
 
 fn last_seen<V: Data>(operations: &[Operation<V>]) -> LastSeen<V> {
     // Only elements that a crashed operation changes are needed.
-    let mut last: BTreeMap<V, (u64, u64)> = BTreeMap::new();
+    let mut last: SortedMap<V, (u64, u64)> = SortedMap::new();
     for operation in operations.iter().filter(|operation| operation.is_pending()) {
         if let Some(element) = operation.input.element() {
             last.insert(element.clone(), (0, 0));
@@ -122,7 +125,7 @@ pub(super) fn is_reduction<V: Data>(
     conflict: &[Operation<V>],
     all: &[Operation<V>],
 ) -> bool {
-    let mut elements: BTreeSet<&V> = BTreeSet::new();
+    let mut elements: SortedSet<&V> = SortedSet::new();
     for operation in conflict {
         elements.extend(operation.input.element());
         if let Some(SetOutput::Elements(seen)) = &operation.output {
@@ -130,7 +133,7 @@ pub(super) fn is_reduction<V: Data>(
         }
     }
     let until = last_end(conflict);
-    let mut kept: BTreeMap<usize, &Operation<V>> =
+    let mut kept: SortedMap<usize, &Operation<V>> =
         conflict.iter().map(|operation| (operation.call, operation)).collect();
     if kept.len() != conflict.len() {
         return false;
@@ -138,7 +141,7 @@ pub(super) fn is_reduction<V: Data>(
     let holds = all.iter().all(|original| match kept.remove(&original.call) {
         Some(form) => is_form_of(form, original, &elements),
         None => {
-            let within = original.input.element().is_some_and(|e| elements.contains(e));
+            let within = original.input.element().is_some_and(|e| elements.contains(&e));
             !within
                 || original.begin > until
                 || model.is_pure(&original.input, original.output.as_ref())
@@ -151,7 +154,7 @@ pub(super) fn is_reduction<V: Data>(
 fn is_form_of<V: Data>(
     form: &Operation<V>,
     original: &Operation<V>,
-    elements: &BTreeSet<&V>,
+    elements: &SortedSet<&V>,
 ) -> bool {
     let (Some(SetOutput::Elements(some)), Some(SetOutput::Elements(seen))) =
         (&form.output, &original.output)
@@ -190,7 +193,7 @@ pub(super) fn reductions<V: Data>() -> Reductions<Set<V>> {
                 })
                 .map(unit)
                 .collect();
-            units.sort_unstable();
+            units.sort_ascending();
             units.dedup();
             units
         },

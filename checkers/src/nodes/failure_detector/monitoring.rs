@@ -1,10 +1,9 @@
 //! Opinions of nodes about the servers that they monitor.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Nanos, NodeEvent, NodeId, NodeState, Record, Suspicion};
 
 use crate::nodes::outages::Span;
+use crate::structures::sorted_map::SortedMap;
 
 /// Time in which one process monitored a server, with its opinions.
 #[derive(Debug)]
@@ -33,19 +32,21 @@ impl Monitoring {
 /// Opinions by monitoring node and server.
 #[derive(Default)]
 struct Opinions {
-    open: BTreeMap<(NodeId, NodeId), Vec<(Nanos, bool)>>,
+    open: SortedMap<(NodeId, NodeId), Vec<(Nanos, bool)>>,
     done: Vec<Monitoring>,
 }
 
 impl Opinions {
     /// Ends the monitoring by one node, or by all nodes if `monitor` is `None`.
     fn close(&mut self, monitor: Option<NodeId>, until: Nanos) {
-        let is_meant = |(by, _): &(NodeId, NodeId), _: &mut _| monitor.is_none_or(|it| it == *by);
-        let ended = self.open.extract_if(.., is_meant);
-        self.done.extend(ended.filter_map(|((monitor, server), opinions)| {
-            let from = opinions.first()?.0;
-            Some(Monitoring { monitor, server, during: Span { from, until }, opinions })
-        }));
+        self.open.retain(|&(by, server), opinions| {
+            let ends = monitor.is_none_or(|it| it == by);
+            if ends && let Some(&(from, _)) = opinions.first() {
+                let (during, opinions) = (Span { from, until }, std::mem::take(opinions));
+                self.done.push(Monitoring { monitor: by, server, during, opinions });
+            }
+            !ends
+        });
     }
 }
 
@@ -57,7 +58,7 @@ impl Opinions {
 pub(super) fn monitorings(record: &Record, end: Nanos) -> Vec<Monitoring> {
     let mut opinions = Opinions::default();
     // Opinions that a node has reported since it went down.
-    let mut early: BTreeMap<NodeId, BTreeMap<NodeId, bool>> = BTreeMap::new();
+    let mut early: SortedMap<NodeId, SortedMap<NodeId, bool>> = SortedMap::new();
     for event in &record.node_events {
         match event {
             NodeEvent::Note { time, node, note } => {
@@ -75,7 +76,7 @@ pub(super) fn monitorings(record: &Record, end: Nanos) -> Vec<Monitoring> {
             }
             NodeEvent::State { time, node, state: NodeState::Down, .. } => {
                 opinions.close(Some(*node), *time);
-                early.insert(*node, BTreeMap::new());
+                early.insert(*node, SortedMap::new());
             }
             NodeEvent::State { time, node, state: NodeState::Running, .. } => {
                 for (server, is_suspected) in early.remove(node).unwrap_or_default() {

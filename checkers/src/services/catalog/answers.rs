@@ -4,6 +4,7 @@ use tribunal_history::{Call, Function, ValueId};
 
 use crate::accounting::key_calls::KeyCalls;
 use crate::accounting::unknown_reason::UnknownReason;
+use crate::structures::sort::Sort;
 
 /// Change of an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,7 +82,7 @@ fn answer<'a>(key_calls: KeyCalls<'a>, call: &Call, result: ValueId) -> Option<A
             let (index, items) = indexed()?;
             let mut instances: Vec<_> =
                 items.map(|it| id_of(key_calls, it)).collect::<Option<_>>()?;
-            instances.sort_unstable();
+            instances.sort_ascending();
             Answer::Listed { index, instances }
         }
         Function::Poll => {

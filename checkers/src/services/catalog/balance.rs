@@ -1,7 +1,5 @@
 //! The checker `balance`: no balancer keeps choosing an instance that refuses.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::{Function, NodeId};
 
 use super::answers::{Answer, Request, answers};
@@ -11,6 +9,7 @@ use crate::accounting::key_totals::Account;
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::count::plural;
+use crate::structures::sorted_map::SortedMap;
 
 /// Number of refusals in a row that makes a black hole. The workload's weights allow at most three
 /// requests in a row for one list.
@@ -30,7 +29,7 @@ struct Tally {
     requests: u64,
     unserved: u64,
     /// Requests to each instance.
-    shares: BTreeMap<i64, u64>,
+    shares: SortedMap<i64, u64>,
 }
 
 impl Account for Balance {
@@ -43,7 +42,7 @@ impl Account for Balance {
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        let mut requests = BTreeMap::new();
+        let mut requests = SortedMap::new();
         for (position, answer) in answers(key_calls)? {
             if let Answer::Requested(request) = answer {
                 requests.insert(position, request);
@@ -59,9 +58,9 @@ impl Account for Balance {
 
 fn black_hole(
     key_calls: KeyCalls<'_>,
-    requests: &BTreeMap<usize, Request<'_>>,
+    requests: &SortedMap<usize, Request<'_>>,
 ) -> Option<KeyViolation> {
-    let mut streaks: BTreeMap<(Option<NodeId>, _), Vec<usize>> = BTreeMap::new();
+    let mut streaks: SortedMap<(Option<NodeId>, _), Vec<usize>> = SortedMap::new();
     for (position, call) in key_calls.calls.iter().enumerate() {
         if call.function != Function::Get {
             continue;
@@ -104,8 +103,8 @@ fn black_hole(
     None
 }
 
-fn lines(requests: &BTreeMap<usize, Request<'_>>) -> Vec<String> {
-    let mut tallies: BTreeMap<&str, Tally> = BTreeMap::new();
+fn lines(requests: &SortedMap<usize, Request<'_>>) -> Vec<String> {
+    let mut tallies: SortedMap<&str, Tally> = SortedMap::new();
     for request in requests.values() {
         let tally = tallies.entry(request.balancer).or_default();
         tally.requests += 1;

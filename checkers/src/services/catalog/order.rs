@@ -1,7 +1,5 @@
 //! The checker `catalog`: all clients see one sequence of changes, in real time.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use tribunal_history::{Finding, Record};
 
 use super::answers::{Answer, Change, answers};
@@ -10,6 +8,9 @@ use crate::accounting::key_result::{KeyResult, KeyViolation};
 use crate::accounting::key_totals::{Account, check};
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Checks a catalog by the indices in its answers, which order them without a search.
@@ -23,7 +24,7 @@ use crate::{Budget, Checker};
 pub(crate) struct CatalogOrder;
 
 /// Events by index, each with the position of a call that showed it.
-type Events = BTreeMap<i64, (Change, i64, usize)>;
+type Events = SortedMap<i64, (Change, i64, usize)>;
 
 impl Checker for CatalogOrder {
     fn name(&self) -> &'static str {
@@ -91,7 +92,7 @@ fn check_real_time(
         Answer::Killed { .. } | Answer::Requested(_) => None,
     });
     let mut ended: Vec<_> = indexed.clone().collect();
-    ended.sort_by_key(|(position, ..)| key_calls.calls[*position].completed);
+    ended.sort_on(|(position, ..)| key_calls.calls[*position].completed);
     let (mut ended, mut highest) = (ended.into_iter().peekable(), None);
     for (position, index, allowed) in indexed {
         let began = key_calls.calls[position].invoked;
@@ -154,7 +155,7 @@ fn collect_events(
 }
 
 fn check_registrations(key_calls: KeyCalls<'_>, events: &Events) -> Result<(), Box<KeyViolation>> {
-    let mut removed = BTreeMap::new();
+    let mut removed = SortedMap::new();
     for &(change, instance, position) in events.values() {
         if let Some(&other) = removed.get(&instance) {
             let headline = format!("has instance {instance} again after its deregistration");
@@ -181,8 +182,8 @@ fn check_removals(
     events: &Events,
 ) -> Result<(), Box<KeyViolation>> {
     let registrations = events.iter().filter(|(_, event)| event.0 == Change::Registered);
-    let registered: BTreeMap<i64, i64> = registrations.map(|(index, it)| (it.1, *index)).collect();
-    let mut removed = BTreeMap::new();
+    let registered: SortedMap<i64, i64> = registrations.map(|(index, it)| (it.1, *index)).collect();
+    let mut removed = SortedMap::new();
     for (position, answer) in answers {
         // A removal that overtakes its registration has no effect.
         if let Answer::Deregistered { index, instance } = answer
@@ -216,8 +217,8 @@ fn check_lists(
             lists.push((*index, *position, instances));
         }
     }
-    lists.sort_unstable();
-    let mut last: (i64, Option<usize>, BTreeSet<i64>) = (0, None, BTreeSet::new());
+    lists.sort_ascending();
+    let mut last: (i64, Option<usize>, SortedSet<i64>) = (0, None, SortedSet::new());
     for (index, position, instances) in lists {
         let (from, other, mut expected) = last;
         let mut count = 0;

@@ -1,13 +1,14 @@
 //! Elements of a set with copies: which must be there in the end, and how fast they spread.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use tribunal_history::{Call, Function, History, Nanos, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_ok};
 use crate::accounting::key_result::KeyViolation;
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 
 /// Calls on one element that did not fail, as positions.
 #[derive(Default)]
@@ -25,12 +26,12 @@ pub(super) fn wrong_element(
     read: usize,
 ) -> Result<Option<KeyViolation>, UnknownReason> {
     let calls = key_calls.calls;
-    let found: BTreeSet<ValueId> =
+    let found: SortedSet<ValueId> =
         key_calls.result_list(&calls[read], "a list")?.iter().copied().collect();
-    let mut elements: BTreeMap<ValueId, Element> =
+    let mut elements: SortedMap<ValueId, Element> =
         found.iter().map(|it| (*it, Element::default())).collect();
     // Last read of each process, and the read that preceded each removal.
-    let (mut last_reads, mut seen_by) = (BTreeMap::new(), BTreeMap::new());
+    let (mut last_reads, mut seen_by) = (SortedMap::new(), SortedMap::new());
     for (position, call) in calls.iter().enumerate() {
         match call.function {
             Function::Read => drop(last_reads.insert(call.process, position)),
@@ -92,14 +93,14 @@ pub(super) fn wrong_element(
 /// element reached all nodes.
 pub(super) fn spreading(history: &History, calls: &[Call]) -> Option<String> {
     // Elements of each node's last read, which spare the search for those that it had already.
-    let mut last_reads: BTreeMap<_, &[ValueId]> = BTreeMap::new();
+    let mut last_reads: SortedMap<_, &[ValueId]> = SortedMap::new();
     // Time of each element's add, the nodes that have returned it, and the time of the last one.
-    let mut elements: BTreeMap<ValueId, (Nanos, BTreeSet<_>, Nanos)> = BTreeMap::new();
+    let mut elements: SortedMap<ValueId, (Nanos, SortedSet<_>, Nanos)> = SortedMap::new();
     for call in calls {
         if call.function == Function::Add {
             elements.entry(call.argument).or_insert((
                 call.invoked_at,
-                BTreeSet::new(),
+                SortedSet::new(),
                 Nanos::ZERO,
             ));
         }
@@ -116,7 +117,7 @@ pub(super) fn spreading(history: &History, calls: &[Call]) -> Option<String> {
     }
     let everywhere = elements.values().filter(|(_, nodes, _)| nodes.len() == last_reads.len());
     let mut times: Vec<Nanos> = everywhere.map(|(added, _, last)| last.since(*added)).collect();
-    times.sort_unstable();
+    times.sort_ascending();
     let (median, longest) = (times.get(times.len() / 2)?, times.last()?);
     Some(format!(
         "every node had an element after {median} at the median, and after {longest} at most"

@@ -1,6 +1,7 @@
 //! Slots in which an element was certainly in the container.
 
 use super::lifetimes::Lifetime;
+use crate::structures::sort::Sort;
 
 /// The slots that each element *covers*: those in which the element was certainly in the container.
 /// They begin after the last slot of its put, and end before [`Lifetime::until`].
@@ -24,7 +25,7 @@ impl Cover {
                 Some((from, to, number))
             })
             .collect();
-        spans.sort_unstable();
+        spans.sort_ascending();
         let mut cover = Cover { starts: Vec::new(), reach: Vec::new(), stretches: Vec::new() };
         let mut furthest = [(0, 0); 2];
         for (from, to, number) in spans {

@@ -17,6 +17,7 @@ use super::slot_set::SlotSet;
 use super::slots::FOREVER;
 use crate::Interval;
 use crate::models::container::{Container, Discipline, Outcome};
+use crate::structures::sort::Sort;
 
 /// Judges a priority queue that returns its highest element first. Takes O(n log n) time, except on
 /// a few histories with crashed takes.
@@ -94,9 +95,7 @@ impl<'a, E: Copy + Ord> SlotChooser<'a, E> {
     fn new(lifetimes: &'a Lifetimes<E>, is_priority_queue: bool) -> Self {
         let mut by_rank: Vec<u32> = (0..lifetimes.lifetimes.len() as u32).collect();
         if is_priority_queue {
-            by_rank.sort_unstable_by_key(|lifetime| {
-                std::cmp::Reverse(lifetimes.elements[*lifetime as usize])
-            });
+            by_rank.sort_on(|lifetime| std::cmp::Reverse(lifetimes.elements[*lifetime as usize]));
         }
         SlotChooser {
             lifetimes,
@@ -120,7 +119,7 @@ impl<'a, E: Copy + Ord> SlotChooser<'a, E> {
             }
         }
         self.place_empties()?;
-        self.placed.sort_unstable();
+        self.placed.sort_ascending();
         Ok(self.placed.iter().map(|(_, _, operation)| *operation as usize).collect())
     }
 

@@ -14,6 +14,7 @@ use crate::linearizability::certificate::{Confirmation, confirm};
 use crate::linearizability::interval::NEVER;
 use crate::models::container::closure::is_reduction;
 use crate::models::container::{Container, Discipline, Outcome};
+use crate::structures::sort::Sort;
 
 /// Judges lifetimes without regard to crashed takes. Returns an order, or a contradiction if a few
 /// elements show it.
@@ -42,7 +43,7 @@ pub(super) struct CrashedTakes {
 impl CrashedTakes {
     pub(super) fn new(slots: &Slots, crashed_takes: &[u32]) -> CrashedTakes {
         let mut operations = crashed_takes.to_vec();
-        operations.sort_unstable_by_key(|taker| (slots.first[*taker as usize], *taker));
+        operations.sort_on(|taker| (slots.first[*taker as usize], *taker));
         let begins = operations.iter().map(|taker| slots.first[*taker as usize]).collect();
         CrashedTakes { begins, operations }
     }
@@ -69,7 +70,7 @@ impl CrashedTakes {
     /// Returns the length of the shortest prefix of `due` for which there are too few crashed
     /// takes.
     pub(super) fn suffice(&self, due: &mut [Due]) -> Result<(), usize> {
-        due.sort_unstable();
+        due.sort_ascending();
         let is_short = |(place, due): (usize, &Due)| self.begun_by(due.slot) <= place;
         due.iter().enumerate().position(is_short).map_or(Ok(()), |place| Err(place + 1))
     }

@@ -1,13 +1,13 @@
 //! Contradictions between elements of a container, and the conflicts that show them.
 
-use std::collections::BTreeSet;
-
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::linearizability::certificate::{Confirmation, confirm};
 use crate::linearizability::interval::NEVER;
 use crate::models::container::closure::are_puts_taken;
 use crate::models::container::{Container, ContainerInput, Discipline, Outcome};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 
 use super::lifetimes::{Lifetime, NONE};
 use super::slots::FOREVER;
@@ -28,7 +28,7 @@ const WIDTH_MAX: usize = 10;
 /// Elements that contradict each other, and the positions of the operations that show the
 /// contradiction.
 pub(crate) struct ElementConflict<E> {
-    elements: BTreeSet<E>,
+    elements: SortedSet<E>,
     needed: Vec<u32>,
 }
 
@@ -36,7 +36,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
     /// Contradiction of `elements`, shown by the operations `needed`.
     pub(crate) fn of(elements: Vec<E>, mut needed: Vec<u32>) -> ElementConflict<E> {
         needed.retain(|operation| *operation != NONE);
-        needed.sort_unstable();
+        needed.sort_ascending();
         needed.dedup();
         ElementConflict { elements: elements.into_iter().collect(), needed }
     }
@@ -45,7 +45,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
     pub(super) fn with(mut self, other: ElementConflict<E>) -> ElementConflict<E> {
         self.elements.extend(other.elements);
         self.needed.extend(other.needed);
-        self.needed.sort_unstable();
+        self.needed.sort_ascending();
         self.needed.dedup();
         self
     }
@@ -104,7 +104,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
         };
         let more: Vec<u32> = (0..).zip(operations).filter(is_more).map(|(at, _)| at).collect();
         self.needed.extend_from_slice(&more);
-        self.needed.sort_unstable();
+        self.needed.sort_ascending();
         !more.is_empty()
     }
 
@@ -135,7 +135,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
         }
         if !are_puts_taken(&conflict, operations, &self.elements, until) {
             conflict.extend(unknown);
-            conflict.sort_by_key(|operation| operation.call);
+            conflict.sort_on_cached(|operation| operation.call);
         }
         conflict
     }

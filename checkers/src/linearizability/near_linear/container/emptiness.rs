@@ -12,6 +12,7 @@ use super::element_conflict::ElementConflict;
 use super::lifetimes::{Lifetime, Lifetimes, NONE};
 use super::slot_set::SlotSet;
 use super::slots::FOREVER;
+use crate::structures::sort::Sort;
 
 /// Slots in which a container may be empty.
 pub(super) struct Emptiness<'a, E> {
@@ -44,7 +45,7 @@ impl<'a, E: Copy + Ord> Emptiness<'a, E> {
                 (lifetime.until.max(lifetime.put_last.saturating_add(1)), number)
             })
             .collect();
-        gone.sort_unstable();
+        gone.sort_ascending();
         Emptiness { lifetimes, crashed_takes, shortest, gone }
     }
 
@@ -60,7 +61,7 @@ impl<'a, E: Copy + Ord> Emptiness<'a, E> {
     /// Returns the contradiction of an answer without a slot.
     pub(super) fn due(&self) -> Result<Vec<Due>, ElementConflict<E>> {
         let mut chosen = self.choose()?;
-        chosen.sort_unstable();
+        chosen.sort_ascending();
         let due = self.gone.iter().filter_map(|(since, lifetime)| {
             let place = chosen.partition_point(|slot| slot < since);
             chosen.get(place).map(|slot| Due { slot: *slot, lifetime: *lifetime })

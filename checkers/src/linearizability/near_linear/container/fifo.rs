@@ -19,6 +19,7 @@ use super::lifetimes::{Lifetime, Lifetimes, NONE};
 use super::slots::{FOREVER, order_by_key};
 use crate::Interval;
 use crate::models::container::{Container, Discipline, Outcome};
+use crate::structures::sort::sort_unstable_on;
 
 pub(crate) mod drains;
 mod due;
@@ -61,7 +62,10 @@ fn empties<E: Copy + Ord>(lifetimes: &Lifetimes<E>) -> Result<Vec<(u32, u32)>, E
         (lifetimes.slots.first[operation as usize], lifetimes.slots.last[operation as usize])
     };
     let mut list = lifetimes.empties.clone();
-    list.sort_unstable_by_key(|operation| window(*operation));
+    sort_unstable_on(&mut list, &|operation| {
+        let (first, last) = window(*operation);
+        u64::from(first) << 32 | u64::from(last)
+    });
     let mut placed = Vec::with_capacity(list.len());
     for operation in list {
         let (first, last) = window(operation);

@@ -4,14 +4,14 @@
 //! first operation that contradicts its presence. If a crashed take had begun by then, it removes
 //! the element just before that operation. An element that contradicts no operation stays.
 
-use std::collections::BTreeSet;
-
 use super::crashed_takes::{CrashedTakes, Judge};
 use super::element_conflict::ElementConflict;
 use super::emptiness::Emptiness;
 use super::lifetimes::{Lifetime, Lifetimes, NONE, Peek};
 use super::refine::refine;
 use super::slots::FOREVER;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 
 /// An order of the operations on all elements that were taken or seen. Loose elements that were
 /// peeked leave as soon as possible.
@@ -181,13 +181,13 @@ impl<'a, E> Base<'a, E> {
                 puts.push((insertion.place, lifetime.put_first, value.lifetime));
             }
         }
-        puts.sort_unstable();
+        puts.sort_ascending();
         let mut due: Vec<usize> = insertions
             .iter()
             .map(|insertion| insertion.due)
             .filter(|due| *due < order.len())
             .collect();
-        due.sort_unstable();
+        due.sort_ascending();
         let mut written = Vec::with_capacity(self.lifetimes.slots.first.len());
         let (mut puts, mut due) = (puts.into_iter().peekable(), due.into_iter().peekable());
         let mut crashed_takes = crashed_takes.operations().iter();
@@ -241,10 +241,10 @@ pub(super) fn by_lower<E: Copy + Ord>(
             answers.push((element(*lifetime), place));
         }
     }
-    answers.sort_unstable();
+    answers.sort_ascending();
     let mut order: Vec<usize> = (0..loose.len()).collect();
-    order.sort_unstable_by_key(|value| element(loose[*value].lifetime));
-    let (mut answers, mut lower) = (answers.into_iter().peekable(), BTreeSet::new());
+    order.sort_on(|value| element(loose[*value].lifetime));
+    let (mut answers, mut lower) = (answers.into_iter().peekable(), SortedSet::new());
     for value in order {
         while let Some((_, place)) =
             answers.next_if(|(look, _)| *look < element(loose[value].lifetime))

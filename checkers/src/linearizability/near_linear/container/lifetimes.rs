@@ -9,6 +9,7 @@ use super::slots::{FOREVER, Slots};
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::models::container::{Container, ContainerInput, ContainerOutput, Discipline, Outcome};
+use crate::structures::sort::sort_unstable_on;
 
 /// Marks a missing operation.
 pub(crate) const NONE: u32 = u32::MAX;
@@ -87,7 +88,7 @@ impl<E: Copy> Lifetimes<E> {
         }
         let Reader { slots, mut lifetimes, elements, mut peeks, empties, crashed_takes, .. } =
             reader;
-        peeks.sort_unstable_by_key(|peek: &Peek| slots.first[peek.operation as usize]);
+        sort_unstable_on(&mut peeks, &|peek| slots.first[peek.operation as usize].into());
         for lifetime in &mut lifetimes {
             if lifetime.seen_by < lifetime.put_last {
                 (lifetime.put_last, lifetime.put_proof) =

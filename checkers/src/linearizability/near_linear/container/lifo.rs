@@ -18,6 +18,8 @@ use super::slot_set::SlotSet;
 use super::trees::{CountTree, EndTree};
 use crate::Interval;
 use crate::models::container::{Container, Discipline, Outcome};
+use crate::structures::sort::Sort;
+use crate::structures::sort::sort_unstable_on;
 
 mod conflict;
 mod peeks;
@@ -61,7 +63,7 @@ fn judge<E: Copy + Ord>(
             placed.push((stay.take, pop_order(stay), lifetime.take));
         }
     }
-    placed.sort_unstable();
+    placed.sort_ascending();
     peeks::inserted(lifetimes, &placed).ok_or(None)
 }
 
@@ -217,7 +219,7 @@ impl<'a, E> Eliminator<'a, E> {
         self.register_peeks();
         let mut open: Vec<u32> =
             (0..self.windows.len() as u32).filter(|index| !self.found[*index as usize]).collect();
-        open.sort_unstable_by_key(|index| self.windows[*index as usize].first);
+        sort_unstable_on(&mut open, &|index| self.windows[*index as usize].first.into());
         let mut tree = EndTree::new(open.iter().map(|index| self.windows[*index as usize].last));
         loop {
             if let Some(slot) = self.cover_counts.take_zero() {

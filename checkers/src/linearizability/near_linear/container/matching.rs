@@ -6,8 +6,10 @@ use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
 use crate::linearizability::interval::NEVER;
 use crate::models::container::{Container, ContainerInput, ContainerOutput, Discipline, Outcome};
+use crate::structures::sort::Sort;
 
 /// A put, or a completed take.
+#[derive(Clone, Copy)]
 struct Event<E> {
     element: E,
     /// Beginning of a put, or end of a take.
@@ -42,7 +44,7 @@ pub(crate) fn attempt<D: Discipline>(operations: &[Interval<Container<D>>]) -> O
     let mut order: Vec<(u64, bool, u32)> = Vec::with_capacity(operations.len());
     order.extend(takes.iter().map(|take| (take.moment, true, take.operation)));
     order.extend(puts.iter().map(|put| (put.moment, false, put.operation)));
-    order.sort_unstable();
+    order.sort_ascending();
     assert!(order.iter().all(|(moment, ..)| *moment != NEVER));
     Attempt::Legal(order.into_iter().map(|(_, _, operation)| operation as usize).collect())
 }
@@ -77,7 +79,7 @@ fn moments<D: Discipline>(operations: &[Interval<Container<D>>]) -> [Vec<Event<D
         }
     }
     for events in [&mut puts, &mut takes] {
-        events.sort_unstable_by_key(|event| (event.element, event.moment, event.operation));
+        events.sort_on(|event| (event.element, event.moment, event.operation));
     }
     [puts, takes]
 }

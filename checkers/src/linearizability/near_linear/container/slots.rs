@@ -2,6 +2,7 @@
 //! it.
 
 use crate::linearizability::interval::NEVER;
+use crate::structures::sort::Sort;
 use crate::{Interval, Model};
 
 /// Last slot of an operation that never ends; greater than every slot.
@@ -60,7 +61,7 @@ impl Slots {
 fn sorted(moments: impl Iterator<Item = u64>) -> Vec<(u64, u32)> {
     let mut sorted: Vec<(u64, u32)> = moments.zip(0..).collect();
     if !sorted.is_sorted() {
-        sorted.sort_unstable();
+        sorted.sort_ascending();
     }
     sorted
 }
@@ -69,6 +70,6 @@ fn sorted(moments: impl Iterator<Item = u64>) -> Vec<(u64, u32)> {
 pub(crate) fn order_by_key(keys: impl Iterator<Item = u32>) -> Vec<u32> {
     let mut packed: Vec<u64> =
         keys.zip(0_u64..).map(|(key, position)| u64::from(key) << 32 | position).collect();
-    packed.sort_unstable();
+    packed.sort_ascending();
     packed.into_iter().map(|packed| packed as u32).collect()
 }

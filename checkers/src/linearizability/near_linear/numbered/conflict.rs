@@ -1,11 +1,12 @@
 //! Turns contradictions between numbered changes into conflicts: a few operations that have no
 //! legal order by themselves.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use super::{Changes, Failure, Numbered};
 use crate::linearizability::algorithm::Obstacle;
 use crate::linearizability::near_linear::gaps::Gap;
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
+use crate::structures::sorted_set::SortedSet;
 use crate::{Confirmation, Interval, confirm};
 
 /// Largest number of operations in a conflict that contains crashed operations.
@@ -57,9 +58,9 @@ impl<M: Numbered> Changes<'_, M> {
     pub(crate) fn forms(&self, positions: &[usize], kept: &[u64]) -> (Vec<Interval<M>>, bool) {
         let own = positions.iter().filter_map(|at| M::effect(&self.operations[*at]).number());
         let kept: Vec<u64> = kept.iter().copied().chain(own).collect();
-        let mut all: BTreeSet<usize> = positions.iter().copied().collect();
+        let mut all: SortedSet<usize> = positions.iter().copied().collect();
         // Crashed operations, each with a change that it may have made.
-        let mut crashed: BTreeMap<usize, u64> = BTreeMap::new();
+        let mut crashed: SortedMap<usize, u64> = SortedMap::new();
         for position in positions {
             let operation = &self.operations[*position];
             for (number, value) in
@@ -75,12 +76,12 @@ impl<M: Numbered> Changes<'_, M> {
                 }
             }
         }
-        all.extend(crashed.keys());
+        all.extend(crashed.keys().copied());
         let form = |position: &usize| {
             M::reduced_form(&self.operations[*position], &kept, crashed.get(position).copied())
         };
         let mut conflict: Vec<Interval<M>> = all.iter().map(form).collect();
-        conflict.sort_by_key(|operation| (operation.begin, operation.call));
+        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         (conflict, !crashed.is_empty())
     }
 }

@@ -1,10 +1,10 @@
 //! Builds a conflict. Each operation is reduced to the effects that the contradiction needs.
 
-use std::collections::BTreeMap;
-
 use super::Operation;
 use super::clusters::{Clusters, Proof};
 use crate::models::cell::{CellInput, CellOutput};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_map::SortedMap;
 
 /// Largest number of operations in a conflict. It is limited because every order is tried to
 /// confirm the conflict.
@@ -22,14 +22,14 @@ struct Halves {
 /// value it found, and for a crashed operation the proof that it took effect.
 pub(super) struct ConflictBuilder<'a> {
     clusters: &'a Clusters<'a>,
-    halves: BTreeMap<u32, Halves>,
+    halves: SortedMap<u32, Halves>,
     /// Clusters whose crashed writers are in the conflict.
     crashed: Vec<u32>,
 }
 
 impl<'a> ConflictBuilder<'a> {
     pub(super) const fn new(clusters: &'a Clusters<'a>) -> ConflictBuilder<'a> {
-        ConflictBuilder { clusters, halves: BTreeMap::new(), crashed: Vec::new() }
+        ConflictBuilder { clusters, halves: SortedMap::new(), crashed: Vec::new() }
     }
 
     /// Adds the value that this operation (a position) found. If the operation crashed, its write
@@ -117,7 +117,7 @@ impl<'a> ConflictBuilder<'a> {
         let effects = self.halves.values().map(needed).sum();
         let mut conflict: Vec<Operation> =
             self.halves.iter().map(|(position, halves)| self.form(*position, *halves)).collect();
-        conflict.sort_by_key(|operation| (operation.begin, operation.call));
+        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         Some((effects, conflict))
     }
 

@@ -1,13 +1,12 @@
 //! Turns contradictions between texts into conflicts: a few operations that have no legal order by
 //! themselves.
 
-use std::collections::BTreeSet;
-
 use super::conflict_builder::ConflictBuilder;
 use super::texts::Texts;
 use super::{Operation, TextMismatch};
 use crate::linearizability::near_linear::blocks::{BlockConflict, Placed, Zone};
 use crate::models::cell::tokens::token;
+use crate::structures::sorted_set::SortedSet;
 
 /// Best conflict so far, with its cost: number of operations and last beginning. The lowest cost
 /// wins.
@@ -129,7 +128,7 @@ impl<'a> Contradictions<'a> {
             late.min_by_key(|placed| placed.begin).map(|placed| placed.position as usize)
         });
         let ends = zone.first_end.map(|(_, position)| position);
-        let wanted: BTreeSet<usize> =
+        let wanted: SortedSet<usize> =
             ends.into_iter().chain([zone.last_begin.1]).chain(late.flatten()).collect();
         let is_wanted = |(at, placed): &(usize, &Placed)| {
             *at == 0 || wanted.contains(&(placed.position as usize))

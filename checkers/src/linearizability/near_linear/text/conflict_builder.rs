@@ -1,11 +1,11 @@
 //! Builds a conflict. The texts read in it are reduced to a few tokens.
 
-use std::collections::BTreeSet;
-
 use super::Operation;
 use super::texts::{Texts, own_block};
 use crate::models::cell::tokens::token;
 use crate::models::cell::{CellInput, CellOutput, Datum};
+use crate::structures::sort::Sort;
+use crate::structures::sorted_set::SortedSet;
 
 /// Largest number of operations, and of tokens, in a conflict that contains complete texts.
 const WHOLE_MAX: usize = 5;
@@ -13,9 +13,9 @@ const WHOLE_MAX: usize = 5;
 /// A conflict under construction. Each reader added brings the put with which its text begins.
 pub(super) struct ConflictBuilder<'a> {
     texts: &'a Texts<'a>,
-    positions: BTreeSet<usize>,
+    positions: SortedSet<usize>,
     /// Tokens that remain in the texts read.
-    kept: BTreeSet<&'a str>,
+    kept: SortedSet<&'a str>,
     /// Block and group of each token that only a read assigns to its block. For each of them, the
     /// conflict needs a reader whose text contains the token.
     placed: Vec<(u32, u32)>,
@@ -23,7 +23,7 @@ pub(super) struct ConflictBuilder<'a> {
 
 impl<'a> ConflictBuilder<'a> {
     pub(super) fn new(texts: &'a Texts<'a>) -> ConflictBuilder<'a> {
-        let (positions, kept) = (BTreeSet::new(), BTreeSet::new());
+        let (positions, kept) = (SortedSet::new(), SortedSet::new());
         ConflictBuilder { texts, positions, kept, placed: Vec::new() }
     }
 
@@ -77,7 +77,7 @@ impl<'a> ConflictBuilder<'a> {
         self.read_whole();
         let operations = self.positions.iter().map(|position| self.form(*position));
         let mut conflict: Vec<Operation> = operations.collect();
-        conflict.sort_by_key(|operation| (operation.begin, operation.call));
+        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         conflict
     }
 
@@ -92,7 +92,7 @@ impl<'a> ConflictBuilder<'a> {
             }
         });
         let pieces = texts.flat_map(|text| self.texts.token_rule.pieces(text).take(WHOLE_MAX + 1));
-        let pieces: BTreeSet<&'a str> = pieces.collect();
+        let pieces: SortedSet<&'a str> = pieces.collect();
         let mut positions = self.positions.clone();
         positions.extend(pieces.iter().filter_map(|piece| self.texts.owner(piece)));
         if positions.len() <= WHOLE_MAX && pieces.len() <= WHOLE_MAX {

@@ -9,6 +9,7 @@ use crate::linearizability::algorithm::Obstacle;
 use crate::linearizability::near_linear::blocks::Placed;
 use crate::models::cell::tokens::{TokenRule, token};
 use crate::models::cell::{CellInput, Datum};
+use crate::structures::sort::Sort;
 
 /// Number of the block that begins with the missing key. No put comes before its operations.
 const FIRST_BLOCK: u32 = 0;
@@ -85,8 +86,7 @@ impl<'a> Texts<'a> {
             };
             self.readings.push(Reading { block: self.block(text), text, position });
         }
-        self.readings
-            .sort_unstable_by_key(|reading| (reading.block, reading.text.len(), reading.position));
+        self.readings.sort_on(|reading| (reading.block, reading.text.len(), reading.position));
     }
 
     /// Operation that writes or appends this token.

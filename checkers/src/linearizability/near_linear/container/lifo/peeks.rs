@@ -2,6 +2,7 @@
 
 use super::super::lifetimes::{Lifetimes, NONE};
 use super::Placed;
+use crate::structures::sort::Sort;
 
 /// The order with every peek at a place in its window where its element is on top; `None` if a peek
 /// has no such place. Takes O(n log n) time.
@@ -24,7 +25,7 @@ pub(super) fn inserted<E>(lifetimes: &Lifetimes<E>, placed: &[Placed]) -> Option
         }
         peeks.push((from.max(low), peek.operation));
     }
-    peeks.sort_unstable();
+    peeks.sort_ascending();
     let mut order = Vec::with_capacity(placed.len() + peeks.len());
     let mut peeks = peeks.into_iter().peekable();
     for (place, (_, _, operation)) in placed.iter().enumerate() {
@@ -59,6 +60,6 @@ fn tops<E>(lifetimes: &Lifetimes<E>, placed: &[Placed]) -> Vec<(u32, usize, usiz
         }
     }
     tops.extend(stack.last().map(|top| (*top, since, placed.len())));
-    tops.sort_unstable();
+    tops.sort_ascending();
     tops
 }

@@ -1,0 +1,134 @@
+//! Sorting that is cheap to compile.
+//!
+//! The standard sorts add about 10 kB of code for each type and closure, and this crate sorts in
+//! some 140 places. This merge sort adds under 1 kB. It is also fast on items that are nearly in
+//! order, as the operations of a history are. `clippy.toml` bans the standard sorts.
+
+/// Largest number of items that are sorted by insertion.
+const INSERTION_MAX: usize = 12;
+
+/// Stable sorts in O(n log n) time and O(n) memory.
+pub(crate) trait Sort<T> {
+    fn sort_ascending(&mut self)
+    where
+        T: Copy + Ord;
+
+    /// Sorts by a key that is cheap to compute.
+    fn sort_on<K: Ord>(&mut self, key: impl Fn(&T) -> K)
+    where
+        T: Copy;
+
+    /// Computes each key once and moves each item about once. For costly keys, and for items that
+    /// are large or not `Copy`.
+    fn sort_on_cached<K: Ord>(&mut self, key: impl Fn(&T) -> K);
+}
+
+impl<T> Sort<T> for [T] {
+    fn sort_ascending(&mut self)
+    where
+        T: Copy + Ord,
+    {
+        merge_sort(self, &mut Vec::new(), &T::lt);
+    }
+
+    fn sort_on<K: Ord>(&mut self, key: impl Fn(&T) -> K)
+    where
+        T: Copy,
+    {
+        merge_sort(self, &mut Vec::new(), &|one, other| key(one) < key(other));
+    }
+
+    fn sort_on_cached<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
+        let order = order_by(self.len(), &|at| key(&self[at]));
+        arrange(order, &mut |one, other| self.swap(one, other));
+    }
+}
+
+/// Positions below `count`, sorted by their keys; equal keys keep their order.
+pub(crate) fn order_by<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
+    let keys: Vec<K> = (0..count).map(key).collect();
+    let mut order: Vec<usize> = (0..count).collect();
+    order.sort_on(|at| &keys[*at]);
+    order
+}
+
+/// The standard unstable sort, for callers whose counterexamples depend on its order of equal keys.
+#[expect(clippy::disallowed_methods, reason = "compiled once for each type, not each closure")]
+pub(crate) fn sort_unstable_on<T>(items: &mut [T], key: &dyn Fn(&T) -> u64) {
+    items.sort_unstable_by_key(key);
+}
+
+/// Moves the item at `order[at]` to `at`, along the cycles of the permutation.
+fn arrange(mut order: Vec<usize>, swap: &mut dyn FnMut(usize, usize)) {
+    for start in 0..order.len() {
+        let mut at = start;
+        loop {
+            let from = std::mem::replace(&mut order[at], at);
+            if from == start {
+                break;
+            }
+            swap(at, from);
+            at = from;
+        }
+    }
+}
+
+fn merge_sort<T: Copy>(items: &mut [T], buffer: &mut Vec<T>, is_less: &impl Fn(&T, &T) -> bool) {
+    if items.len() <= INSERTION_MAX {
+        for mut at in 1..items.len() {
+            let item = items[at];
+            while at > 0 && is_less(&item, &items[at - 1]) {
+                items[at] = items[at - 1];
+                at -= 1;
+            }
+            items[at] = item;
+        }
+        return;
+    }
+    let middle = items.len() / 2;
+    let (left, right) = items.split_at_mut(middle);
+    merge_sort(left, buffer, is_less);
+    merge_sort(right, buffer, is_less);
+    // Only the items in which the halves overlap have to move.
+    let (mut to, mut next) = (middle, middle);
+    while to > 0 && is_less(&right[0], &left[to - 1]) {
+        to -= 1;
+    }
+    buffer.clear();
+    buffer.extend_from_slice(&left[to..]);
+    for item in buffer.iter() {
+        while next < items.len() && is_less(&items[next], item) {
+            items[to] = items[next];
+            (to, next) = (to + 1, next + 1);
+        }
+        items[to] = *item;
+        to += 1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_history::Seed;
+
+    use super::*;
+
+    #[test]
+    fn sorts_agree_with_the_standard_stable_sort() {
+        let mut random = Seed(1).random();
+        for count in (0..200).chain([1_000, 4_097]) {
+            // Equal, repeated, distinct, nearly ascending and descending keys.
+            for (slope, noise) in [(0, 1), (0, 4), (0, 1 << 40), (1, 1), (1, 20), (-1, 1), (-1, 5)]
+            {
+                let items: Vec<(i64, i64)> =
+                    (0..count).map(|at| (slope * at + random.below(noise) as i64, at)).collect();
+                let [mut expected, mut whole, mut keyed, mut cached] =
+                    [(); 4].map(|()| items.clone());
+                expected.sort_by_key(|item| item.0);
+                whole.sort_ascending();
+                keyed.sort_on(|item| item.0);
+                cached.sort_on_cached(|item| item.0);
+                assert_eq!([&whole, &keyed, &cached], [&expected; 3]);
+            }
+        }
+    }
+}
