@@ -12,6 +12,7 @@ pub(crate) mod near_linear;
 pub(crate) mod normal;
 pub(crate) mod notation;
 pub(crate) mod online;
+pub(crate) mod operations;
 pub(crate) mod recorder;
 pub(crate) mod report;
 pub(crate) mod witness;

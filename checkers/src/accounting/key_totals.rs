@@ -84,11 +84,40 @@ pub(crate) fn check_from<A: Account>(
     start: &Start,
     budget: &Budget<'_>,
 ) -> Vec<Finding> {
+    let rules = Rules {
+        name: A::NAME,
+        object: A::OBJECT,
+        per_key: A::PER_KEY,
+        failed: A::FAILED,
+        claim: account.claim(),
+        not_judged: &account.not_judged(),
+        judge: &|key_calls| account.judge(key_calls),
+    };
+    check_keys(&rules, record, start, budget)
+}
+
+/// An [`Account`] as plain data, so that the code below is compiled once for all checkers.
+struct Rules<'a> {
+    name: &'static str,
+    object: &'static str,
+    per_key: bool,
+    failed: Failed,
+    claim: &'static str,
+    not_judged: &'a [&'static str],
+    judge: &'a dyn Fn(KeyCalls<'_>) -> Result<KeyResult, UnknownReason>,
+}
+
+fn check_keys(
+    rules: &Rules<'_>,
+    record: &Record,
+    start: &Start,
+    budget: &Budget<'_>,
+) -> Vec<Finding> {
     let history = &record.history;
     let mut calls = history.calls();
     let operations = calls.len() as u64;
-    A::FAILED.remove_from(&mut calls, history.values());
-    let mut groups = if A::PER_KEY {
+    rules.failed.remove_from(&mut calls, history.values());
+    let mut groups = if rules.per_key {
         by_key(&mut calls, history.values())
     } else {
         vec![(ValueId::NIL, calls.len())]
@@ -96,30 +125,30 @@ pub(crate) fn check_from<A: Account>(
     if !start.steps.is_empty() {
         calls = with_initial_calls(&calls, &mut groups, start);
     }
-    let mut totals = KeyTotals::new(history.values(), operations);
+    let mut totals = KeyTotals::new(rules, history.values(), operations);
     let mut from = 0;
     for (key, to) in groups {
         let calls = &calls[std::mem::replace(&mut from, to)..to];
-        if A::FAILED.leaves_nothing(&calls[start.steps.len()..]) {
+        if rules.failed.leaves_nothing(&calls[start.steps.len()..]) {
             continue;
         }
         let key_calls = KeyCalls { history, calls, first: start.value, budget };
         let answer =
-            if (budget.stop)() { Err(UnknownReason::Stopped) } else { account.judge(key_calls) };
+            if (budget.stop)() { Err(UnknownReason::Stopped) } else { (rules.judge)(key_calls) };
         let result = answer.unwrap_or_else(|why| {
             let unknown = KeyResult::unknown(why.to_string(), Vec::new());
             let is_defect = matches!(why, UnknownReason::Defect(_));
             KeyResult { misfit: why.misfit(), is_defect, ..unknown }
         });
-        totals.enter::<A>(key, result);
+        totals.enter(key, result);
     }
     if totals.keys == 0 {
         let reason = if operations == 0 { "the history is empty" } else { "all operations failed" };
-        totals.enter::<A>(ValueId::NIL, KeyResult::unknown(reason, Vec::new()));
+        totals.enter(ValueId::NIL, KeyResult::unknown(reason, Vec::new()));
         totals.keys = 0;
     }
     totals.cost.bytes += (calls.capacity() * size_of::<Call>()) as u64;
-    vec![totals.finding(account)]
+    vec![totals.finding()]
 }
 
 /// Puts the calls that create the initial state before the calls of each key.
@@ -165,6 +194,7 @@ pub(crate) fn by_key(calls: &mut [Call], values: &Values) -> Vec<(ValueId, usize
 
 /// Merged results of all keys, and the first result with the worst verdict.
 struct KeyTotals<'a> {
+    rules: &'a Rules<'a>,
     values: &'a Values,
     first: Option<(ValueId, KeyResult)>,
     figures: Figures,
@@ -180,8 +210,9 @@ struct KeyTotals<'a> {
 }
 
 impl<'a> KeyTotals<'a> {
-    const fn new(values: &'a Values, operations: u64) -> KeyTotals<'a> {
+    const fn new(rules: &'a Rules<'a>, values: &'a Values, operations: u64) -> KeyTotals<'a> {
         KeyTotals {
+            rules,
             values,
             first: None,
             figures: Vec::new(),
@@ -195,7 +226,7 @@ impl<'a> KeyTotals<'a> {
         }
     }
 
-    fn enter<A: Account>(&mut self, key: ValueId, result: KeyResult) {
+    fn enter(&mut self, key: ValueId, result: KeyResult) {
         self.keys += 1;
         self.cost.bytes = self.cost.bytes.max(result.bytes);
         self.misfit = self.misfit.take().or_else(|| result.misfit.clone());
@@ -228,15 +259,13 @@ impl<'a> KeyTotals<'a> {
         }
     }
 
-    fn finding<A: Account>(mut self, account: &A) -> Finding {
+    fn finding(mut self) -> Finding {
         self.cost.keys = self.keys;
         let (key, result) = self.first.take().expect("invariant: one result was entered");
         let summary = match &result.violation {
-            Some(violation) => self.invalid_summary::<A>(key, &violation.headline),
-            None if result.verdict == Verdict::Unknown => {
-                self.unknown_summary::<A>(key, &result.reason)
-            }
-            None => self.valid_summary(account),
+            Some(violation) => self.invalid_summary(key, &violation.headline),
+            None if result.verdict == Verdict::Unknown => self.unknown_summary(key, &result.reason),
+            None => self.valid_summary(),
         };
         let mut details = Vec::new();
         if self.keys <= 1 || result.verdict != Verdict::Valid {
@@ -245,7 +274,7 @@ impl<'a> KeyTotals<'a> {
         self.add_other_keys(key, &mut details);
         if result.verdict != Verdict::Invalid && self.misfit.is_none() {
             let counted = self.unjudged.iter().map(|(noun, count)| plural(*count, noun));
-            let parts = counted.chain(account.not_judged().into_iter().map(str::to_owned));
+            let parts = counted.chain(self.rules.not_judged.iter().copied().map(str::to_owned));
             details.extend(parts.map(|part| format!("{}{part}", Finding::NOT_JUDGED)));
         }
         if !self.figures.is_empty() {
@@ -258,7 +287,7 @@ impl<'a> KeyTotals<'a> {
             details.push(format!("{all}{}", figures.join(", ")));
         }
         let mut finding = Finding {
-            checker: A::NAME.to_owned(),
+            checker: self.rules.name.to_owned(),
             verdict: result.verdict,
             anomaly: if result.is_defect { Finding::DEFECT } else { "" }.to_owned(),
             subject: String::new(),
@@ -283,21 +312,25 @@ impl<'a> KeyTotals<'a> {
         finding
     }
 
-    fn name<A: Account>(&self, key: ValueId) -> String {
-        if key.is_nil() { A::OBJECT.to_owned() } else { format!("key {}", show(self.values, key)) }
+    fn name(&self, key: ValueId) -> String {
+        if key.is_nil() {
+            self.rules.object.to_owned()
+        } else {
+            format!("key {}", show(self.values, key))
+        }
     }
 
-    fn valid_summary<A: Account>(&self, account: &A) -> String {
+    fn valid_summary(&self) -> String {
         let operations = plural(self.cost.operations, "operation");
         let keys = match self.keys {
             1 => String::new(),
             more => format!("{}, ", plural(more, "key")),
         };
-        format!("{}: no violation found in {keys}{operations}", account.claim())
+        format!("{}: no violation found in {keys}{operations}", self.rules.claim)
     }
 
-    fn invalid_summary<A: Account>(&self, key: ValueId, headline: &str) -> String {
-        let name = self.name::<A>(key);
+    fn invalid_summary(&self, key: ValueId, headline: &str) -> String {
+        let name = self.name(key);
         if self.keys == 1 {
             return format!("{name} {headline}");
         }
@@ -306,12 +339,12 @@ impl<'a> KeyTotals<'a> {
         format!("{bad} of {all} keys {verb} wrong: {name} {headline}")
     }
 
-    fn unknown_summary<A: Account>(&self, key: ValueId, reason: &str) -> String {
+    fn unknown_summary(&self, key: ValueId, reason: &str) -> String {
         if self.keys <= 1 {
-            return format!("{} could not be judged: {reason}", self.name::<A>(key));
+            return format!("{} could not be judged: {reason}", self.name(key));
         }
         let (open, all) = (with_thousands(self.unknown), plural(self.keys, "key"));
-        format!("{open} of {all} could not be judged: {}: {reason}", self.name::<A>(key))
+        format!("{open} of {all} could not be judged: {}: {reason}", self.name(key))
     }
 
     /// Adds lines for invalid and unknown keys other than `described`, up to [`LINES_MAX`] for each

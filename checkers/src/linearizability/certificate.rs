@@ -5,8 +5,9 @@ use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
 
-use crate::linearizability::interval::{NEVER, order_by_moment};
-use crate::structures::sort::Sort;
+use crate::linearizability::interval::NEVER;
+use crate::linearizability::operations::{Operations, Span, Typed, spans};
+use crate::structures::sort::{Sort, order_by};
 use crate::{Budget, Interval, Model};
 
 /// Maximum number of operations in a conflict. The orders of a larger one are not tried.
@@ -70,7 +71,7 @@ pub fn confirm_within<M: Model>(
     if conflict.len() > CONFLICT_MAX {
         return Confirmation::TooLarge;
     }
-    let equals = equals_before(conflict);
+    let mut turns = Turns::new(&Typed::new(model, conflict));
     let mut tried = HashSet::with_hasher(FixedState::with_seed(0x636f_6e66));
     let mut open = vec![(0_u128, model.init())];
     let mut bytes = 0_u64;
@@ -79,17 +80,8 @@ pub fn confirm_within<M: Model>(
         if tried.len() > CONFIGURATIONS_MAX || bytes > budget.bytes || is_stopped {
             return Confirmation::TooLarge;
         }
-        let unplaced = || (0..conflict.len()).filter(|index| placed & (1 << index) == 0);
-        let Some(first_end) =
-            unplaced().map(|index| conflict[index].end).filter(|end| *end != NEVER).min()
-        else {
-            return Confirmation::Refuted;
-        };
-        let is_next = |index: &usize| {
-            let is_turn = equals[*index].is_none_or(|equal| placed & (1 << equal) != 0);
-            conflict[*index].begin <= first_end && is_turn
-        };
-        for index in unplaced().filter(is_next) {
+        let Some(allowed) = turns.after(placed) else { return Confirmation::Refuted };
+        for &index in allowed {
             let Interval { input, output, .. } = &conflict[index];
             if let Ok(next) = model.step(&state, input, output.as_ref()) {
                 let next = (placed | 1 << index, next);
@@ -104,19 +96,47 @@ pub fn confirm_within<M: Model>(
     Confirmation::Confirmed
 }
 
+/// Rule for which operations of a conflict may come next, whatever the state is.
+struct Turns {
+    spans: Vec<Span>,
+    equals: Vec<Option<usize>>,
+    allowed: Vec<usize>,
+}
+
+impl Turns {
+    fn new(conflict: &dyn Operations) -> Turns {
+        Turns { spans: spans(conflict), equals: equals_before(conflict), allowed: Vec::new() }
+    }
+
+    /// Operations that may follow the placed ones; `None` if all that have an end are placed.
+    fn after(&mut self, placed: u128) -> Option<&[usize]> {
+        let Turns { spans, equals, allowed } = self;
+        let unplaced = || (0..spans.len()).filter(|index| placed & (1 << index) == 0);
+        let first_end =
+            unplaced().map(|index| spans[index].end).filter(|end| *end != NEVER).min()?;
+        allowed.clear();
+        for index in unplaced() {
+            let is_turn = equals[index].is_none_or(|equal| placed & (1 << equal) != 0);
+            if spans[index].begin <= first_end && is_turn {
+                allowed.push(index);
+            }
+        }
+        Some(allowed)
+    }
+}
+
 /// For each operation without an end and an answer, the last such operation that began earlier and
 /// has the same input. The earlier one must be placed first. *Sound*: the two have the same effect,
 /// so the earlier one can take the place of the later one in any legal order.
-fn equals_before<M: Model>(conflict: &[Interval<M>]) -> Vec<Option<usize>> {
-    let order = order_by_moment(conflict.iter().map(|operation| operation.begin));
+fn equals_before(conflict: &dyn Operations) -> Vec<Option<usize>> {
+    let order = order_by(conflict.len(), &|at| conflict.span(at).begin);
     let mut equals = vec![None; conflict.len()];
-    let is_open = |operation: &Interval<M>| operation.is_pending() && operation.output.is_none();
+    let is_open = |at: usize| conflict.span(at).is_pending() && !conflict.has_output(at);
     for (place, index) in order.iter().enumerate() {
-        let operation = &conflict[*index];
         let mut earlier = order[..place].iter().rev().copied();
         let is_equal =
-            |other: &usize| is_open(&conflict[*other]) && conflict[*other].input == operation.input;
-        equals[*index] = if is_open(operation) { earlier.find(is_equal) } else { None };
+            |other: &usize| is_open(*other) && conflict.have_equal_inputs(*other, *index);
+        equals[*index] = if is_open(*index) { earlier.find(is_equal) } else { None };
     }
     equals
 }

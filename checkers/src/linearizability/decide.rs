@@ -1,20 +1,27 @@
 //! Decides whether the operations of one key have a legal order: the model's near-linear algorithms
 //! first, the search last.
 
+mod decided;
 mod parts;
+mod portfolio;
 mod spaced_moments;
 #[cfg(test)]
 mod tests;
 
 use tribunal_history::Cost;
 
-use crate::linearizability::algorithm::{Attempt, Obstacle};
-use crate::linearizability::certificate::{Confirmation, confirm_within, is_linearization};
+use crate::linearizability::algorithm::Obstacle;
+use crate::linearizability::certificate::Confirmation;
 use crate::linearizability::engine::{Aim, Answer, Engine, Exhausted};
 use crate::linearizability::interval::NEVER;
 use crate::linearizability::normal::Applied;
+use crate::linearizability::operations::{Operations, Typed};
 use crate::{Budget, Interval, Model};
 
+use decided::Obstacles;
+use portfolio::{Attempted, Portfolio, TypedPortfolio};
+
+pub(crate) use decided::{Decided, Found, Proof};
 pub(crate) use spaced_moments::SpacedMoments;
 
 /// Name of the search in [`Decision::decided_by`].
@@ -82,76 +89,87 @@ pub enum Doubt {
 /// # Panics
 /// If an operation ends before it begins, if its beginning is [`NEVER`], or if calls do not ascend.
 pub fn decide<M: Model>(model: &M, operations: &[Interval<M>], budget: &Budget<'_>) -> Decision<M> {
+    let decide = |operations: &[Interval<M>]| {
+        let mut core = Vec::new();
+        decide_spaced(model, operations, budget, Aim::Prefix, &mut core).with_core(core)
+    };
     match SpacedMoments::of(operations) {
-        Some(spaced) => {
-            spaced.restore(decide_spaced(model, &spaced.operations, budget, Aim::Prefix))
-        }
-        None => decide_spaced(model, operations, budget, Aim::Prefix),
+        Some(spaced) => spaced.restore(decide(&spaced.operations)),
+        None => decide(operations),
     }
 }
 
 /// As [`decide`], for operations whose moments are distinct odd numbers, like those of a recorded
 /// history. With [`Aim::Verdict`], the moment of a [`Ground`] need not be the first.
+/// Stores the operations of a [`Proof::Core`] in `core`.
 pub(crate) fn decide_spaced<M: Model>(
     model: &M,
     operations: &[Interval<M>],
     budget: &Budget<'_>,
     aim: Aim,
-) -> Decision<M> {
-    let mut obstacles = Vec::new();
-    if let Some(decision) = run_algorithms(model, operations, budget, &mut obstacles) {
-        return decision;
-    }
-    let parts = model.parts(operations);
-    if parts.len() > 1 {
-        return parts::decide_parts(model, operations, parts, (budget, aim), obstacles);
-    }
-    run_search(model, operations, budget, (Engine::JustInTime, aim), obstacles)
+    core: &mut Vec<Interval<M>>,
+) -> Decided {
+    decide_whole(
+        &mut TypedPortfolio {
+            operations: Typed::new(model, operations),
+            algorithms: &model.algorithms(),
+            core,
+        },
+        budget,
+        aim,
+    )
 }
 
-/// Decides one of the parts that [`Model::parts`] returns.
-fn decide_part<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
-    budget: &Budget<'_>,
-    aim: Aim,
-) -> Decision<M> {
-    let mut obstacles = Vec::new();
-    run_algorithms(model, operations, budget, &mut obstacles).unwrap_or_else(|| {
-        run_search(model, operations, budget, (Engine::JustInTime, aim), obstacles)
+fn decide_whole(whole: &mut dyn Portfolio, budget: &Budget<'_>, aim: Aim) -> Decided {
+    run_algorithms(whole, budget).unwrap_or_else(|obstacles| {
+        let parts = whole.parts();
+        if parts.len() > 1 {
+            return parts::decide_parts(whole, parts, (budget, aim), obstacles);
+        }
+        run_search(whole.operations(), budget, (Engine::JustInTime, aim), obstacles)
     })
 }
 
-/// Result of the first of the model's algorithms that decides; `None` if none does. Adds the
-/// reasons of those that do not apply to `obstacles`.
-fn run_algorithms<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
+/// Decides one of the parts that [`Model::parts`] returns.
+fn decide_part(part: &mut dyn Portfolio, budget: &Budget<'_>, aim: Aim) -> Decided {
+    run_algorithms(part, budget).unwrap_or_else(|obstacles| {
+        run_search(part.operations(), budget, (Engine::JustInTime, aim), obstacles)
+    })
+}
+
+/// Result of the first of the model's algorithms that decides. If none does, the error has the
+/// reasons of those that do not apply.
+fn run_algorithms(
+    portfolio: &mut dyn Portfolio,
     budget: &Budget<'_>,
-    obstacles: &mut Vec<(&'static str, Obstacle)>,
-) -> Option<Decision<M>> {
-    for algorithm in model.algorithms() {
-        let ruling = match (algorithm.attempt)(model, operations) {
-            Attempt::Undecided => continue,
-            Attempt::Inapplicable(obstacle) => {
-                obstacles.push((algorithm.name, obstacle));
+) -> Result<Decided, Obstacles> {
+    let mut obstacles = Vec::new();
+    for number in 0..portfolio.algorithms() {
+        let (name, attempt) = portfolio.attempt(number, budget);
+        let found = match attempt {
+            Attempted::Undecided => continue,
+            Attempted::Inapplicable(obstacle) => {
+                obstacles.push((name, obstacle));
                 continue;
             }
-            Attempt::Legal(order) => check_order(model, operations, order, algorithm.name),
-            Attempt::Impossible(conflict) => {
-                check_conflict(model, operations, conflict, budget, algorithm.name)
+            Attempted::Legal(order) => check_order(portfolio.operations(), order, name),
+            Attempted::Conflict(Confirmation::Confirmed) => Found::Impossible(Proof::Core),
+            Attempted::Conflict(Confirmation::Refuted) | Attempted::NoReduction => {
+                Found::Unknown(Doubt::Certificate(name))
+            }
+            Attempted::Conflict(Confirmation::TooLarge) => {
+                let what = if (budget.stop)() { Exhausted::Stopped } else { Exhausted::Bytes };
+                Found::Unknown(Doubt::Exhausted(what, None))
             }
         };
-        let applied = match &ruling {
-            Ruling::Legal(order) => applied_in_order(model, operations, order),
-            Ruling::Impossible(_) => applied_by_normal_form(model, operations),
-            Ruling::Unknown(_) => Applied::default(),
+        let applied = match &found {
+            Found::Legal(order) => portfolio.applied_in_order(order),
+            Found::Impossible(_) => applied_by_normal_form(portfolio.operations()),
+            Found::Unknown(_) => Applied::default(),
         };
-        let (decided_by, cost) = (algorithm.name, Cost::default());
-        let obstacles = std::mem::take(obstacles);
-        return Some(Decision { ruling, decided_by, obstacles, applied, cost });
+        return Ok(Decided { applied, ..Decided::by(name, found, obstacles) });
     }
-    None
+    Err(obstacles)
 }
 
 /// As [`decide`], but with the search `engine` only and without the model's algorithms. For
@@ -166,7 +184,7 @@ pub fn decide_with<M: Model>(
     engine: Engine,
 ) -> Decision<M> {
     let decide = |operations: &[Interval<M>]| {
-        run_search(model, operations, budget, (engine, Aim::Prefix), Vec::new())
+        decide_spaced_with(&Typed::new(model, operations), budget, engine).with_core(Vec::new())
     };
     match SpacedMoments::of(operations) {
         Some(spaced) => spaced.restore(decide(&spaced.operations)),
@@ -174,92 +192,63 @@ pub fn decide_with<M: Model>(
     }
 }
 
-/// Treatment of the crashed operations, derived from a legal order: those in the order took effect;
-/// the others change no state or were not observed.
-fn applied_in_order<M: Model>(model: &M, operations: &[Interval<M>], order: &[usize]) -> Applied {
-    let crashed = || operations.iter().filter(|operation| operation.is_pending());
-    let pure = crashed().filter(|operation| model.is_pure(&operation.input, None)).count();
-    let bounded = order.iter().filter(|index| operations[**index].is_pending()).count();
-    let unobserved = crashed().count().saturating_sub(pure + bounded);
-    Applied { pure, unobserved, bounded, ..Applied::default() }
+/// As [`decide_with`], for operations whose moments are distinct odd numbers.
+pub(crate) fn decide_spaced_with(
+    operations: &dyn Operations,
+    budget: &Budget<'_>,
+    engine: Engine,
+) -> Decided {
+    run_search(operations, budget, (engine, Aim::Prefix), Vec::new())
 }
 
 /// Treatment of the crashed operations if no order is legal, as the normal form counts them.
 /// `why_kept` is `None`, because it explains the cost of a search, and there was no search.
-fn applied_by_normal_form<M: Model>(model: &M, operations: &[Interval<M>]) -> Applied {
-    if !operations.iter().any(Interval::is_pending) {
+fn applied_by_normal_form(operations: &dyn Operations) -> Applied {
+    if !(0..operations.len()).any(|at| operations.span(at).is_pending()) {
         return Applied::default();
     }
-    Applied { why_kept: None, ..model.normalise(&mut operations.to_vec()) }
+    Applied { why_kept: None, ..operations.normal_form().1 }
 }
 
-fn check_order<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
-    order: Vec<usize>,
-    by: &'static str,
-) -> Ruling<M> {
-    if is_linearization(model, operations, &order) {
-        Ruling::Legal(order)
+fn check_order(operations: &dyn Operations, order: Vec<usize>, by: &'static str) -> Found {
+    if operations.is_linearization(&order) {
+        Found::Legal(order)
     } else {
-        Ruling::Unknown(Doubt::Certificate(by))
+        Found::Unknown(Doubt::Certificate(by))
     }
 }
 
-fn check_conflict<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
-    conflict: Vec<Interval<M>>,
-    budget: &Budget<'_>,
-    by: &'static str,
-) -> Ruling<M> {
-    if !model.is_reduction(&conflict, operations) {
-        return Ruling::Unknown(Doubt::Certificate(by));
-    }
-    match confirm_within(model, &conflict, budget) {
-        Confirmation::Confirmed => Ruling::Impossible(Ground::Core(conflict)),
-        Confirmation::Refuted => Ruling::Unknown(Doubt::Certificate(by)),
-        Confirmation::TooLarge => {
-            let what = if (budget.stop)() { Exhausted::Stopped } else { Exhausted::Bytes };
-            Ruling::Unknown(Doubt::Exhausted(what, None))
-        }
-    }
-}
-
-fn run_search<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
+fn run_search(
+    operations: &dyn Operations,
     budget: &Budget<'_>,
     (engine, aim): (Engine, Aim),
-    obstacles: Vec<(&'static str, Obstacle)>,
-) -> Decision<M> {
-    let mut normal = operations.to_vec();
-    let applied = model.normalise(&mut normal);
-    let outcome = engine.search(model, &normal, budget, aim);
-    let positions = positions(&normal, operations);
-    let ruling = match outcome.answer {
-        Answer::Legal(order) => {
-            check_order(model, operations, translate(order, &positions), SEARCH)
-        }
+    obstacles: Obstacles,
+) -> Decided {
+    let (normal, applied) = operations.normal_form();
+    let outcome = engine.search(&*normal, budget, aim);
+    let positions = positions(&*normal, operations);
+    let found = match outcome.answer {
+        Answer::Legal(order) => check_order(operations, translate(order, &positions), SEARCH),
         Answer::Impossible(stuck) => {
-            let until = stuck.blocked.map_or(NEVER, |blocked| normal[blocked].end);
-            Ruling::Impossible(Ground::Until(until))
+            let until = stuck.blocked.map_or(NEVER, |blocked| normal.span(blocked).end);
+            Found::Impossible(Proof::Until(until))
         }
         Answer::Exhausted(what, stuck) => {
-            Ruling::Unknown(Doubt::Exhausted(what, stuck.blocked.map(|blocked| positions[blocked])))
+            Found::Unknown(Doubt::Exhausted(what, stuck.blocked.map(|blocked| positions[blocked])))
         }
     };
     let cost = Cost { states: outcome.states, bytes: outcome.bytes, ..Cost::default() };
-    Decision { ruling, decided_by: SEARCH, obstacles, applied, cost }
+    Decided { found, decided_by: SEARCH, obstacles, applied, cost }
 }
 
 /// Position in `all` of each operation of `normal`. The normal form removes and changes operations,
 /// but keeps their order.
-fn positions<M: Model>(normal: &[Interval<M>], all: &[Interval<M>]) -> Vec<usize> {
+fn positions(normal: &dyn Operations, all: &dyn Operations) -> Vec<usize> {
     let mut positions = Vec::with_capacity(normal.len());
     let mut at = 0;
-    for operation in normal {
-        while all[at].call != operation.call {
+    for kept in 0..normal.len() {
+        let call = normal.span(kept).call;
+        while all.span(at).call != call {
             at += 1;
         }
         positions.push(at);

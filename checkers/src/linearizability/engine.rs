@@ -24,7 +24,8 @@
 //! 6. `race` runs several searches in turns, and `refinement` starts the race and reads its result.
 //!    `nearby` looks for a short contradiction where the race is stuck.
 //! 7. `states`, `crash_counts` and `index` store each state and each count of crashed operations
-//!    once, and number them. `meter` counts states and bytes against the budget.
+//!    once, and number them. `input_numbers` does the same for inputs. `meter` counts states and
+//!    bytes against the budget.
 
 mod antichain;
 mod breadth_first;
@@ -33,6 +34,7 @@ mod crash_counts;
 mod depth_first;
 mod event_list;
 mod index;
+mod input_numbers;
 mod lookahead;
 mod meter;
 mod nearby;
@@ -48,18 +50,21 @@ mod visited_set;
 mod window;
 mod wing_gong_lowe;
 
-use crate::{Budget, Interval, Model};
+use crate::Budget;
+use crate::linearizability::operations::{Operations, spans};
 use meter::Meter;
 use race::Entrant;
 use space::Space;
 use timeline::{OPERATIONS_MAX, Timeline};
 
+pub(crate) use states::{StateTable, States};
+
 /// Number of operations up to which a failed search returns the longest order that it found.
 const RECORDED_MAX: usize = 1_024;
 
-/// Whether a search that fails on these operations returns the longest order it found.
-pub(crate) const fn is_recorded<M: Model>(operations: &[Interval<M>]) -> bool {
-    operations.len() <= RECORDED_MAX
+/// Whether a search that fails on so many operations returns the longest order it found.
+pub(crate) const fn is_recorded(operations: usize) -> bool {
+    operations <= RECORDED_MAX
 }
 
 /// Results that a search must have if no order is legal. Each further one can cost as much again.
@@ -93,20 +98,19 @@ pub enum Engine {
 impl Engine {
     /// Searches for a legal order of `operations`. The order contains every operation with an end
     /// once, within its interval; it may leave out operations without an end.
-    pub(crate) fn search<M: Model>(
+    pub(crate) fn search(
         self,
-        model: &M,
-        operations: &[Interval<M>],
+        operations: &dyn Operations,
         budget: &Budget<'_>,
         aim: Aim,
     ) -> Outcome {
         match self {
-            Engine::JustInTime => just_in_time(model, operations, budget, &Entrant::ALL, aim),
+            Engine::JustInTime => just_in_time(operations, budget, &Entrant::ALL, aim),
             Engine::WingGongLowe => {
-                wing_gong_lowe::search(model, operations, budget, wing_gong_lowe::Rules::ALL)
+                wing_gong_lowe::search(operations, budget, wing_gong_lowe::Rules::ALL)
             }
             Engine::PlainWingGongLowe => {
-                wing_gong_lowe::search(model, operations, budget, wing_gong_lowe::Rules::NONE)
+                wing_gong_lowe::search(operations, budget, wing_gong_lowe::Rules::NONE)
             }
         }
     }
@@ -117,17 +121,12 @@ impl Engine {
 /// If the answer is [`Answer::Impossible`], the shortest prefix of the history without a legal
 /// order ends with the end of the operation [`Stuck::blocked`]. If the budget ends while the search
 /// looks for that prefix, the operation ends a longer prefix without a legal order.
-pub(crate) fn search<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
-    budget: &Budget<'_>,
-) -> Outcome {
-    Engine::JustInTime.search(model, operations, budget, Aim::Order)
+pub(crate) fn search(operations: &dyn Operations, budget: &Budget<'_>) -> Outcome {
+    Engine::JustInTime.search(operations, budget, Aim::Order)
 }
 
-fn just_in_time<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
+fn just_in_time(
+    operations: &dyn Operations,
     budget: &Budget<'_>,
     entrants: &[Entrant],
     aim: Aim,
@@ -137,12 +136,13 @@ fn just_in_time<M: Model>(
     if operations.len() > OPERATIONS_MAX {
         return Outcome { answer: exhausted(Exhausted::Bytes), states: 0, bytes: 0 };
     }
-    let timeline = Timeline::new(model, operations);
+    let spans = spans(operations);
+    let timeline = Timeline::new(operations, &spans);
     if let Err(what) = meter.allocate(timeline.bytes()) {
         let bytes = timeline.bytes() as u64;
         return Outcome { answer: exhausted(what), states: 0, bytes };
     }
-    let mut space = Space::new(model, operations, timeline, meter, aim);
+    let mut space = Space::new(operations, spans, timeline, meter, aim);
     let answer = refinement::refine(&mut space, entrants);
     Outcome { answer, states: space.meter.states(), bytes: space.meter.peak() }
 }

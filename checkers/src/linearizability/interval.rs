@@ -3,7 +3,6 @@
 use std::fmt;
 
 use crate::Model;
-use crate::structures::sort::Sort;
 
 /// Value of [`Interval::end`] for an operation that may take effect at any later time, or never.
 pub const NEVER: u64 = u64::MAX;
@@ -12,20 +11,6 @@ pub const NEVER: u64 = u64::MAX;
 /// form can put the end of a crashed operation just before an event.
 pub(crate) const fn moment(position: u32) -> u64 {
     position as u64 * 2 + 1
-}
-
-/// Positions of these moments, sorted by moment; equal moments keep their order. Takes O(n log n)
-/// time.
-///
-/// The sort itself has no type parameters, so it is compiled once and not for each model.
-pub(crate) fn order_by_moment(moments: impl Iterator<Item = u64>) -> Vec<usize> {
-    sorted(moments.collect())
-}
-
-fn sorted(moments: Vec<u64>) -> Vec<usize> {
-    let mut order: Vec<usize> = (0..moments.len()).collect();
-    order.sort_on(|position| moments[*position]);
-    order
 }
 
 /// Operation of a history, with the interval between its invocation and its completion.
@@ -55,6 +40,11 @@ impl<M: Model> Interval<M> {
     /// Whether the operation ended before `other` began, so that it must come first in every order.
     pub const fn precedes(&self, other: &Interval<M>) -> bool {
         self.end < other.begin
+    }
+
+    /// Input and output, as the hints of a [`Model`] take them.
+    pub(crate) const fn input_output(&self) -> (&M::Input, Option<&M::Output>) {
+        (&self.input, self.output.as_ref())
     }
 
     /// Makes the end and the output unknown.

@@ -1,5 +1,6 @@
 //! The checker `linearizable`: every key must behave like one atomic copy.
 
+mod key_model;
 mod verdicts;
 
 use std::collections::HashMap;
@@ -9,19 +10,15 @@ use foldhash::fast::FixedState;
 use rayon::prelude::*;
 use tribunal_history::{Call, Completion, Finding, Record, TimeBase, ValueId, Values, Verdict};
 
-use crate::linearizability::certificate::{Confirmation, confirm_within};
-use crate::linearizability::decide::{Decision, Doubt, Ground, Ruling, decide_spaced, decide_with};
-use crate::linearizability::engine::Aim;
-use crate::linearizability::interval::{Interval, NEVER, moment};
+use crate::linearizability::decide::{Decided, Doubt, Found, Proof};
 use crate::linearizability::notation::NOT_LINEARIZABLE;
 use crate::linearizability::online::keys::Keys;
-use crate::linearizability::witness::evidence::Evidence;
-use crate::linearizability::witness::shrink::{Conflict, shrink};
 use crate::models::cell::Cell;
 use crate::start::{Begins, Start};
 use crate::structures::sort::Sort;
 use crate::weaker::ladder::{Subject, judge_all_models};
-use crate::{Budget, Checker, Engine, Malformed, Monitor, Notation};
+use crate::{Budget, Checker, Confirmation, Engine, Monitor, Notation};
+use key_model::{Core, KeyModel};
 use verdicts::{KeyJudgement, KeyVerdict, Verdicts};
 
 pub(crate) const LINEARIZABLE: &str = "linearizable";
@@ -29,9 +26,6 @@ pub(crate) const LINEARIZABLE: &str = "linearizable";
 /// Maximum number of keys that are judged at a time. Each gets an equal share of the budget's
 /// bytes.
 const SHARES_MAX: usize = 8;
-
-/// Largest conflict of an algorithm, in operations, that is shown without being shrunk.
-const UNSHRUNK_MAX: usize = 8;
 
 /// Largest number of operations of a bad key for which weaker consistency models are tried.
 const LADDER_OPERATIONS_MAX: usize = 200_000;
@@ -139,51 +133,53 @@ impl<N: Notation> Checker for Linearizable<N> {
 
 impl<N: Notation> Begins for Linearizable<N> {
     fn check_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Vec<Finding> {
-        vec![self.finding(record, start, budget, true)]
+        vec![finding(&self.model, self.engine, record, start, budget, true)]
     }
 
     fn verdict_from(&self, record: &Record, start: &Start, budget: &Budget<'_>) -> Verdict {
-        self.finding(record, start, budget, false).verdict
+        finding(&self.model, self.engine, record, start, budget, false).verdict
     }
 }
 
-impl<N: Notation> Linearizable<N> {
-    /// Finding about all keys; with a counterexample if `explains` is true.
-    fn finding(
-        &self,
-        record: &Record,
-        start: &Start,
-        budget: &Budget<'_>,
-        explains: bool,
-    ) -> Finding {
-        let calls = record.history.calls();
-        let keys = by_key(&calls, record.history.values());
-        let (calls, keys) = with_start(calls, keys, start);
-        let bytes = budget.bytes / keys.len().clamp(1, SHARES_MAX) as u64;
-        let budget = &Budget { bytes, ..*budget };
-        let values = record.history.values();
-        let (model, engine, clock) = (&self.model, self.engine, record.history.clock());
-        let judge = Judge { model, engine, calls: &calls, values, clock, start, budget };
-        let (judged, grounds) = judge.keys(keys);
-        let steps = start.steps.len();
-        let describe = |call: usize| self.model.describe_op(&calls[call], values);
-        let verdicts = Verdicts::new(&describe, values, budget, judged, steps);
-        let mut finding = verdicts.finding(self.name());
-        // A failed certificate shows a defect of the checker, so the finding gets no
-        // counterexample.
-        if explains
-            && !finding.is_defect()
-            && let Some((place, bad)) = verdicts.first_bad()
-            && let Some(ground) = &grounds[place]
-        {
-            judge.explain(bad, ground, &verdicts, &mut finding);
-        }
-        finding
+/// Finding about all keys; with a counterexample if `explains` is true.
+fn finding(
+    model: &dyn KeyModel,
+    engine: Option<Engine>,
+    record: &Record,
+    start: &Start,
+    budget: &Budget<'_>,
+    explains: bool,
+) -> Finding {
+    let calls = record.history.calls();
+    let keys = by_key(&calls, record.history.values());
+    let (calls, keys) = with_start(calls, keys, start);
+    let bytes = budget.bytes / keys.len().clamp(1, SHARES_MAX) as u64;
+    let budget = &Budget { bytes, ..*budget };
+    let values = record.history.values();
+    let clock = record.history.clock();
+    let judge = Judge { model, engine, calls: &calls, values, clock, start, budget };
+    let (judged, grounds) = judge.keys(keys);
+    let steps = start.steps.len();
+    let describe = |call: usize| model.describe(&calls[call], values);
+    let verdicts = Verdicts::new(&describe, values, budget, judged, steps);
+    let mut finding = verdicts.finding(LINEARIZABLE);
+    // A failed certificate shows a defect of the checker, so the finding gets no
+    // counterexample.
+    if explains
+        && !finding.is_defect()
+        && let Some((place, bad)) = verdicts.first_bad()
+        && let Some(ground) = &grounds[place]
+    {
+        judge.explain(bad, ground, &verdicts, &mut finding);
     }
+    finding
 }
 
-struct Judge<'a, N> {
-    model: &'a N,
+/// Proof that a key is in violation.
+type Ground = (Proof, Core);
+
+struct Judge<'a> {
+    model: &'a dyn KeyModel,
     engine: Option<Engine>,
     calls: &'a [Call],
     values: &'a Values,
@@ -192,11 +188,11 @@ struct Judge<'a, N> {
     budget: &'a Budget<'a>,
 }
 
-impl<N: Notation> Judge<'_, N> {
+impl Judge<'_> {
     /// Judges the keys in rounds with growing numbers of states, until all are decided or one is in
     /// violation. So a hard key does not delay a verdict that an easy one gives. The result does
     /// not depend on the threads. Returns a proof for each key that is in violation.
-    fn keys(&self, keys: Vec<(ValueId, Vec<usize>)>) -> (Vec<KeyVerdict>, Vec<Option<Ground<N>>>) {
+    fn keys(&self, keys: Vec<(ValueId, Vec<usize>)>) -> (Vec<KeyVerdict>, Vec<Option<Ground>>) {
         let postponed = |(key, _): &(ValueId, _)| KeyVerdict {
             judgement: KeyJudgement::Postponed,
             ..KeyVerdict::new(*key)
@@ -249,30 +245,29 @@ impl<N: Notation> Judge<'_, N> {
         key: ValueId,
         members: &[usize],
         budget: &Budget<'_>,
-    ) -> (KeyVerdict, Option<Ground<N>>) {
+    ) -> (KeyVerdict, Option<Ground>) {
         let mut verdict = KeyVerdict::new(key);
-        let operations = match self.decode(members) {
-            Ok(operations) => operations,
+        let (decided, core) = match self.model.decide(self, members, budget) {
+            Ok(decided) => decided,
             Err(malformed) => {
                 verdict.judgement = KeyJudgement::Malformed(malformed);
                 return (verdict, None);
             }
         };
-        let Decision { ruling, decided_by, obstacles, applied, cost } = match self.engine {
-            None => decide_spaced(self.model, &operations, budget, Aim::Verdict),
-            Some(engine) => decide_with(self.model, &operations, budget, engine),
-        };
+        let Decided { found, decided_by, obstacles, applied, cost } = decided;
+        let has_effect = |call: &usize| self.calls[*call].completion != Completion::Fail;
+        let call_at = |position: usize| members.iter().copied().filter(has_effect).nth(position);
         let mut impossible = None;
-        verdict.judgement = match ruling {
-            Ruling::Legal(_) => KeyJudgement::Valid,
-            Ruling::Impossible(ground) => {
-                impossible = Some(ground);
+        verdict.judgement = match found {
+            Found::Legal(_) => KeyJudgement::Valid,
+            Found::Impossible(proof) => {
+                impossible = Some((proof, core));
                 KeyJudgement::Impossible
             }
-            Ruling::Unknown(Doubt::Certificate(by)) => KeyJudgement::Defect(by),
-            Ruling::Unknown(Doubt::Exhausted(what, blocked)) => {
+            Found::Unknown(Doubt::Certificate(by)) => KeyJudgement::Defect(by),
+            Found::Unknown(Doubt::Exhausted(what, blocked)) => {
                 let reached =
-                    blocked.and_then(|blocked| self.calls[operations[blocked].call].completed_at);
+                    blocked.and_then(|blocked| self.calls[call_at(blocked)?].completed_at);
                 let reached = reached.map(|at| self.clock.instant(at));
                 KeyJudgement::Exhausted(what, reached)
             }
@@ -280,74 +275,32 @@ impl<N: Notation> Judge<'_, N> {
         verdict.cost = cost;
         verdict.decided_by = decided_by;
         for (name, obstacle) in obstacles {
-            let example = obstacle.example.map(|position| operations[position].call);
+            let example = obstacle.example.and_then(call_at);
             verdict.obstacles.push((name, obstacle.why, example));
         }
         verdict.applied = applied;
         (verdict, impossible)
     }
 
-    /// Converts the calls of one key to intervals. Calls that ended `fail` are left out, because
-    /// they had no effect (rule **N1**).
-    fn decode(&self, members: &[usize]) -> Result<Vec<Interval<N>>, Malformed> {
-        let mut intervals = Vec::with_capacity(members.len());
-        for index in members {
-            let call = &self.calls[*index];
-            if call.completion == Completion::Fail {
-                continue;
-            }
-            let (input, output) = self.model.decode(call, self.values)?;
-            let end = if output.is_some() { moment(call.completed) } else { NEVER };
-            let begin = moment(call.invoked);
-            intervals.push(Interval { input, output, begin, end, call: *index });
-        }
-        Ok(intervals)
-    }
-
     /// Adds the counterexample of a bad key to the finding.
     fn explain(
         &self,
         bad: &KeyVerdict,
-        ground: &Ground<N>,
+        ground: &Ground,
         verdicts: &Verdicts<'_>,
         finding: &mut Finding,
     ) {
-        let Ok(all) = self.decode(&bad.members) else { return };
-        let states = bad.cost.states;
-        let conflict = match ground {
-            // The algorithm has chosen these operations to be easy to read.
-            Ground::Core(conflict) if conflict.len() <= UNSHRUNK_MAX => {
-                Conflict { operations: conflict.clone(), minimal: true, states: 0 }
-            }
-            Ground::Core(conflict) => shrink(self.model, conflict, (NEVER, states), self.budget),
-            Ground::Until(until) => shrink(self.model, &all, (*until, states), self.budget),
-            Ground::Part(part, until) => {
-                let part: Vec<_> = part.iter().map(|position| all[*position].clone()).collect();
-                shrink(self.model, &part, (*until, states), self.budget)
-            }
-        };
-        let confirmation = confirm_within(self.model, &conflict.operations, self.budget);
-        if confirmation == Confirmation::Refuted {
+        let Ok(explained) = self.model.counterexample(self, bad, ground) else { return };
+        let Some(explained) = explained else {
             *finding = verdicts.defect(bad, "the search");
             return;
-        }
-        let kind = self.model.classify(&conflict.operations, &all);
-        let evidence = Evidence {
-            model: self.model,
-            calls: self.calls,
-            values: self.values,
-            clock: self.clock,
-            conflict: &conflict.operations,
-            kind: &*kind,
-            shrunk_from: (bad.members.len() - self.start.steps.len()) as u64,
         };
-        let (witness, impossible) = evidence.witness(self.budget);
-        finding.at = impossible.and_then(|position| evidence.call(position).completed_at);
-        finding.witness = Some(witness);
-        finding.anomaly = kind.class().to_owned();
-        finding.summary = verdicts.invalid_summary(bad, kind.headline());
-        finding.cost.states += conflict.states;
-        let caveats = caveats(conflict.operations.len(), conflict.minimal, confirmation);
+        let caveats = caveats(explained.witness.core, explained.is_minimal, explained.confirmation);
+        finding.at = explained.at;
+        finding.witness = Some(explained.witness);
+        finding.anomaly = explained.class.to_owned();
+        finding.summary = verdicts.invalid_summary(bad, explained.headline);
+        finding.cost.states += explained.states;
         finding.details.splice(0..0, caveats);
         finding.details.extend(self.ladder(bad, verdicts));
     }
@@ -377,7 +330,7 @@ fn round_states(sizes: &[usize], factor: u64, most: u64) -> Vec<u64> {
 
 /// Lines that say whether the counterexample may not be the smallest, and whether it is
 /// unconfirmed.
-fn caveats(operations: usize, is_minimal: bool, confirmation: Confirmation) -> Vec<String> {
+fn caveats(operations: u64, is_minimal: bool, confirmation: Confirmation) -> Vec<String> {
     let small = "the counterexample may not be the smallest: the budget for shrinking ended";
     let unconfirmed = format!(
         "the counterexample has {operations} operations, too many to try every order; it rests on \

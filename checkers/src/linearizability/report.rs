@@ -4,17 +4,13 @@ use std::fmt::{self, Debug};
 
 use tribunal_history::Verdict;
 
-use crate::linearizability::decide::{
-    Decision, Doubt, Ground, Ruling, SpacedMoments, decide_spaced,
-};
+use crate::linearizability::decide::{Decided, Doubt, Found, SpacedMoments, decide_spaced};
 use crate::linearizability::engine::{Aim, Answer, Exhausted, search};
 use crate::linearizability::interval::NEVER;
-use crate::linearizability::witness::shrink::shrink;
+use crate::linearizability::operations::Typed;
+use crate::linearizability::witness::shrink::conflict;
 use crate::structures::sort::Sort;
 use crate::{Budget, Confirmation, Interval, Model, Recorder, confirm_within};
-
-/// Maximum number of operations in a conflict that is shown as an algorithm found it, not shrunk.
-const CHOSEN_MAX: usize = 8;
 
 /// Maximum number of operations of a counterexample that are printed.
 const SHOWN_MAX: usize = 40;
@@ -83,8 +79,9 @@ where
 {
     let spaced = SpacedMoments::of(operations);
     let operations = spaced.as_ref().map_or(operations, |spaced| &spaced.operations);
-    let Decision { ruling, decided_by, cost, .. } =
-        decide_spaced(model, operations, budget, Aim::Verdict);
+    let mut core = Vec::new();
+    let Decided { found, decided_by, cost, .. } =
+        decide_spaced(model, operations, budget, Aim::Verdict, &mut core);
     let report = |verdict, summary| Report { verdict, summary, decided_by, counterexample: None };
     let count = operations.len();
     let defect = |by| {
@@ -92,12 +89,12 @@ where
             "the result of {by} does not hold when checked again; this is a defect of the checker"
         )
     };
-    match ruling {
-        Ruling::Legal(_) => {
+    match found {
+        Found::Legal(_) => {
             report(Verdict::Valid, format!("no violation found in {count} operations"))
         }
-        Ruling::Unknown(Doubt::Certificate(by)) => report(Verdict::Unknown, defect(by)),
-        Ruling::Unknown(Doubt::Exhausted(what, _)) => {
+        Found::Unknown(Doubt::Certificate(by)) => report(Verdict::Unknown, defect(by)),
+        Found::Unknown(Doubt::Exhausted(what, _)) => {
             let what = match what {
                 Exhausted::States => "the states of the budget were not enough",
                 Exhausted::Bytes => "the bytes of the budget were not enough",
@@ -105,8 +102,9 @@ where
             };
             report(Verdict::Unknown, format!("{what} for {count} operations"))
         }
-        Ruling::Impossible(ground) => {
-            let conflict = conflict(model, operations, (ground, cost.states), budget);
+        Found::Impossible(proof) => {
+            let conflict =
+                conflict(model, operations, (&proof, &core), cost.states, budget).operations;
             let confirmation = confirm_within(model, &conflict, budget);
             if confirmation == Confirmation::Refuted {
                 return report(Verdict::Unknown, defect("the search"));
@@ -122,25 +120,6 @@ where
             }
             let counterexample = Some(Counterexample::new(model, &conflict, operations, budget));
             Report { counterexample, ..report(Verdict::Invalid, summary) }
-        }
-    }
-}
-
-/// Small set of operations that contradict each other.
-fn conflict<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
-    (ground, states): (Ground<M>, u64),
-    budget: &Budget<'_>,
-) -> Vec<Interval<M>> {
-    match ground {
-        Ground::Core(conflict) if conflict.len() <= CHOSEN_MAX => conflict,
-        Ground::Core(conflict) => shrink(model, &conflict, (NEVER, states), budget).operations,
-        Ground::Until(until) => shrink(model, operations, (until, states), budget).operations,
-        Ground::Part(part, until) => {
-            let part: Vec<_> =
-                part.into_iter().map(|position| operations[position].clone()).collect();
-            shrink(model, &part, (until, states), budget).operations
         }
     }
 }
@@ -186,7 +165,7 @@ fn why<M: Model>(
     all: &[Interval<M>],
     budget: &Budget<'_>,
 ) -> Vec<String> {
-    let Answer::Impossible(stuck) = search(model, conflict, budget).answer else {
+    let Answer::Impossible(stuck) = search(&Typed::new(model, conflict), budget).answer else {
         return Vec::new();
     };
     let name = |index: usize| {

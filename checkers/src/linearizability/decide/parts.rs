@@ -1,70 +1,60 @@
 //! Decides each part of the operations on its own, and combines the results.
 
-use super::{Decision, Doubt, Ground, Ruling, decide_part};
+use super::{Decided, Doubt, Found, Obstacles, Portfolio, Proof, decide_part};
+use crate::Budget;
 use crate::linearizability::algorithm::Obstacle;
-use crate::linearizability::certificate::is_linearization;
 use crate::linearizability::engine::Aim;
 use crate::linearizability::normal::Applied;
 use crate::structures::sort::Sort;
-use crate::{Budget, Interval, Model};
 
 /// Decides each part in turn until one has no legal order. Linearizability is local (Herlihy and
 /// Wing 1990, Theorem 1), so the whole has a legal order if every part has one. `obstacles` are the
 /// reasons why no algorithm applied to the whole. All parts together may use `budget.states`.
-pub(super) fn decide_parts<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
+pub(super) fn decide_parts(
+    portfolio: &mut dyn Portfolio,
     parts: Vec<Vec<usize>>,
     (budget, aim): (&Budget<'_>, Aim),
-    obstacles: Vec<(&'static str, Obstacle)>,
-) -> Decision<M> {
-    let mut whole = Decision {
-        ruling: Ruling::Legal(Vec::new()),
-        decided_by: "",
-        obstacles,
-        applied: Applied::default(),
-        cost: Default::default(),
-    };
-    let mut points: Vec<(u64, usize)> = Vec::with_capacity(operations.len());
+    obstacles: Obstacles,
+) -> Decided {
+    let mut whole = Decided::by("", Found::Legal(Vec::new()), obstacles);
+    let mut points: Vec<(u64, usize)> = Vec::with_capacity(portfolio.operations().len());
     for part in parts {
-        let members: Vec<Interval<M>> =
-            part.iter().map(|position| operations[*position].clone()).collect();
         let states = budget.states.saturating_sub(whole.cost.states);
-        let decision = decide_part(model, &members, &Budget { states, ..*budget }, aim);
+        let decision = decide_part(&mut *portfolio.part(&part), &Budget { states, ..*budget }, aim);
         whole.add_part(&decision, &part);
-        match decision.ruling {
-            Ruling::Legal(order) => {
+        match decision.found {
+            Found::Legal(order) => {
                 let mut latest = 0;
                 for index in order {
-                    latest = members[index].begin.max(latest);
+                    latest = portfolio.operations().span(part[index]).begin.max(latest);
                     points.push((latest, part[index]));
                 }
             }
-            Ruling::Impossible(ground) => {
-                whole.ruling = Ruling::Impossible(match ground {
-                    Ground::Until(until) => Ground::Part(part, until),
+            Found::Impossible(proof) => {
+                whole.found = Found::Impossible(match proof {
+                    Proof::Until(until) => Proof::Part(part, until),
                     known => known,
                 });
                 return whole;
             }
             // The checker has a defect, so no other answer is used.
-            Ruling::Unknown(doubt @ Doubt::Certificate(_)) => {
-                whole.ruling = Ruling::Unknown(doubt);
+            Found::Unknown(doubt @ Doubt::Certificate(_)) => {
+                whole.found = Found::Unknown(doubt);
                 return whole;
             }
-            Ruling::Unknown(Doubt::Exhausted(what, blocked)) => {
-                if matches!(whole.ruling, Ruling::Legal(_)) {
+            Found::Unknown(Doubt::Exhausted(what, blocked)) => {
+                if matches!(whole.found, Found::Legal(_)) {
                     let blocked = blocked.map(|blocked| part[blocked]);
-                    whole.ruling = Ruling::Unknown(Doubt::Exhausted(what, blocked));
+                    whole.found = Found::Unknown(Doubt::Exhausted(what, blocked));
                 }
             }
         }
     }
-    if let Ruling::Legal(order) = &mut whole.ruling {
+    if let Found::Legal(order) = &mut whole.found {
         *order = merged(points);
         // The model may divide the operations wrongly, so the merged order is checked too.
-        if !is_linearization(model, operations, order) {
-            whole.ruling = Ruling::Unknown(Doubt::Certificate("judging by parts"));
+        if !portfolio.operations().is_linearization(order) {
+            whole.found = Found::Unknown(Doubt::Certificate("judging by parts"));
         }
     }
     whole
@@ -80,9 +70,9 @@ fn merged(mut points: Vec<(u64, usize)>) -> Vec<usize> {
     points.into_iter().map(|(_, position)| position).collect()
 }
 
-impl<M: Model> Decision<M> {
+impl Decided {
     /// Adds the cost, the obstacles and the counts of crashed operations of a part.
-    fn add_part(&mut self, part: &Decision<M>, positions: &[usize]) {
+    fn add_part(&mut self, part: &Decided, positions: &[usize]) {
         if self.decided_by.is_empty() || part.decided_by == super::SEARCH {
             self.decided_by = part.decided_by;
         }
@@ -93,11 +83,7 @@ impl<M: Model> Decision<M> {
     }
 }
 
-fn add_obstacles(
-    known: &mut Vec<(&'static str, Obstacle)>,
-    part: &[(&'static str, Obstacle)],
-    positions: &[usize],
-) {
+fn add_obstacles(known: &mut Obstacles, part: &[(&'static str, Obstacle)], positions: &[usize]) {
     for (name, obstacle) in part {
         if known.iter().all(|(known, _)| known != name) {
             let example = obstacle.example.map(|example| positions[example]);

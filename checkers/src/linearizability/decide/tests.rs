@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::WhyNot;
-use crate::linearizability::algorithm::Algorithm;
+use crate::linearizability::algorithm::{Algorithm, Attempt};
 
 /// A register: input 0 reads it, any other input writes that number. Its algorithm returns the
 /// answer that the test chooses.

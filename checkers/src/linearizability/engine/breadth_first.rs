@@ -10,7 +10,6 @@ use super::space::{Candidate, Preference, Space};
 use super::timeline::{Event, Timeline};
 use super::trail::{Trail, Tree};
 use super::window::Window;
-use crate::Model;
 
 /// Configurations before the same end of an operation, without those that another one dominates.
 struct Frontier {
@@ -29,11 +28,7 @@ impl Frontier {
         }
     }
 
-    fn admit<M: Model>(
-        &mut self,
-        now: &Configuration,
-        space: &mut Space<'_, M>,
-    ) -> Result<(), Exhausted> {
+    fn admit(&mut self, now: &Configuration, space: &mut Space<'_>) -> Result<(), Exhausted> {
         if let Some(entry) = self.antichain.admit(now, &space.crash_counts, &mut space.meter)? {
             self.configurations.push(now, &mut space.meter)?;
             space.meter.push(&mut self.entries, entry)?;
@@ -73,7 +68,7 @@ pub(super) struct BreadthFirst {
 
 impl BreadthFirst {
     /// A search that starts before the first end.
-    pub(super) fn new<M: Model>(space: &mut Space<'_, M>) -> Result<BreadthFirst, Exhausted> {
+    pub(super) fn new(space: &mut Space<'_>) -> Result<BreadthFirst, Exhausted> {
         space.meter.allocate(Window::bytes(&space.timeline))?;
         let (mut now, mut tree) = (space.start()?, Tree::new());
         let mut here = Frontier::new(&space.timeline);
@@ -94,7 +89,7 @@ impl BreadthFirst {
     }
 
     /// Continues with the configurations before the next end; returns false if there are none.
-    fn next_end<M: Model>(&mut self, space: &mut Space<'_, M>) -> Result<bool, Exhausted> {
+    fn next_end(&mut self, space: &mut Space<'_>) -> Result<bool, Exhausted> {
         std::mem::swap(&mut self.here, &mut self.next);
         self.next.clear(&mut space.meter);
         self.examined = 0;
@@ -104,11 +99,7 @@ impl BreadthFirst {
     }
 
     /// Tries every step from the current configuration; returns true if one reaches the goal.
-    fn expand<M: Model>(
-        &mut self,
-        space: &mut Space<'_, M>,
-        target: u32,
-    ) -> Result<bool, Exhausted> {
+    fn expand(&mut self, space: &mut Space<'_>, target: u32) -> Result<bool, Exhausted> {
         let preference = Preference::Target;
         self.candidates.clear();
         let into = &mut self.candidates;
@@ -116,7 +107,7 @@ impl BreadthFirst {
         let opening = space.opening(&self.now, target, preference, &self.window);
         let listed = std::mem::take(&mut self.candidates);
         for candidate in opening.into_iter().chain(listed.iter().rev().copied()) {
-            self.after.clone_from(&self.now);
+            self.after.copy_from(&self.now);
             let (after, tree) = (&mut self.after, &mut self.tree);
             if space.apply(after, candidate, target, &self.window, tree)? && self.enter(space)? {
                 return Ok(true);
@@ -128,7 +119,7 @@ impl BreadthFirst {
 
     /// Adds the configuration after a step to `here`, or to `next` if the item that ends is placed.
     /// Returns true if the configuration reaches the goal.
-    fn enter<M: Model>(&mut self, space: &mut Space<'_, M>) -> Result<bool, Exhausted> {
+    fn enter(&mut self, space: &mut Space<'_>) -> Result<bool, Exhausted> {
         let Event::End(target) = space.timeline.events[self.after.head.event as usize] else {
             unreachable!("a configuration stands before an end")
         };
@@ -145,8 +136,8 @@ impl BreadthFirst {
     }
 }
 
-impl<M: Model> Search<M> for BreadthFirst {
-    fn run(&mut self, space: &mut Space<'_, M>, states: u64) -> Result<Option<Ended>, Exhausted> {
+impl Search for BreadthFirst {
+    fn run(&mut self, space: &mut Space<'_>, states: u64) -> Result<Option<Ended>, Exhausted> {
         let until = space.meter.states().saturating_add(states);
         if self.starts_at_goal {
             return Ok(Some(Ended::AtGoal(self.tree.steps(self.now.head.tip))));
@@ -169,7 +160,7 @@ impl<M: Model> Search<M> for BreadthFirst {
             };
             let is_goal = if self.now.is_placed(space.timeline.items[target as usize].slot) {
                 space.meter.work(8);
-                self.after.clone_from(&self.now);
+                self.after.copy_from(&self.now);
                 self.enter(space)?
             } else {
                 space.meter.state()?;

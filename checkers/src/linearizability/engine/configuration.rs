@@ -76,6 +76,12 @@ pub(super) struct Configuration {
 }
 
 impl Configuration {
+    /// Copies another configuration of the same search, without allocating.
+    pub(super) fn copy_from(&mut self, other: &Configuration) {
+        self.head = other.head;
+        self.marks.copy_from_slice(&other.marks);
+    }
+
     /// Whether the item with this slot was placed.
     pub(super) fn is_placed(&self, slot: u32) -> bool {
         self.marks[slot as usize / BITS] & bit(slot) != 0

@@ -9,7 +9,6 @@ use super::space::{Candidate, Preference, Space};
 use super::timeline::{Event, Timeline};
 use super::trail::{Path, Trail};
 use super::window::Window;
-use crate::Model;
 
 /// Value in [`DepthFirst::listed`] of a configuration in which no candidate was tried.
 const FRESH: u32 = u32::MAX;
@@ -39,8 +38,8 @@ pub(super) struct DepthFirst {
 
 impl DepthFirst {
     /// A search that starts before the first end of an item.
-    pub(super) fn new<M: Model>(
-        space: &mut Space<'_, M>,
+    pub(super) fn new(
+        space: &mut Space<'_>,
         preference: Preference,
     ) -> Result<DepthFirst, Exhausted> {
         space.meter.allocate(Window::bytes(&space.timeline))?;
@@ -61,7 +60,7 @@ impl DepthFirst {
     }
 
     /// Examines a new configuration, and puts it on the stack unless it is doomed or dominated.
-    fn arrive<M: Model>(&mut self, space: &mut Space<'_, M>) -> Result<(), Exhausted> {
+    fn arrive(&mut self, space: &mut Space<'_>) -> Result<(), Exhausted> {
         self.is_new = false;
         self.reached = self.reached.max(self.now.head.event);
         space.meter.state()?;
@@ -80,11 +79,7 @@ impl DepthFirst {
 
     /// Next candidate of the configuration on top of the stack, which the caller has copied to
     /// `now`. Removes the configuration and returns `None` if it has no candidate left.
-    fn next<M: Model>(
-        &mut self,
-        space: &mut Space<'_, M>,
-        target: u32,
-    ) -> Result<Option<Candidate>, Exhausted> {
+    fn next(&mut self, space: &mut Space<'_>, target: u32) -> Result<Option<Candidate>, Exhausted> {
         let top = self.listed.len() - 1;
         self.window.seek(&space.timeline, self.now.head.event);
         if self.listed[top] == FRESH {
@@ -107,8 +102,8 @@ impl DepthFirst {
     }
 }
 
-impl<M: Model> Search<M> for DepthFirst {
-    fn run(&mut self, space: &mut Space<'_, M>, states: u64) -> Result<Option<Ended>, Exhausted> {
+impl Search for DepthFirst {
+    fn run(&mut self, space: &mut Space<'_>, states: u64) -> Result<Option<Ended>, Exhausted> {
         let until = space.meter.states().saturating_add(states);
         while space.meter.states() < until {
             if self.is_new {

@@ -4,7 +4,7 @@
 //! A search leaves out a configuration in which an item can no longer become legal before its end.
 
 use super::timeline::{Event, Timeline};
-use crate::{Interval, Model};
+use crate::linearizability::operations::Operations;
 
 /// Largest number of items watched at a time, and of classes compared with each. Further items
 /// count as [`ALWAYS`].
@@ -16,31 +16,19 @@ pub(super) const ALWAYS: u32 = u32::MAX;
 /// Result of the look-ahead, as one event for each item.
 pub(super) struct Lookahead {
     /// Last event at which an operation begins that may make the item legal
-    /// ([`Model::may_enable`]).
+    /// ([`crate::Model::may_enable`]).
     pub enabled: Vec<u32>,
     /// Last event at which an operation begins that may recover the item if it is lost
-    /// ([`Model::may_recover`]).
+    /// ([`crate::Model::may_recover`]).
     pub recovered: Vec<u32>,
 }
 
-/// Input and answer of an operation.
-pub(super) type InputOutput<'a, M> = (&'a <M as Model>::Input, Option<&'a <M as Model>::Output>);
-
 impl Lookahead {
     /// Looks ahead for all items of a timeline. Takes O(n · open operations) time.
-    pub(super) fn new<M: Model>(
-        model: &M,
-        operations: &[Interval<M>],
-        timeline: &Timeline,
-    ) -> Lookahead {
-        let may_enable =
-            |maker: InputOutput<'_, M>, wanted: InputOutput<'_, M>| model.may_enable(maker, wanted);
-        let may_recover = |maker: InputOutput<'_, M>, wanted: InputOutput<'_, M>| {
-            model.may_recover(maker, wanted)
-        };
+    pub(super) fn new(operations: &dyn Operations, timeline: &Timeline) -> Lookahead {
         Lookahead {
-            enabled: lookahead(operations, timeline, may_enable),
-            recovered: lookahead(operations, timeline, may_recover),
+            enabled: lookahead(timeline, |maker, wanted| operations.may_enable(maker, wanted)),
+            recovered: lookahead(timeline, |maker, wanted| operations.may_recover(maker, wanted)),
         }
     }
 }
@@ -49,17 +37,9 @@ impl Lookahead {
 /// returns true. If there is none, the event at which the item itself begins; [`ALWAYS`] if a
 /// crashed operation can help. Operations that are open when the item begins are ignored here,
 /// because [`super::space::Space::doomed_end`] examines them.
-fn lookahead<M: Model>(
-    operations: &[Interval<M>],
-    timeline: &Timeline,
-    can_help: impl Fn(InputOutput<'_, M>, InputOutput<'_, M>) -> bool,
-) -> Vec<u32> {
-    let parts = |position: u32| {
-        let Interval { input, output, .. } = &operations[position as usize];
-        (input, output.as_ref())
-    };
-    let item = |item: u32| parts(timeline.items[item as usize].position);
-    let member = |class: u32| parts(timeline.classes[class as usize].members[0]);
+fn lookahead(timeline: &Timeline, can_help: impl Fn(usize, usize) -> bool) -> Vec<u32> {
+    let item = |item: u32| timeline.items[item as usize].position as usize;
+    let member = |class: u32| timeline.classes[class as usize].members[0] as usize;
     let mut lookahead = vec![ALWAYS; timeline.items.len()];
     let mut crashed: Vec<u32> = Vec::new();
     let mut watched: Vec<u32> = Vec::new();

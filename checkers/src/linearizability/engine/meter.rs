@@ -11,7 +11,7 @@ const WORK_PER_STATE: u64 = 64;
 
 /// Counts the states and bytes of all searches in a race. Every search asks before it allocates
 /// memory.
-pub(super) struct Meter<'a> {
+pub(crate) struct Meter<'a> {
     budget: &'a Budget<'a>,
     /// Number of states after which the search stops.
     limit: u64,

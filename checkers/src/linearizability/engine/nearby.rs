@@ -7,7 +7,8 @@ use super::race::Entrant;
 use super::space::Space;
 use super::timeline::Event;
 use super::{Aim, Answer, just_in_time};
-use crate::{Budget, Interval, Model};
+use crate::Budget;
+use crate::linearizability::operations::{Operations, Selection, Span};
 
 /// Numbers of items before the stuck point after which a stretch begins, in the order of trying.
 const STRETCHES: [usize; 4] = [8, 24, 72, 216];
@@ -32,7 +33,7 @@ pub(super) struct Nearby {
 impl Nearby {
     /// An end that no legal order passes, if the search has not advanced since it last asked and a
     /// stretch shows one. The attempts take at most about a third of the search's states.
-    pub(super) fn blocking_end<M: Model>(&mut self, space: &mut Space<'_, M>) -> Option<u32> {
+    pub(super) fn blocking_end(&mut self, space: &mut Space<'_>) -> Option<u32> {
         let furthest = space.furthest.as_ref()?.event;
         let is_stuck = self.seen.replace(furthest) == Some(furthest);
         if !is_stuck || self.tried == Some(furthest) || 3 * self.states > space.meter.states() {
@@ -46,8 +47,8 @@ impl Nearby {
     }
 }
 
-fn attempt<M: Model>(space: &mut Space<'_, M>, furthest: u32) -> Option<u32> {
-    let (timeline, operations) = (&space.timeline, space.operations);
+fn attempt(space: &mut Space<'_>, furthest: u32) -> Option<u32> {
+    let (timeline, spans) = (&space.timeline, &space.spans);
     let begun =
         timeline.events[..furthest as usize].iter().rev().find_map(|event| match event {
             Event::Begin(item) => Some(*item as usize + 1),
@@ -57,7 +58,7 @@ fn attempt<M: Model>(space: &mut Space<'_, M>, furthest: u32) -> Option<u32> {
     // ones.
     let last =
         timeline.items[begun.saturating_sub(OPEN_MAX)..begun].iter().max_by_key(|it| it.end)?;
-    let until = operations[last.position as usize].end;
+    let until = spans[last.position as usize].end;
     let mut earlier = begun;
     for length in STRETCHES {
         let before = &timeline.items[..earlier.min(begun.checked_sub(length)?)];
@@ -65,12 +66,12 @@ fn attempt<M: Model>(space: &mut Space<'_, M>, furthest: u32) -> Option<u32> {
         if begun - earlier > 2 * STRETCHES[STRETCHES.len() - 1] {
             return None;
         }
-        let first = &operations[before[earlier].position as usize];
-        let stretch = stretch(space.model, operations, first, until);
+        let first = &spans[before[earlier].position as usize];
+        let stretch = space.operations.select(&stretch(space.operations, spans, first, until));
         let states = STRETCH_STATES + 4 * stretch.len() as u64;
         let budget = Budget { states, ..space.meter.rest() };
-        let outcome = just_in_time(space.model, &stretch, &budget, &Entrant::ALL, Aim::Stretch);
-        space.meter.work(operations.len());
+        let outcome = just_in_time(&*stretch, &budget, &Entrant::ALL, Aim::Stretch);
+        space.meter.work(spans.len());
         space.meter.add_states(outcome.states);
         if matches!(outcome.answer, Answer::Impossible(_)) {
             return Some(last.end);
@@ -86,18 +87,17 @@ fn attempt<M: Model>(space: &mut Space<'_, M>, furthest: u32) -> Option<u32> {
 /// `first` on, up to the last operation that ends by `until`, and put in front of it the completed
 /// blind operations of the stretch that came before `first`. They are legal in every state, and
 /// `first` leaves the same state after them. All others that are missing have no end.
-pub(super) fn stretch<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
-    first: &Interval<M>,
+pub(super) fn stretch(
+    operations: &dyn Operations,
+    spans: &[Span],
+    first: &Span,
     until: u64,
-) -> Vec<Interval<M>> {
-    let within = operations.iter().filter(|it| it.begin <= until && !it.precedes(first));
-    let mut stretch: Vec<Interval<M>> = within.cloned().collect();
-    for operation in &mut stretch {
-        let may_come_before = !first.precedes(operation) && !model.is_blind(&operation.input);
-        if operation.end > until || may_come_before {
-            operation.weaken();
+) -> Selection {
+    let mut stretch = Selection::default();
+    for (at, span) in spans.iter().enumerate() {
+        if span.begin <= until && !span.precedes(first) {
+            let may_come_before = !first.precedes(span) && !operations.is_blind(at);
+            stretch.keep(at, span.end > until || may_come_before);
         }
     }
     stretch

@@ -12,7 +12,6 @@ use super::space::{Preference, Space};
 use super::timeline::Timeline;
 use super::trail::Step;
 use super::{Aim, Exhausted};
-use crate::Model;
 
 /// Number of states in a turn.
 const TURN_STATES: u64 = 1_000;
@@ -29,9 +28,9 @@ pub(super) enum Ended {
 }
 
 /// A search that can run in turns.
-pub(super) trait Search<M: Model> {
+pub(super) trait Search {
     /// Explores about `states` states; returns `None` if the search has not finished by then.
-    fn run(&mut self, space: &mut Space<'_, M>, states: u64) -> Result<Option<Ended>, Exhausted>;
+    fn run(&mut self, space: &mut Space<'_>, states: u64) -> Result<Option<Ended>, Exhausted>;
 
     fn bytes(&self, timeline: &Timeline) -> usize;
 }
@@ -65,7 +64,7 @@ impl Entrant {
         Entrant { strategy: Strategy::Oldest, is_exact: true },
     ];
 
-    fn start<M: Model>(self, space: &mut Space<'_, M>) -> Result<Box<dyn Search<M>>, Exhausted> {
+    fn start(self, space: &mut Space<'_>) -> Result<Box<dyn Search>, Exhausted> {
         space.is_exact = self.is_exact;
         Ok(match self.strategy {
             Strategy::Target => Box::new(DepthFirst::new(space, Preference::Target)?),
@@ -76,10 +75,10 @@ impl Entrant {
 }
 
 /// The searches that take part, and the current turn.
-pub(super) struct Race<M: Model> {
+pub(super) struct Race {
     /// Searches that have not started; the last entry starts next.
     waiting: Vec<Entrant>,
-    running: Vec<(Entrant, Box<dyn Search<M>>)>,
+    running: Vec<(Entrant, Box<dyn Search>)>,
     /// Index in `running` of the search whose turn it is.
     at: usize,
     /// Number of states that each search may explore in its turn in the current round.
@@ -87,10 +86,10 @@ pub(super) struct Race<M: Model> {
     nearby: Nearby,
 }
 
-impl<M: Model> Race<M> {
+impl Race {
     /// A race in which no search has started. The first turn is longer by one state for each item:
     /// this is enough for the first search to finish a history that needs no backtracking.
-    pub(super) fn new(space: &Space<'_, M>, entrants: impl Iterator<Item = Entrant>) -> Race<M> {
+    pub(super) fn new(space: &Space<'_>, entrants: impl Iterator<Item = Entrant>) -> Race {
         let mut waiting: Vec<Entrant> = entrants.collect();
         waiting.reverse();
         let states = TURN_STATES + space.timeline.items.len() as u64;
@@ -105,7 +104,7 @@ impl<M: Model> Race<M> {
     ///
     /// # Errors
     /// Returns the part of the budget that ended.
-    pub(super) fn run(&mut self, space: &mut Space<'_, M>) -> Result<Ended, Exhausted> {
+    pub(super) fn run(&mut self, space: &mut Space<'_>) -> Result<Ended, Exhausted> {
         loop {
             if self.at == 0
                 && let Some(entrant) = self.waiting.pop()
@@ -134,7 +133,7 @@ impl<M: Model> Race<M> {
     /// true.
     pub(super) fn restart(
         &mut self,
-        space: &mut Space<'_, M>,
+        space: &mut Space<'_>,
         is_final: bool,
         is_selected: impl Fn(Entrant) -> bool,
     ) {
@@ -151,13 +150,13 @@ impl<M: Model> Race<M> {
     }
 
     /// Stops all searches and returns their memory to the budget.
-    pub(super) fn end(self, space: &mut Space<'_, M>) {
+    pub(super) fn end(self, space: &mut Space<'_>) {
         self.running.iter().for_each(|(_, search)| release_memory(space, &**search));
     }
 
     /// Drops the search that uses the most memory, after memory ran out in the current turn. If the
     /// turn belongs to another search, that search is stopped too, and starts again later.
-    fn free_memory(&mut self, space: &mut Space<'_, M>) {
+    fn free_memory(&mut self, space: &mut Space<'_>) {
         let interrupted = self.at;
         let sizes = self.running.iter().map(|(_, search)| search.bytes(&space.timeline));
         let largest = sizes.enumerate().max_by_key(|(_, bytes)| *bytes).map_or(0, |(at, _)| at);
@@ -174,9 +173,9 @@ impl<M: Model> Race<M> {
 }
 
 /// Runs a search for about `states` states, unless a contradiction nearby ends the race.
-fn turn<M: Model>(
-    search: &mut dyn Search<M>,
-    space: &mut Space<'_, M>,
+fn turn(
+    search: &mut dyn Search,
+    space: &mut Space<'_>,
     states: u64,
     nearby: &mut Nearby,
 ) -> Result<Option<Ended>, Exhausted> {
@@ -194,6 +193,6 @@ fn turn<M: Model>(
     Ok(None)
 }
 
-fn release_memory<M: Model>(space: &mut Space<'_, M>, search: &dyn Search<M>) {
+fn release_memory(space: &mut Space<'_>, search: &dyn Search) {
     space.meter.release(search.bytes(&space.timeline));
 }

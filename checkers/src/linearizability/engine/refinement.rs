@@ -13,14 +13,13 @@ use super::space::Space;
 use super::timeline::Event;
 use super::trail::order;
 use super::{Aim, Answer, Exhausted, Stuck};
-use crate::Model;
 
 /// Number of states that the search for the longest order may visit in any case.
 const LONGEST_STATES: u64 = 10_000;
 
 /// Decides whether there is a legal order. If there is none, finds the shortest prefix of the
 /// history without a legal order.
-pub(super) fn refine<M: Model>(space: &mut Space<'_, M>, entrants: &[Entrant]) -> Answer {
+pub(super) fn refine(space: &mut Space<'_>, entrants: &[Entrant]) -> Answer {
     let end = space.goal;
     // If every class is counted anyway, searches that refine would only repeat the exact ones.
     let may_refine = !space.counted.iter().all(|is_counted| *is_counted);
@@ -34,7 +33,7 @@ pub(super) fn refine<M: Model>(space: &mut Space<'_, M>, entrants: &[Entrant]) -
             Err(exhausted) => break Err(exhausted),
         };
         match ended {
-            Ended::AtGoal(steps) => match order(&space.timeline, space.operations, &steps) {
+            Ended::AtGoal(steps) => match order(&space.timeline, &space.spans, &steps) {
                 Ok(order) if space.goal == end => break Ok(Found::Order(order)),
                 Ok(_) => break Ok(Found::Blocked(space.goal)),
                 Err(overused) => {
@@ -85,8 +84,8 @@ enum Found {
 /// Searches for the longest order up to the event `blocking_end`, without look-ahead and with all
 /// classes counted. The order known so far may be shorter, because a configuration that overuses a
 /// class may have dominated a longer one, or because look-ahead left a longer one out.
-fn find_longest_order<M: Model>(
-    space: &mut Space<'_, M>,
+fn find_longest_order(
+    space: &mut Space<'_>,
     entrants: impl Iterator<Item = Entrant>,
     blocking_end: u32,
 ) {
@@ -103,12 +102,12 @@ fn find_longest_order<M: Model>(
 }
 
 /// Operation that ends at this event, and the longest order known up to the event.
-fn stuck<M: Model>(space: &mut Space<'_, M>, at: Option<u32>) -> Stuck {
+fn stuck(space: &mut Space<'_>, at: Option<u32>) -> Stuck {
     let Some(Event::End(item)) = at.and_then(|at| space.timeline.events.get(at as usize)) else {
         return Stuck::default();
     };
     let blocked = Some(space.timeline.items[*item as usize].position as usize);
     let steps = space.furthest.take().map(|furthest| furthest.steps).unwrap_or_default();
-    let order = order(&space.timeline, space.operations, &steps).unwrap_or_default();
+    let order = order(&space.timeline, &space.spans, &steps).unwrap_or_default();
     Stuck { blocked, order }
 }

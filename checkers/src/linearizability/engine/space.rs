@@ -5,15 +5,15 @@
 
 use super::configuration::{Configuration, slots};
 use super::crash_counts::CrashCounts;
-use super::lookahead::{InputOutput, Lookahead};
+use super::lookahead::Lookahead;
 use super::meter::Meter;
 use super::states::States;
 use super::timeline::{Event, Item, Timeline};
 use super::trail::{Step, Trail};
 use super::window::Window;
 use super::{Aim, Exhausted, is_recorded};
+use crate::linearizability::operations::{Operations, Span};
 use crate::structures::sort::Sort;
-use crate::{Interval, Model};
 
 /// A step that may come next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -47,9 +47,9 @@ pub(super) struct Furthest {
 }
 
 /// A history with its rules, budget and tables. All searches of a race share it.
-pub(super) struct Space<'a, M: Model> {
-    pub model: &'a M,
-    pub operations: &'a [Interval<M>],
+pub(super) struct Space<'a> {
+    pub operations: &'a dyn Operations,
+    pub spans: Vec<Span>,
     pub timeline: Timeline,
     pub meter: Meter<'a>,
     pub aim: Aim,
@@ -66,25 +66,25 @@ pub(super) struct Space<'a, M: Model> {
     pub goal: u32,
     /// Furthest configuration found so far that overuses no class.
     pub furthest: Option<Furthest>,
-    states: States<M>,
+    states: Box<dyn States + 'a>,
     /// Buffer for the items that may be placed.
     placeable: Vec<u32>,
 }
 
-impl<'a, M: Model> Space<'a, M> {
+impl<'a> Space<'a> {
     pub(super) fn new(
-        model: &'a M,
-        operations: &'a [Interval<M>],
+        operations: &'a dyn Operations,
+        spans: Vec<Span>,
         timeline: Timeline,
         meter: Meter<'a>,
         aim: Aim,
-    ) -> Space<'a, M> {
+    ) -> Space<'a> {
         Space {
-            model,
             operations,
+            spans,
             counted: timeline.classes.iter().map(|class| !class.is_finite).collect(),
             goal: timeline.events.len() as u32,
-            lookahead: Lookahead::new(model, operations, &timeline),
+            lookahead: Lookahead::new(operations, &timeline),
             looks_ahead: true,
             timeline,
             meter,
@@ -92,21 +92,21 @@ impl<'a, M: Model> Space<'a, M> {
             crash_counts: CrashCounts::new(),
             is_exact: false,
             furthest: None,
-            states: States::new(),
+            states: operations.states(),
             placeable: Vec::new(),
         }
     }
 
     /// Whether the search keeps the steps of its furthest configuration.
     pub(super) fn records_order(&self) -> bool {
-        self.aim == Aim::Order && is_recorded(self.operations)
+        self.aim == Aim::Order && is_recorded(self.spans.len())
     }
 
     /// Configuration before the first event.
     pub(super) fn start(&mut self) -> Result<Configuration, Exhausted> {
         let mut start = Configuration::default();
         start.marks.resize(self.timeline.layout.words(), 0);
-        start.head.state = self.states.number(self.model, self.model.init(), &mut self.meter)?;
+        start.head.state = self.states.initial(&mut self.meter)?;
         Ok(start)
     }
 
@@ -213,15 +213,15 @@ impl<'a, M: Model> Space<'a, M> {
                 return false;
             }
             looked += 1;
-            let (state, wanted) = (self.states.get(now.head.state), self.input_output(*item));
-            let may_enable = |maker| self.model.may_enable(maker, wanted);
-            let may_recover = |maker| self.model.may_recover(maker, wanted);
+            let (state, wanted) = (now.head.state, self.position(*item));
+            let may_enable = |maker| self.operations.may_enable(maker, wanted);
+            let may_recover = |maker| self.operations.may_recover(maker, wanted);
             recovered
-                && self.model.is_lost(state, wanted)
+                && self.states.is_lost(state, wanted)
                 && !self.has_helper(now, window, may_recover)
                 || enabled
                     && !self.has_helper(now, window, may_enable)
-                    && self.model.step(state, wanted.0, wanted.1).is_err()
+                    && !self.states.is_legal(state, wanted)
         });
         self.meter.work(looked);
         doomed.map(|item| self.timeline.items[item as usize].end)
@@ -229,22 +229,17 @@ impl<'a, M: Model> Space<'a, M> {
 
     /// Whether `can_help` returns true for an open item that may change the state and was not
     /// placed.
-    fn has_helper<'b>(
-        &'b self,
+    fn has_helper(
+        &self,
         now: &Configuration,
         window: &Window,
-        can_help: impl Fn(InputOutput<'b, M>) -> bool,
+        can_help: impl Fn(usize) -> bool,
     ) -> bool {
         let layout = self.timeline.layout;
         (0..layout.mutators).chain(layout.blind_words()).any(|word| {
             slots(word, window.open_slots(word) & !now.marks[word])
-                .any(|slot| can_help(self.input_output(window.holder(slot))))
+                .any(|slot| can_help(self.position(window.holder(slot))))
         })
-    }
-
-    fn input_output(&self, item: u32) -> InputOutput<'_, M> {
-        let Interval { input, output, .. } = &self.operations[self.position(item)];
-        (input, output.as_ref())
     }
 
     /// Candidate to try before all others, if it can be chosen without listing the others.
@@ -266,8 +261,8 @@ impl<'a, M: Model> Space<'a, M> {
             let is_awaited = may_be_placed
                 && self.timeline.layout.pure_words().any(|word| {
                     slots(word, window.open_slots(word) & !now.marks[word]).any(|slot| {
-                        let wanted = self.input_output(window.holder(slot));
-                        self.model.may_enable(self.input_output(target), wanted)
+                        let wanted = self.position(window.holder(slot));
+                        self.operations.may_enable(self.position(target), wanted)
                     })
                 });
             return Some(if is_awaited { Candidate::Place(target) } else { Candidate::Skip });
@@ -348,8 +343,7 @@ impl<'a, M: Model> Space<'a, M> {
             let is_alike = |other: &u32| {
                 let other = items[*other as usize].position as usize;
                 self.timeline.is_blind(item.slot)
-                    || self.operations[other].output
-                        == self.operations[item.position as usize].output
+                    || self.operations.have_equal_outputs(other, item.position as usize)
             };
             if !placeable[group..kept].iter().any(is_alike) {
                 placeable[kept] = placeable[at];
@@ -369,22 +363,14 @@ impl<'a, M: Model> Space<'a, M> {
         }
         !self.placeable.iter().any(|item| {
             Some(self.timeline.items[*item as usize].input_number) == class.input_number
-                && (class.is_blind || self.replaces_crashed(now, *item))
+                && (class.is_blind
+                    || self.states.replaces_crashed(now.head.state, self.position(*item)))
         })
-    }
-
-    /// Whether an item is legal, and a crashed operation with its input leads to no other state.
-    /// The states differ if the answer is a part of the state, as the token of a fenced lock is.
-    fn replaces_crashed(&self, now: &Configuration, item: u32) -> bool {
-        let (state, (input, output)) = (self.states.get(now.head.state), self.input_output(item));
-        let Ok(known) = self.model.step(state, input, output) else { return false };
-        self.model.step(state, input, None).ok().is_none_or(|unknown| unknown == known)
     }
 
     /// Whether an item is legal in the state of this configuration.
     fn is_legal(&self, now: &Configuration, item: u32) -> bool {
-        let (input, output) = self.input_output(item);
-        self.model.step(self.states.get(now.head.state), input, output).is_ok()
+        self.states.is_legal(now.head.state, self.position(item))
     }
 
     /// Applies a step to a configuration and places the pure items that are legal after it. Returns
@@ -444,13 +430,7 @@ impl<'a, M: Model> Space<'a, M> {
     /// State after an operation; `None` if the operation is not legal.
     fn after(&mut self, state: u32, position: usize) -> Result<Option<u32>, Exhausted> {
         self.meter.work(1);
-        let Interval { input, output, .. } = &self.operations[position];
-        let before = self.states.get(state);
-        match self.model.step(before, input, output.as_ref()) {
-            Ok(next) if next == *before => Ok(Some(state)),
-            Ok(next) => self.states.number(self.model, next, &mut self.meter).map(Some),
-            Err(_) => Ok(None),
-        }
+        self.states.after(state, position, &mut self.meter)
     }
 
     fn is_counted(&self, class: u32) -> bool {

@@ -1,13 +1,9 @@
 //! A history prepared for the search: beginnings and ends in order of time.
 
-use std::collections::HashMap;
-
-use foldhash::fast::FixedState;
-
 use super::configuration::{BITS, Layout};
-use crate::linearizability::interval::order_by_moment;
-use crate::structures::sort::Sort;
-use crate::{Interval, Model};
+use super::input_numbers::InputNumbers;
+use crate::linearizability::operations::{Operations, Span};
+use crate::structures::sort::{Sort, order_by};
 
 /// Largest number of operations in a search: a step of the trail stores an operation's number in 30
 /// bits, beside two flags.
@@ -47,9 +43,9 @@ pub(super) struct Class {
     /// As [`Item::input_number`]; `None` if the answer is known, because rule **J3a** then does not
     /// apply.
     pub input_number: Option<u32>,
-    /// Whether the operations are legal in every state and overwrite it ([`Model::is_blind`]).
+    /// Whether the operations are legal in every state and overwrite it (`Model::is_blind`).
     pub is_blind: bool,
-    /// Whether repetitions reach only finitely many states ([`Model::is_finite`]). A search need
+    /// Whether repetitions reach only finitely many states (`Model::is_finite`). A search need
     /// not count the operations at first.
     pub is_finite: bool,
 }
@@ -77,31 +73,30 @@ enum Kind {
 
 impl Timeline {
     /// Prepares the operations. Takes O(n log n) time.
-    pub(super) fn new<M: Model>(model: &M, operations: &[Interval<M>]) -> Timeline {
-        let order = order_by_moment(operations.iter().map(|operation| operation.begin));
+    pub(super) fn new(operations: &dyn Operations, spans: &[Span]) -> Timeline {
+        let order = order_by(spans.len(), &|at| spans[at].begin);
         let (mut items, mut kinds) = (Vec::with_capacity(operations.len()), Vec::new());
         let (mut begins, mut ends) = (Vec::new(), Vec::new());
-        let mut classes = Classes::new(model);
+        let mut classes = Classes::new(operations);
         for position in order {
-            let (operation, position) = (&operations[position], position as u32);
-            let is_pure = model.is_pure(&operation.input, operation.output.as_ref());
+            let (operation, is_pure) = (spans[position], operations.is_pure(position));
             if operation.is_pending() {
                 // A crashed operation that changes no state can be left out.
                 if !is_pure {
-                    begins.push((operation.begin, Event::Crash(classes.add(operation, position))));
+                    begins.push((operation.begin, Event::Crash(classes.add(position))));
                 }
                 continue;
             }
             let (kind, input_number) = match is_pure {
                 true => (Kind::Pure, u32::MAX),
-                false if model.is_blind(&operation.input) => {
-                    (Kind::Blind, classes.input_number(&operation.input))
+                false if operations.is_blind(position) => {
+                    (Kind::Blind, classes.inputs.of(position))
                 }
-                false => (Kind::Mutator, classes.input_number(&operation.input)),
+                false => (Kind::Mutator, classes.inputs.of(position)),
             };
             begins.push((operation.begin, Event::Begin(items.len() as u32)));
             ends.push((operation.end, items.len() as u32));
-            items.push(Item { position, slot: 0, input_number, end: 0 });
+            items.push(Item { position: position as u32, slot: 0, input_number, end: 0 });
             kinds.push(kind);
         }
         ends.sort_ascending();
@@ -134,41 +129,34 @@ impl Timeline {
 }
 
 /// The classes found so far, and the numbers of inputs and classes.
-struct Classes<'a, M: Model> {
-    model: &'a M,
-    inputs: HashMap<&'a M::Input, u32, FixedState>,
-    numbers: HashMap<(u32, Option<&'a M::Output>), u32, FixedState>,
+struct Classes<'a> {
+    operations: &'a dyn Operations,
+    inputs: InputNumbers<'a>,
+    numbers: InputNumbers<'a>,
     classes: Vec<Class>,
 }
 
-impl<'a, M: Model> Classes<'a, M> {
-    fn new(model: &'a M) -> Classes<'a, M> {
+impl<'a> Classes<'a> {
+    fn new(operations: &'a dyn Operations) -> Classes<'a> {
         Classes {
-            model,
-            inputs: HashMap::with_hasher(FixedState::with_seed(0x6173_6b73)),
-            numbers: HashMap::with_hasher(FixedState::with_seed(0x636c_6173)),
+            operations,
+            inputs: InputNumbers::new(operations),
+            numbers: InputNumbers::with_outputs(operations),
             classes: Vec::new(),
         }
     }
 
-    fn input_number(&mut self, input: &'a M::Input) -> u32 {
-        let next = self.inputs.len() as u32;
-        *self.inputs.entry(input).or_insert(next)
-    }
-
-    fn add(&mut self, operation: &'a Interval<M>, position: u32) -> u32 {
-        let input_number = self.input_number(&operation.input);
-        let next = self.classes.len() as u32;
-        let class = *self.numbers.entry((input_number, operation.output.as_ref())).or_insert(next);
-        if class == next {
+    fn add(&mut self, position: usize) -> u32 {
+        let (input_number, class) = (self.inputs.of(position), self.numbers.of(position));
+        if class as usize == self.classes.len() {
             self.classes.push(Class {
                 members: Vec::new(),
-                input_number: operation.output.is_none().then_some(input_number),
-                is_blind: self.model.is_blind(&operation.input),
-                is_finite: self.model.is_finite(&operation.input),
+                input_number: (!self.operations.has_output(position)).then_some(input_number),
+                is_blind: self.operations.is_blind(position),
+                is_finite: self.operations.is_finite(position),
             });
         }
-        self.classes[class as usize].members.push(position);
+        self.classes[class as usize].members.push(position as u32);
         class
     }
 }

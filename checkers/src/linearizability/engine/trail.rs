@@ -5,8 +5,8 @@ use super::Exhausted;
 use super::configuration::Head;
 use super::meter::{Meter, bytes};
 use super::timeline::Timeline;
+use crate::linearizability::operations::Span;
 use crate::structures::sort::Sort;
-use crate::{Interval, Model};
 
 /// Tip of a configuration to which no step has led yet.
 const ROOT: u32 = 0;
@@ -163,9 +163,9 @@ impl Trail for Tree {
 ///
 /// # Errors
 /// Returns the classes that were used more often than they had members at that point, ascending.
-pub(super) fn order<M: Model>(
+pub(super) fn order(
     timeline: &Timeline,
-    operations: &[Interval<M>],
+    operations: &[Span],
     steps: &[Step],
 ) -> Result<Vec<usize>, Vec<u32>> {
     let mut uses = vec![0; timeline.classes.len()];

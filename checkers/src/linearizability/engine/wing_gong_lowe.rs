@@ -21,18 +21,23 @@
 //! bitset from there on. It takes tens of bytes, however long the history is.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
-
-use foldhash::fast::FixedState;
 
 use super::event_list::EventList;
+use super::input_numbers::InputNumbers;
+use super::meter::Meter;
+use super::states::States;
 use super::visited_set::{Visit, VisitedSet};
 use super::{Answer, Exhausted, Outcome, Stuck, is_recorded};
-use crate::linearizability::interval::{Interval, NEVER, order_by_moment};
-use crate::{Budget, Model};
+use crate::Budget;
+use crate::linearizability::interval::NEVER;
+use crate::linearizability::operations::{Operations, Span, spans};
+use crate::structures::sort::order_by;
 
 /// Number of states between two calls of [`Budget::stop`].
 const STOP_INTERVAL: u64 = 4_096;
+
+/// Budget of the table of states. The search counts their bytes itself.
+const UNLIMITED: Budget<'static> = Budget { bytes: u64::MAX, ..Budget::DEFAULT };
 
 /// Rules that the search follows in addition to those of Wing, Gong and Lowe.
 #[derive(Clone, Copy, Debug)]
@@ -52,13 +57,8 @@ impl Rules {
 
 /// Searches for a legal order of `operations`. The order contains every operation with an end once,
 /// within its interval; it may leave out operations without an end.
-pub(super) fn search<M: Model>(
-    model: &M,
-    operations: &[Interval<M>],
-    budget: &Budget<'_>,
-    rules: Rules,
-) -> Outcome {
-    Search::new(model, operations, budget, rules).run()
+pub(super) fn search(operations: &dyn Operations, budget: &Budget<'_>, rules: Rules) -> Outcome {
+    Search::new(operations, budget, rules).run()
 }
 
 /// A placed operation, with the values that backtracking restores.
@@ -86,10 +86,9 @@ enum Cursor {
     Class(usize),
 }
 
-struct Search<'a, M: Model> {
-    model: &'a M,
+struct Search<'a> {
     budget: &'a Budget<'a>,
-    operations: &'a [Interval<M>],
+    spans: Vec<Span>,
     /// Positions of the operations that have an end, in the order in which they began.
     definite: Vec<usize>,
     pure: Vec<bool>,
@@ -101,8 +100,10 @@ struct Search<'a, M: Model> {
     placed: Vec<u32>,
     /// One more than the highest index in `definite` that is placed; 0 if none is.
     high: u32,
-    state_numbers: HashMap<M::State, u32, FixedState>,
-    states: Vec<M::State>,
+    states: Box<dyn States + 'a>,
+    unlimited: Meter<'static>,
+    /// Number of states that `state_bytes` includes.
+    counted: u32,
     state_bytes: usize,
     state: u32,
     path: Vec<Step>,
@@ -115,35 +116,23 @@ struct Search<'a, M: Model> {
     stuck: Stuck,
 }
 
-impl<'a, M: Model> Search<'a, M> {
-    fn new(
-        model: &'a M,
-        operations: &'a [Interval<M>],
-        budget: &'a Budget<'a>,
-        rules: Rules,
-    ) -> Self {
-        let order = order_by_moment(operations.iter().map(|operation| operation.begin));
+impl<'a> Search<'a> {
+    fn new(operations: &'a dyn Operations, budget: &'a Budget<'a>, rules: Rules) -> Self {
+        let spans = spans(operations);
+        let order = order_by(spans.len(), &|at| spans[at].begin);
         let (definite, crashed): (Vec<usize>, Vec<usize>) =
-            order.into_iter().partition(|index| !operations[*index].is_pending());
-        let intervals: Vec<(u64, u64)> = definite
-            .iter()
-            .map(|index| (operations[*index].begin, operations[*index].end))
-            .collect();
-        let pure = definite
-            .iter()
-            .map(|index| {
-                let operation = &operations[*index];
-                rules.pure_first && model.is_pure(&operation.input, operation.output.as_ref())
-            })
-            .collect();
+            order.into_iter().partition(|index| !spans[*index].is_pending());
+        let intervals: Vec<(u64, u64)> =
+            definite.iter().map(|index| (spans[*index].begin, spans[*index].end)).collect();
+        let pure =
+            definite.iter().map(|index| rules.pure_first && operations.is_pure(*index)).collect();
         let classes = match rules.classes {
             true => classes(operations, &crashed),
             false => crashed.iter().map(|index| vec![*index]).collect(),
         };
         Search {
-            model,
             budget,
-            operations,
+            spans,
             list: EventList::new(&intervals),
             placed: vec![0; definite.len().div_ceil(32)],
             definite,
@@ -151,8 +140,9 @@ impl<'a, M: Model> Search<'a, M> {
             used: vec![0; classes.len()],
             classes,
             high: 0,
-            state_numbers: HashMap::with_hasher(FixedState::with_seed(0x7374_6174)),
-            states: Vec::new(),
+            states: operations.states(),
+            unlimited: Meter::new(&UNLIMITED),
+            counted: 0,
             state_bytes: 0,
             state: 0,
             path: Vec::new(),
@@ -167,7 +157,9 @@ impl<'a, M: Model> Search<'a, M> {
     }
 
     fn run(mut self) -> Outcome {
-        self.state = self.number(self.model.init());
+        let initial = self.states.initial(&mut self.unlimited);
+        self.state = initial.expect("invariant: the table has no limit of bytes");
+        self.count_bytes(self.state);
         let mut arrived = self.arrive();
         loop {
             let mut cursor = match arrived {
@@ -220,7 +212,7 @@ impl<'a, M: Model> Search<'a, M> {
             && let Some(index) = EventList::begins(at)
         {
             entry = self.list.after(at);
-            if self.pure[index] && self.outcome(self.definite[index]).is_some() {
+            if self.pure[index] && self.states.is_legal(self.state, self.definite[index]) {
                 self.place(Placed::Definite(index), self.state, None);
                 // The placed operation may have had the first end, so further operations may come
                 // next.
@@ -240,17 +232,15 @@ impl<'a, M: Model> Search<'a, M> {
                 self.list.after(entry).expect("invariant: an end follows every beginning"),
             );
             if let Some(state) = self.outcome(self.definite[index]) {
-                let state = self.number(state);
                 self.place(Placed::Definite(index), state, Some(cursor));
                 return Some(());
             }
         }
         let Cursor::Class(mut class) = cursor else { return None };
         let first_to_end = self.list.first_to_end()?;
-        let limit = self.operations[self.definite[first_to_end]].end;
+        let limit = self.spans[self.definite[first_to_end]].end;
         while class < self.classes.len() {
             if let Some(state) = self.crashed_outcome(class, limit) {
-                let state = self.number(state);
                 self.place(Placed::Crashed(class), state, Some(Cursor::Class(class + 1)));
                 return Some(());
             }
@@ -262,18 +252,20 @@ impl<'a, M: Model> Search<'a, M> {
     /// State after the next crashed operation of a class. `None` if the class has no such operation
     /// that began before `limit`, or if it is not legal or changes nothing: then it can be left
     /// out.
-    fn crashed_outcome(&self, class: usize, limit: u64) -> Option<M::State> {
+    fn crashed_outcome(&mut self, class: usize, limit: u64) -> Option<u32> {
         let next = *self.classes[class].get(self.used[class] as usize)?;
-        if self.operations[next].begin > limit {
+        if self.spans[next].begin > limit {
             return None;
         }
-        self.outcome(next).filter(|state| *state != self.states[self.state as usize])
+        self.outcome(next).filter(|state| *state != self.state)
     }
 
-    fn outcome(&self, operation: usize) -> Option<M::State> {
-        let operation = &self.operations[operation];
-        let state = &self.states[self.state as usize];
-        self.model.step(state, &operation.input, operation.output.as_ref()).ok()
+    fn outcome(&mut self, operation: usize) -> Option<u32> {
+        let after = self.states.after(self.state, operation, &mut self.unlimited);
+        let after =
+            after.expect("invariant: the visited set is full before the table of states")?;
+        self.count_bytes(after);
+        Some(after)
     }
 
     fn place(&mut self, placed: Placed, after: u32, resume: Option<Cursor>) {
@@ -329,17 +321,13 @@ impl<'a, M: Model> Search<'a, M> {
         self.visited.visit(&self.key, &self.used)
     }
 
-    fn number(&mut self, state: M::State) -> u32 {
-        if let Some(number) = self.state_numbers.get(&state) {
-            return *number;
+    /// Counts the bytes of a state if it is new.
+    fn count_bytes(&mut self, state: u32) {
+        if state == self.counted {
+            self.counted += 1;
+            // A generous estimate, with the table's index and spare room.
+            self.state_bytes += 2 * self.states.bytes(state) + 16;
         }
-        let number = self.states.len() as u32;
-        // The state is stored twice, in the map and in the list; 16 bytes are for the map's own
-        // overhead.
-        self.state_bytes += 2 * self.model.state_bytes(&state) + 16;
-        self.state_numbers.insert(state.clone(), number);
-        self.states.push(state);
-        number
     }
 
     fn bytes(&self) -> usize {
@@ -374,7 +362,7 @@ impl<'a, M: Model> Search<'a, M> {
     /// with the fewest crashed ones.
     fn record_progress(&mut self) {
         let Some(first_to_end) = self.list.first_to_end() else { return };
-        let end = self.operations[self.definite[first_to_end]].end;
+        let end = self.spans[self.definite[first_to_end]].end;
         assert!(end != NEVER);
         let progress = (end, self.path.len() - self.crashed, Reverse(self.crashed));
         if progress <= self.furthest && self.stuck.blocked.is_some() {
@@ -382,7 +370,7 @@ impl<'a, M: Model> Search<'a, M> {
         }
         self.furthest = progress;
         self.stuck.blocked = Some(self.definite[first_to_end]);
-        if is_recorded(self.operations) {
+        if is_recorded(self.spans.len()) {
             self.stuck.order = self.order();
         }
     }
@@ -404,15 +392,14 @@ impl<'a, M: Model> Search<'a, M> {
 }
 
 /// Groups crashed operations by input. Classes are in the order of their first members.
-fn classes<M: Model>(operations: &[Interval<M>], crashed: &[usize]) -> Vec<Vec<usize>> {
+fn classes(operations: &dyn Operations, crashed: &[usize]) -> Vec<Vec<usize>> {
     let mut classes: Vec<Vec<usize>> = Vec::new();
-    let mut numbers: HashMap<&M::Input, usize, FixedState> =
-        HashMap::with_hasher(FixedState::with_seed(0x636c_6173));
+    let mut numbers = InputNumbers::new(operations);
     for index in crashed {
-        let class = *numbers.entry(&operations[*index].input).or_insert_with(|| {
+        let class = numbers.of(*index) as usize;
+        if class == classes.len() {
             classes.push(Vec::new());
-            classes.len() - 1
-        });
+        }
         classes[class].push(*index);
     }
     classes

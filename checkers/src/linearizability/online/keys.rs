@@ -17,12 +17,11 @@ use crate::structures::sorted_map::SortedMap;
 const KEPT_MAX: usize = 64;
 
 /// The monitor of [`LINEARIZABLE`].
-pub(crate) struct Keys<N: Notation> {
-    model: N,
+pub(crate) struct Keys {
     events_read: usize,
     /// Position of each key in `watched`.
     keys: HashMap<ValueId, usize, FixedState>,
-    watched: Vec<Watch<N>>,
+    watched: Box<dyn Watches>,
     open: OpenCalls,
     alarmed: bool,
 }
@@ -60,25 +59,67 @@ enum Watch<N: Notation> {
     GivenUp(String),
 }
 
-impl<N: Notation> Keys<N> {
-    pub(crate) fn new(model: N) -> Keys<N> {
-        let keys = HashMap::with_hasher(FixedState::with_seed(0x6b65_7973));
-        let (watched, open) = (Vec::new(), OpenCalls::default());
-        Keys { model, events_read: 0, keys, watched, open, alarmed: false }
-    }
+/// The [`Watch`] of each key, as a trait object.
+trait Watches: Send {
+    /// As [`Watch::read_event`], for the key at a position. A new key has the next position.
+    fn read_event(
+        &mut self,
+        at: usize,
+        call: &Call,
+        kind: EventKind,
+        moment: u64,
+        values: &Values,
+    ) -> Option<String>;
 
-    fn read_event(&mut self, position: u32, event: &Event, values: &Values) -> Option<Alarm> {
-        let call = self.open.call_of(position, event)?;
-        let model = &self.model;
-        let at = *self.keys.entry(event.key).or_insert(self.watched.len());
-        if at == self.watched.len() {
-            self.watched.push(match model.stream() {
+    /// Adds what the key at a position stores to `watching`, or returns why it was given up.
+    fn count(&self, at: usize, watching: &mut Watching) -> Option<&String>;
+}
+
+struct TypedWatches<N: Notation> {
+    model: N,
+    watches: Vec<Watch<N>>,
+}
+
+impl<N: Notation> Watches for TypedWatches<N> {
+    fn read_event(
+        &mut self,
+        at: usize,
+        call: &Call,
+        kind: EventKind,
+        moment: u64,
+        values: &Values,
+    ) -> Option<String> {
+        if at == self.watches.len() {
+            self.watches.push(match self.model.stream() {
                 Some(stream) => Watch::Stream(stream, Some(Recheck::new())),
                 None => Watch::Recheck(Recheck::new()),
             });
         }
-        let watch = &mut self.watched[at];
-        let why = watch.read_event(model, &call, event.kind, moment(position), values)?;
+        self.watches[at].read_event(&self.model, call, kind, moment, values)
+    }
+
+    fn count(&self, at: usize, watching: &mut Watching) -> Option<&String> {
+        match &self.watches[at] {
+            Watch::Stream(stream, _) => watching.values += stream.held(),
+            Watch::Recheck(recheck) => watching.operations += recheck.held(),
+            Watch::GivenUp(why) => return Some(why),
+        }
+        None
+    }
+}
+
+impl Keys {
+    pub(crate) fn new<N: Notation>(model: N) -> Keys {
+        let watched = Box::new(TypedWatches { model, watches: Vec::new() });
+        let keys = HashMap::with_hasher(FixedState::with_seed(0x6b65_7973));
+        Keys { events_read: 0, keys, watched, open: OpenCalls::default(), alarmed: false }
+    }
+
+    fn read_event(&mut self, position: u32, event: &Event, values: &Values) -> Option<Alarm> {
+        let call = self.open.call_of(position, event)?;
+        let next = self.keys.len();
+        let at = *self.keys.entry(event.key).or_insert(next);
+        let why = self.watched.read_event(at, &call, event.kind, moment(position), values)?;
         Some(Alarm { event: position, key: event.key, why })
     }
 }
@@ -179,7 +220,7 @@ fn feed_recheck<N: Notation>(
     }
 }
 
-impl<N: Notation> Monitor for Keys<N> {
+impl Monitor for Keys {
     fn checker(&self) -> &'static str {
         LINEARIZABLE
     }
@@ -200,16 +241,12 @@ impl<N: Notation> Monitor for Keys<N> {
 
     fn state(&self) -> Watching {
         let mut watching = Watching { keys: self.keys.len(), ..Watching::default() };
-        for watch in &self.watched {
-            match watch {
-                Watch::Stream(stream, _) => watching.values += stream.held(),
-                Watch::Recheck(recheck) => watching.operations += recheck.held(),
-                Watch::GivenUp(why) => {
-                    watching.given_up += 1;
-                    let first = watching.why.get_or_insert_with(|| why.clone());
-                    if why < first {
-                        first.clone_from(why);
-                    }
+        for at in 0..self.keys.len() {
+            if let Some(why) = self.watched.count(at, &mut watching) {
+                watching.given_up += 1;
+                let first = watching.why.get_or_insert_with(|| why.clone());
+                if why < first {
+                    first.clone_from(why);
                 }
             }
         }

@@ -6,10 +6,10 @@ use std::collections::HashMap;
 use foldhash::fast::FixedState;
 
 use super::Step;
-use crate::linearizability::decide::{Doubt, decide_spaced};
+use crate::linearizability::decide::{Decided, Doubt, Found, decide_spaced};
 use crate::linearizability::engine::Aim;
 use crate::linearizability::interval::NEVER;
-use crate::{Budget, Interval, Model, Ruling};
+use crate::{Budget, Interval, Model};
 
 /// Maximum number of states for one judgement.
 const JUDGEMENT_STATES_MAX: u64 = 20_000;
@@ -60,9 +60,7 @@ impl<M: Model> Recheck<M> {
     pub(super) fn fail(&mut self, call: usize) {
         if let Some(at) = self.open.remove(&call) {
             self.operations.remove(at);
-            for place in self.open.values_mut().filter(|place| **place > at) {
-                *place -= 1;
-            }
+            close_gap(&mut self.open, at);
         }
     }
 
@@ -86,15 +84,26 @@ impl<M: Model> Recheck<M> {
         }
         self.due = self.ended + self.ended / 2;
         let budget = Budget { states: JUDGEMENT_STATES_MAX, ..Budget::DEFAULT };
-        match decide_spaced(model, &self.operations, &budget, Aim::Verdict).ruling {
-            Ruling::Legal(_) => Step::Fine,
-            Ruling::Impossible(_) => Step::Violation("no order of its operations is legal".into()),
-            Ruling::Unknown(Doubt::Certificate(by)) => Step::GiveUp(format!(
-                "the result of {by} does not hold when checked again; a defect"
-            )),
-            Ruling::Unknown(Doubt::Exhausted(..)) => {
-                Step::GiveUp(format!("{JUDGEMENT_STATES_MAX} states were not enough"))
-            }
+        step(decide_spaced(model, &self.operations, &budget, Aim::Verdict, &mut Vec::new()))
+    }
+}
+
+fn step(decided: Decided) -> Step {
+    match decided.found {
+        Found::Legal(_) => Step::Fine,
+        Found::Impossible(_) => Step::Violation("no order of its operations is legal".into()),
+        Found::Unknown(Doubt::Certificate(by)) => {
+            Step::GiveUp(format!("the result of {by} does not hold when checked again; a defect"))
         }
+        Found::Unknown(Doubt::Exhausted(..)) => {
+            Step::GiveUp(format!("{JUDGEMENT_STATES_MAX} states were not enough"))
+        }
+    }
+}
+
+/// Corrects the positions of the open calls after the operation at `removed` is gone.
+fn close_gap(open: &mut HashMap<usize, usize, FixedState>, removed: usize) {
+    for place in open.values_mut().filter(|place| **place > removed) {
+        *place -= 1;
     }
 }

@@ -7,8 +7,9 @@ use tribunal_history::{
 use super::shown_call::{SHOWN_MAX, entry};
 use super::speaker::describe;
 use crate::linearizability::engine::{Answer, is_recorded, search};
+use crate::linearizability::operations::{Operations, Typed, spans};
 use crate::structures::sort::Sort;
-use crate::{Budget, Interval, Kind, Notation};
+use crate::{Budget, Interval, Kind, Notation, Speaker};
 
 /// Maximum number of operations that a witness shows as impossible next steps.
 const REFUSED_MAX: usize = 8;
@@ -28,11 +29,11 @@ pub(crate) struct Evidence<'a, N: Notation> {
 }
 
 /// Longest order that the search reached, and the reasons why it cannot continue.
-pub(crate) struct BlockedOrder<N: Notation> {
+pub(crate) struct BlockedOrder {
     /// Operations in this order, as positions in the conflict.
     pub order: Vec<usize>,
-    /// Initial state, and the state after each step.
-    pub states: Vec<N::State>,
+    /// Number of steps of the order that were replayed.
+    pub steps: usize,
     /// Operations that might come next, each with the reason why it cannot. The operation
     /// that blocks the order comes first.
     pub refused: Vec<(usize, String)>,
@@ -46,20 +47,102 @@ impl<N: Notation> Evidence<'_, N> {
 
     /// Witness, and the position in the conflict of the operation that blocks the order.
     pub(crate) fn witness(&self, budget: &Budget<'_>) -> (Witness, Option<usize>) {
-        let blocked = self.blocked_order(budget);
+        let mut normal = self.conflict.to_vec();
+        self.model.normalise(&mut normal);
+        let states = vec![self.model.init()];
+        let mut replay = TypedReplay { evidence: self, normal: &normal, states };
+        let conflict = &Typed::new(self.model, self.conflict);
+        let blocked =
+            blocked_order(conflict, &Typed::new(self.model, &normal), &mut replay, budget);
+        let scene = Scene { calls: self.calls, clock: self.clock, conflict, replay: &replay };
+        scene.witness(blocked, self.shrunk_from)
+    }
+}
+
+/// Replay of an order of a conflict's normal form, with the texts of the model. An `index` refers
+/// to the normal form, and a `position` to the conflict.
+pub(super) trait Replay {
+    /// Applies an operation; returns false if it is not legal.
+    fn step(&mut self, index: usize) -> bool;
+
+    /// Reason why an operation cannot come next; `None` if it can.
+    fn refusal(&self, index: usize) -> Option<String>;
+
+    /// Text of the state after so many steps.
+    fn state(&self, steps: usize) -> String;
+
+    /// Text of an operation, and its [`Notation::remark`].
+    fn label(&self, position: usize) -> (String, &'static str);
+
+    /// See [`Kind::argument`].
+    fn argument(&self, shown: &[usize]) -> Option<Vec<String>>;
+}
+
+struct TypedReplay<'a, N: Notation> {
+    evidence: &'a Evidence<'a, N>,
+    normal: &'a [Interval<N>],
+    /// Initial state, and the state after each step.
+    states: Vec<N::State>,
+}
+
+impl<N: Notation> Replay for TypedReplay<'_, N> {
+    fn step(&mut self, index: usize) -> bool {
+        let state = self.states.last().expect("invariant: there is a first state");
+        let (input, output) = self.normal[index].input_output();
+        let Ok(next) = self.evidence.model.step(state, input, output) else { return false };
+        self.states.push(next);
+        true
+    }
+
+    fn refusal(&self, index: usize) -> Option<String> {
+        let state = self.states.last().expect("invariant: there is a first state");
+        let (input, output) = self.normal[index].input_output();
+        let why = self.evidence.model.step(state, input, output).err()?;
+        Some(self.evidence.model.explain(why, state, (input, output), self.evidence.values))
+    }
+
+    fn state(&self, steps: usize) -> String {
+        self.evidence.model.describe_state(&self.states[steps], self.evidence.values)
+    }
+
+    fn label(&self, position: usize) -> (String, &'static str) {
+        let Evidence { model, values, conflict, .. } = self.evidence;
+        let call = self.evidence.call(position);
+        (model.describe_op(call, values), model.remark(call, &conflict[position]))
+    }
+
+    fn argument(&self, shown: &[usize]) -> Option<Vec<String>> {
+        self.evidence.kind.argument(&Speaker { evidence: self.evidence, shown })
+    }
+}
+
+// The code below is not generic, so that it is compiled once and not for each model.
+
+/// [`Evidence`] after its longest order was replayed.
+pub(super) struct Scene<'a> {
+    calls: &'a [Call],
+    pub clock: TimeBase,
+    pub conflict: &'a dyn Operations,
+    pub replay: &'a dyn Replay,
+}
+
+impl Scene<'_> {
+    pub(super) fn call(&self, position: usize) -> &Call {
+        &self.calls[self.conflict.span(position).call]
+    }
+
+    fn witness(&self, blocked: BlockedOrder, shrunk_from: u64) -> (Witness, Option<usize>) {
         let shown = shown(self.conflict.len(), &blocked.order, &blocked.refused);
         let is_shown = |position: &usize| shown.contains(position);
         let skipped = blocked.order.iter().filter(|position| !is_shown(position)).count();
-        let show = |state: &N::State| self.model.describe_state(state, self.values);
         let (mut labels, mut steps) = (Vec::new(), Vec::new());
         for position in &shown {
-            let call = self.call(*position);
-            let remark = self.model.remark(call, &self.conflict[*position]);
-            labels.push((call, self.model.describe_op(call, self.values) + remark));
+            let (label, remark) = self.replay.label(*position);
+            labels.push((self.call(*position), label + remark));
         }
-        for (position, state) in blocked.order.iter().zip(&blocked.states[1..]) {
+        for (position, step) in blocked.order.iter().zip(1..=blocked.steps) {
             if is_shown(position) {
-                steps.push((*position, show(state)));
+                steps.push((*position, self.replay.state(step)));
             }
         }
         let witness = Witness {
@@ -68,60 +151,49 @@ impl<N: Notation> Evidence<'_, N> {
             clock: self.clock,
             order: order(steps, &shown),
             refused: refused(&blocked.refused, &shown),
-            initial: show(&blocked.states[skipped]),
-            shrunk_from: self.shrunk_from,
+            initial: self.replay.state(skipped),
+            shrunk_from,
             words: describe(self, &blocked, &shown),
         };
         (witness, blocked.refused.first().map(|(position, _)| *position))
     }
-
-    /// Longest order of the conflict, from a new search on its normal form.
-    fn blocked_order(&self, budget: &Budget<'_>) -> BlockedOrder<N> {
-        let mut operations = self.conflict.to_vec();
-        self.model.normalise(&mut operations);
-        let stuck = match search(self.model, &operations, budget).answer {
-            Answer::Impossible(stuck) | Answer::Exhausted(_, stuck) => stuck,
-            Answer::Legal(_) => Default::default(),
-        };
-        let position = |index: usize| {
-            self.conflict.iter().position(|operation| operation.call == operations[index].call)
-        };
-        let mut states = vec![self.model.init()];
-        for index in &stuck.order {
-            let operation = &operations[*index];
-            let state = states.last().expect("invariant: there is a first state");
-            match self.model.step(state, &operation.input, operation.output.as_ref()) {
-                Ok(next) => states.push(next),
-                Err(_) => break,
-            }
-        }
-        let state = states.last().expect("invariant: there is a first state");
-        let mut refused: Vec<(usize, String)> = Vec::new();
-        if let Some(wall) = stuck.blocked.filter(|_| !is_recorded(&operations)) {
-            let why = "has no place in any legal order".to_owned();
-            refused.extend(position(wall).map(|position| (position, why)));
-        } else if let Some(wall) = stuck.blocked {
-            let next = (0..operations.len()).filter(|index| {
-                *index != wall
-                    && !stuck.order.contains(index)
-                    && operations[*index].begin < operations[wall].end
-            });
-            for index in std::iter::once(wall).chain(next) {
-                let Interval { input, output, .. } = &operations[index];
-                if let Err(why) = self.model.step(state, input, output.as_ref())
-                    && refused.len() < REFUSED_MAX
-                {
-                    let why = self.model.explain(why, state, (input, output.as_ref()), self.values);
-                    refused.extend(position(index).map(|position| (position, why)));
-                }
-            }
-        }
-        let order = stuck.order.iter().filter_map(|index| position(*index)).collect();
-        BlockedOrder { order, states, refused }
-    }
 }
 
-// The functions below are not generic, so that they are compiled once and not for each model.
+/// Longest order of the conflict, from a new search on its normal form. Replays that order.
+fn blocked_order(
+    conflict: &dyn Operations,
+    normal: &dyn Operations,
+    replay: &mut dyn Replay,
+    budget: &Budget<'_>,
+) -> BlockedOrder {
+    let stuck = match search(normal, budget).answer {
+        Answer::Impossible(stuck) | Answer::Exhausted(_, stuck) => stuck,
+        Answer::Legal(_) => Default::default(),
+    };
+    let (conflict, normal) = (spans(conflict), spans(normal));
+    let position = |index: usize| conflict.iter().position(|span| span.call == normal[index].call);
+    let steps = stuck.order.iter().take_while(|index| replay.step(**index)).count();
+    let mut refused: Vec<(usize, String)> = Vec::new();
+    if let Some(wall) = stuck.blocked.filter(|_| !is_recorded(normal.len())) {
+        let why = "has no place in any legal order".to_owned();
+        refused.extend(position(wall).map(|position| (position, why)));
+    } else if let Some(wall) = stuck.blocked {
+        let next = (0..normal.len()).filter(|index| {
+            *index != wall
+                && !stuck.order.contains(index)
+                && normal[*index].begin < normal[wall].end
+        });
+        for index in std::iter::once(wall).chain(next) {
+            if refused.len() < REFUSED_MAX
+                && let Some(why) = replay.refusal(index)
+            {
+                refused.extend(position(index).map(|position| (position, why)));
+            }
+        }
+    }
+    let order = stuck.order.iter().filter_map(|index| position(*index)).collect();
+    BlockedOrder { order, steps, refused }
+}
 
 /// Positions that are shown: all of a small conflict. Of a larger one, the refused operations and
 /// as much of the end of the order as fits.

@@ -1,6 +1,7 @@
 //! Rules by which a model leaves operations out of a conflict.
 
 use crate::linearizability::normal::drop_pure;
+use crate::linearizability::operations::{Operations, Typed, copies};
 use crate::{Interval, Model};
 
 type List<M> = Vec<Interval<M>>;
@@ -56,15 +57,27 @@ pub fn start_at_blind<M: Model>(
     operations: &[Interval<M>],
     call: usize,
 ) -> Option<List<M>> {
-    let first = operations.iter().find(|operation| operation.call == call)?;
-    let allowed = !first.is_pending()
-        && model.is_blind(&first.input)
-        && operations.iter().all(|other| {
-            other.is_pending()
-                || model.is_blind(&other.input)
-                || other.precedes(first)
-                || first.precedes(other)
-        });
-    let kept: Vec<_> = operations.iter().filter(|other| !other.precedes(first)).cloned().collect();
-    (allowed && kept.len() < operations.len()).then_some(kept)
+    Some(copies(operations, &from_blind(&Typed::new(model, operations), call)?))
+}
+
+/// Positions of the operations that [`start_at_blind`] keeps.
+fn from_blind(operations: &dyn Operations, call: usize) -> Option<Vec<usize>> {
+    let all = 0..operations.len();
+    let start = all.clone().find(|at| operations.span(*at).call == call)?;
+    let first = operations.span(start);
+    if first.is_pending() || !operations.is_blind(start) {
+        return None;
+    }
+    let mut kept = Vec::new();
+    for at in all {
+        let other = operations.span(at);
+        if other.precedes(&first) {
+            continue;
+        }
+        if !other.is_pending() && !first.precedes(&other) && !operations.is_blind(at) {
+            return None;
+        }
+        kept.push(at);
+    }
+    (kept.len() < operations.len()).then_some(kept)
 }

@@ -14,10 +14,18 @@
 //!
 //! No reduction drops a single write, because a read may need it. Each candidate is judged again.
 
+mod candidate;
+
+use crate::linearizability::decide::Proof;
 use crate::linearizability::engine::{Aim, Answer, Engine, Outcome};
-use crate::linearizability::interval::{Interval, NEVER, order_by_moment};
-use crate::structures::sort::Sort;
-use crate::{Budget, Model, Reductions};
+use crate::linearizability::interval::{Interval, NEVER};
+use crate::linearizability::operations::{Operations, Selection, Span, copies, spans};
+use crate::structures::sort::{Sort, order_by};
+use crate::{Budget, Model};
+use candidate::{Candidate, Candidates};
+
+/// Largest conflict of an algorithm, in operations, that is shown without being shrunk.
+const UNSHRUNK_MAX: usize = 8;
 
 /// Number of states that a candidate may take in the first pass, besides two for each of its
 /// operations. Most candidates need far fewer, and an expensive one is rarely a good step.
@@ -55,24 +63,58 @@ pub(crate) struct Conflict<M: Model> {
     pub states: u64,
 }
 
+/// Small conflict among `all` operations, from a decision that took `states` states.
+pub(crate) fn conflict<M: Model>(
+    model: &M,
+    all: &[Interval<M>],
+    (proof, core): (&Proof, &[Interval<M>]),
+    states: u64,
+    budget: &Budget<'_>,
+) -> Conflict<M> {
+    match proof {
+        // The algorithm has chosen these operations to be easy to read.
+        Proof::Core if core.len() <= UNSHRUNK_MAX => {
+            Conflict { operations: core.to_vec(), minimal: true, states: 0 }
+        }
+        Proof::Core => shrink(model, core, (NEVER, states), budget),
+        Proof::Until(until) => shrink(model, all, (*until, states), budget),
+        Proof::Part(part, until) => shrink(model, &copies(all, part), (*until, states), budget),
+    }
+}
+
 /// Shrinks `operations`, which have no legal order. The part up to `until` is known to have none
 /// already. Finding that out took `states` states; the cost of shrinking is in proportion.
-pub(crate) fn shrink<M: Model>(
+fn shrink<M: Model>(
     model: &M,
     original: &[Interval<M>],
     (until, states): (u64, u64),
     budget: &Budget<'_>,
 ) -> Conflict<M> {
-    let order = order_by_moment(original.iter().map(|operation| operation.begin));
-    let original: Vec<_> = order.into_iter().map(|at| original[at].clone()).collect();
-    let cost = states.saturating_add(original.len() as u64).saturating_mul(COST_FACTOR);
+    let original = copies(original, &order_by(original.len(), &|at| original[at].begin));
+    let candidates =
+        Candidates { model, reductions: model.reductions(), chosen: Default::default() };
+    let (minimal, states) = choose_smallest(candidates.of(original.clone()), until, states, budget);
+    let mut operations = candidates.chosen.into_inner();
+    restore(model, &mut operations, &original);
+    Conflict { operations, minimal, states }
+}
+
+/// Chooses the smallest candidate found. Returns [`Conflict::minimal`] and [`Conflict::states`].
+fn choose_smallest<'a>(
+    original: Candidate<'a>,
+    until: u64,
+    states: u64,
+    budget: &'a Budget<'a>,
+) -> (bool, u64) {
+    let cost =
+        states.saturating_add(original.operations().len() as u64).saturating_mul(COST_FACTOR);
+    // Moments of events are odd. `until` may be the even moment just before an event, which `| 1`
+    // includes.
+    let best = original.select(&cut(&spans(original.operations()), until | 1));
     let mut shrinker = Shrinker {
-        model,
         budget,
-        reductions: model.reductions(),
-        // Moments of events are odd. `until` may be the even moment just before an event, which
-        // `| 1` includes.
-        operations: cut(&original, until | 1),
+        spans: spans(best.operations()),
+        best,
         candidate_states: FIRST_CANDIDATE_STATES,
         left: cost.clamp(*TOTAL_COST.start(), *TOTAL_COST.end()),
         states: 0,
@@ -81,7 +123,7 @@ pub(crate) fn shrink<M: Model>(
     // Late starts come first, because they are cheap however long the history is. An accepted one
     // also shows that the cut has no legal order, which otherwise needs a search.
     if !shrinker.start_in_windows() {
-        let cut = std::mem::replace(&mut shrinker.operations, original.clone());
+        let cut = shrinker.replace(original);
         shrinker.candidate_states += states;
         shrinker.accept(cut);
         shrinker.candidate_states -= states;
@@ -98,10 +140,8 @@ pub(crate) fn shrink<M: Model>(
             CANDIDATE_STATES_MAX.min(shrinker.candidate_states * PASS_FACTOR);
         shrinker.start_in_windows();
     }
-    let minimal = !shrinker.is_spent() && !shrinker.gave_up;
-    let mut operations = shrinker.operations;
-    restore(model, &mut operations, &original);
-    Conflict { operations, minimal, states: shrinker.states }
+    shrinker.best.choose();
+    (!shrinker.is_spent() && !shrinker.gave_up, shrinker.states)
 }
 
 /// Restores the ends and answers of weakened operations that observe nothing, so that they are
@@ -122,11 +162,11 @@ fn restore<M: Model>(model: &M, operations: &mut [Interval<M>], original: &[Inte
     }
 }
 
-struct Shrinker<'a, M: Model> {
-    model: &'a M,
+struct Shrinker<'a> {
     budget: &'a Budget<'a>,
-    reductions: Reductions<M>,
-    operations: Vec<Interval<M>>,
+    /// The smallest operations so far that have no legal order, and their spans.
+    best: Candidate<'a>,
+    spans: Vec<Span>,
     /// Number of states that a candidate may take, besides two for each of its operations.
     candidate_states: u64,
     /// Number of states and operations that may still be examined.
@@ -136,12 +176,17 @@ struct Shrinker<'a, M: Model> {
     gave_up: bool,
 }
 
-impl<M: Model> Shrinker<'_, M> {
+impl<'a> Shrinker<'a> {
+    fn replace(&mut self, best: Candidate<'a>) -> Candidate<'a> {
+        self.spans = spans(best.operations());
+        std::mem::replace(&mut self.best, best)
+    }
+
     /// Size that every accepted candidate reduces: the number of operations, and of those that must
     /// happen.
     fn size(&self) -> (usize, usize) {
-        let definite = self.operations.iter().filter(|operation| !operation.is_pending()).count();
-        (self.operations.len(), definite)
+        let definite = self.spans.iter().filter(|operation| !operation.is_pending()).count();
+        (self.spans.len(), definite)
     }
 
     fn is_spent(&self) -> bool {
@@ -154,9 +199,9 @@ impl<M: Model> Shrinker<'_, M> {
         loop {
             let before = self.size();
             self.gave_up = false;
-            self.leave_out_units();
-            self.reduce(&self.pure(), without);
-            self.reduce(&self.completed(), weakened);
+            self.reduce(&self.best.units(), |it, units| it.best.without(units));
+            self.reduce(&self.pure(), |it, calls| it.best.select(&without(&it.spans, calls)));
+            self.reduce(&self.completed(), |it, calls| it.best.select(&weakened(&it.spans, calls)));
             self.cut_at_blocking_end();
             self.start_late();
             if self.size() == before || self.is_spent() {
@@ -165,20 +210,18 @@ impl<M: Model> Shrinker<'_, M> {
         }
     }
 
-    fn judge(&mut self, candidate: &[Interval<M>], aim: Aim) -> Answer {
-        let mut operations = candidate.to_vec();
-        self.model.normalise(&mut operations);
+    fn judge(&mut self, candidate: &dyn Operations, aim: Aim) -> Answer {
+        let (normal, _) = candidate.normal_form();
         let states = self.candidate_states + 2 * candidate.len() as u64;
         let budget = Budget { states, ..*self.budget };
-        let Outcome { answer, states, .. } =
-            Engine::JustInTime.search(self.model, &operations, &budget, aim);
+        let Outcome { answer, states, .. } = Engine::JustInTime.search(&*normal, &budget, aim);
         self.states += states;
         self.left = self.left.saturating_sub(states + candidate.len() as u64);
         match answer {
             Answer::Impossible(mut stuck) => {
                 // The normal form changes positions, so `blocked` becomes the call number of its
                 // operation.
-                stuck.blocked = stuck.blocked.map(|wall| operations[wall].call);
+                stuck.blocked = stuck.blocked.map(|wall| normal.span(wall).call);
                 Answer::Impossible(stuck)
             }
             other => other,
@@ -186,14 +229,14 @@ impl<M: Model> Shrinker<'_, M> {
     }
 
     /// Accepts the candidate if it has no legal order.
-    fn accept(&mut self, mut candidate: Vec<Interval<M>>) -> bool {
-        (self.reductions.drop_needless)(self.model, &mut candidate);
+    fn accept(&mut self, mut candidate: Candidate<'a>) -> bool {
+        candidate.drop_needless();
         if self.is_spent() {
             return false;
         }
-        match self.judge(&candidate, Aim::Verdict) {
+        match self.judge(candidate.operations(), Aim::Verdict) {
             Answer::Impossible(_) => {
-                self.operations = candidate;
+                self.replace(candidate);
                 true
             }
             Answer::Exhausted(..) => {
@@ -206,11 +249,7 @@ impl<M: Model> Shrinker<'_, M> {
 
     /// Tries to leave out `units`: first all together, then halves, quarters and finally single
     /// ones (after Zeller and Hildebrandt 2002).
-    fn reduce<U: Clone>(
-        &mut self,
-        units: &[U],
-        apply: impl Fn(&[Interval<M>], &[U]) -> Vec<Interval<M>>,
-    ) {
+    fn reduce<U: Clone>(&mut self, units: &[U], apply: fn(&Self, &[U]) -> Candidate<'a>) {
         let mut units = units.to_vec();
         let mut width = units.len();
         while width > 0 {
@@ -220,7 +259,7 @@ impl<M: Model> Shrinker<'_, M> {
                     return;
                 }
                 let to = (from + width).min(units.len());
-                let candidate = apply(&self.operations, &units[from..to]);
+                let candidate = apply(self, &units[from..to]);
                 if self.accept(candidate) {
                     units.drain(from..to);
                 } else {
@@ -233,27 +272,21 @@ impl<M: Model> Shrinker<'_, M> {
 
     /// Accepts the first candidate of the model that has no legal order.
     fn try_guesses(&mut self) {
-        for guess in (self.reductions.guesses)(self.model, &self.operations) {
+        for guess in self.best.guesses() {
             if self.accept(guess) {
                 return;
             }
         }
     }
 
-    fn leave_out_units(&mut self) {
-        let (model, without) = (self.model, self.reductions.without);
-        let units = (self.reductions.units)(model, &self.operations);
-        self.reduce(&units, |operations, units| without(model, operations, units));
-    }
-
     fn cut_at_blocking_end(&mut self) {
-        let operations = self.operations.clone();
-        if let Answer::Impossible(stuck) = self.judge(&operations, Aim::Prefix)
+        let copy = self.best.select(&without(&self.spans, &[]));
+        if let Answer::Impossible(stuck) = self.judge(copy.operations(), Aim::Prefix)
             && let Some(wall) = stuck.blocked
-            && let Some(wall) = operations.iter().find(|operation| operation.call == wall)
+            && let Some(wall) = self.spans.iter().find(|operation| operation.call == wall)
             && !wall.is_pending()
         {
-            self.accept(cut(&operations, wall.end));
+            self.accept(self.best.select(&cut(&self.spans, wall.end)));
         }
     }
 
@@ -263,8 +296,8 @@ impl<M: Model> Shrinker<'_, M> {
     fn start_in_windows(&mut self) -> bool {
         let starts = self.starts();
         let (mut width, mut tried) = (WINDOW_MIN, usize::MAX);
-        while width < self.operations.len() {
-            let before = self.operations.len() - width;
+        while width < self.spans.len() {
+            let before = self.spans.len() - width;
             let late = starts.partition_point(|(place, _)| *place <= before);
             for (place, call) in starts[..late].iter().rev().take(STARTS_PER_WINDOW_MAX) {
                 // An earlier window may have tried this start.
@@ -280,7 +313,7 @@ impl<M: Model> Shrinker<'_, M> {
 
     /// Starts at the latest operation for which the remaining operations have no legal order.
     fn start_late(&mut self) {
-        if self.operations.len() > EVERY_START_MAX {
+        if self.spans.len() > EVERY_START_MAX {
             self.start_in_windows();
             return;
         }
@@ -295,73 +328,74 @@ impl<M: Model> Shrinker<'_, M> {
     /// does not allow this start, the operations that overlap it are weakened first, so that none
     /// of them depends on earlier ones.
     fn start_at(&mut self, call: usize) -> bool {
-        let start_at = self.reductions.start_at;
-        if let Some(candidate) = start_at(self.model, &self.operations, call) {
+        if let Some(candidate) = self.best.start_at(call) {
             return self.accept(candidate);
         }
-        let Some(first) = self.operations.iter().find(|operation| operation.call == call) else {
+        let Some(first) = self.spans.iter().find(|operation| operation.call == call) else {
             return false;
         };
-        let overlaps = |o: &&Interval<M>| {
+        let overlaps = |o: &&Span| {
             o.call != call && !o.is_pending() && !o.precedes(first) && !first.precedes(o)
         };
         let mut calls: Vec<usize> =
-            self.operations.iter().filter(overlaps).map(|operation| operation.call).collect();
+            self.spans.iter().filter(overlaps).map(|operation| operation.call).collect();
         calls.sort_ascending();
-        let eased = weakened(&self.operations, &calls);
-        start_at(self.model, &eased, call).is_some_and(|candidate| self.accept(candidate))
+        let eased = self.best.select(&weakened(&self.spans, &calls));
+        eased.start_at(call).is_some_and(|candidate| self.accept(candidate))
     }
 
     /// Operations at which a history may start, as pairs of position and call number.
     fn starts(&self) -> Vec<(usize, usize)> {
-        let may_start =
-            |(_, o): &(usize, &Interval<M>)| !o.is_pending() && self.model.is_blind(&o.input);
-        let starts = self.operations.iter().enumerate().filter(may_start);
+        let operations = self.best.operations();
+        let may_start = |(at, o): &(usize, &Span)| !o.is_pending() && operations.is_blind(*at);
+        let starts = self.spans.iter().enumerate().filter(may_start);
         starts.map(|(place, operation)| (place, operation.call)).collect()
     }
 
     /// Call numbers of the operations that must happen.
     fn completed(&self) -> Vec<usize> {
-        let completed = self.operations.iter().filter(|operation| !operation.is_pending());
+        let completed = self.spans.iter().filter(|operation| !operation.is_pending());
         completed.map(|operation| operation.call).collect()
     }
 
     /// Call numbers of the operations that change no state.
     fn pure(&self) -> Vec<usize> {
-        let is_pure = |o: &&Interval<M>| self.model.is_pure(&o.input, o.output.as_ref());
-        self.operations.iter().filter(is_pure).map(|operation| operation.call).collect()
+        let operations = self.best.operations();
+        let pure = (0..self.spans.len()).filter(|at| operations.is_pure(*at));
+        pure.map(|at| self.spans[at].call).collect()
     }
 }
 
 /// Operations that began before `until`, with later ends made unknown.
-fn cut<M: Model>(operations: &[Interval<M>], until: u64) -> Vec<Interval<M>> {
-    let mut kept: Vec<_> =
-        operations.iter().filter(|operation| operation.begin < until).cloned().collect();
-    for operation in kept.iter_mut().filter(|operation| operation.end > until) {
-        operation.weaken();
+fn cut(spans: &[Span], until: u64) -> Selection {
+    let mut selection = Selection::default();
+    for (at, span) in spans.iter().enumerate() {
+        if span.begin < until {
+            selection.keep(at, span.end > until);
+        }
     }
-    kept
+    selection
 }
 
 /// Operations without these calls, which change no state; `calls` must be in ascending order.
-fn without<M: Model>(operations: &[Interval<M>], calls: &[usize]) -> Vec<Interval<M>> {
-    operations
-        .iter()
-        .filter(|operation| calls.binary_search(&operation.call).is_err())
-        .cloned()
-        .collect()
-}
-
-/// Copy of the operations in which the ends and outputs of `calls` are unknown. `calls` must be in
-/// ascending order.
-fn weakened<M: Model>(operations: &[Interval<M>], calls: &[usize]) -> Vec<Interval<M>> {
-    let mut operations = operations.to_vec();
-    for operation in &mut operations {
-        if operation.end != NEVER && calls.binary_search(&operation.call).is_ok() {
-            operation.weaken();
+fn without(spans: &[Span], calls: &[usize]) -> Selection {
+    let mut selection = Selection::default();
+    for (at, span) in spans.iter().enumerate() {
+        if calls.binary_search(&span.call).is_err() {
+            selection.keep(at, false);
         }
     }
-    operations
+    selection
+}
+
+/// All operations, with the ends and outputs of `calls` unknown; `calls` must be in ascending
+/// order.
+fn weakened(spans: &[Span], calls: &[usize]) -> Selection {
+    let mut selection = Selection::default();
+    for (at, span) in spans.iter().enumerate() {
+        selection.keep(at, !span.is_pending() && calls.binary_search(&span.call).is_ok());
+    }
+    selection
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use tribunal_history::{Call, Nanos, TimeBase, Values, Witness};
 
-use super::evidence::{BlockedOrder, Evidence};
+use super::evidence::{BlockedOrder, Evidence, Scene};
 use super::shown_call::introduction;
 use crate::{Interval, Notation};
 
@@ -10,27 +10,24 @@ use crate::{Interval, Notation};
 const ORDERED_MAX: usize = 8;
 
 /// Lines of the explanation.
-pub(crate) fn describe<N: Notation>(
-    evidence: &Evidence<'_, N>,
-    blocked: &BlockedOrder<N>,
-    shown: &[usize],
-) -> Vec<String> {
-    let speaker = Speaker { evidence, shown };
+pub(super) fn describe(scene: &Scene<'_>, blocked: &BlockedOrder, shown: &[usize]) -> Vec<String> {
     let mut introduced = Vec::with_capacity(shown.len());
     for position in shown {
-        introduced.push(speaker.introduce(*position));
+        let (label, remark) = scene.replay.label(*position);
+        let name = name(*position, shown).unwrap_or_default();
+        introduced.push(introduction(&name, &label, remark, scene.call(*position), scene.clock));
     }
     let argument =
-        evidence.kind.argument(&speaker).unwrap_or_else(|| speaker.general_argument(blocked));
-    lines(introduced, evidence.conflict.len() - shown.len(), argument)
+        scene.replay.argument(shown).unwrap_or_else(|| general_argument(scene, blocked, shown));
+    lines(introduced, scene.conflict.len() - shown.len(), argument)
 }
 
 /// Access to a counterexample for a [`Kind`](crate::Kind) that explains it.
 ///
 /// The operations of the conflict are named by letters, in the order in which they are shown.
 pub struct Speaker<'a, N: Notation> {
-    evidence: &'a Evidence<'a, N>,
-    shown: &'a [usize],
+    pub(super) evidence: &'a Evidence<'a, N>,
+    pub(super) shown: &'a [usize],
 }
 
 impl<'a, N: Notation> Speaker<'a, N> {
@@ -69,34 +66,6 @@ impl<'a, N: Notation> Speaker<'a, N> {
         self.shown
     }
 
-    fn introduce(&self, position: usize) -> String {
-        let call = self.call(position);
-        let label = self.model().describe_op(call, self.values());
-        let remark = self.model().remark(call, &self.core()[position]);
-        let name = self.name(position).unwrap_or_default();
-        introduction(&name, &label, remark, call, self.evidence.clock)
-    }
-
-    /// General argument, for every kind of contradiction: the order of the operations by time, how
-    /// far a legal order gets, and why it cannot continue.
-    fn general_argument(&self, blocked: &BlockedOrder<N>) -> Vec<String> {
-        let last = blocked.states.last();
-        let state = last.map(|state| self.model().describe_state(state, self.values()));
-        let mut spans = Vec::with_capacity(self.shown.len());
-        for position in self.shown {
-            let Interval { begin, end, .. } = &self.core()[*position];
-            spans.push((*begin, *end, self.call(*position)));
-        }
-        let mut lines = ordered(&spans, self.evidence.clock);
-        lines.extend(furthest(
-            &blocked.order,
-            &state.unwrap_or_default(),
-            &blocked.refused,
-            self.shown,
-        ));
-        lines
-    }
-
     /// Time between the end of `earlier` and the beginning of `later`, followed by a blank; empty
     /// if the history does not show it.
     pub fn gap(&self, earlier: usize, later: usize) -> String {
@@ -105,6 +74,20 @@ impl<'a, N: Notation> Speaker<'a, N> {
 }
 
 // The functions below are not generic, so that they are compiled once and not for each model.
+
+/// General argument, for every kind of contradiction: the order of the operations by time, how far
+/// a legal order gets, and why it cannot continue.
+fn general_argument(scene: &Scene<'_>, blocked: &BlockedOrder, shown: &[usize]) -> Vec<String> {
+    let mut spans = Vec::with_capacity(shown.len());
+    for position in shown {
+        let span = scene.conflict.span(*position);
+        spans.push((span.begin, span.end, scene.call(*position)));
+    }
+    let mut lines = ordered(&spans, scene.clock);
+    let state = scene.replay.state(blocked.steps);
+    lines.extend(furthest(&blocked.order, &state, &blocked.refused, shown));
+    lines
+}
 
 fn lines(introduced: Vec<String>, hidden: usize, argument: Vec<String>) -> Vec<String> {
     let mut lines = vec!["Let:".to_owned()];

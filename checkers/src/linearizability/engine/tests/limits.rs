@@ -9,6 +9,7 @@ use crate::generate::{Functions, Generator, Written};
 use crate::linearizability::engine::race::{Entrant, Strategy};
 use crate::linearizability::engine::{Aim, Answer, Engine, Exhausted, just_in_time, search};
 use crate::linearizability::interval::NEVER;
+use crate::linearizability::operations::Typed;
 use crate::{Budget, Cell, CellInput, CellOutput, Datum, Interval, is_linearization};
 
 /// Queue operations that are all open at once, so that the search takes thousands of states.
@@ -29,20 +30,22 @@ fn concurrent_queue(enqueues: usize, wanted: &[u8]) -> Vec<Interval<Queue>> {
 #[test]
 fn a_search_exceeds_its_budget_by_at_most_a_tenth() {
     let operations = concurrent_queue(7, &[6, 1, 3, 3]);
-    let all = search(&Queue, &operations, &Budget::DEFAULT);
+    let all = search(&Typed::new(&Queue, &operations), &Budget::DEFAULT);
     assert!(matches!(all.answer, Answer::Impossible(_)));
     assert!(all.states > 5_000 && all.bytes > 500_000, "{} {}", all.states, all.bytes);
     let mut decided = 0;
     for part in 1..40 {
         let states = all.states * part / 32;
-        let outcome = search(&Queue, &operations, &Budget { states, ..Budget::DEFAULT });
+        let outcome =
+            search(&Typed::new(&Queue, &operations), &Budget { states, ..Budget::DEFAULT });
         assert!(outcome.states <= states + states / 10, "{} of {states}", outcome.states);
         match outcome.answer {
             Answer::Exhausted(what, _) => assert_eq!(what, Exhausted::States),
             answer => assert!(matches!(answer, Answer::Impossible(_)), "{answer:?}"),
         }
         let bytes = all.bytes * part / 32;
-        let outcome = search(&Queue, &operations, &Budget { bytes, ..Budget::DEFAULT });
+        let outcome =
+            search(&Typed::new(&Queue, &operations), &Budget { bytes, ..Budget::DEFAULT });
         assert!(outcome.bytes <= bytes + bytes / 10, "{} of {bytes}", outcome.bytes);
         match outcome.answer {
             Answer::Exhausted(what, _) => assert_eq!(what, Exhausted::Bytes),
@@ -72,14 +75,14 @@ fn a_verdict_stays_when_the_budget_ends_after_it() {
     let mut certain = 0;
     for seed in 0..60 {
         let operations = generator.generate(Seed(seed)).remove(0);
-        let whole = search(&model, &operations, &Budget::DEFAULT);
+        let whole = search(&Typed::new(&model, &operations), &Budget::DEFAULT);
         if !matches!(whole.answer, Answer::Impossible(_)) {
             continue;
         }
         for part in 1..32 {
             let states = whole.states * part / 32;
             let budget = Budget { states, ..Budget::DEFAULT };
-            let outcome = search(&model, &operations, &budget);
+            let outcome = search(&Typed::new(&model, &operations), &budget);
             certain += u32::from(matches!(outcome.answer, Answer::Impossible(_)));
         }
     }
@@ -92,7 +95,7 @@ fn a_search_calls_stop_every_few_thousand_states() {
     let asked = AtomicU64::new(0);
     let stop = || asked.fetch_add(1, Ordering::Relaxed) > 0;
     let budget = Budget { stop: &stop, ..Budget::DEFAULT };
-    let outcome = search(&Queue, &concurrent_queue(7, &[6, 1, 3, 3]), &budget);
+    let outcome = search(&Typed::new(&Queue, &concurrent_queue(7, &[6, 1, 3, 3])), &budget);
     assert!(matches!(outcome.answer, Answer::Exhausted(Exhausted::Stopped, _)));
     assert!(outcome.states < 10_000);
 }
@@ -125,16 +128,24 @@ fn hundreds_of_operations_may_be_open() {
         let depth_first = Entrant::ALL.into_iter().filter(|one| one.strategy != Strategy::Breadth);
         let alone = depth_first.map(|entrant| vec![entrant]);
         for entrants in alone.chain([Entrant::ALL.to_vec()]) {
-            let outcome =
-                just_in_time(&model, &operations, &Budget::DEFAULT, &entrants, Aim::Order);
+            let outcome = just_in_time(
+                &Typed::new(&model, &operations),
+                &Budget::DEFAULT,
+                &entrants,
+                Aim::Order,
+            );
             let Answer::Legal(order) = outcome.answer else { panic!("{entrants:?} {count}") };
             assert!(is_linearization(&model, &operations, &order), "{entrants:?} {count}");
             assert!(outcome.states < 10_000, "{entrants:?} {count}: {}", outcome.states);
         }
         // The first read returns a value that no operation wrote.
         let operations = concurrent_reads(count, |number| count - number);
-        let outcome =
-            just_in_time(&model, &operations, &Budget::DEFAULT, &Entrant::ALL, Aim::Order);
+        let outcome = just_in_time(
+            &Typed::new(&model, &operations),
+            &Budget::DEFAULT,
+            &Entrant::ALL,
+            Aim::Order,
+        );
         let Answer::Impossible(stuck) = outcome.answer else { panic!("{count}") };
         assert_eq!(stuck.blocked, Some(count as usize));
         assert!(outcome.states < 200_000, "{count}: {}", outcome.states);
@@ -155,8 +166,12 @@ fn every_search_decides_long_histories() {
         let operations = generator.generate(Seed(3)).remove(0);
         let model = generator.model();
         for entrant in Entrant::ALL {
-            let outcome =
-                just_in_time(&model, &operations, &Budget::DEFAULT, &[entrant], Aim::Order);
+            let outcome = just_in_time(
+                &Typed::new(&model, &operations),
+                &Budget::DEFAULT,
+                &[entrant],
+                Aim::Order,
+            );
             let Answer::Legal(order) = outcome.answer else { panic!("{entrant:?} {functions:?}") };
             assert!(is_linearization(&model, &operations, &order), "{entrant:?} {functions:?}");
         }
@@ -171,7 +186,7 @@ fn crashed_operations_alone_have_the_empty_order() {
         Interval { input, output: None, begin: call as u64, end: NEVER, call }
     };
     for operations in [Vec::new(), vec![crashed(0), crashed(1)]] {
-        let outcome = search(&model, &operations, &Budget::DEFAULT);
+        let outcome = search(&Typed::new(&model, &operations), &Budget::DEFAULT);
         assert_eq!(outcome.answer, Answer::Legal(Vec::new()));
     }
 }
@@ -191,7 +206,11 @@ fn a_stretch_gives_the_same_verdict_with_fewer_states() {
         };
         let operations = generator.generate(Seed(seed)).remove(0);
         let [quick, plain, whole] = [Aim::Verdict, Aim::Stretch, Aim::Prefix].map(|aim| {
-            Engine::JustInTime.search(&generator.model(), &operations, &Budget::DEFAULT, aim)
+            Engine::JustInTime.search(
+                &Typed::new(&generator.model(), &operations),
+                &Budget::DEFAULT,
+                aim,
+            )
         });
         match (&quick.answer, &whole.answer) {
             (Answer::Legal(_), Answer::Legal(_)) => {}

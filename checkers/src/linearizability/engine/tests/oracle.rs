@@ -7,6 +7,7 @@ use super::small_models::{Counter, Queue, SmallModel, first_impossible, longest,
 use crate::linearizability::engine::nearby::stretch;
 use crate::linearizability::engine::race::Entrant;
 use crate::linearizability::engine::{Aim, Answer, Engine, Stuck, just_in_time, search};
+use crate::linearizability::operations::{Typed, spans};
 use crate::oracle_report::report_counts;
 use crate::{Budget, Cell, Interval, is_linearization};
 
@@ -33,27 +34,31 @@ fn judge<T: SmallModel>(model: &T, operations: &[Interval<T>], context: &str) ->
         }
         Answer::Exhausted(..) => panic!("{who}: {}", context()),
     };
-    let race = search(model, operations, &budget);
-    assert_eq!(race, search(model, operations, &budget), "{}", context());
+    let race = search(&Typed::new(model, operations), &budget);
+    assert_eq!(race, search(&Typed::new(model, operations), &budget), "{}", context());
     check(&race.answer, "race");
     for entrant in Entrant::ALL {
-        let alone = just_in_time(model, operations, &budget, &[entrant], Aim::Order);
+        let alone = just_in_time(&Typed::new(model, operations), &budget, &[entrant], Aim::Order);
         check(&alone.answer, &format!("{entrant:?}"));
     }
     for engine in [Engine::WingGongLowe, Engine::PlainWingGongLowe] {
         check(
-            &engine.search(model, operations, &budget, Aim::Order).answer,
+            &engine.search(&Typed::new(model, operations), &budget, Aim::Order).answer,
             &format!("{engine:?}"),
         );
     }
-    let verdict = Engine::JustInTime.search(model, operations, &budget, Aim::Verdict).answer;
+    let verdict =
+        Engine::JustInTime.search(&Typed::new(model, operations), &budget, Aim::Verdict).answer;
     assert_eq!(matches!(verdict, Answer::Legal(_)), blocking_end.is_none(), "{}", context());
     // J8: no stretch lacks an order unless the history up to its end does.
     let completed = || operations.iter().filter(|operation| !operation.is_pending());
-    for first in completed().filter(|operation| model.is_blind(&operation.input)) {
+    let typed = Typed::new(model, operations);
+    let spans = spans(&typed);
+    let may_start = |it: &Interval<T>| !it.is_pending() && model.is_blind(&it.input);
+    for (first, _) in spans.iter().zip(operations).filter(|(_, it)| may_start(it)) {
         let ends = completed().map(|operation| operation.end);
         for until in ends.filter(|end| blocking_end.is_none_or(|blocking| *end < blocking)) {
-            let stretch = stretch(model, operations, first, until);
+            let stretch = stretch(&typed, &spans, first, until).apply(operations);
             assert_eq!(first_impossible(model, &stretch), None, "{stretch:#?} of {}", context());
         }
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use super::*;
 use crate::linearizability::engine::search;
 use crate::linearizability::interval::moment;
+use crate::linearizability::operations::Typed;
 use crate::models::cell::anomaly::{Anomaly, classify, first_from_nowhere};
 use crate::models::cell::normal::normalise;
 use crate::models::cell::reductions::{from_write, touched, unit, without_units};
@@ -102,10 +103,11 @@ fn reductions_keep_a_possible_history_possible() {
         let values: BTreeSet<Datum> =
             operations.iter().flat_map(touched).filter(|_| random.chance(1, 3)).cloned().collect();
         let until = operations[random.below(operations.len() as u64) as usize].end;
+        let spans = spans(&Typed::new(&Cell::kv(), &operations));
         let mut candidates = vec![
-            cut(&operations, until),
-            weakened(&operations, &calls),
-            without(&operations, &pure),
+            cut(&spans, until).apply(&operations),
+            weakened(&spans, &calls).apply(&operations),
+            without(&spans, &pure).apply(&operations),
         ];
         let start = operations[random.below(operations.len() as u64) as usize].call;
         candidates.extend(from_write(&Cell::kv(), &operations, start));
@@ -127,7 +129,8 @@ fn a_shrunk_conflict_is_impossible_and_small() {
     each("cores", 20_000, |_, history, operations| {
         let mut normal = operations.clone();
         normalise(&mut normal);
-        let Answer::Impossible(stuck) = search(&Cell::kv(), &normal, &Budget::DEFAULT).answer
+        let Answer::Impossible(stuck) =
+            search(&Typed::new(&Cell::kv(), &normal), &Budget::DEFAULT).answer
         else {
             return;
         };
