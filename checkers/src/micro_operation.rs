@@ -12,6 +12,7 @@ pub(crate) enum Access {
 
 impl Access {
     /// Access with this name in a history.
+    #[inline]
     pub(crate) fn named(name: &str) -> Option<Access> {
         match name {
             "r" | "read" => Some(Access::Read),
@@ -33,6 +34,7 @@ pub(crate) struct Micro {
 
 impl Micro {
     /// Reads the parts of a step; `None` if they have another form.
+    #[inline]
     pub(crate) fn of_parts(parts: &[ValueId], values: &Values) -> Option<Micro> {
         let (name, key, value) = match *parts {
             [name, key, value] => (name, key, value),

@@ -24,6 +24,7 @@ impl Money {
     }
 
     /// Amount that a value stands for; `None` if the value is not a number.
+    #[inline]
     pub(crate) fn of(id: ValueId, values: &Values) -> Option<Money> {
         if id.is_nil() || values.list(id).is_some() {
             return None;

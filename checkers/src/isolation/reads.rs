@@ -151,6 +151,7 @@ impl Resolver<'_> {
         Err(bad_argument(all.call(all.txn(write)), all.values, wanted))
     }
 
+    #[inline]
     fn write_of(&self, value: ValueId) -> Option<u32> {
         let place = self.writes.partition_point(|(written, ..)| *written < value);
         self.writes.get(place).filter(|(written, ..)| *written == value).map(|(.., step)| *step)

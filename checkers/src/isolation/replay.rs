@@ -119,6 +119,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Place of the commit of a write.
+    #[inline]
     fn committed_at(&self, write: u32) -> u32 {
         self.place(self.all.txn(write))
     }

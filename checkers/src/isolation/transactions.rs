@@ -156,9 +156,12 @@ impl<'a> Transactions<'a> {
             if let Some(version) = version.or(commit_time).filter(|_| micro.writes()) {
                 self.reported.push((self.steps.len() as u32, version));
             }
-            let key = *self.numbers.entry(micro.key).or_insert_with(|| {
+            // Most keys are known, and `get` is faster than `entry`.
+            let key = self.numbers.get(&micro.key).copied().unwrap_or_else(|| {
+                let key = self.keys.len() as u32;
+                self.numbers.insert(micro.key, key);
                 self.keys.push(micro.key);
-                self.keys.len() as u32 - 1
+                key
             });
             self.steps.push(Step {
                 txn,
@@ -187,10 +190,12 @@ impl<'a> Transactions<'a> {
         self.steps[step as usize].txn
     }
 
+    #[inline]
     pub(super) fn call(&self, txn: u32) -> &Call {
         &self.calls[txn as usize]
     }
 
+    #[inline]
     pub(super) fn steps_of(&self, txn: u32) -> Range<u32> {
         self.starts[txn as usize]..self.starts[txn as usize + 1]
     }
@@ -209,6 +214,7 @@ impl<'a> Transactions<'a> {
     }
 
     /// Elements of the list that a read returned.
+    #[inline]
     pub(super) fn list(&self, read: u32) -> &'a [ValueId] {
         self.values.list(self.step(read).value).unwrap_or_default()
     }

@@ -41,6 +41,11 @@ pub(crate) struct Selection {
 }
 
 impl Selection {
+    pub(crate) fn with_capacity(count: usize) -> Selection {
+        Selection { kept: Vec::with_capacity(count), weakened: Vec::new() }
+    }
+
+    #[inline]
     pub(crate) fn keep(&mut self, position: usize, is_weakened: bool) {
         if is_weakened {
             self.weakened.push(self.kept.len());

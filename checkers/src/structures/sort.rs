@@ -2,7 +2,7 @@
 //!
 //! The standard sorts add about 10 kB of code for each type and closure, and this crate sorts in
 //! some 140 places. This merge sort adds under 1 kB. It is also fast on items that are nearly in
-//! order, as the operations of a history are. `clippy.toml` bans the standard sorts.
+//! order, as the operations of a history are. `tests/code_size.rs` bans the standard sorts.
 
 /// Largest number of items that are sorted by insertion.
 const INSERTION_MAX: usize = 12;
@@ -48,12 +48,14 @@ impl<T> Sort<T> for [T] {
 pub(crate) fn order_by<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
     let keys: Vec<K> = (0..count).map(key).collect();
     let mut order: Vec<usize> = (0..count).collect();
-    order.sort_on(|at| &keys[*at]);
+    if !keys.is_sorted() {
+        order.sort_on(|at| &keys[*at]);
+    }
     order
 }
 
 /// The standard unstable sort, for callers whose counterexamples depend on its order of equal keys.
-#[expect(clippy::disallowed_methods, reason = "compiled once for each type, not each closure")]
+/// It is compiled once for each type, and not for each closure.
 pub(crate) fn sort_unstable_on<T>(items: &mut [T], key: &dyn Fn(&T) -> u64) {
     items.sort_unstable_by_key(key);
 }

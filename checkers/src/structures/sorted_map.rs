@@ -1,7 +1,7 @@
 //! An ordered map that is cheap to compile.
 //!
-//! `BTreeMap` adds about 14 kB of code for each pair of types, and this crate has some 90 pairs.
-//! `clippy.toml` bans it outside the public interface.
+//! `BTreeMap` adds about 14 kB of code for each pair of types, and this crate has over 100 pairs.
+//! `tests/code_size.rs` bans it outside the public interface.
 
 use std::fmt;
 use std::ops::{Bound, Index, RangeBounds};

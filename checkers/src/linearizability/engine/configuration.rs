@@ -83,10 +83,12 @@ impl Configuration {
     }
 
     /// Whether the item with this slot was placed.
+    #[inline]
     pub(super) fn is_placed(&self, slot: u32) -> bool {
         self.marks[slot as usize / BITS] & bit(slot) != 0
     }
 
+    #[inline]
     pub(super) fn place(&mut self, slot: u32) {
         self.marks[slot as usize / BITS] |= bit(slot);
     }
@@ -148,6 +150,7 @@ impl ConfigurationList {
     }
 
     /// Copies the configuration at a position into an existing one.
+    #[inline]
     pub(super) fn load(&self, at: usize, into: &mut Configuration) {
         into.head = self.heads[at];
         let words = into.marks.len();

@@ -29,6 +29,7 @@ impl CrashCounts {
     }
 
     /// Number of times that a multiset contains the class. Takes O(log classes) time.
+    #[inline]
     pub(super) fn count(&self, multiset: u32, class: u32) -> u32 {
         let pairs = self.pairs(multiset);
         match pairs.binary_search_by_key(&class, |pair| (pair >> 32) as u32) {
@@ -88,6 +89,7 @@ impl CrashCounts {
         Ok(number)
     }
 
+    #[inline]
     fn pairs(&self, multiset: u32) -> &[u64] {
         let from = if multiset == 0 { 0 } else { self.ends[multiset as usize - 1] };
         &self.pairs[from as usize..self.ends[multiset as usize] as usize]

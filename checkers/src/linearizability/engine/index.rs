@@ -20,6 +20,7 @@ impl Index {
     }
 
     /// Number with this hash for which `is` returns true.
+    #[inline]
     pub(super) fn find(&self, hash: u32, is: impl Fn(u32) -> bool) -> Option<u32> {
         if self.slots.is_empty() {
             return None;

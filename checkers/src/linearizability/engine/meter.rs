@@ -61,6 +61,7 @@ impl<'a> Meter<'a> {
     }
 
     /// Counts a state. Fails if the limit is reached or the caller stops the search.
+    #[inline]
     pub(super) fn state(&mut self) -> Result<(), Exhausted> {
         if self.states >= self.limit {
             return Err(Exhausted::States);
@@ -100,26 +101,32 @@ impl<'a> Meter<'a> {
 
     /// Makes room for `more` items. A list grows by at least a sixteenth of its length, not by
     /// doubling, so little memory is unused. The system can move large blocks without copying them.
+    #[inline]
     pub(super) fn reserve<T>(&mut self, items: &mut Vec<T>, more: usize) -> Result<(), Exhausted> {
+        if items.capacity() - items.len() < more { self.grow(items, more) } else { Ok(()) }
+    }
+
+    #[cold]
+    fn grow<T>(&mut self, items: &mut Vec<T>, more: usize) -> Result<(), Exhausted> {
         let before = items.capacity();
-        if before - items.len() < more {
-            let more = more.max(items.len() / 16).max(16);
-            let wanted = items.len() + more - before;
-            self.allocate(wanted * size_of::<T>())?;
-            items.reserve_exact(more);
-            // The allocator may return a larger block than requested; the excess is counted but
-            // never refused.
-            self.allocated += ((items.capacity() - before - wanted) * size_of::<T>()) as u64;
-        }
+        let more = more.max(items.len() / 16).max(16);
+        let wanted = items.len() + more - before;
+        self.allocate(wanted * size_of::<T>())?;
+        items.reserve_exact(more);
+        // The allocator may return a larger block than requested; the excess is counted but
+        // never refused.
+        self.allocated += ((items.capacity() - before - wanted) * size_of::<T>()) as u64;
         Ok(())
     }
 
+    #[inline]
     pub(super) fn push<T>(&mut self, items: &mut Vec<T>, item: T) -> Result<(), Exhausted> {
         self.reserve(items, 1)?;
         items.push(item);
         Ok(())
     }
 
+    #[inline]
     pub(super) fn extend(&mut self, items: &mut Vec<u64>, more: &[u64]) -> Result<(), Exhausted> {
         self.reserve(items, more.len())?;
         items.extend_from_slice(more);

@@ -145,6 +145,7 @@ impl<'a> Space<'a> {
     }
 
     /// Moves past the end of an item that was placed.
+    #[inline]
     pub(super) fn pass(&self, now: &mut Configuration, item: u32) {
         let slot = self.timeline.items[item as usize].slot;
         now.lift(slot);
@@ -369,6 +370,7 @@ impl<'a> Space<'a> {
     }
 
     /// Whether an item is legal in the state of this configuration.
+    #[inline]
     fn is_legal(&self, now: &Configuration, item: u32) -> bool {
         self.states.is_legal(now.head.state, self.position(item))
     }
@@ -423,6 +425,7 @@ impl<'a> Space<'a> {
         Ok(true)
     }
 
+    #[inline]
     fn position(&self, item: u32) -> usize {
         self.timeline.items[item as usize].position as usize
     }

@@ -75,8 +75,10 @@ impl Timeline {
     /// Prepares the operations. Takes O(n log n) time.
     pub(super) fn new(operations: &dyn Operations, spans: &[Span]) -> Timeline {
         let order = order_by(spans.len(), &|at| spans[at].begin);
-        let (mut items, mut kinds) = (Vec::with_capacity(operations.len()), Vec::new());
-        let (mut begins, mut ends) = (Vec::new(), Vec::new());
+        let mut items = Vec::with_capacity(spans.len());
+        let mut kinds = Vec::with_capacity(spans.len());
+        let mut begins = Vec::with_capacity(spans.len());
+        let mut ends = Vec::with_capacity(spans.len());
         let mut classes = Classes::new(operations);
         for position in order {
             let (operation, is_pure) = (spans[position], operations.is_pure(position));

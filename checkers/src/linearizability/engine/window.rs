@@ -57,11 +57,13 @@ impl Window {
     }
 
     /// Open item to which this slot belongs.
+    #[inline]
     pub(super) fn holder(&self, slot: u32) -> u32 {
         self.holders[slot as usize]
     }
 
     /// Slots of the open items in a word of marks.
+    #[inline]
     pub(super) fn open_slots(&self, word: usize) -> u64 {
         self.open[word]
     }
@@ -71,12 +73,14 @@ impl Window {
         self.begun[class as usize]
     }
 
+    #[inline]
     fn open(&mut self, timeline: &Timeline, item: u32) {
         let slot = timeline.items[item as usize].slot;
         self.holders[slot as usize] = item;
         self.open[slot as usize / BITS] |= bit(slot);
     }
 
+    #[inline]
     fn close(&mut self, timeline: &Timeline, item: u32) {
         let slot = timeline.items[item as usize].slot;
         self.open[slot as usize / BITS] &= !bit(slot);

@@ -368,7 +368,7 @@ impl<'a> Shrinker<'a> {
 
 /// Operations that began before `until`, with later ends made unknown.
 fn cut(spans: &[Span], until: u64) -> Selection {
-    let mut selection = Selection::default();
+    let mut selection = Selection::with_capacity(spans.len());
     for (at, span) in spans.iter().enumerate() {
         if span.begin < until {
             selection.keep(at, span.end > until);
@@ -379,7 +379,7 @@ fn cut(spans: &[Span], until: u64) -> Selection {
 
 /// Operations without these calls, which change no state; `calls` must be in ascending order.
 fn without(spans: &[Span], calls: &[usize]) -> Selection {
-    let mut selection = Selection::default();
+    let mut selection = Selection::with_capacity(spans.len());
     for (at, span) in spans.iter().enumerate() {
         if calls.binary_search(&span.call).is_err() {
             selection.keep(at, false);
@@ -391,7 +391,7 @@ fn without(spans: &[Span], calls: &[usize]) -> Selection {
 /// All operations, with the ends and outputs of `calls` unknown; `calls` must be in ascending
 /// order.
 fn weakened(spans: &[Span], calls: &[usize]) -> Selection {
-    let mut selection = Selection::default();
+    let mut selection = Selection::with_capacity(spans.len());
     for (at, span) in spans.iter().enumerate() {
         selection.keep(at, !span.is_pending() && calls.binary_search(&span.call).is_ok());
     }
