@@ -26,7 +26,7 @@ const EXEMPT: [&str; 5] = [
 const TESTS: [&str; 4] = ["tests", "tests.rs", "oracle.rs", "timed_history.rs"];
 
 #[test]
-fn the_library_uses_sorts_and_maps_that_are_cheap_to_compile() {
+fn the_library_avoids_standard_sorts_and_btrees() {
     let mut paths: Vec<PathBuf> = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("src")];
     while let Some(path) = paths.pop() {
         if EXEMPT.iter().chain(&TESTS).any(|name| path.ends_with(name)) {

@@ -62,9 +62,9 @@ pub(crate) use states::{StateTable, States};
 /// Number of operations up to which a failed search returns the longest order that it found.
 const RECORDED_MAX: usize = 1_024;
 
-/// Whether a search that fails on so many operations returns the longest order it found.
-pub(crate) const fn is_recorded(operations: usize) -> bool {
-    operations <= RECORDED_MAX
+/// Whether a search that fails on `count` operations returns the longest order it found.
+pub(crate) const fn is_recorded(count: usize) -> bool {
+    count <= RECORDED_MAX
 }
 
 /// Results that a search must have if no order is legal. Each further one can cost as much again.

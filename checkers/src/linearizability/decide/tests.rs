@@ -1,8 +1,8 @@
 //! Tests that every answer is checked, and that parts are combined correctly.
 
 use super::*;
-use crate::WhyNot;
 use crate::linearizability::algorithm::{Algorithm, Attempt};
+use crate::{WhyNot, confirm_within};
 
 /// A register: input 0 reads it, any other input writes that number. Its algorithm returns the
 /// answer that the test chooses.

@@ -4,9 +4,9 @@ use std::any::Any;
 
 use tribunal_history::{Call, Completion, Nanos, Values, Witness};
 
-use super::Judge;
 use super::verdicts::KeyVerdict;
-use crate::linearizability::decide::{Decided, Proof, decide_spaced, decide_spaced_with};
+use super::{Ground, Judge};
+use crate::linearizability::decide::{Decided, decide_spaced, decide_spaced_with};
 use crate::linearizability::engine::Aim;
 use crate::linearizability::interval::moment;
 use crate::linearizability::operations::Typed;
@@ -14,7 +14,7 @@ use crate::linearizability::witness::evidence::Evidence;
 use crate::linearizability::witness::shrink::conflict;
 use crate::{Budget, Confirmation, Interval, Malformed, NEVER, Notation, confirm_within};
 
-/// Operations of a [`Proof::Core`], as a `Vec<Interval<N>>`.
+/// Operations of a `Proof::Core`, as a `Vec<Interval<N>>`.
 pub(super) type Core = Box<dyn Any + Send + Sync>;
 
 /// A [`Notation`] as [`Judge`] uses it. `members` are positions among the calls of the judge.
@@ -34,7 +34,7 @@ pub(super) trait KeyModel: Sync {
         &self,
         judge: &Judge<'_>,
         bad: &KeyVerdict,
-        ground: &(Proof, Core),
+        ground: &Ground,
     ) -> Result<Option<Explained>, Malformed>;
 }
 
@@ -75,7 +75,7 @@ impl<N: Notation> KeyModel for N {
         &self,
         judge: &Judge<'_>,
         bad: &KeyVerdict,
-        (proof, core): &(Proof, Core),
+        (proof, core): &Ground,
     ) -> Result<Option<Explained>, Malformed> {
         let all = decode(self, judge, &bad.members)?;
         let core: &Vec<Interval<N>> = core.downcast_ref().expect("invariant: this model decided");

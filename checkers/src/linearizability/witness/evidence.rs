@@ -68,7 +68,7 @@ pub(super) trait Replay {
     /// Reason why an operation cannot come next; `None` if it can.
     fn refusal(&self, index: usize) -> Option<String>;
 
-    /// Text of the state after so many steps.
+    /// Text of the state after the first `steps` steps.
     fn state(&self, steps: usize) -> String;
 
     /// Text of an operation, and its [`Notation::remark`].

@@ -8,7 +8,7 @@ use crate::{Interval, Model, Reductions};
 /// Operations that may become the counterexample.
 pub(super) type Candidate<'a> = Box<dyn Reducible<'a> + 'a>;
 
-/// A method with the name of a field of [`Reductions`] applies that rule.
+/// Operations with their [`Reductions`]. A method with the name of a rule applies that rule.
 pub(super) trait Reducible<'a> {
     fn operations(&self) -> &dyn Operations;
     fn select(&self, selection: &Selection) -> Candidate<'a>;
@@ -22,7 +22,7 @@ pub(super) trait Reducible<'a> {
     fn choose(&self);
 }
 
-/// What all candidates of one shrinker share.
+/// Data that all candidates of one shrinker share.
 pub(super) struct Candidates<'a, M: Model> {
     pub model: &'a M,
     pub reductions: Reductions<M>,
