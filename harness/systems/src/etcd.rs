@@ -212,6 +212,17 @@ mod tests {
     }
 
     #[test]
+    fn a_lost_connection_is_certain_only_before_the_first_answer() {
+        let server = crate::mock_server::MockServer::new();
+        let invoke = async |endpoint| {
+            EtcdCaller { endpoint, serializable: false, connection: None }.invoke(&cas()).await
+        };
+        assert_eq!(server.sends(b"", invoke), Outcome::Fail(ErrorClass::ConnectionRefused));
+        let version = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";
+        assert_eq!(server.sends(version, invoke), Outcome::Info(ErrorClass::ConnectionLost));
+    }
+
+    #[test]
     fn mutated_answers_never_make_a_change_a_failure() {
         let examples = [
             r#"{"header":{"revision":"4"},"kvs":[{"value":"Nw==","mod_revision":"4"}]}"#,

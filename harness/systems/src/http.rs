@@ -1,140 +1,114 @@
 //! HTTP/1.1 over one connection, for readiness checks and for etcd's JSON gateway.
 
-use std::io::{Error, ErrorKind};
+use std::future::poll_fn;
+use std::io::Error;
 use std::net::SocketAddr;
+use std::pin::pin;
 
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
+use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::Fuse;
+use http_body_util::{BodyExt, Full};
+use hyper::Request;
+use hyper::body::Body;
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper::header::{CONTENT_LENGTH, CONTENT_TYPE, HOST};
+use hyper_util::rt::TokioIo;
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use tokio::net::TcpStream;
 
-/// Maximum number of bytes of a header line, and of all header lines together.
+/// Maximum number of bytes of the status line and all header lines together.
 const HEADER_BYTES_MAX: usize = 16 << 10;
 /// Maximum number of bytes of a body.
-const BODY_BYTES_MAX: usize = 4 << 20;
+const BODY_BYTES_MAX: u64 = 4 << 20;
+/// Characters that a user may write in a URL, but that a request must encode.
+const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
 
-/// Connection to a server. A broken connection is not opened again.
+/// Connection to a server. A broken connection is not opened again, and no request is sent twice.
 pub(crate) struct Connection {
-    stream: BufReader<TcpStream>,
-    host: SocketAddr,
+    sender: SendRequest<Full<Bytes>>,
+    /// Future that owns the socket. Requests poll it instead of a task, so nothing is sent after
+    /// the connection is dropped. `Fuse` drops it at its end, which fails a waiting request.
+    transport: Box<Fuse<Transport>>,
+    host: String,
 }
 
+type Transport = http1::Connection<TokioIo<TcpStream>, Full<Bytes>>;
+
 impl Connection {
-    /// Connects to a server.
+    /// Connects to a server, and sends nothing.
     ///
     /// # Errors
     /// If the server does not accept the connection.
     pub(crate) async fn open(address: SocketAddr) -> std::io::Result<Connection> {
         let stream = TcpStream::connect(address).await?;
         stream.set_nodelay(true)?;
-        Ok(Connection { stream: BufReader::new(stream), host: address })
+        // Servers under test may have a simple HTTP of their own, so be lenient with headers.
+        let (sender, transport) = http1::Builder::new()
+            .max_header_size(HEADER_BYTES_MAX)
+            .title_case_headers(true)
+            .ignore_invalid_headers_in_responses(true)
+            .handshake(TokioIo::new(stream))
+            .await
+            .map_err(Error::other)?;
+        Ok(Connection { sender, transport: Box::new(transport.fuse()), host: address.to_string() })
     }
 
     /// Sends a request and returns status and body of the answer.
     ///
     /// # Errors
-    /// If the connection breaks, or the answer is not HTTP. The connection must then be dropped.
+    /// If the connection breaks, or the answer is not HTTP or too long. The server may have
+    /// received the request, and the connection must be dropped.
     pub(crate) async fn request(
         &mut self,
         method: &str,
         path: &str,
         body: &[u8],
     ) -> std::io::Result<(u16, Vec<u8>)> {
-        let head = format!(
-            "{method} {path} HTTP/1.1\r\nHost: {}\r\nContent-Type: application/json\r\n\
-             Content-Length: {}\r\n\r\n",
-            self.host,
-            body.len()
-        );
-        let request = [head.as_bytes(), body].concat();
-        self.stream.get_mut().write_all(&request).await?;
-        let status = self.line().await?;
-        let status = status.split(' ').nth(1).and_then(|code| code.parse().ok());
-        let status = status.ok_or_else(|| invalid("the first line has no status"))?;
-        let (mut length, mut is_chunked, mut bytes) = (None, false, 0);
-        loop {
-            let line = self.line().await?;
-            bytes += line.len();
-            if line.is_empty() {
-                break;
-            }
-            if bytes > HEADER_BYTES_MAX {
-                return Err(invalid("the header is too long"));
-            }
-            let (name, value) = line.split_once(':').unwrap_or((&line, ""));
-            match name.to_ascii_lowercase().as_str() {
-                "content-length" => length = value.trim().parse().ok(),
-                "transfer-encoding" => is_chunked = value.trim().eq_ignore_ascii_case("chunked"),
-                _ => {}
-            }
-        }
-        let body = match (is_chunked, length) {
-            (true, _) => self.chunks().await?,
-            (false, Some(length)) => self.exactly(length).await?,
-            (false, None) => self.rest().await?,
-        };
-        Ok((status, body))
-    }
-
-    async fn line(&mut self) -> std::io::Result<String> {
-        let mut line = Vec::new();
-        let limit = HEADER_BYTES_MAX as u64;
-        (&mut self.stream).take(limit).read_until(b'\n', &mut line).await?;
-        if line.pop() != Some(b'\n') {
-            return Err(ErrorKind::UnexpectedEof.into());
-        }
-        if line.last() == Some(&b'\r') {
-            line.pop();
-        }
-        String::from_utf8(line).map_err(|_| invalid("the header is not text"))
-    }
-
-    async fn exactly(&mut self, length: usize) -> std::io::Result<Vec<u8>> {
-        if length > BODY_BYTES_MAX {
-            return Err(invalid("the body is too long"));
-        }
-        let mut body = vec![0; length];
-        self.stream.read_exact(&mut body).await?;
-        Ok(body)
-    }
-
-    async fn rest(&mut self) -> std::io::Result<Vec<u8>> {
-        let mut body = Vec::new();
-        (&mut self.stream).take(BODY_BYTES_MAX as u64).read_to_end(&mut body).await?;
-        Ok(body)
-    }
-
-    async fn chunks(&mut self) -> std::io::Result<Vec<u8>> {
-        let mut body = Vec::new();
-        loop {
-            let line = self.line().await?;
-            let size = line.split(';').next().unwrap_or_default().trim();
-            let size =
-                usize::from_str_radix(size, 16).map_err(|_| invalid("a chunk has no size"))?;
-            if body.len().saturating_add(size) > BODY_BYTES_MAX {
-                return Err(invalid("the body is too long"));
-            }
-            if size == 0 {
-                // Trailers end with an empty line.
-                while !self.line().await?.is_empty() {}
-                return Ok(body);
-            }
-            body.extend(self.exactly(size).await?);
-            self.line().await?;
-        }
+        let request = Request::builder()
+            .method(method)
+            .uri(utf8_percent_encode(path, ENCODED).to_string())
+            .header(HOST, self.host.as_str())
+            .header(CONTENT_TYPE, "application/json")
+            .header(CONTENT_LENGTH, body.len().to_string().as_str())
+            .body(Full::new(Bytes::copy_from_slice(body)))
+            .map_err(Error::other)?;
+        let mut answer = pin!(exchange(&mut self.sender, request));
+        poll_fn(|context| {
+            // An error of the transport also ends the exchange.
+            let _ = self.transport.poll_unpin(context);
+            answer.poll_unpin(context)
+        })
+        .await
     }
 }
 
-fn invalid(what: &str) -> Error {
-    Error::new(ErrorKind::InvalidData, format!("no valid HTTP answer: {what}"))
+async fn exchange(
+    sender: &mut SendRequest<Full<Bytes>>,
+    request: Request<Full<Bytes>>,
+) -> std::io::Result<(u16, Vec<u8>)> {
+    sender.ready().await.map_err(Error::other)?;
+    let mut answer = sender.send_request(request).await.map_err(Error::other)?;
+    let mut body = Vec::new();
+    // The announced rest counts too, so that a long body is refused before it arrives.
+    while answer.size_hint().lower().saturating_add(body.len() as u64) <= BODY_BYTES_MAX {
+        let Some(frame) = answer.frame().await else { return Ok((answer.status().as_u16(), body)) };
+        if let Some(data) = frame.map_err(Error::other)?.data_ref() {
+            body.extend_from_slice(data);
+        }
+    }
+    Err(Error::other("the body of the HTTP answer is too long"))
 }
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 
     use super::*;
 
     /// Result of a request that a server answers with `answer`.
-    fn answered(answer: &'static str) -> std::io::Result<(u16, Vec<u8>)> {
+    fn answered(answer: &str) -> std::io::Result<(u16, Vec<u8>)> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         runtime.block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -143,7 +117,8 @@ mod tests {
                 let (mut stream, _) = listener.accept().await.unwrap();
                 let mut request = vec![0; 1024];
                 let count = stream.read(&mut request).await.unwrap();
-                stream.write_all(answer.as_bytes()).await.unwrap();
+                // The client does not read all of an answer that is too long.
+                let _ = stream.write_all(answer.as_bytes()).await;
                 String::from_utf8_lossy(&request[..count]).into_owned()
             };
             let client =
@@ -172,6 +147,48 @@ mod tests {
             assert!(answered(answer).is_err(), "{answer}");
         }
         assert!(answered("HTTP/1.1 200 OK\r\nContent-Length: 99999999999\r\n\r\n").is_err());
+    }
+
+    #[test]
+    fn an_invalid_header_line_is_ignored() {
+        assert_eq!(answered("HTTP/1.1 200\nno colon\n\nabc").unwrap(), (200, b"abc".to_vec()));
+    }
+
+    #[test]
+    fn headers_and_bodies_are_bounded() {
+        let is_read = |rest: String| answered(&format!("HTTP/1.1 200 OK\r\n{rest}")).is_ok();
+        assert!(is_read(format!("A: {}\r\n\r\n", "a".repeat(HEADER_BYTES_MAX - 100))));
+        assert!(!is_read(format!("A: {}\r\n\r\n", "a".repeat(HEADER_BYTES_MAX))));
+        for (length, fits) in [(BODY_BYTES_MAX, true), (BODY_BYTES_MAX + 1, false)] {
+            let body = "a".repeat(length as usize);
+            let chunks = format!("{length:x}\r\n{body}\r\n0\r\n\r\n");
+            assert_eq!(is_read(format!("Transfer-Encoding: chunked\r\n\r\n{chunks}")), fits);
+            assert_eq!(is_read(format!("Content-Length: {length}\r\n\r\n{body}")), fits);
+            assert_eq!(is_read(format!("\r\n{body}")), fits);
+        }
+    }
+
+    #[tokio::test]
+    async fn requests_share_a_socket_that_closes_with_its_owner() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut connection = Connection::open(listener.local_addr().unwrap()).await.unwrap();
+        let (mut stream, _) = listener.accept().await.unwrap();
+        let mut request = [0; 1024];
+        for _ in 0..3 {
+            let server = async {
+                assert_ne!(stream.read(&mut request).await.unwrap(), 0);
+                stream.write_all(b"HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\na").await.unwrap();
+            };
+            let answer = tokio::join!(server, connection.request("GET", "/?a=\"b\"", b"")).1;
+            assert_eq!(answer.unwrap(), (200, b"a".to_vec()));
+            assert!(request.starts_with(b"GET /?a=%22b%22 HTTP/1.1\r\nHost: 127.0.0.1:"));
+        }
+        tokio::select! {
+            _ = connection.request("GET", "/", b"") => panic!("the server has not answered"),
+            _ = stream.read(&mut request) => {}
+        }
+        drop(connection);
+        assert_eq!(stream.read(&mut request).await.unwrap(), 0);
     }
 
     #[test]
