@@ -1,6 +1,7 @@
 //! Figures that are computed from a record.
 
 pub(crate) mod partitions;
+pub(crate) mod percentile;
 pub(crate) mod run_figures;
 pub(crate) mod run_line;
 pub(crate) mod series;

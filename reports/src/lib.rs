@@ -21,7 +21,9 @@ mod run;
 pub mod store_pages;
 mod style;
 mod text;
+mod text_table;
 mod timeline;
+mod url;
 mod violation;
 
 pub use batches::batch::{Batch, BatchRun, Gap, Passed, length};
@@ -42,6 +44,7 @@ pub use run::page::{render_html, render_html_with_logs};
 pub use run::terminal::{brief_terminal, terminal};
 pub use style::Style;
 pub use text::clean;
+pub use url::file_url;
 pub use violation::cause::{APPLIED_TWICE, first_violation};
 pub use violation::rules::rule;
 pub use violation::steps_page::{Steps, render_steps_html};

@@ -20,6 +20,7 @@ mod status;
 mod trend_chart;
 mod trends_page;
 
+pub use crate::url::percent_decoded;
 pub use batches_page::render_batches;
 pub use catalog::{Activity, Catalog, ListedBatch, ListedCampaign, ListedRun, Subject, is_date};
 pub use comparison::{ComparedRun, render_comparison};
@@ -29,6 +30,6 @@ pub use query::Query;
 pub use run_page::{RunFiles, render_run};
 pub use run_table::run_table;
 pub use runs_page::render_runs;
-pub use site::{Site, percent_decoded};
+pub use site::Site;
 pub use status::Status;
 pub use trends_page::render_trends;

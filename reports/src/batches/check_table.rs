@@ -4,6 +4,7 @@ use tribunal_history::{Nanos, Verdict};
 
 use crate::Style;
 use crate::text::{clean, counted, shortened, thousands};
+use crate::text_table::{align, paint_verdict, push_row};
 
 /// Maximum length of a history's name, in characters.
 const NAME_MAX: usize = 60;
@@ -66,28 +67,14 @@ impl FileJudgement {
 /// with a line end at the end.
 pub fn check_table(histories: &[Checked], style: Style) -> String {
     let head = ["history", "model", "verdict", "operations", "time", "what"].map(str::to_owned);
-    let rows: Vec<[String; 6]> = histories.iter().map(row).collect();
-    let all = || std::iter::once(&head).chain(&rows);
-    let widths: [usize; 6] = std::array::from_fn(|column| {
-        all().map(|row| row[column].chars().count()).max().unwrap_or(0)
-    });
+    let mut rows = vec![head.to_vec()];
+    rows.extend(histories.iter().map(|history| row(history).into()));
+    align(&mut rows, 3..5);
     let mut out = String::new();
-    for (number, row) in all().enumerate() {
-        let mut text = String::from(" ");
-        for (column, cell) in row.iter().enumerate() {
-            let pad = " ".repeat(widths[column] - cell.chars().count());
-            // Figures are aligned to the right.
-            text.push_str(&match column {
-                3 | 4 => format!(" {pad}{cell} "),
-                2 if number > 0 => {
-                    let class = histories[number - 1].judgement.class();
-                    format!(" {}{pad} ", style.paint(class, cell))
-                }
-                _ => format!(" {cell}{pad} "),
-            });
-        }
-        out.push_str(text.trim_end());
-        out.push('\n');
+    push_row(&mut out, &rows[0]);
+    for (row, history) in rows[1..].iter_mut().zip(histories) {
+        paint_verdict(&mut row[2], history.judgement.class(), style);
+        push_row(&mut out, row);
     }
     out.push_str(&format!("\n  {}\n", total(histories)));
     out

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::batches::page::href;
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
 use crate::batches::standing::Standing;
 use crate::text::{counted, thousands};
+use crate::url::href;
 
 /// Maximum number of columns.
 const COLUMNS_MAX: usize = 24;

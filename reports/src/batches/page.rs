@@ -15,6 +15,7 @@ use crate::batches::standing::{Standing, reason};
 use crate::policy::policy;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
+use crate::url::href;
 
 const STYLE: &str =
     concat!(include_str!("../../assets/page.css"), include_str!("../../assets/batch.css"));
@@ -266,21 +267,6 @@ fn row(run: &BatchRun) -> RowView {
 /// Link to the run's report; `None` if the report was not kept.
 fn link(run: &BatchRun) -> Option<String> {
     run.report.as_deref().map(href)
-}
-
-/// Link to a path in the file system. All characters that are not usual in paths are escaped, so
-/// that the link cannot name another scheme or host.
-pub(crate) fn href(path: &str) -> String {
-    let mut out = String::from(if path.starts_with('/') { "file://" } else { "./" });
-    for byte in path.bytes().take(4_096) {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'/' | b'-' | b'_' | b'.' | b',' | b'~' => {
-                out.push(char::from(byte));
-            }
-            other => out.push_str(&format!("%{other:02X}")),
-        }
-    }
-    out
 }
 
 fn note_omitted(count: usize, most: usize, what: &str, cuts: &mut Vec<String>) {

@@ -8,6 +8,7 @@ use crate::batches::standing::Standing;
 use crate::run::markdown::escaped;
 use crate::style::Style;
 use crate::text::{clean, shortened, thousands};
+use crate::text_table::{align, paint_verdict, push_row};
 
 /// Maximum number of parts in a table.
 pub(crate) const PARTS_MAX: usize = 2_000;
@@ -167,24 +168,13 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
     head.extend(TITLES.map(str::to_lowercase));
     head.push("what".to_owned());
     let (all, parts) = (parts.len(), worst_in_order(parts, PARTS_MAX));
-    let rows: Vec<Vec<String>> =
-        std::iter::once(head).chain(parts.iter().copied().map(cells)).collect();
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
-    let widths: Vec<usize> = (0..rows[0].len()).map(|column| width(column).unwrap_or(0)).collect();
-    for (number, row) in rows.iter().enumerate() {
-        let mut text = String::from(" ");
-        for (column, cell) in row.iter().enumerate() {
-            let pad = " ".repeat(widths[column] - cell.chars().count());
-            let class = number.checked_sub(1).map_or("", |at| parts[at].standing.class());
-            text.push_str(&match column {
-                0 if class != "valid" => format!(" {}{pad} ", style.paint(class, cell)),
-                // Figures are aligned to the right.
-                2.. if column < row.len() - 1 => format!(" {pad}{cell} "),
-                _ => format!(" {cell}{pad} "),
-            });
-        }
-        out.push_str(text.trim_end());
-        out.push('\n');
+    let mut rows = vec![head];
+    rows.extend(parts.iter().copied().map(cells));
+    align(&mut rows, 2..2 + TITLES.len());
+    push_row(out, &rows[0]);
+    for (row, part) in rows[1..].iter_mut().zip(&parts) {
+        paint_verdict(&mut row[0], part.standing.class(), style);
+        push_row(out, row);
     }
     if all > parts.len() {
         out.push_str(&format!("  (not shown: {} more combinations)\n", all - parts.len()));

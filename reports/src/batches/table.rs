@@ -8,6 +8,7 @@ use crate::batches::parts::push_table as push_parts;
 use crate::batches::standing::{Standing, reason};
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, shortened, thousands};
+use crate::text_table::{align, paint_verdict, push_row};
 
 /// Maximum number of runs in a batch whose table shows all of them.
 const ALL_MAX: usize = 50;
@@ -110,28 +111,14 @@ fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
 fn push_table(out: &mut String, runs: &[Row<'_>], style: Style) {
     let titles = FIGURES.iter().map(|figure| figure.title.to_lowercase());
     let head = whole_row(["seed", "verdict"].map(str::to_owned), titles, "what".to_owned());
-    let rows: Vec<Vec<String>> = runs.iter().map(row).collect();
-    let all = || std::iter::once(&head).chain(&rows);
-    let width = |column: usize| all().map(|row| row[column].chars().count()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..head.len()).map(width).collect();
-    for (number, row) in all().enumerate() {
-        let mut text = String::from(" ");
-        for (column, cell) in row.iter().enumerate() {
-            let pad = " ".repeat(widths[column] - cell.chars().count());
-            // Figures are aligned to the right.
-            text.push_str(&match column {
-                2.. if column < head.len() - 1 => format!(" {pad}{cell} "),
-                1 if number > 0 => {
-                    let class = Standing::of_line(&runs[number - 1].run.line).class();
-                    let class = if class == "valid" { "" } else { class };
-                    format!(" {}{pad} ", style.paint(class, cell))
-                }
-                _ => format!(" {cell}{pad} "),
-            });
-        }
-        out.push_str(text.trim_end());
-        out.push('\n');
-        for line in number.checked_sub(1).iter().flat_map(|at| &runs[*at].below) {
+    let mut rows = vec![head];
+    rows.extend(runs.iter().map(row));
+    align(&mut rows, 2..2 + FIGURES.len());
+    push_row(out, &rows[0]);
+    for (cells, row) in rows[1..].iter_mut().zip(runs) {
+        paint_verdict(&mut cells[1], Standing::of_line(&row.run.line).class(), style);
+        push_row(out, cells);
+        for line in &row.below {
             out.push_str(&format!("    {}\n", style.paint("dim", line)));
         }
     }

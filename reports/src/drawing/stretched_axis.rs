@@ -4,6 +4,8 @@
 
 use tribunal_history::{Nanos, Witness};
 
+use crate::figures::percentile::upper_median;
+
 /// Minimum distance between two events on the axis, in pixels.
 const EDGE_DISTANCE_MIN: f64 = 13.0;
 /// Minimum distance between two points in pixels, so that their discs do not touch.
@@ -133,8 +135,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
 fn median_gap(edges: &[(Nanos, Edge)]) -> f64 {
     let gaps = edges.windows(2).map(|pair| pair[1].0.since(pair[0].0).0);
     let mut gaps: Vec<u64> = gaps.filter(|gap| *gap > 0).collect();
-    gaps.sort_unstable();
-    gaps.get(gaps.len() / 2).copied().unwrap_or(1) as f64
+    upper_median(&mut gaps).unwrap_or(1) as f64
 }
 
 #[cfg(test)]

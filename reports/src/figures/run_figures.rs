@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use tribunal_history::{Call, Check, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::faults::view::{Fate, fault_views};
+use crate::figures::percentile::percentile;
 
 /// Time for which the departure of a node counts as a fault. A departure is never healed.
 const DEPARTURE_WINDOW: Nanos = Nanos::from_secs(1);
@@ -47,7 +48,7 @@ fn of_load(
         let next = faults.partition_point(|(_, until)| *until < call.invoked_at);
         if faults.get(next).is_none_or(|(from, _)| end < *from) {
             outside += 1;
-            latencies.extend(is_ok.then(|| end.since(call.invoked_at)));
+            latencies.extend(is_ok.then(|| end.since(call.invoked_at).0));
         }
     }
     let per_second = u128::from(succeeded) * u128::from(Nanos::from_secs(1).0);
@@ -55,15 +56,10 @@ fn of_load(
     RunFigures {
         throughput: throughput.and_then(|it| it.try_into().ok()),
         ok_ppm: (latencies.len() as u64 * 1_000_000).checked_div(outside).map(|it| it as u32),
-        p50: percentile(&mut latencies, 50),
-        p99: percentile(&mut latencies, 99),
+        p50: percentile(&mut latencies, 50).map(Nanos),
+        p99: percentile(&mut latencies, 99).map(Nanos),
         recovery: None,
     }
-}
-
-fn percentile(latencies: &mut [Nanos], percent: usize) -> Option<Nanos> {
-    let position = (latencies.len() * percent).div_ceil(100).checked_sub(1)?;
-    Some(*latencies.select_nth_unstable(position).1)
 }
 
 /// Intervals in which some fault was, or may have been, in force; sorted and without overlaps.

@@ -6,6 +6,7 @@ use crate::Style;
 use crate::faults::view::fault_views;
 use crate::run::summary::{Row, Summary};
 use crate::text::counted;
+use crate::text_table::{align, joined};
 use crate::violation::decisive_pair::WitnessRow;
 use crate::violation::text_counterexample::TextCounterexample;
 
@@ -90,35 +91,20 @@ fn push_paragraph(out: &mut String, lines: &[String]) {
 }
 
 fn counterexample_lines(text_counterexample: &TextCounterexample, style: Style) -> String {
-    let width = |field: fn(&WitnessRow) -> &str| {
-        text_counterexample
-            .witness_rows
-            .iter()
-            .map(|it| field(it).chars().count())
-            .max()
-            .unwrap_or(0)
+    let cells = |row: &WitnessRow| {
+        let via = if row.via.is_empty() { String::new() } else { format!("via {}", row.via) };
+        let remarks = if row.stance.is_empty() { via } else { format!("{via}  ({})", row.stance) };
+        let outcome = format!("{:4}", row.outcome);
+        [&row.letter, &row.client, &row.label, &outcome, &row.when, &remarks]
+            .map(String::clone)
+            .into()
     };
-    let (letter, client, label) =
-        (width(|it| &it.letter), width(|it| &it.client), width(|it| &it.label));
-    let when = width(|it| &it.when);
+    let mut rows: Vec<Vec<String>> = text_counterexample.witness_rows.iter().map(cells).collect();
+    align(&mut rows, 0..0);
     let mut out = String::new();
-    for witness_row in &text_counterexample.witness_rows {
-        let via = if witness_row.via.is_empty() {
-            String::new()
-        } else {
-            format!("via {}", witness_row.via)
-        };
-        let stance = if witness_row.stance.is_empty() {
-            String::new()
-        } else {
-            format!("  ({})", witness_row.stance)
-        };
-        let name = style.paint("strong", &format!("{:letter$}", witness_row.letter));
-        let line = format!(
-            "{:client$}  {:label$}  {:4}  {:when$}  {via}{stance}",
-            witness_row.client, witness_row.label, witness_row.outcome, witness_row.when
-        );
-        out.push_str(&format!("    {name}  {}\n", line.trim_end()));
+    for row in &mut rows {
+        row[0] = style.paint("strong", &row[0]);
+        out.push_str(&format!("    {}\n", joined(row)));
     }
     for line in &text_counterexample.argument {
         out.push_str(&format!("    {line}\n"));

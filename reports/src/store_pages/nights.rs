@@ -9,6 +9,7 @@ use super::catalog::{
 };
 use super::filter::Filter;
 use super::status::Status;
+use crate::figures::percentile::percentile;
 
 /// Maximum number of nights in a trend; older ones are left out.
 pub(super) const NIGHTS_MAX: usize = 60;
@@ -191,7 +192,5 @@ fn search_of(batch: &ListedBatch, runs: &[&ListedRun]) -> Search {
 
 /// Median of values; the lower one of two in the middle, and 0 for no values.
 pub(super) fn median(values: &[u64]) -> u64 {
-    let mut sorted = values.to_vec();
-    sorted.sort_unstable();
-    sorted.get(sorted.len().saturating_sub(1) / 2).copied().unwrap_or(0)
+    percentile(&mut values.to_vec(), 50).unwrap_or(0)
 }

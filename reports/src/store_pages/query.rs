@@ -1,9 +1,9 @@
 //! Query of an address: the filter, the page number and the selected runs.
 
 use super::filter::Filter;
-use super::site::{percent_decoded, percent_encoded};
 use super::status::Status;
 use crate::text::clean;
+use crate::url::{percent_decoded, percent_encoded};
 
 /// Maximum length of a parameter's value, in bytes.
 const VALUE_BYTES_MAX: usize = 500;

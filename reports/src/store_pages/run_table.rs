@@ -6,6 +6,7 @@ use super::catalog::{ListedRun, Subject};
 use crate::batches::batch::{length, operations};
 use crate::style::Style;
 use crate::text::{clean, shortened, thousands};
+use crate::text_table::{align, joined};
 
 const TITLES: [&str; 10] = [
     "run",
@@ -27,24 +28,15 @@ const NAME_WIDTH_MAX: usize = 32;
 /// Renders runs as a table with a line of titles and a line for each run, in the given order.
 /// `store` is the path of the store.
 pub fn run_table(runs: &[&ListedRun], store: &str, style: Style) -> Vec<String> {
-    let rows: Vec<[String; 10]> = runs.iter().map(|run| cells(run, store)).collect();
-    let width = |column: usize| {
-        let widths = rows.iter().map(|row| row[column].chars().count());
-        widths.fold(TITLES[column].len(), usize::max)
-    };
-    let widths: [usize; 10] = std::array::from_fn(width);
-    let line = |cells: &[String; 10], class: &str| {
-        let padded = |(column, cell): (usize, &String)| match (column, widths[column]) {
-            (1, width) => style.paint(class, &format!("{cell:width$}")),
-            (_, width) if NUMBERS.contains(&column) => format!("{cell:>width$}"),
-            (_, width) => format!("{cell:width$}"),
-        };
-        let cells: Vec<String> = cells.iter().enumerate().map(padded).collect();
-        cells.join("  ").trim_end().to_owned()
-    };
-    let titles = style.paint("dim", &line(&TITLES.map(str::to_owned), ""));
-    let rows = rows.iter().zip(runs).map(|(cells, run)| line(cells, run.status().class()));
-    std::iter::once(titles).chain(rows).collect()
+    let mut rows = vec![TITLES.map(str::to_owned).to_vec()];
+    rows.extend(runs.iter().map(|run| cells(run, store).into()));
+    align(&mut rows, NUMBERS);
+    let mut lines = vec![style.paint("dim", &joined(&rows[0]))];
+    for (row, run) in rows[1..].iter_mut().zip(runs) {
+        row[1] = style.paint(run.status().class(), &row[1]);
+        lines.push(joined(row));
+    }
+    lines
 }
 
 fn cells(run: &ListedRun, store: &str) -> [String; 10] {

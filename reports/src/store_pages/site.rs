@@ -1,8 +1,7 @@
-//! Addresses of the pages, and percent-encoding (RFC 3986, §2.1).
-
-use std::fmt::Write as _;
+//! Addresses of the pages.
 
 use super::catalog::ListedRun;
+use crate::url::percent_encoded;
 
 /// Way in which the pages reach their reader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,47 +39,9 @@ impl Site {
     }
 }
 
-/// Encodes all bytes that have a meaning in an address, except the slash.
-pub(super) fn percent_encoded(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~,/".contains(&byte) {
-            out.push(char::from(byte));
-        } else {
-            let _ = write!(out, "%{byte:02X}");
-        }
-    }
-    out
-}
-
-/// Decodes a part of an address. `None` if an escape is incomplete or the result is not UTF-8.
-pub fn percent_decoded(text: &str) -> Option<String> {
-    let mut out = Vec::with_capacity(text.len());
-    let mut bytes = text.bytes();
-    while let Some(byte) = bytes.next() {
-        if byte == b'%' {
-            let mut digit = || char::from(bytes.next()?).to_digit(16);
-            out.push((digit()? * 16 + digit()?) as u8);
-        } else {
-            out.push(byte);
-        }
-    }
-    String::from_utf8(out).ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn decoding_restores_encoded_text() {
-        let text = "a b&c=d?#%+\"<é×/,";
-        assert_eq!(percent_encoded("a b&é"), "a%20b%26%C3%A9");
-        assert_eq!(percent_decoded(&percent_encoded(text)).as_deref(), Some(text));
-        for bad in ["%", "%4", "%zz", "%ff", "%+1"] {
-            assert_eq!(percent_decoded(bad), None, "{bad}");
-        }
-    }
 
     #[test]
     fn addresses_of_files_stay_on_the_site() {

@@ -1,8 +1,8 @@
 //! Views of the interactive timeline, as the targets of links.
 
-use std::fmt::Write as _;
-
 use tribunal_history::{Nanos, TimeBase};
+
+use crate::url::view_value;
 
 /// Time in the unit of the timeline: microseconds, or the number of a line or an event.
 pub(crate) fn tick(clock: TimeBase, time: Nanos) -> u64 {
@@ -18,12 +18,5 @@ pub(crate) fn interval(clock: TimeBase, (from, to): (Nanos, Nanos), at: Nanos) -
 
 /// View that sets one filter, such as `function=read`.
 pub(crate) fn filter(name: &str, value: &str) -> String {
-    let mut view = format!("{name}=");
-    for byte in value.bytes() {
-        match byte.is_ascii_alphanumeric() || byte == b'-' {
-            true => view.push(char::from(byte)),
-            false => drop(write!(view, "%{byte:02X}")),
-        }
-    }
-    view
+    format!("{name}={}", view_value(value))
 }
