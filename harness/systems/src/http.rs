@@ -3,7 +3,8 @@
 use std::future::poll_fn;
 use std::io::Error;
 use std::net::SocketAddr;
-use std::pin::pin;
+use std::pin::{Pin, pin};
+use std::task::{Context, Poll};
 
 use bytes::Bytes;
 use futures_util::FutureExt;
@@ -13,6 +14,7 @@ use hyper::Request;
 use hyper::body::Body;
 use hyper::client::conn::http1::{self, SendRequest};
 use hyper::header::{CONTENT_LENGTH, CONTENT_TYPE, HOST};
+use hyper::rt::{Read, ReadBufCursor, Write};
 use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use tokio::net::TcpStream;
@@ -33,7 +35,7 @@ pub(crate) struct Connection {
     host: String,
 }
 
-type Transport = http1::Connection<TokioIo<TcpStream>, Full<Bytes>>;
+type Transport = http1::Connection<Socket, Full<Bytes>>;
 
 impl Connection {
     /// Connects to a server, and sends nothing.
@@ -48,7 +50,7 @@ impl Connection {
             .max_header_size(HEADER_BYTES_MAX)
             .title_case_headers(true)
             .ignore_invalid_headers_in_responses(true)
-            .handshake(TokioIo::new(stream))
+            .handshake(Socket { stream: TokioIo::new(stream), has_written: false })
             .await
             .map_err(Error::other)?;
         Ok(Connection { sender, transport: Box::new(transport.fuse()), host: address.to_string() })
@@ -98,6 +100,50 @@ async fn exchange(
         }
     }
     Err(Error::other("the body of the HTTP answer is too long"))
+}
+
+/// Socket that reads only after its first write. A simple health server, such as `nc -l`, answers
+/// before it has the request, which hyper would refuse.
+struct Socket {
+    stream: TokioIo<TcpStream>,
+    has_written: bool,
+}
+
+type Polled<T> = Poll<std::io::Result<T>>;
+
+impl Read for Socket {
+    fn poll_read(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        buffer: ReadBufCursor<'_>,
+    ) -> Polled<()> {
+        match self.has_written {
+            true => Pin::new(&mut self.stream).poll_read(context, buffer),
+            false => Poll::Pending,
+        }
+    }
+}
+
+impl Write for Socket {
+    fn poll_write(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Polled<usize> {
+        if !std::mem::replace(&mut self.has_written, true) {
+            // The same task waits to read.
+            context.waker().wake_by_ref();
+        }
+        Pin::new(&mut self.stream).poll_write(context, bytes)
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled<()> {
+        Pin::new(&mut self.stream).poll_flush(context)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Polled<()> {
+        Pin::new(&mut self.stream).poll_shutdown(context)
+    }
 }
 
 #[cfg(test)]

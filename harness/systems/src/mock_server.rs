@@ -23,8 +23,6 @@ impl MockServer {
     pub(crate) fn sends<T>(&self, bytes: &[u8], client: impl AsyncFnOnce(SocketAddr) -> T) -> T {
         let server = async {
             let (mut stream, _) = self.listener.accept().await.unwrap();
-            // An answer before the request is an error in HTTP.
-            stream.readable().await.unwrap();
             stream.write_all(bytes).await.unwrap();
             stream.shutdown().await.unwrap();
             // Keep the socket open, because closing it with an unread request resets it.
