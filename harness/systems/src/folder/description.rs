@@ -99,9 +99,9 @@ pub(super) enum Client {
 /// Returns the first error, with its line.
 pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError> {
     let source = Source { path, text };
-    let file: SystemFile = toml::from_str(text).map_err(|error| {
-        let at = error.span().unwrap_or(0..0);
-        source.error(at, error.message(), "see docs/own-system.md")
+    let file: SystemFile = file::from_toml(text).map_err(|error| {
+        let at = error.span.unwrap_or(0..0);
+        source.error(at, error.message.as_str(), "see docs/own-system.md")
     })?;
     let ports: Vec<(String, u16)> =
         file.ports.iter().map(|(name, port)| (name.clone(), *port.get_ref())).collect();
@@ -273,14 +273,15 @@ impl Reader<'_> {
     ) -> Result<BTreeMap<String, NodeList>, FolderError> {
         // A list cannot contain lists, so replacing its placeholders always ends.
         let inner = Reader { names: Names { lists: &[], ..self.names }, ..*self };
-        let read = |(name, list): (&String, &file::List)| {
+        let mut read = BTreeMap::new();
+        for (name, list) in lists {
             let each = inner.template(&list.each, Place::StoredFile)?;
             let mine = list.mine.as_ref().map(|mine| inner.template(mine, Place::StoredFile));
             let own = list.own || list.mine.is_some();
             let list = NodeList { each, mine: mine.transpose()?, own, join: list.join.clone() };
-            Ok((name.clone(), list))
-        };
-        lists.iter().map(read).collect()
+            read.insert(name.clone(), list);
+        }
+        Ok(read)
     }
 
     fn files(&self, files: &[file::File]) -> Result<Vec<File>, FolderError> {

@@ -53,11 +53,12 @@ impl Topology {
         let is_neighbour = |one: usize, other: usize| {
             one != other && self.connects(one.min(other), one.max(other), all.len())
         };
-        let of = |node: &NodeId| {
+        let mut neighbours = Neighbours::new();
+        for node in &all {
             let others = all.iter().filter(|other| is_neighbour(node.slot(), other.slot()));
-            (name_of(*node), others.map(|other| name_of(*other)).collect())
-        };
-        all.iter().map(of).collect()
+            neighbours.insert(name_of(*node), others.map(|other| name_of(*other)).collect());
+        }
+        neighbours
     }
 
     /// Body of the message with the neighbours of every node.
