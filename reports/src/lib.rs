@@ -18,6 +18,7 @@ mod faults;
 mod figures;
 mod policy;
 mod run;
+mod sorting;
 pub mod store_pages;
 mod style;
 mod text;

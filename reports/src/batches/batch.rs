@@ -7,6 +7,7 @@ use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
 use crate::batches::parts::Part;
 use crate::batches::standing::Standing;
 use crate::run::status::RunStatus;
+use crate::sorting::sort_by_key;
 use crate::text::{clean, counted, listed};
 
 /// System that is left out of the name of a [`cell`].
@@ -216,7 +217,7 @@ impl Batch {
     /// The runs, sorted by standing, the worst first. Runs with the same standing stay in order.
     pub(crate) fn worst_first(&self) -> Vec<&BatchRun> {
         let mut runs = self.tested();
-        runs.sort_by_key(|run| Standing::of_line(&run.line).severity());
+        sort_by_key(&mut runs, |run| Standing::of_line(&run.line).severity());
         runs
     }
 }

@@ -1,6 +1,6 @@
 //! Groups of runs that failed in the same way, each with its rate and its smallest example.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use tribunal_history::{RunLine, Verdict};
 
@@ -8,6 +8,7 @@ use crate::batches::batch::{Batch, BatchRun, cell, cell_of, operations};
 use crate::batches::rate::rate_words;
 use crate::batches::standing::{Standing, missed};
 use crate::run::status::RunStatus;
+use crate::sorting::{distinct, sort_by_key};
 use crate::text::{clean, counted, thousands};
 
 /// System of a run with its planted bugs. Failures of different subjects have different causes.
@@ -178,10 +179,10 @@ impl Batch {
                 groups[at].runs.push(*run);
             }
         }
-        groups.sort_by_key(|group| group.standing.severity());
+        sort_by_key(&mut groups, |group| group.standing.severity());
         let totals = Totals::of(self, &tested);
         for group in &mut groups {
-            group.runs.sort_by_key(|run| {
+            sort_by_key(&mut group.runs, |run| {
                 let counterexample = run.line.counterexample_operations.unwrap_or(u64::MAX);
                 (run.report.is_none(), counterexample, operations(&run.line))
             });
@@ -244,7 +245,7 @@ impl<'a> Totals<'a> {
         if passed_by_batch.is_empty() {
             return self.all;
         }
-        let ids: BTreeSet<_> = group.runs.iter().map(|run| run.line.batch.as_deref()).collect();
+        let ids = distinct(group.runs.iter().map(|run| run.line.batch.as_deref()).collect());
         let runs = |id: Option<&str>| {
             let passed = id.and_then(|id| passed_by_batch.get(id)).copied().unwrap_or(0);
             passed.saturating_add(self.of_batches.get(&id).copied().unwrap_or(0))
@@ -260,7 +261,7 @@ fn failures(line: &RunLine) -> Vec<(Standing, GroupKey)> {
     };
     let status = Standing::Status(RunStatus::of_line(line));
     let own = (status != Standing::PASSED).then(|| group(status, kind(line), harness_error(line)));
-    let thresholds: BTreeSet<String> = missed(line).map(|(name, _)| clean(name, 100)).collect();
+    let thresholds = distinct(missed(line).map(|(name, _)| clean(name, 100)).collect());
     let thresholds = thresholds.into_iter().map(|it| group(Standing::Missed, it, String::new()));
     own.into_iter().chain(thresholds).collect()
 }
@@ -294,7 +295,7 @@ fn harness_error(line: &RunLine) -> String {
 /// that differ are counted, as in `register × 7 nemeses (sim)`.
 fn common_cell(runs: &[&BatchRun]) -> (String, bool) {
     let common = |field: fn(&RunLine) -> &String, many: &str| {
-        let different: BTreeSet<&String> = runs.iter().map(|run| field(&run.line)).collect();
+        let different = distinct(runs.iter().map(|run| field(&run.line)).collect());
         match different.len() {
             0 | 1 => (runs.first().map_or(String::new(), |run| field(&run.line).clone()), true),
             count => (format!("{count} {many}"), false),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
 use crate::batches::standing::Standing;
+use crate::sorting::sort_by_key;
 use crate::text::{counted, thousands};
 use crate::url::href;
 
@@ -61,9 +62,9 @@ impl Matrix {
     /// Matrix of at most [`PARTS_MAX`] combinations, the worst ones; `None` if there are none.
     pub(crate) fn of(parts: &[Part]) -> Option<Matrix> {
         let mut shown: Vec<(usize, &Part)> = (1..).zip(parts).collect();
-        shown.sort_by_key(|(_, part)| part.standing().severity());
+        sort_by_key(&mut shown, |(_, part)| part.standing().severity());
         shown.truncate(PARTS_MAX);
-        shown.sort_by_key(|(number, _)| *number);
+        sort_by_key(&mut shown, |(number, _)| *number);
         let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect();
         let (columns, rows) = arranged(&names);
         let entries: Vec<Entry> = shown.into_iter().map(entry).collect();

@@ -6,6 +6,7 @@ use crate::batches::batch::{Batch, Tally, length};
 use crate::batches::groups::{Group, GroupKey};
 use crate::batches::standing::Standing;
 use crate::run::markdown::escaped;
+use crate::sorting::sort_by_key;
 use crate::style::Style;
 use crate::text::{clean, shortened, thousands};
 use crate::text_table::{align, paint_verdict, push_row};
@@ -184,9 +185,9 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
 /// At most `most` parts in their order. If there are more, those that failed are kept first.
 fn worst_in_order(parts: &[Part], most: usize) -> Vec<&Part> {
     let mut kept: Vec<(usize, &Part)> = parts.iter().enumerate().collect();
-    kept.sort_by_key(|(_, part)| part.standing.severity());
+    sort_by_key(&mut kept, |(_, part)| part.standing.severity());
     kept.truncate(most);
-    kept.sort_by_key(|(place, _)| *place);
+    sort_by_key(&mut kept, |(place, _)| *place);
     kept.into_iter().map(|(_, part)| part).collect()
 }
 

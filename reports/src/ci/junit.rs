@@ -15,6 +15,7 @@ use crate::faults::view::fault_views;
 use crate::figures::run_line::{finding, gate, harness, slug};
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
+use crate::sorting::sort_by_key;
 use crate::text::clean;
 
 /// Maximum number of test cases for one run.
@@ -291,7 +292,7 @@ fn add_bounded(suite: &mut TestSuite, mut cases: Vec<TestCase>) {
     let rest = cases.len().saturating_sub(CASES_MAX);
     if rest > 0 {
         // Failed cases come first, so that they are kept.
-        cases.sort_by_key(|case| !is_unsuccessful(case));
+        sort_by_key(&mut cases, |case| !is_unsuccessful(case));
         cases.truncate(CASES_MAX);
         suite.set_system_out(format!("{rest} more test cases are left out"));
     }

@@ -5,6 +5,7 @@
 use tribunal_history::{Nanos, Witness};
 
 use crate::figures::percentile::upper_median;
+use crate::sorting::sort;
 
 /// Minimum distance between two events on the axis, in pixels.
 const EDGE_DISTANCE_MIN: f64 = 13.0;
@@ -127,7 +128,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
         let latest = operation.completed.unwrap_or(Nanos::MAX);
         edges.push((reached.min(latest), Edge::Point(position)));
     }
-    edges.sort_unstable();
+    sort(&mut edges);
     edges
 }
 

@@ -7,6 +7,7 @@ use tribunal_history::{FaultFamily, Finding, Nanos, NodeId, Removed, Trial};
 
 use crate::faults::sides;
 use crate::faults::view::FaultView;
+use crate::sorting::sort_by_key;
 
 /// A fault that began so shortly before the violation is not its cause, unless it acts at once.
 const MOMENT: Nanos = Nanos::from_millis(10);
@@ -55,7 +56,7 @@ pub(crate) fn relevant_faults<'a, 'b>(
         let stance = |node| sides::stance(fault.record.resolved.as_ref()?, node, trial.plan.nodes);
         nodes.iter().any(|node| stance(*node).is_some())
     };
-    chosen.sort_by_key(|it| std::cmp::Reverse((is_timely(it), touches(it), it.began)));
+    sort_by_key(&mut chosen, |it| std::cmp::Reverse((is_timely(it), touches(it), it.began)));
     RelevantFaults { faults: chosen, evidence }
 }
 

@@ -1,9 +1,9 @@
 //! Effect of a link fault on a cluster: the nodes that can still communicate, and the nodes whose
 //! packets are affected.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{Fault, FaultKind, Link, LinkEnd, LinkFault, NodeId};
+
+use crate::sorting::{distinct, sort, sort_by_key};
 
 /// Maximum number of links that are listed.
 const LINKS_SHOWN_MAX: usize = 4;
@@ -16,7 +16,7 @@ const LINKS_SHOWN_MAX: usize = 4;
 /// log links).
 pub(crate) fn parts(links: &[Link], nodes: u16) -> Option<Vec<Vec<NodeId>>> {
     let mut cut: Vec<Link> = links.to_vec();
-    cut.sort_unstable();
+    sort(&mut cut);
     let is_cut = |a: NodeId, b: NodeId| cut.binary_search(&Link::between(a, b)).is_ok();
     let mut parts: Vec<Vec<NodeId>> = Vec::new();
     for node in NodeId::all(nodes) {
@@ -32,7 +32,7 @@ pub(crate) fn parts(links: &[Link], nodes: u16) -> Option<Vec<Vec<NodeId>>> {
     if !clean || parts.len() < 2 {
         return None;
     }
-    parts.sort_by_key(|part| (std::cmp::Reverse(part.len()), part[0]));
+    sort_by_key(&mut parts, |part| (std::cmp::Reverse(part.len()), part[0]));
     Some(parts)
 }
 
@@ -72,13 +72,14 @@ const fn impairs_packets(fault: &Fault) -> bool {
 
 /// Text for links that connect a few nodes with all others; `None` for other sets of links.
 fn links_of_nodes(links: &[Link], nodes: u16) -> Option<String> {
-    let links: BTreeSet<(NodeId, NodeId)> = links
+    let links = links
         .iter()
         .map(|link| match (link.from, link.to) {
             (LinkEnd::Node(from), LinkEnd::Node(to)) if from != to => Some((from, to)),
             _ => None,
         })
         .collect::<Option<_>>()?;
+    let links = distinct(links);
     let others = usize::from(nodes).saturating_sub(1);
     if others < 2 {
         return None;
@@ -137,7 +138,7 @@ fn cut_off_clients(fault: &Fault) -> Option<Vec<NodeId>> {
             _ => return None,
         }
     }
-    nodes.sort_unstable();
+    sort(&mut nodes);
     nodes.dedup();
     Some(nodes)
 }

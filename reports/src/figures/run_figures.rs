@@ -6,6 +6,7 @@ use tribunal_history::{Call, Check, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::faults::view::{Fate, fault_views};
 use crate::figures::percentile::percentile;
+use crate::sorting::sort;
 
 /// Time for which the departure of a node counts as a fault. A departure is never healed.
 const DEPARTURE_WINDOW: Nanos = Nanos::from_secs(1);
@@ -76,7 +77,7 @@ fn fault_windows(trial: &Trial, record: &Record) -> Vec<(Nanos, Nanos)> {
 }
 
 fn joined(mut windows: Vec<(Nanos, Nanos)>) -> Vec<(Nanos, Nanos)> {
-    windows.sort_unstable();
+    sort(&mut windows);
     windows.dedup_by(|later, earlier| {
         let overlaps = later.0 <= earlier.1;
         if overlaps {

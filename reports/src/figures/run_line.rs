@@ -8,6 +8,7 @@ use crate::faults::view::{Fate, fault_views};
 use crate::figures::run_figures::run_figures;
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
+use crate::sorting::sort_by_key;
 use crate::text::{clean, with_clients};
 
 /// Maximum number of checkers and gates in a line.
@@ -113,7 +114,7 @@ fn points(trial: &Trial) -> Vec<Point> {
     let gates = trial.gates.iter().filter(|gate| gate.passed == Some(false)).map(gate);
     let mut points: Vec<Point> = findings.chain(gates).chain(harness(trial)).collect();
     // The sort is stable, so points with equal verdicts stay in the order of the checkers.
-    points.sort_by_key(|point| std::cmp::Reverse(point.verdict));
+    sort_by_key(&mut points, |point| std::cmp::Reverse(point.verdict));
     points.truncate(POINTS_MAX);
     points
 }

@@ -3,9 +3,11 @@
 //! This is a measurement and no verdict. It covers registers with unique values, sets and counters
 //! that only grow; other reads are not measured.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId, Values};
+
+use crate::sorting::sort;
 
 /// For each call, the time for which a read has missed an acknowledged change, which is zero for a
 /// current read; `None` if the call is no measured read. O(n log n + reads of sets × elements).
@@ -58,7 +60,7 @@ impl Changes {
         let acknowledged = calls.iter().filter(|call| call.result().is_some());
         let mut adds: Vec<_> =
             acknowledged.filter_map(|it| Some((it.completed_at?, it.argument))).collect();
-        adds.sort_unstable();
+        sort(&mut adds);
         let mut sum = 0_i64;
         let running_sum = |(_, id): &(Nanos, ValueId)| {
             sum = sum.saturating_add(amount(*id).unwrap_or(0));
@@ -77,8 +79,10 @@ impl Changes {
         let missed = match (self, values.list(result)) {
             (Changes::Writes(replaced), _) => return replaced.get(&result).copied(),
             (Changes::Adds(adds, _), Some(elements)) => {
-                let elements: BTreeSet<_> = elements.iter().collect();
-                adds.iter().find(|(_, element)| !elements.contains(element))
+                // This runs for each read, so it has a sort of its own.
+                let mut elements = elements.to_vec();
+                elements.sort_unstable();
+                adds.iter().find(|(_, element)| elements.binary_search(element).is_err())
             }
             (Changes::Adds(adds, sums), None) => {
                 let Value::Int(count) = values.get(result) else { return None };
@@ -115,7 +119,8 @@ fn replacements(calls: &[&Call], values: &Values) -> Option<BTreeMap<ValueId, Na
     for (place, (_, end, _)) in writes.iter().enumerate().rev() {
         first_ends[place] = first_ends[place + 1].min(*end);
     }
-    let mut replaced = BTreeMap::from([(ValueId::NIL, first_ends[0])]);
+    let mut replaced = BTreeMap::new();
+    replaced.insert(ValueId::NIL, first_ends[0]);
     for (_, end, value) in &writes {
         let later = writes.partition_point(|(began, ..)| began <= end);
         if replaced.insert(*value, first_ends[later]).is_some() {

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use hdrhistogram::Histogram;
 use tribunal_history::{Completion, EventKind, Function, History, Nanos, ValueId};
 
+use crate::sorting::sort_by_key;
 use crate::text::{clean, seconds, thousands};
 use crate::timeline::view::filter;
 
@@ -127,7 +128,9 @@ fn errors(history: &History) -> (Vec<ErrorRow>, String) {
         }
     }
     let mut classes: Vec<_> = classes.into_iter().collect();
-    classes.sort_by_key(|((kind, error), (count, _))| (std::cmp::Reverse(*count), *kind, *error));
+    sort_by_key(&mut classes, |((kind, error), (count, _))| {
+        (std::cmp::Reverse(*count), *kind, *error)
+    });
     let left_out = classes.len().saturating_sub(ROWS_MAX) as u64;
     let rows = classes
         .into_iter()

@@ -1,7 +1,5 @@
 //! Texts that describe one run. The page, the terminal output and the Markdown all contain them.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::{
     Check, EventKind, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial,
     Verdict,
@@ -10,6 +8,7 @@ use tribunal_history::{
 use crate::faults::view::{Fate, FaultView};
 use crate::figures::partitions::Partitions;
 use crate::run::status::RunStatus;
+use crate::sorting::distinct;
 use crate::text::{capitalised, clean, counted, listed, thousands};
 use crate::violation::cause::Cause;
 use crate::violation::decisive_pair::{DecisivePair, WitnessRow, decisive_pair};
@@ -235,10 +234,10 @@ impl Summary {
         }
         let findings = trial.findings.iter().chain(trial.expected.iter().map(|it| &it.finding));
         let lines = findings.flat_map(|it| it.details.iter().map(move |line| (&it.checker, line)));
-        let parts: BTreeSet<_> = lines
+        let parts = lines
             .filter_map(|(by, line)| Some((by, line.strip_prefix(Finding::NOT_JUDGED)?)))
             .collect();
-        for (checker, part) in parts.into_iter().take(ROWS_MAX) {
+        for (checker, part) in distinct(parts).into_iter().take(ROWS_MAX) {
             let (checker, part) = (clean(checker, 60), clean(part, SENTENCE_MAX));
             self.paragraph.push(format!("Not judged by {checker}: {part}."));
         }

@@ -1,6 +1,6 @@
 //! Page with the campaigns and the batches, newest first.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use askama::Template;
 
@@ -15,6 +15,7 @@ use super::query::Query;
 use super::site::Site;
 use super::status::Status;
 use crate::batches::batch::length;
+use crate::sorting::{distinct, sort_by_key};
 use crate::text::{clean, counted, thousands};
 
 /// Maximum number of campaigns on the page, and of links to the pages of one campaign.
@@ -63,12 +64,13 @@ pub fn render_batches(catalog: &Catalog, query: &Query, site: Site) -> String {
     let newest_first = catalog.batches.iter().rev();
     let mut batches: Vec<&ListedBatch> =
         newest_first.filter(|batch| filter.accepts_batch(batch, runs.of(batch))).collect();
-    batches.sort_by_key(|batch| batch.activity != Activity::Running);
+    sort_by_key(&mut batches, |batch| batch.activity != Activity::Running);
     let pager = Pager::new(batches.len(), query, site, "batches");
     let all = counted(catalog.batches.len() as u64, "batch", "batches");
-    let last_of_place: BTreeMap<&str, (&ListedBatch, Status)> = (catalog.batches.iter())
-        .map(|batch| (batch.place.as_str(), (batch, batch.status(runs.of(batch)))))
-        .collect();
+    let mut last_of_place = BTreeMap::new();
+    for batch in &catalog.batches {
+        last_of_place.insert(batch.place.as_str(), (batch, batch.status(runs.of(batch))));
+    }
     let campaigns = catalog.campaigns.iter().filter(|_| filter.is_empty()).take(CAMPAIGNS_MAX);
     let shown = batches[pager.rows.clone()].iter();
     rendered(&Page {
@@ -95,7 +97,7 @@ pub(super) fn batch_row(batch: &ListedBatch, runs: &[&ListedRun], site: Site) ->
         (count > 0).then(|| format!("{} {}", thousands(count), status.word().to_lowercase()))
     };
     let counts: Vec<String> = Status::ALL.into_iter().filter_map(count).collect();
-    let anomalies: BTreeSet<&str> = runs.iter().flat_map(|run| run.anomalies()).collect();
+    let anomalies = distinct(runs.iter().flat_map(|run| run.anomalies()).collect());
     let mut remarks: Vec<String> =
         anomalies.into_iter().take(ANOMALIES_MAX).map(|kind| clean(kind, 100)).collect();
     let missed = runs.iter().filter(|run| !run.line.missed_thresholds.is_empty()).count() as u64;

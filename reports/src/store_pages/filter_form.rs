@@ -6,6 +6,7 @@ use super::catalog::Catalog;
 use super::query::Query;
 use super::site::Site;
 use super::status::Status;
+use crate::sorting::distinct;
 use crate::text::{capitalised, clean, shortened};
 
 /// Maximum number of names that a field offers.
@@ -52,8 +53,7 @@ impl FilterForm {
         ];
         let has_results = page != "trends";
         if has_results {
-            let anomalies: BTreeSet<_> =
-                catalog.runs.iter().flat_map(|it| it.anomalies()).collect();
+            let anomalies = distinct(catalog.runs.iter().flat_map(|it| it.anomalies()).collect());
             let verdict = filter.verdict.map_or("", Status::name);
             fields.push(field("verdict", verdict, Status::ALL.map(Status::name)));
             fields.push(field("anomaly", &filter.anomaly, anomalies));

@@ -1,6 +1,6 @@
 //! Figures of each night, for the trends. A *night* is a date in UTC on which something ran.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use tribunal_history::{Nanos, RunState};
 
@@ -10,6 +10,7 @@ use super::catalog::{
 use super::filter::Filter;
 use super::status::Status;
 use crate::figures::percentile::percentile;
+use crate::sorting::{distinct, sort_by};
 
 /// Maximum number of nights in a trend; older ones are left out.
 pub(super) const NIGHTS_MAX: usize = 60;
@@ -78,7 +79,7 @@ impl<'a> Nights<'a> {
         let mut batches: Vec<&ListedBatch> =
             batches.filter(|it| filter.accepts_passed(it)).collect();
         let dates = runs.iter().map(|run| run.night()).chain(batches.iter().map(|it| it.night()));
-        let dates: BTreeSet<&str> = dates.filter(|date| !date.is_empty()).collect();
+        let dates = distinct(dates.filter(|date| !date.is_empty()).collect());
         let omitted = dates.len().saturating_sub(NIGHTS_MAX);
         let dates: Vec<&str> = dates.into_iter().skip(omitted).collect();
         runs.retain(|run| dates.binary_search(&run.night()).is_ok());
@@ -118,7 +119,7 @@ impl<'a> Nights<'a> {
     }
 
     fn add_searches(&mut self, mut attempts: Vec<Attempt<'a>>) {
-        attempts.sort_by(|a, b| a.started.cmp(&b.started));
+        sort_by(&mut attempts, |a, b| a.started.cmp(&b.started));
         for Attempt { night, bug, search, .. } in attempts {
             let sum = self.searches.entry(bug).or_default().entry(night).or_default();
             if !sum.is_found {
@@ -153,10 +154,13 @@ fn attempts<'a>(
             search: search_of(batch, batch_runs.of(batch)),
         }
     };
-    let summed: BTreeSet<(&str, &str)> =
-        batches.iter().map(|batch| (batch.place.as_str(), batch.id.as_str())).collect();
+    let summed =
+        distinct(batches.iter().map(|batch| (batch.place.as_str(), batch.id.as_str())).collect());
     let is_single = |run: &&&'a ListedRun| {
-        run.line.batch.as_deref().is_none_or(|id| !summed.contains(&(run.place.as_str(), id)))
+        run.line
+            .batch
+            .as_deref()
+            .is_none_or(|id| summed.binary_search(&(run.place.as_str(), id)).is_err())
     };
     let of_run = |run: &&'a ListedRun| Attempt {
         started: run.line.started.clone(),

@@ -17,6 +17,7 @@ use super::run_facts::rate_text;
 use super::site::Site;
 use super::trend_chart::{Point, Scale, trend_chart};
 use crate::batches::batch::length;
+use crate::sorting::sort_by_key;
 use crate::text::{clean, counted, thousands};
 
 /// Maximum number of charts for throughput, and for recovery time.
@@ -198,7 +199,9 @@ impl Trends<'_> {
     ) -> Section {
         let mut series: Vec<_> =
             all.iter().map(|(key, nights)| (key, nights, change(nights))).collect();
-        series.sort_by_key(|(_, nights, change)| Reverse((change.map(i64::abs), nights.len())));
+        sort_by_key(&mut series, |(_, nights, change)| {
+            Reverse((change.map(i64::abs), nights.len()))
+        });
         let mut charts = Vec::new();
         for (combination, nights, change) in series.into_iter().take(COMBINATIONS_MAX) {
             let [system, workload, nemesis, cluster] =
@@ -224,7 +227,9 @@ impl Trends<'_> {
 
     fn bugs(&self) -> Section {
         let mut series: Vec<_> = self.nights.searches.iter().collect();
-        series.sort_by_key(|(_, nights)| nights.values().next_back().is_some_and(|it| it.is_found));
+        sort_by_key(&mut series, |(_, nights)| {
+            nights.values().next_back().is_some_and(|it| it.is_found)
+        });
         let mut charts = Vec::new();
         for ((system, bugs), nights) in series.iter().take(BUGS_MAX) {
             let name = format!("{}: {}", clean(system, 60), clean(&bugs.join(", "), 120));

@@ -4,6 +4,7 @@ use tribunal_history::{FaultFamily, Nanos, PhaseSpan, Record, Trial};
 
 use crate::faults::view::FaultView;
 use crate::figures::series::Series;
+use crate::sorting::sort;
 use crate::timeline::node_lanes::{NodeLane, node_lanes};
 
 /// All data of a run that belongs on the time axis.
@@ -32,7 +33,7 @@ impl<'a> StripData<'a> {
         let nodes = node_lanes(record, trial.plan.nodes, end);
         let family = |family: &FaultFamily| faults.iter().any(|fault| fault.family == *family);
         let mut findings: Vec<Nanos> = trial.violations().filter_map(|it| it.at).collect();
-        findings.sort_unstable();
+        sort(&mut findings);
         findings.dedup();
         StripData {
             end,

@@ -5,6 +5,7 @@ use tribunal_history::Nanos;
 use crate::drawing::plot;
 use crate::drawing::svg::{Anchor, box_to, line_to, move_to};
 use crate::figures::series::{Bucket, HEAT_ROWS};
+use crate::sorting::sort_by;
 use crate::text::thousands;
 use crate::timeline::strips::Canvas;
 
@@ -102,7 +103,7 @@ fn label_heights(lines: &[Line], (y, height): (f64, f64)) -> Vec<(usize, f64)> {
         .enumerate()
         .filter_map(|(position, line)| Some((position, y + height * (1.0 - last(line)?))))
         .collect();
-    labels.sort_by(|a, b| a.1.total_cmp(&b.1));
+    sort_by(&mut labels, |a, b| a.1.total_cmp(&b.1));
     let mut floor = y + height;
     for label in labels.iter_mut().rev() {
         label.1 = label.1.min(floor);

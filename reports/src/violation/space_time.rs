@@ -10,6 +10,7 @@ use tribunal_history::{
 };
 
 use crate::drawing::svg::{Anchor, Svg, line_to, move_to};
+use crate::sorting::sort;
 use crate::text::{clean, counted, seconds, shortened};
 use crate::timeline::node_lanes::{NODES_MAX, NodeLane, node_lanes};
 
@@ -270,7 +271,7 @@ fn timeline(
         timeline.extend(began.map(|at| (at, TimelinePoint::Began(number))));
         timeline.extend(operation.completed.map(|at| (at, TimelinePoint::Finished(number))));
     }
-    timeline.sort_unstable();
+    sort(&mut timeline);
     timeline
 }
 

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use tribunal_history::{Nanos, NodeEvent, NodeId, Note, Record};
 
+use crate::sorting::sort_by_key;
 use crate::text::{clean, thousands};
 use crate::timeline::view::tick;
 
@@ -46,7 +47,7 @@ pub(super) fn rows(
         let text = format!("{}, {}", message.label, message.fate.as_str());
         events.push((message.sent, format!("{from} → {to}"), "message", text));
     }
-    events.sort_by_key(|event| event.0);
+    sort_by_key(&mut events, |event| event.0);
     let rest = events.len().saturating_sub(EVENTS_MAX);
     if rest > 0 {
         cuts.push(format!("{} more events of nodes on the timeline", thousands(rest as u64)));
