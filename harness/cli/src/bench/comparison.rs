@@ -1,7 +1,5 @@
 //! Results of two checkers on one file: medians, ratios, and their lines of the table.
 
-use std::time::Duration;
-
 use serde::Serialize;
 use tribunal_history::Verdict;
 
@@ -56,14 +54,16 @@ impl Side {
         };
         let is_answered = verdict_of(last.end).is_some() && all.len() > 1;
         let runs = &all[if is_answered { 1 } else { all.len() - 1 }..];
-        let nanoseconds = |time: Duration| time.as_nanos() as u64;
+        let median_of = |figure: fn(&Timed) -> f64| {
+            median(&mut runs.iter().map(figure).collect::<Vec<_>>()) as u64
+        };
         Side {
             verdict,
             outcome,
             runs: runs.len(),
-            wall_nanoseconds: median(runs.iter().map(|run| nanoseconds(run.wall))),
-            cpu_nanoseconds: median(runs.iter().map(|run| nanoseconds(run.cpu))),
-            peak_bytes: median(runs.iter().map(|run| run.peak_bytes)),
+            wall_nanoseconds: median_of(|run| run.wall.as_nanos() as f64),
+            cpu_nanoseconds: median_of(|run| run.cpu.as_nanos() as f64),
+            peak_bytes: median_of(|run| run.peak_bytes as f64),
             verdicts,
         }
     }
@@ -74,10 +74,10 @@ impl Side {
     }
 }
 
-/// Median of at least one number.
-fn median(numbers: impl Iterator<Item = u64>) -> u64 {
-    let mut numbers: Vec<u64> = numbers.collect();
-    numbers.sort_unstable();
+/// Sorts at least one number and returns the median. It is the mean of two in the middle, because
+/// a benchmark has few runs.
+fn median(numbers: &mut [f64]) -> f64 {
+    numbers.sort_by(f64::total_cmp);
     numbers[(numbers.len() - 1) / 2].midpoint(numbers[numbers.len() / 2])
 }
 
@@ -153,9 +153,8 @@ pub(super) fn header(width: usize) -> String {
 /// Sentence about the wall times of all files; `None` if no file has a ratio.
 pub(super) fn summary(all: &[Comparison]) -> Option<String> {
     let mut ratios: Vec<f64> = all.iter().filter_map(|it| Some(it.ratios?.wall)).collect();
-    ratios.sort_by(f64::total_cmp);
+    let median = (!ratios.is_empty()).then(|| median(&mut ratios))?;
     let (least, most, count) = (ratios.first()?, ratios.last()?, ratios.len());
-    let median = ratios[(count - 1) / 2].midpoint(ratios[count / 2]);
     let slower = ratios.iter().filter(|ratio| **ratio < 1.0).count();
     Some(format!(
         "wall time, peer / tribunal: median {median:.2}, from {least:.2} to {most:.2}; the peer \
@@ -165,6 +164,8 @@ pub(super) fn summary(all: &[Comparison]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use super::*;
 
     fn side(runs: &[(End, u64)]) -> Side {
