@@ -1,10 +1,14 @@
-//! Compatibility with the first release: programs written for its library still compile, and its
-//! stored files can still be read. So can the formats that were added later.
+//! Compatibility with earlier releases: programs written for their library still compile, and their
+//! stored files can still be read. So can the formats that were added between releases.
 
 #[path = "../ended/mod.rs"]
 mod ended;
 mod later_formats;
 mod library;
+#[expect(dead_code, reason = "no promise needs Docker")]
+#[path = "../prerequisites/mod.rs"]
+mod prerequisites;
+mod release;
 mod stored;
 mod support;
 mod surface;

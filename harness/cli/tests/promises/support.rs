@@ -1,13 +1,14 @@
-//! Runs the current program with files of the first release.
+//! Runs the current program with files of earlier releases.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 pub(crate) use crate::ended::Ended;
+use crate::release::Release;
 
-/// Folder with the files of the first release.
+/// Folder with the files of all releases.
 pub(crate) fn fixtures() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fixtures/first-release")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("../../fixtures")
 }
 
 /// Working folder with a copy of the stored runs in `store`.
@@ -19,17 +20,17 @@ impl Place {
         Place(tempfile::tempdir().expect("a temporary folder"))
     }
 
-    /// Working folder with all stored files of the first release.
-    pub(crate) fn with_runs() -> Place {
+    /// Working folder with all files of a release.
+    pub(crate) fn of(release: &Release) -> Place {
         let place = Place::empty();
-        copy(&fixtures().join("store"), &place.path("store"));
+        copy(&fixtures().join(release.folder), place.0.path());
         place
     }
 
     /// Working folder with the files whose formats were added after the first release.
     pub(crate) fn with_later_formats() -> Place {
         let place = Place::empty();
-        copy(&fixtures().with_file_name("later-formats"), place.0.path());
+        copy(&fixtures().join("later-formats"), place.0.path());
         place
     }
 
@@ -40,8 +41,15 @@ impl Place {
 
     /// Runs the program in the folder.
     pub(crate) fn call(&self, args: &[&str]) -> Ended {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_tribunal"));
-        Ended::of(command.args(args).current_dir(self.0.path()))
+        Ended::of(&mut self.command(args))
+    }
+
+    /// Command for the program in the folder. `TRIBUNAL_PROGRAM` names another build.
+    pub(crate) fn command(&self, args: &[&str]) -> Command {
+        let other = std::env::var_os("TRIBUNAL_PROGRAM");
+        let mut command = Command::new(other.unwrap_or(env!("CARGO_BIN_EXE_tribunal").into()));
+        command.args(args).current_dir(self.0.path());
+        command
     }
 }
 
