@@ -55,11 +55,11 @@ pub fn read(from: impl Read, options: &ReadOptions) -> Result<Parsed, ReadError>
 /// # Errors
 /// As [`read`]. If `stop` returns true, [`ReadError::Io`] of the kind [`io::ErrorKind::TimedOut`].
 pub fn read_literally(
-    from: impl Read,
+    mut from: impl Read,
     options: &ReadOptions,
     stop: &dyn Fn() -> bool,
 ) -> Result<Parsed, ReadError> {
-    assemble(None, Readers::Both, (from, stop), options, Invocations::Optional)
+    assemble(None, Readers::Both, (&mut from, stop), options, Invocations::Optional)
 }
 
 /// Reads a history that is known to be in JSON lines, as those of runs are.
@@ -71,10 +71,11 @@ pub(crate) fn read_ours(from: impl Read) -> Result<Parsed, ReadError> {
 pub(super) fn read_as(
     format: Option<Format>,
     readers: Readers,
-    from: impl Read,
+    mut from: impl Read,
     options: &ReadOptions,
 ) -> Result<Parsed, ReadError> {
-    let mut parsed = assemble(format, readers, (from, &|| false), options, Invocations::Required)?;
+    let mut parsed =
+        assemble(format, readers, (&mut from, &|| false), options, Invocations::Required)?;
     if parsed.is_ours {
         return Ok(parsed);
     }
@@ -107,11 +108,11 @@ impl Read for Stoppable<'_> {
     }
 }
 
-/// Builds the history of a file's entries.
+/// Builds the history of a file's entries. Not generic, so that the decoders are compiled once.
 fn assemble(
     format: Option<Format>,
     readers: Readers,
-    (from, stop): (impl Read, &dyn Fn() -> bool),
+    (from, stop): (&mut dyn Read, &dyn Fn() -> bool),
     options: &ReadOptions,
     invocations: Invocations,
 ) -> Result<Parsed, ReadError> {
