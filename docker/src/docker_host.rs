@@ -13,6 +13,7 @@ use tribunal_cluster::{
     LiveCluster, LiveOptions, Logs, NamedPort, NodePlacement, PortAddress, Proxy, ProxyOptions,
     SystemImage, SystemPorts, Unsupported,
 };
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, Nanos, NodeId, Seed};
 
 use crate::agent_client::AgentClient;
@@ -167,15 +168,15 @@ impl DockerHost {
         self.record_step("start the agents", began);
         self.abilities = merge(agents.iter().map(|agent| &agent.abilities));
         let mut links = DockerLinks {
-            agents: BTreeMap::new(),
-            client_proxies: BTreeMap::new(),
+            agents: SortedMap::new(),
+            client_proxies: SortedMap::new(),
             subnet: network.subnet,
             ports: self.options.link_ports(),
             seed: self.options.seed.child("packets"),
-            states: BTreeMap::new(),
+            states: SortedMap::new(),
             breaks: Vec::new(),
-            latest_figures: BTreeMap::new(),
-            before: BTreeMap::new(),
+            latest_figures: SortedMap::new(),
+            before: SortedMap::new(),
         };
         let images = Arc::new(NodeImages::with(self.options.program.clone(), &image));
         let mut places = BTreeMap::new();

@@ -1,13 +1,14 @@
 //! Links of a Docker cluster. Agents apply faults between containers, and proxies apply faults to
 //! client connections.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use futures_util::future::join_all;
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, Instant, MissedTickBehavior, interval};
+use tribunal_cluster::tasks;
 use tribunal_cluster::{BoxFuture, LinkGate, LinkState, Links, Proxy};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Fault, FaultId, Link, LinkEnd, LinkHeal, NodeId, Seed};
 
 use crate::agent_client::AgentClient;
@@ -38,7 +39,7 @@ impl AgentKeepAlive {
     pub(crate) fn new(client: AgentClient) -> AgentKeepAlive {
         let client = Arc::new(client);
         let task_client = Arc::clone(&client);
-        let task = tokio::spawn(async move {
+        let task = tasks::spawn(async move {
             let mut timer = interval(KEEP_ALIVE_INTERVAL);
             timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {
@@ -68,26 +69,26 @@ pub(crate) struct LinkPorts {
 
 /// All links of a cluster.
 pub(crate) struct DockerLinks {
-    pub(crate) agents: BTreeMap<NodeId, AgentKeepAlive>,
-    pub(crate) client_proxies: BTreeMap<NodeId, ClientProxy>,
+    pub(crate) agents: SortedMap<NodeId, AgentKeepAlive>,
+    pub(crate) client_proxies: SortedMap<NodeId, ClientProxy>,
     pub(crate) subnet: Subnet,
     pub(crate) ports: LinkPorts,
     pub(crate) seed: Seed,
     /// Faults in force. Links without faults have no entry.
-    pub(crate) states: BTreeMap<Link, LinkState>,
+    pub(crate) states: SortedMap<Link, LinkState>,
     /// Paths whose connections must be broken. A path is removed when its agent has confirmed the
     /// break.
     pub(crate) breaks: Vec<Path>,
     /// Latest counters from each agent.
-    pub(crate) latest_figures: BTreeMap<NodeId, Vec<LinkFigures>>,
+    pub(crate) latest_figures: SortedMap<NodeId, Vec<LinkFigures>>,
     /// Counters of each active fault's links when the fault was installed.
-    pub(crate) before: BTreeMap<FaultId, EffectCounters>,
+    pub(crate) before: SortedMap<FaultId, EffectCounters>,
 }
 
 /// Counters that agents returned after a change.
 struct Figures {
     /// Counters since the start of the agents.
-    links: BTreeMap<Link, LinkFigures>,
+    links: SortedMap<Link, LinkFigures>,
     /// Number of connections that this change broke.
     broken: u64,
 }
@@ -118,17 +119,17 @@ impl DockerLinks {
         }
         self.states.retain(|_, state| !state.is_clear());
         let links = changes.iter().map(|(link, _)| link).chain(also);
-        let touched: BTreeSet<NodeId> = links.flat_map(|link| nodes_of(*link)).collect();
+        let touched: SortedSet<NodeId> = links.flat_map(|link| nodes_of(*link)).collect();
         self.update_agents(&touched, by).await
     }
 
     /// Sends the agents of these nodes all faults that must be in force there.
     async fn update_agents(
         &mut self,
-        nodes: &BTreeSet<NodeId>,
+        nodes: &SortedSet<NodeId>,
         by: Instant,
     ) -> Result<Figures, String> {
-        let mut agent_requests: BTreeMap<NodeId, AgentRequest> = BTreeMap::new();
+        let mut agent_requests: SortedMap<NodeId, AgentRequest> = SortedMap::new();
         for node in nodes {
             let mine = |path: &&Path| enforcing_node(path.link) == Some(*node);
             let breaks = self.breaks.iter().filter(mine).copied().collect();
@@ -143,7 +144,7 @@ impl DockerLinks {
             })
         });
         let answers = join_all(asked).await;
-        let (mut figures, mut broken, mut failures) = (BTreeMap::new(), 0, Vec::new());
+        let (mut figures, mut broken, mut failures) = (SortedMap::new(), 0, Vec::new());
         for answer in answers {
             match answer {
                 Ok((node, state)) => {
@@ -247,7 +248,7 @@ impl Links for DockerLinks {
     ) -> BoxFuture<'a, Result<String, String>> {
         Box::pin(async move {
             // If no agent answers, the evidence counts from the latest known counters.
-            let mut known = Figures { links: BTreeMap::new(), broken: 0 };
+            let mut known = Figures { links: SortedMap::new(), broken: 0 };
             self.latest_figures.values().for_each(|links| add_up(&mut known.links, links));
             self.before.insert(fault.id, self.effect(&fault.links, &known));
             let figures = self.change(changes, &fault.links, by).await?;
@@ -319,7 +320,7 @@ fn fate(link: Link, state: LinkState) -> Option<CutFate> {
     }
 }
 
-fn add_up(sum: &mut BTreeMap<Link, LinkFigures>, links: &[LinkFigures]) {
+fn add_up(sum: &mut SortedMap<Link, LinkFigures>, links: &[LinkFigures]) {
     for figures in links {
         sum.entry(figures.link)
             .and_modify(|sum| {

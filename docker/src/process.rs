@@ -18,6 +18,7 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tribunal_cluster::tasks;
 use tribunal_cluster::{
     BoxFuture, ClusterError, End, Launcher, Ledger, LogCapture, Logs, NodeContext, NodeProcess,
     NodeSpec, Probe, ReadyQuestion,
@@ -101,7 +102,7 @@ impl ContainerLauncher {
         };
         let stdout = self.logs.stdout(awaited).without_secrets(&spec.secrets);
         let stderr = self.logs.stderr().without_secrets(&spec.secrets);
-        let capturing = tokio::spawn(capture(attached, stdout.clone(), stderr.clone()));
+        let capturing = tasks::spawn(capture(attached, stdout.clone(), stderr.clone()));
         if let Err(error) = containers::start(&self.engine, &id).await {
             capturing.abort();
             return Err(refused("its container does not start", &error));
@@ -109,7 +110,7 @@ impl ContainerLauncher {
         let (ended, end) = watch::channel(None);
         let is_kill_requested = Arc::new(AtomicBool::new(false));
         let agent = labels::agent_name(self.ledger.mark(), node);
-        let watching = tokio::spawn(wait(
+        let watching = tasks::spawn(wait(
             self.engine.clone(),
             (id.clone(), agent),
             Arc::clone(&is_kill_requested),

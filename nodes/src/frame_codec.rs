@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::encode_into::encode_into;
+use crate::{Answer, Request};
 
 /// Length of the checksum in bytes.
 const CHECKSUM_BYTES: usize = 4;
@@ -41,6 +42,18 @@ pub fn decode_frame<M: DeserializeOwned>(frame: &[u8]) -> Option<M> {
         Ok((message, [])) => Some(message),
         _ => None,
     }
+}
+
+/// [`encode_frame_into`] for clients. Not generic, so that it has this crate's optimisation.
+#[doc(hidden)]
+pub fn encode_request(request: &Request, frame: &mut Vec<u8>) {
+    encode_frame_into(request, frame);
+}
+
+/// [`decode_frame`] for clients; see [`encode_request`].
+#[doc(hidden)]
+pub fn decode_answer(frame: &[u8]) -> Option<Answer> {
+    decode_frame(frame)
 }
 
 /// Whether the checksum of a frame matches its content.

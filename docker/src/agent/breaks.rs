@@ -1,11 +1,11 @@
 //! Breaks established TCP connections by asking the kernel to destroy their sockets.
 
-use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, Ipv6Addr, TcpListener, TcpStream};
 
 use netlink_bindings::inet_diag::{Msg, ReqV2, Request, Sockid};
 use netlink_bindings::traits::{NetlinkRequest, Protocol};
 use netlink_socket2::{NetlinkSocket, ReplyError};
+use tribunal_history::sorted::SortedSet;
 
 use super::netlink;
 use crate::protocol::Path;
@@ -44,7 +44,7 @@ impl Breaks {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(own)?;
         let address = listener.local_addr().map_err(own)?;
         let _trial = TcpStream::connect(address).map_err(own)?;
-        let ends = BTreeSet::from([(Ipv4Addr::LOCALHOST, address.port())]);
+        let ends = SortedSet::from([(Ipv4Addr::LOCALHOST, address.port())]);
         match breaks.destroy_all(&ends) {
             Ok(0) => Err("SOCK_DESTROY: the kernel does not list connections".to_owned()),
             Ok(_) => Ok(Breaks { can_destroy: true, ..breaks }),
@@ -65,7 +65,7 @@ impl Breaks {
     /// # Errors
     /// Returns the kernel's error. Some connections may already be broken.
     pub(super) fn apply(&mut self, paths: &[Path]) -> Result<u64, String> {
-        let ends: BTreeSet<_> = paths.iter().map(|path| (path.peer, path.port)).collect();
+        let ends: SortedSet<_> = paths.iter().map(|path| (path.peer, path.port)).collect();
         if ends.is_empty() {
             return Ok(0);
         }
@@ -74,7 +74,7 @@ impl Breaks {
         self.destroy_all(&ends).map_err(what)
     }
 
-    fn destroy_all(&mut self, ends: &BTreeSet<(Ipv4Addr, u16)>) -> Result<u64, ReplyError> {
+    fn destroy_all(&mut self, ends: &SortedSet<(Ipv4Addr, u16)>) -> Result<u64, ReplyError> {
         let mut destroyed = 0;
         // The kernel lists IPv4 connections of IPv6 sockets under IPv6.
         for family in [libc::AF_INET as u8, libc::AF_INET6 as u8] {
@@ -88,7 +88,7 @@ impl Breaks {
     fn find(
         &mut self,
         family: u8,
-        ends: &BTreeSet<(Ipv4Addr, u16)>,
+        ends: &SortedSet<(Ipv4Addr, u16)>,
     ) -> Result<Vec<Sockid>, ReplyError> {
         let protocol = libc::IPPROTO_TCP as u8;
         let header = ReqV2 { family, protocol, states: STATES, ..ReqV2::default() };

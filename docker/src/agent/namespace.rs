@@ -1,7 +1,6 @@
 //! Faults in force in one network namespace.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Link, PPM};
 
 use super::breaks::{BREAKS_MAX, Breaks};
@@ -16,7 +15,7 @@ pub(super) struct Namespace {
     breaks: Result<Breaks, String>,
     wanted: Wanted,
     /// Links that any request has named.
-    links: BTreeSet<Link>,
+    links: SortedSet<Link>,
     /// Whether the agent is ending, so that new requests are refused.
     is_closed: bool,
 }
@@ -31,7 +30,7 @@ impl Namespace {
             impairments: Impairments::open(agent_port),
             breaks: Breaks::open(),
             wanted: Wanted::default(),
-            links: BTreeSet::new(),
+            links: SortedSet::new(),
             is_closed: false,
         }
     }
@@ -90,11 +89,11 @@ impl Namespace {
     pub(super) fn figures(&mut self) -> Result<Vec<LinkFigures>, String> {
         let tallies = match &mut self.cuts {
             Ok(cuts) => cuts.tallies()?,
-            Err(_) => BTreeMap::new(),
+            Err(_) => SortedMap::new(),
         };
         let harmed = match &mut self.impairments {
             Ok(impairments) => impairments.counters()?,
-            Err(_) => BTreeMap::new(),
+            Err(_) => SortedMap::new(),
         };
         let figures = |link: &Link| {
             let tally = tallies.get(link).copied().unwrap_or_default();
@@ -169,11 +168,11 @@ fn check(wanted: &Wanted, breaks: &[Path]) -> Result<(), String> {
     bounded("cuts", wanted.cuts.len(), CUTS_MAX)?;
     bounded("packet faults", wanted.packets.len(), PEERS_MAX)?;
     bounded("breaks", breaks.len(), BREAKS_MAX)?;
-    let mut links = BTreeSet::new();
+    let mut links = SortedSet::new();
     if let Some(cut) = wanted.cuts.iter().find(|cut| !links.insert(cut.path.link)) {
         return Err(format!("the link {} is cut twice", cut.path.link));
     }
-    let (mut links, mut peers) = (BTreeSet::new(), BTreeSet::new());
+    let (mut links, mut peers) = (SortedSet::new(), SortedSet::new());
     for impairment in &wanted.packets {
         if !links.insert(impairment.link) {
             return Err(format!("the link {} has two packet faults", impairment.link));

@@ -10,6 +10,7 @@ use tokio::sync::{Mutex, Semaphore, watch};
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::codec::{Framed, LinesCodec};
 use tracing::warn;
+use tribunal_cluster::tasks;
 
 use super::namespace::Namespace;
 use crate::protocol::{
@@ -95,7 +96,7 @@ impl Server {
                 continue;
             };
             let server = Arc::clone(&self);
-            tokio::spawn(async move {
+            tasks::spawn(async move {
                 server.serve_connection(stream).await;
                 drop(place);
             });

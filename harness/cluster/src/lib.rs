@@ -26,6 +26,8 @@ mod procfs;
 #[expect(clippy::disallowed_methods, reason = "real bytes are late by the host's clock")]
 mod proxy;
 mod run_owner;
+#[doc(hidden)]
+pub mod tasks;
 mod this_program;
 
 pub use active_faults::{ActiveFaults, LinkState, NodeOutage, Transition};

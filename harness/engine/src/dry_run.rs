@@ -4,9 +4,8 @@
 //! Everything succeeds after a fixed time: nodes start, faults are installed and healed, and an
 //! in-process object executes every operation. There is no simulated network, so nothing can fail.
 
-use std::collections::BTreeMap;
-
 use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     FaultId, FaultRecord, Injection, Nanos, NodeId, NodeRole, NodeState, Record, Role, Roles,
 };
@@ -40,12 +39,12 @@ pub fn dry_run(options: RunOptions, events: usize) -> DryRun {
     let mut driver = DryRunDriver {
         run: Run::new(options),
         nodes,
-        pending: BTreeMap::new(),
+        pending: SortedMap::new(),
         next: 0,
         wake: Some(Nanos::ZERO),
         finished: false,
         record: Record::default(),
-        faults: BTreeMap::new(),
+        faults: SortedMap::new(),
         system,
     };
     let mut steps = 0;
@@ -61,12 +60,12 @@ struct DryRunDriver {
     run: Run,
     nodes: u16,
     /// Events to come, by time and then by order of insertion.
-    pending: BTreeMap<(Nanos, u64), DriverEvent>,
+    pending: SortedMap<(Nanos, u64), DriverEvent>,
     next: u64,
     wake: Option<Nanos>,
     finished: bool,
     record: Record,
-    faults: BTreeMap<FaultId, FaultRecord>,
+    faults: SortedMap<FaultId, FaultRecord>,
     system: MemoryAdapter,
 }
 

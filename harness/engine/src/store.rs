@@ -13,6 +13,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     FaultRecord, History, HistoryError, Messages, NodeEvent, Record, Trial, jsonl,
 };
@@ -279,7 +280,7 @@ impl RunFolder {
         let faults: Vec<FaultRecord> = self.lines("faults.jsonl", &mut warnings)?;
         // A live run appends each change of a fault, so the last line of a fault is its current
         // state.
-        let mut latest = std::collections::BTreeMap::new();
+        let mut latest = SortedMap::new();
         for fault in faults {
             latest.insert(fault.planned.id, fault);
         }

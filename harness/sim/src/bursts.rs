@@ -34,6 +34,8 @@ impl Bursts {
 
     /// Returns true if the link is in a burst at the time `at`. `now` must not decrease between
     /// calls, and `at` must not precede `now`.
+    #[cold]
+    #[inline(never)]
     pub(crate) fn in_burst_at(&mut self, now: Nanos, at: Nanos) -> bool {
         while self.changes.back().is_none_or(|last| *last <= at) {
             self.draw_next_change();

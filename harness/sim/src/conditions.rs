@@ -85,6 +85,7 @@ impl Delay {
     }
 
     /// Draws one duration.
+    #[inline(always)]
     pub fn draw(self, random: &mut Random) -> Nanos {
         match self {
             Delay::Constant(time) => time,

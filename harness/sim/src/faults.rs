@@ -1,8 +1,7 @@
 //! Installs and heals faults in a simulated cluster.
 
-use std::collections::BTreeSet;
-
 use tribunal_cluster::{DriverEvent, NodeOutage, Transition};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     ClockKind, DiskFault, Fault, FaultId, FaultKind, Injection, Link, LinkEnd, LinkFault, NodeId,
     NodeReading,
@@ -13,7 +12,7 @@ use crate::world::World;
 
 /// Heal that waits until nodes are ready.
 pub(crate) struct Healing {
-    nodes: BTreeSet<NodeId>,
+    nodes: SortedSet<NodeId>,
     /// Description of the effect, if it is known before the nodes are ready.
     text: Option<String>,
     effective: Option<bool>,
@@ -107,7 +106,7 @@ impl World<'_> {
         let traffic =
             self.traffic_before.remove(&id).map(|before| self.traffic(&fault.links).since(before));
         let transitions = self.active_faults.heal(id);
-        let mut starting = BTreeSet::new();
+        let mut starting = SortedSet::new();
         for transition in &transitions {
             match *transition {
                 Transition::Link { link, to, .. } => self.set_link_state(self.index_of(link), to),
@@ -135,7 +134,7 @@ impl World<'_> {
         if let Some((text, effective)) = of_nodes {
             result = (Some(text), Some(effective));
             let is_starting = |node: &&NodeId| self.nodes[node.slot()].is_starting;
-            starting.extend(fault.nodes.iter().filter(is_starting));
+            starting.extend(fault.nodes.iter().filter(is_starting).copied());
         }
         if !starting.is_empty() {
             let (text, effective) = result;
@@ -155,7 +154,7 @@ impl World<'_> {
     /// node.
     pub(crate) fn healed_node(&mut self, node: NodeId, state: &str) {
         let mut done = Vec::new();
-        for (id, waiting) in &mut self.healing {
+        for (id, waiting) in self.healing.iter_mut() {
             waiting.nodes.remove(&node);
             if waiting.nodes.is_empty() {
                 done.push(*id);

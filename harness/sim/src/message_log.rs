@@ -2,8 +2,9 @@
 //!
 //! The log has no effect on the run.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Message, MessageFate, Messages, Nanos, NodeId};
 use tribunal_nodes::erased::AnyMessage;
 
@@ -27,11 +28,11 @@ pub(crate) struct MessageLog {
     /// Number of the first message in `kept`.
     first: u64,
     /// Messages in transit on each link: due time and number.
-    under_way: BTreeMap<u32, VecDeque<(Nanos, u64)>>,
+    under_way: SortedMap<u32, VecDeque<(Nanos, u64)>>,
     /// Messages that each cut link holds until the heal, in order.
-    held: BTreeMap<u32, VecDeque<u64>>,
+    held: SortedMap<u32, VecDeque<u64>>,
     /// Messages in the send queue of each link, in order.
-    queued: BTreeMap<u32, VecDeque<u64>>,
+    queued: SortedMap<u32, VecDeque<u64>>,
 }
 
 impl MessageLog {
@@ -40,9 +41,9 @@ impl MessageLog {
             options,
             kept: VecDeque::new(),
             first: 0,
-            under_way: BTreeMap::new(),
-            held: BTreeMap::new(),
-            queued: BTreeMap::new(),
+            under_way: SortedMap::new(),
+            held: SortedMap::new(),
+            queued: SortedMap::new(),
         }
     }
 
@@ -97,6 +98,7 @@ impl MessageLog {
     }
 
     /// Logs the outcome of a message at the end of its link.
+    #[inline(never)]
     pub(crate) fn ended(&mut self, link: u32, now: Nanos, fate: MessageFate) {
         let Some(waiting) = self.under_way.get_mut(&link) else { return };
         // A message that waited for a paused node arrives after its due time.
@@ -190,6 +192,7 @@ impl World<'_> {
     }
 
     /// Logs the outcome of the packet that reaches the end of the link now.
+    #[inline(always)]
     pub(crate) fn note_end(&mut self, link: usize, fate: MessageFate) {
         if let Some(message_log) = &mut self.message_log {
             message_log.ended(link as u32, self.now, fate);

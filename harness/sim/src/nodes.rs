@@ -1,9 +1,11 @@
 //! Starts, stops, pauses and events of nodes.
 
+use std::ops::ControlFlow;
+
 use bytes::Bytes;
 use tribunal_cluster::{Cause, DriverEvent, NodeOutage};
 use tribunal_history::{Nanos, NodeId, NodeState, Note, Role};
-use tribunal_nodes::erased::AnyMessage;
+use tribunal_nodes::erased::{AnyMessage, ReadyEffect};
 use tribunal_nodes::{
     Answer, ClientId, Event, Invariant, Response, encode_frame_into, guarded, words_of,
 };
@@ -12,7 +14,7 @@ use crate::conditions::Transport;
 use crate::disk::CrashMode;
 use crate::draw_seeds::DrawKey;
 use crate::event::{Down, SimEvent, log_digest};
-use crate::running_node::{NodeEffect, NodeOutput, RunningNode};
+use crate::running_node::{NewSync, NodeOutput, RunningNode};
 use crate::violation::Violation;
 use crate::world::World;
 
@@ -279,14 +281,9 @@ impl World<'_> {
         }
         output.of_core.notes.clear();
         output.of_core.ended.clear();
-        let may_crash = !self.nodes[slot].crashes.is_empty();
-        for (number, effect) in output.effects.drain(..).enumerate() {
-            let is_last =
-                may_crash && matches!(effect, NodeEffect::Send(..)) && self.dies_at_send(slot);
-            self.perform(slot, ordinal << 16 | number as u64, effect);
-            if is_last {
-                return self.handle_crash(slot);
-            }
+        let has_effects = !output.of_core.effects.is_empty() || output.sync.is_some();
+        if has_effects && self.perform(slot, ordinal << 16, &mut output).is_break() {
+            return self.handle_crash(slot);
         }
         self.output = Some(output);
         let sim_node = &self.nodes[slot];
@@ -297,6 +294,7 @@ impl World<'_> {
         }
     }
 
+    #[inline(always)]
     fn check_invariants(&mut self, slot: usize, output: &NodeOutput) {
         let sim_node = &self.nodes[slot];
         let log = sim_node.running.as_ref().and_then(|running| running.core.as_log());
@@ -360,36 +358,55 @@ impl World<'_> {
         }
     }
 
-    /// Performs an effect; `ordinal` numbers the effects of the node at this instant.
-    fn perform(&mut self, slot: usize, ordinal: u64, effect: NodeEffect) {
-        let node = self.nodes[slot].node;
-        match effect {
-            NodeEffect::Send(to, message) => {
-                self.messages += 1;
-                // Measuring takes time, so it is done only where traffic is the price of agreement.
-                if self.options.config.object.is_eventual() {
-                    self.message_bytes += message.size() as u64;
+    /// Sends the messages and replies of an event, and begins its sync. `ordinal` identifies the
+    /// event among those of the node at this instant. Breaks if the node dies after a message.
+    fn perform(&mut self, slot: usize, ordinal: u64, output: &mut NodeOutput) -> ControlFlow<()> {
+        let (node, may_crash) = (self.nodes[slot].node, !self.nodes[slot].crashes.is_empty());
+        let mut sent = 0;
+        for (position, effect) in output.of_core.effects.drain(..).enumerate() {
+            if let Some(sync) = output.sync.take_if(|sync| sync.position == position) {
+                self.begin_sync(slot, ordinal | sent, sync);
+            }
+            match effect {
+                ReadyEffect::Send(to, message) => {
+                    let is_last = may_crash && self.dies_at_send(slot);
+                    self.send_to_peer(node, to, message);
+                    if is_last {
+                        return ControlFlow::Break(());
+                    }
                 }
-                let link = self.link_between(Some(node), Some(to));
-                self.send(link, message);
-            }
-            NodeEffect::Reply(ClientId(connection), request, response) => {
-                let client = self.nodes[slot].connections.get(&connection).copied();
-                if let Some(client) = client {
-                    self.answer(node, (client, connection), Answer { id: request, response });
+                ReadyEffect::Reply(ClientId(connection), id, response) => {
+                    if let Some(&client) = self.nodes[slot].connections.get(&connection) {
+                        self.answer(node, (client, connection), Answer { id, response });
+                    }
                 }
+                ReadyEffect::Write(..) | ReadyEffect::Timer(..) => continue,
             }
-            NodeEffect::Sync(lazy) => {
-                let incarnation = self.nodes[slot].incarnation;
-                let (place, at) = (slot as u64, self.now);
-                let key = DrawKey { place, incarnation: incarnation.into(), at, ordinal };
-                let wait = lazy.unwrap_or_else(|| {
-                    self.options.conditions.sync.draw(&mut self.seeds.sync(key))
-                });
-                let wait = wait + self.nodes[slot].disk_faults.slow_down();
-                self.schedule_after(wait, SimEvent::Synced { slot: slot as u16, incarnation });
-            }
+            sent += 1;
         }
+        if let Some(sync) = output.sync.take() {
+            self.begin_sync(slot, ordinal | sent, sync);
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn send_to_peer(&mut self, from: NodeId, to: NodeId, message: AnyMessage) {
+        self.messages += 1;
+        // Measuring takes time, so it is done only where traffic is the price of agreement.
+        if self.options.config.object.is_eventual() {
+            self.message_bytes += message.size() as u64;
+        }
+        let link = self.link_between(Some(from), Some(to));
+        self.send(link, message);
+    }
+
+    fn begin_sync(&mut self, slot: usize, ordinal: u64, sync: NewSync) {
+        let incarnation = self.nodes[slot].incarnation;
+        let (place, at) = (slot as u64, self.now);
+        let key = DrawKey { place, incarnation: incarnation.into(), at, ordinal };
+        let draw = || self.options.conditions.sync.draw(&mut self.seeds.sync(key));
+        let wait = sync.duration.unwrap_or_else(draw) + self.nodes[slot].disk_faults.slow_down();
+        self.schedule_after(wait, SimEvent::Synced { slot: slot as u16, incarnation });
     }
 
     fn answer(&mut self, node: NodeId, (client, connection): (u32, u64), answer: Answer) {

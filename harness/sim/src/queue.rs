@@ -56,7 +56,7 @@ impl<T> Queue<T> {
 
     /// Adds an entry. Returns false and adds nothing after `u32::MAX` insertions.
     #[must_use]
-    #[inline]
+    #[inline(always)]
     pub(crate) fn push(&mut self, at: Nanos, item: T) -> bool {
         let Some(order) = self.order.checked_add(1) else { return false };
         self.order = order;
@@ -70,6 +70,7 @@ impl<T> Queue<T> {
         true
     }
 
+    #[inline(never)]
     fn insert(&mut self, entry: Entry) {
         let mut place = self.sorted.len();
         if place == SORTED_MAX {

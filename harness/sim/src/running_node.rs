@@ -5,8 +5,8 @@ use tribunal_history::{ClockKind, Nanos, NodeId};
 use tribunal_nodes::erased::{AnyCore, AnyMessage, CoreOutput, Protocol, ReadyEffect};
 use tribunal_nodes::store::Store;
 use tribunal_nodes::{
-    ClientId, ClockFault, ClockModel, ClockOffsets, Config, DRIFT_PPM_MAX, DRIFT_PPM_MIN, Event,
-    EventContext, Response, TimerId, WriteId,
+    ClockFault, ClockModel, ClockOffsets, Config, DRIFT_PPM_MAX, DRIFT_PPM_MIN, Event,
+    EventContext, TimerId, WriteId,
 };
 
 use crate::disk::SimDisk;
@@ -17,22 +17,22 @@ const ACK_BEFORE_FSYNC: &str = "wal.ack_before_fsync";
 /// Duration of a sync in a node with the bug `wal.ack_before_fsync`.
 const LAZY_SYNC: Nanos = Nanos::from_secs(1);
 
-/// Effect that the simulator performs for a node.
-#[derive(Debug)]
-pub(crate) enum NodeEffect {
-    Send(NodeId, AnyMessage),
-    Reply(ClientId, u64, Response),
-    /// Begins a sync. `None` draws its duration from the conditions; a node with the planted bug
-    /// sets a fixed duration.
-    Sync(Option<Nanos>),
+/// Sync that a node begins.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct NewSync {
+    /// Number of the core's effects that precede it.
+    pub(crate) position: usize,
+    /// `None` draws the duration from the conditions; a node with the planted bug sets it.
+    pub(crate) duration: Option<Nanos>,
 }
 
 /// Effects and notes of one event.
 #[derive(Debug, Default)]
 pub(crate) struct NodeOutput {
-    pub(crate) effects: Vec<NodeEffect>,
-    /// Notes and ended transactions. Its effects have been executed, or are in `effects`.
+    /// The node executes writes and timers, and leaves messages and replies to the world.
     pub(crate) of_core: CoreOutput,
+    /// An event begins at most one sync, because only a later event ends it.
+    pub(crate) sync: Option<NewSync>,
 }
 
 /// Running process of a node.
@@ -107,8 +107,9 @@ impl RunningNode {
     ) -> Result<(), String> {
         let uptime = self.uptime(now);
         let (monotonic, wall) = (self.clock.monotonic(uptime), self.clock.wall(uptime));
+        let first = output.of_core.effects.len();
         self.core.handle(EventContext { monotonic, wall, entropy }, event, &mut output.of_core);
-        self.execute(output)?;
+        self.execute(first, output)?;
         if self.is_lazy && self.core.durable_up_to() < self.core.last_write() {
             return self.durable(now, entropy, self.core.last_write(), output);
         }
@@ -139,7 +140,7 @@ impl RunningNode {
             self.durable(now, entropy, target, output)?;
         }
         if self.core.last_write() > target {
-            self.begin_sync(&mut output.effects);
+            self.begin_sync(output.of_core.effects.len(), &mut output.sync);
         }
         Ok(())
     }
@@ -151,33 +152,28 @@ impl RunningNode {
         write: WriteId,
         output: &mut NodeOutput,
     ) -> Result<(), String> {
+        // Only messages and replies wait, so there is nothing to execute.
         self.core.release(write, &mut output.of_core);
-        self.execute(output)?;
         self.handle(now, entropy, Event::Durable(write), output)
     }
 
-    fn begin_sync(&mut self, effects: &mut Vec<NodeEffect>) {
+    fn begin_sync(&mut self, position: usize, sync: &mut Option<NewSync>) {
         if self.syncing.is_none() {
             self.syncing = Some(self.core.last_write());
-            effects.push(NodeEffect::Sync(self.is_lazy.then_some(LAZY_SYNC)));
+            *sync = Some(NewSync { position, duration: self.is_lazy.then_some(LAZY_SYNC) });
         }
     }
 
-    /// Executes the core's writes and timers, and leaves its other effects to the world.
-    fn execute(&mut self, output: &mut NodeOutput) -> Result<(), String> {
-        for effect in output.of_core.effects.drain(..) {
+    /// Executes the writes and timers among the core's effects, from position `first` on.
+    fn execute(&mut self, first: usize, output: &mut NodeOutput) -> Result<(), String> {
+        for (position, effect) in (first..).zip(&output.of_core.effects[first..]) {
             match effect {
                 ReadyEffect::Write(_, ops) => {
-                    self.store.write_records(&ops).map_err(|error| error.to_string())?;
-                    self.begin_sync(&mut output.effects);
+                    self.store.write_records(ops).map_err(|error| error.to_string())?;
+                    self.begin_sync(position, &mut output.sync);
                 }
-                ReadyEffect::Send(to, message) => {
-                    output.effects.push(NodeEffect::Send(to, message))
-                }
-                ReadyEffect::Reply(client, request, response) => {
-                    output.effects.push(NodeEffect::Reply(client, request, response));
-                }
-                ReadyEffect::Timer(id, at) => self.set_timer(id, at),
+                ReadyEffect::Timer(id, at) => self.set_timer(*id, *at),
+                ReadyEffect::Send(..) | ReadyEffect::Reply(..) => {}
             }
         }
         Ok(())

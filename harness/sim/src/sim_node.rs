@@ -1,8 +1,7 @@
 //! Simulated node, running or stopped.
 
-use std::collections::BTreeMap;
-
 use tribunal_cluster::NodeOutage;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{FaultId, Nanos, NodeId, Role};
 use tribunal_nodes::VecMap;
 use tribunal_nodes::erased::AnyMessage;
@@ -21,7 +20,7 @@ pub(crate) struct SimNode {
     /// Disk of a stopped node; a running node owns its disk.
     pub(crate) disk: Option<SimDisk>,
     /// Crashes planned at a write, a sync or a message of the node.
-    pub(crate) crashes: BTreeMap<FaultId, PlannedCrash>,
+    pub(crate) crashes: SortedMap<FaultId, PlannedCrash>,
     /// Disk faults of the node.
     pub(crate) disk_faults: DiskFaultState,
     /// Number of starts so far.
@@ -52,7 +51,7 @@ impl SimNode {
             node,
             running: None,
             disk: Some(SimDisk::new()),
-            crashes: BTreeMap::new(),
+            crashes: SortedMap::new(),
             disk_faults: DiskFaultState::default(),
             incarnation: 0,
             entropy: PlaceSeeds::default(),

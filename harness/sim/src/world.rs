@@ -1,9 +1,10 @@
 //! Event loop: executes the interpreter's commands and the events of nodes, clients and links in
 //! virtual time.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use tribunal_cluster::{ActiveFaults, Command, DriverEvent, Entry, Interpreter};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{FaultId, FaultRecord, Nanos, NodeId, NodeRole, ProcessId, Record, Roles};
 use tribunal_nodes::erased::{AnyMessage, Protocol};
 use tribunal_nodes::{Invariants, VecMap};
@@ -59,11 +60,11 @@ pub(crate) struct World<'a> {
     pub(crate) frame: Vec<u8>,
     pub(crate) active_faults: ActiveFaults,
     /// Traffic of a fault's links before the fault was installed.
-    pub(crate) traffic_before: BTreeMap<FaultId, Traffic>,
+    pub(crate) traffic_before: SortedMap<FaultId, Traffic>,
     /// Heals that wait until nodes are ready.
-    pub(crate) healing: BTreeMap<FaultId, Healing>,
+    pub(crate) healing: SortedMap<FaultId, Healing>,
     /// State of the clock strobe faults in force.
-    pub(crate) strobes: BTreeMap<FaultId, Strobe>,
+    pub(crate) strobes: SortedMap<FaultId, Strobe>,
     /// Damage of all disks; decides which further disk faults are permitted.
     pub(crate) atlas: Atlas,
     interpreter: &'a mut dyn Interpreter,
@@ -77,7 +78,7 @@ pub(crate) struct World<'a> {
     /// True outside the random spans, where delays are constant.
     is_constant: bool,
     record: Record,
-    faults: BTreeMap<FaultId, FaultRecord>,
+    faults: SortedMap<FaultId, FaultRecord>,
     pub(crate) invariants: Invariants,
     pub(crate) violation: Option<Violation>,
     /// First election during a lease. The run goes on, to show whether clients notice, and because
@@ -127,9 +128,9 @@ impl<'a> World<'a> {
             client_effects: Vec::new(),
             frame: Vec::new(),
             active_faults: ActiveFaults::new(),
-            traffic_before: BTreeMap::new(),
-            healing: BTreeMap::new(),
-            strobes: BTreeMap::new(),
+            traffic_before: SortedMap::new(),
+            healing: SortedMap::new(),
+            strobes: SortedMap::new(),
             atlas: Atlas::new(endpoints as u16 - 1, Limits::WithinClaims),
             interpreter,
             watch,
@@ -140,7 +141,7 @@ impl<'a> World<'a> {
             base_conditions: options.conditions,
             is_constant: false,
             record: Record::default(),
-            faults: BTreeMap::new(),
+            faults: SortedMap::new(),
             invariants: Invariants::default(),
             violation: None,
             lease_violation: None,
@@ -211,7 +212,7 @@ impl<'a> World<'a> {
         self.schedule_at(self.now + wait, event);
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn schedule_at(&mut self, time: Nanos, event: SimEvent<AnyMessage>) {
         if !self.queue.push(time.max(self.now), event) {
             self.give_up("the run exceeded the maximum number of events");

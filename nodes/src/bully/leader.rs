@@ -1,7 +1,6 @@
 //! Heartbeats of a leader, and its majority.
 
-use std::collections::BTreeMap;
-
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note};
 
 use super::core::{HEARTBEAT, State};
@@ -41,7 +40,7 @@ impl<F: Form> Elector<F> {
     /// leaders need no majority.
     pub(super) fn has_majority(
         &self,
-        answered: &BTreeMap<NodeId, Nanos>,
+        answered: &SortedMap<NodeId, Nanos>,
         at: EventContext,
     ) -> bool {
         if !F::MAJORITY || self.planted.no_quorum {

@@ -1,8 +1,7 @@
 //! A slot: the participant of transactions, with values, locks, outcomes and sessions.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{NodeId, Object, Value};
 
 use super::TransactionId;
@@ -17,15 +16,15 @@ use crate::machine::with_element;
 pub struct Slot {
     /// Number of moves so far.
     pub(super) moves: u64,
-    values: BTreeMap<Value, Value>,
-    pub(super) prepared: BTreeMap<TransactionId, Prepared>,
+    values: SortedMap<Value, Value>,
+    pub(super) prepared: SortedMap<TransactionId, Prepared>,
     /// Commits that not all participants have confirmed, with these participants.
-    pub(super) committed: BTreeMap<TransactionId, Vec<SlotId>>,
+    pub(super) committed: SortedMap<TransactionId, Vec<SlotId>>,
     /// Newest transaction of each coordinator that has ended here. Neither it nor an older one can
     /// be prepared any more, so *no record* stays true without a record of each abort.
-    ended: BTreeMap<NodeId, TransactionId>,
+    ended: SortedMap<NodeId, TransactionId>,
     /// Last committed sequence number of each session.
-    sessions: BTreeMap<u64, u64>,
+    sessions: SortedMap<u64, u64>,
     opened: u64,
 }
 
@@ -35,8 +34,8 @@ pub(super) struct Prepared {
     pub(super) participants: Vec<SlotId>,
     pub(super) standing: Standing,
     pub(super) is_overdue: bool,
-    reads: BTreeSet<Value>,
-    writes: BTreeMap<Value, Value>,
+    reads: SortedSet<Value>,
+    writes: SortedMap<Value, Value>,
     results: Vec<Value>,
     /// Session and sequence number.
     sequence: Option<(u64, u64)>,
@@ -71,8 +70,8 @@ impl Slot {
             participants: participants.to_vec(),
             standing: Standing::of(Status::Prepared),
             is_overdue: false,
-            reads: BTreeSet::new(),
-            writes: BTreeMap::new(),
+            reads: SortedSet::new(),
+            writes: SortedMap::new(),
             results: Vec::new(),
             sequence: None,
         };

@@ -1,8 +1,9 @@
 //! State machine of discovery: the registered instances, their health, and the latest changes.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, NodeId, Operation, Value};
 
 use super::bugs::{COMES_BACK, WATCH_SKIPS};
@@ -53,7 +54,7 @@ enum Change {
 /// Catalog with at most one instance for each node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Catalog {
-    pub(super) entries: BTreeMap<NodeId, Entry>,
+    pub(super) entries: SortedMap<NodeId, Entry>,
     /// Number of events so far.
     index: u64,
     /// Latest events; the last one has the number `index`.
@@ -93,7 +94,7 @@ impl Change {
 impl Catalog {
     pub(crate) fn new(config: &Config) -> Catalog {
         Catalog {
-            entries: BTreeMap::new(),
+            entries: SortedMap::new(),
             index: 0,
             events: VecDeque::new(),
             comes_back: config.bugs.has(COMES_BACK.name),

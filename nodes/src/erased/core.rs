@@ -6,6 +6,7 @@ use serde::Serialize;
 use tribunal_history::{Nanos, NodeId, Note};
 
 use super::AnyMessage;
+use super::message::SpareBoxes;
 use crate::commit::TransactionId;
 use crate::store::encode_record;
 use crate::{
@@ -76,11 +77,18 @@ pub(super) struct Gated<C: Core> {
     gate: DurabilityGate<C>,
     /// Buffer for the effects that the gate releases.
     released: Vec<Effect<C>>,
+    boxes: SpareBoxes<C>,
 }
 
 impl<C: Core> Gated<C> {
     pub(super) fn new(core: C) -> Gated<C> {
-        Gated { core, out: Effects::new(), gate: DurabilityGate::new(), released: Vec::new() }
+        Gated {
+            core,
+            out: Effects::new(),
+            gate: DurabilityGate::new(),
+            released: Vec::new(),
+            boxes: SpareBoxes::new(),
+        }
     }
 }
 
@@ -93,15 +101,18 @@ impl<C: Core> Debug for Gated<C> {
 
 impl<C: Core> AnyCore for Gated<C> {
     fn handle(&mut self, at: EventContext, event: Event<AnyMessage>, output: &mut CoreOutput) {
-        let event = event.filter_map(AnyMessage::into_own::<C>);
+        let event = event.filter_map(|message| self.boxes.unpack(message));
         let event = event.expect("invariant: all nodes run one protocol");
         self.core.handle(at, event, &mut self.out);
         move_all(&mut self.out.notes, &mut output.notes);
         move_all(&mut self.out.ended, &mut output.ended);
+        if self.out.effects.is_empty() {
+            return;
+        }
         for effect in self.out.effects.drain(..) {
             match self.gate.must_wait(&effect) {
                 true => self.gate.hold(effect),
-                false => output.effects.push(ready(effect)),
+                false => output.effects.push(ready(effect, &mut self.boxes)),
             }
         }
     }
@@ -109,7 +120,7 @@ impl<C: Core> AnyCore for Gated<C> {
     fn release(&mut self, durable: WriteId, output: &mut CoreOutput) {
         self.gate.durable(durable, &mut self.released);
         for effect in self.released.drain(..) {
-            output.effects.push(ready(effect));
+            output.effects.push(ready(effect, &mut self.boxes));
         }
     }
 
@@ -126,10 +137,11 @@ impl<C: Core> AnyCore for Gated<C> {
     }
 }
 
-fn ready<C: Core>(effect: Effect<C>) -> ReadyEffect {
+#[inline(always)]
+fn ready<C: Core>(effect: Effect<C>, boxes: &mut SpareBoxes<C>) -> ReadyEffect {
     match effect {
         Effect::Write { id, ops } => ReadyEffect::Write(id, boxed(ops)),
-        Effect::Send { to, message, .. } => ReadyEffect::Send(to, AnyMessage::of::<C>(message)),
+        Effect::Send { to, message, .. } => ReadyEffect::Send(to, boxes.pack(message)),
         Effect::Reply { client, request, response, .. } => {
             ReadyEffect::Reply(client, request, response)
         }

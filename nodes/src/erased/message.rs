@@ -18,38 +18,70 @@ trait Message: Any + Send {
     fn frame(&self) -> Vec<u8>;
 }
 
-struct MessageOf<C: Core>(C::Message);
+/// Empty only inside [`SpareBoxes`].
+struct MessageOf<C: Core>(Option<C::Message>);
+
+impl<C: Core> MessageOf<C> {
+    fn get(&self) -> &C::Message {
+        self.0.as_ref().expect("invariant: only spare boxes are empty")
+    }
+}
+
+/// Largest number of boxes that a node keeps.
+const SPARE_BOXES_MAX: usize = 32;
+
+/// Boxes of received messages, which a node reuses for those that it sends.
+pub(super) struct SpareBoxes<C: Core>(Vec<Box<MessageOf<C>>>);
+
+impl<C: Core> SpareBoxes<C> {
+    pub(super) const fn new() -> Self {
+        SpareBoxes(Vec::new())
+    }
+
+    #[inline]
+    pub(super) fn pack(&mut self, message: C::Message) -> AnyMessage {
+        let mut spare = self.0.pop().unwrap_or_else(|| Box::new(MessageOf(None)));
+        // The box is empty, so there is nothing to drop.
+        std::mem::forget(spare.0.replace(message));
+        AnyMessage(spare)
+    }
+
+    /// The core's own message; `None` if it belongs to another protocol.
+    pub(super) fn unpack(&mut self, message: AnyMessage) -> Option<C::Message> {
+        let mut own = (message.0 as Box<dyn Any>).downcast::<MessageOf<C>>().ok()?;
+        if self.0.len() == SPARE_BOXES_MAX {
+            return own.0.take();
+        }
+        self.0.push(own);
+        self.0.last_mut()?.0.take()
+    }
+}
 
 impl<C: Core> Message for MessageOf<C> {
     fn duplicate(&self) -> AnyMessage {
-        AnyMessage::of::<C>(self.0.clone())
+        AnyMessage::of::<C>(self.get().clone())
     }
 
     fn content(&self) -> &dyn Debug {
-        &self.0
+        self.get()
     }
 
     fn describe(&self) -> (String, Option<u64>) {
-        C::describe_message(&self.0)
+        C::describe_message(self.get())
     }
 
     fn size(&self) -> usize {
-        postcard::serialize_with_flavor(&self.0, Size::default()).unwrap_or(0)
+        postcard::serialize_with_flavor(self.get(), Size::default()).unwrap_or(0)
     }
 
     fn frame(&self) -> Vec<u8> {
-        encode_frame(&self.0)
+        encode_frame(self.get())
     }
 }
 
 impl AnyMessage {
     pub(super) fn of<C: Core>(message: C::Message) -> AnyMessage {
-        AnyMessage(Box::new(MessageOf::<C>(message)))
-    }
-
-    /// The core's own message; `None` if it belongs to another protocol.
-    pub(super) fn into_own<C: Core>(self) -> Option<C::Message> {
-        (self.0 as Box<dyn Any>).downcast::<MessageOf<C>>().ok().map(|own| own.0)
+        AnyMessage(Box::new(MessageOf::<C>(Some(message))))
     }
 
     /// See [`Core::describe_message`].

@@ -1,7 +1,6 @@
 //! Failure detectors of a node for all servers that it monitors.
 
-use std::collections::BTreeMap;
-
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Note, Suspicion};
 
 use super::SERVER_SUSPECTED;
@@ -11,7 +10,7 @@ use crate::{Config, Core, Effects};
 /// Servers that a node monitors, each with its detector.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct MonitoredServers {
-    servers: BTreeMap<NodeId, Monitored>,
+    servers: SortedMap<NodeId, Monitored>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -47,7 +46,7 @@ impl MonitoredServers {
     /// Adds a note for each server that was trusted in the last report and is suspected now, or the
     /// other way round. The first report contains every server.
     pub(crate) fn report<C: Core>(&mut self, now: Nanos, out: &mut Effects<C>) {
-        for (node, monitored) in &mut self.servers {
+        for (node, monitored) in self.servers.iter_mut() {
             let is_suspected = monitored.detector.suspects(now);
             if monitored.is_suspected.replace(is_suspected) == Some(is_suspected) {
                 continue;

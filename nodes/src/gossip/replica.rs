@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::Value;
+use tribunal_history::sorted::SortedMap;
 
 use super::crdt::{Dot, Objects, Update};
 use crate::Config;
@@ -27,13 +28,13 @@ pub(super) struct Replica {
     pub(super) name: Option<u64>,
     pub(super) versions: Versions,
     /// Updates that other copies may need, each with its key.
-    updates: BTreeMap<Dot, (Value, Update)>,
+    updates: SortedMap<Dot, (Value, Update)>,
     pub(super) objects: Objects,
 }
 
 impl Replica {
     pub(super) fn new(config: &Config) -> Replica {
-        let (versions, updates) = (Versions::new(), BTreeMap::new());
+        let (versions, updates) = (Versions::new(), SortedMap::new());
         Replica { name: None, versions, updates, objects: Objects::new(config) }
     }
 

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{NodeId, Note, Random, Suspicion};
 
 use super::bugs::{INCARNATION_RESET, NO_REVIVAL};
@@ -57,7 +58,7 @@ pub(super) struct Swim {
     /// Member that has not answered this period's ping.
     awaited: Option<NodeId>,
     /// Period in which each suspected member is declared dead.
-    deadlines: BTreeMap<NodeId, u64>,
+    deadlines: SortedMap<NodeId, u64>,
     suspicion_periods: u64,
     no_revival: bool,
     incarnation_reset: bool,
@@ -73,7 +74,7 @@ impl Swim {
             period: 0,
             round: Vec::new(),
             awaited: None,
-            deadlines: BTreeMap::new(),
+            deadlines: SortedMap::new(),
             suspicion_periods: config.gossip.suspicion_periods.into(),
             no_revival: config.bugs.has(NO_REVIVAL.name),
             incarnation_reset: config.bugs.has(INCARNATION_RESET.name),

@@ -1,8 +1,9 @@
 //! State machine of the lock service: sessions, locks with their queues, and the files.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Operation, Value};
 
 use super::bugs::{DEL_NO_OWNER, NO_RECHECK, UNFENCED_READS};
@@ -18,19 +19,19 @@ pub struct LockTable {
     config: LockConfig,
     sessions_max: u32,
     /// Position of each session's last call, which is the version of its lease.
-    sessions: BTreeMap<u64, u64>,
+    sessions: SortedMap<u64, u64>,
     /// Locks that are held, wanted or delayed.
-    locks: BTreeMap<Value, Lock>,
+    locks: SortedMap<Value, Lock>,
     files: Files,
     /// The planted bug `lock.del_no_owner`.
     frees_others: bool,
     /// Sessions that ended in a queue, with the planted bug `lock.no_recheck`.
-    ended_waiters: Option<BTreeSet<u64>>,
+    ended_waiters: Option<SortedSet<u64>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Lock {
-    holders: BTreeSet<u64>,
+    holders: SortedSet<u64>,
     is_shared: bool,
     /// Position at which the lock was last taken while it was free.
     token: u64,
@@ -77,11 +78,11 @@ impl LockTable {
         LockTable {
             config: config.locks,
             sessions_max: config.sessions,
-            sessions: BTreeMap::new(),
-            locks: BTreeMap::new(),
+            sessions: SortedMap::new(),
+            locks: SortedMap::new(),
             files: Files::new(tokens),
             frees_others: has(DEL_NO_OWNER.name),
-            ended_waiters: has(NO_RECHECK.name).then(BTreeSet::new),
+            ended_waiters: has(NO_RECHECK.name).then(SortedSet::new),
         }
     }
 

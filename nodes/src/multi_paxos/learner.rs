@@ -186,7 +186,7 @@ impl MultiPaxos {
     /// `compacted` are written again, because an acceptor must not lose them.
     fn checkpoint(&mut self, snapshot: Snapshot, compacted: u64, out: &mut Effects<MultiPaxos>) {
         self.compacted = self.compacted.max(compacted);
-        self.votes = self.votes.split_off(&(self.compacted + 1));
+        self.votes.retain(|slot, _| *slot > self.compacted);
         let votes = self.votes.iter();
         let votes = votes.map(|(slot, vote)| Record::Vote { slot: *slot, vote: vote.clone() });
         let tail = std::iter::once(Record::Promise(self.promised)).chain(votes).collect();

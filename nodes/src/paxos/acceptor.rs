@@ -1,5 +1,6 @@
 //! Acceptor: promises and votes (*Paxos Made Simple*, §2.2).
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Value};
 
 use super::instance::Instance;
@@ -160,7 +161,7 @@ impl Paxos {
     }
 
     /// The planted bug `paxos.no_persist_vote`: a checkpoint contains promises, but no votes.
-    fn without_votes(&self) -> std::collections::BTreeMap<Value, Instance> {
+    fn without_votes(&self) -> SortedMap<Value, Instance> {
         let mut instances = self.instances.clone();
         for instance in instances.values_mut() {
             if let Instance::Open { vote, .. } = instance {

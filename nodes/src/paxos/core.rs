@@ -1,8 +1,9 @@
 //! State of a Paxos node, and the dispatch of events.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Value};
 
 use super::bugs::Planted;
@@ -32,7 +33,7 @@ pub struct Paxos {
     pub(super) planted: Planted,
     pub(super) me: NodeId,
     /// State of the acceptor for each key.
-    pub(super) instances: BTreeMap<Value, Instance>,
+    pub(super) instances: SortedMap<Value, Instance>,
     /// Maximum number of `instances`.
     pub(super) keys_max: usize,
     /// Highest ballot that this node has promised for any key.
@@ -42,11 +43,11 @@ pub struct Paxos {
     /// Number of records written since the last checkpoint. Stays 0 if compaction is off.
     pub(super) records: u64,
     /// Attempts of this node to decide a key. Each has at least one request in `waiting`.
-    pub(super) attempts: BTreeMap<Value, Attempt>,
+    pub(super) attempts: SortedMap<Value, Attempt>,
     /// Requests that wait for a decision.
     pub(super) waiting: Vec<Waiting>,
     /// Clients' reads in progress, by their random numbers.
-    pub(super) reads: BTreeMap<u64, Read>,
+    pub(super) reads: SortedMap<u64, Read>,
     /// Answers of this node's acceptor to its own proposer, each with the write that must be
     /// durable first.
     own_answers: VecDeque<(WriteId, Message)>,
@@ -55,7 +56,7 @@ pub struct Paxos {
     /// Deadline of the timer [`RETRY`]; `None` if the timer is not set.
     pub(super) wakes_at: Option<Nanos>,
     /// Time of the last change of each key, only for the planted bug `paxos.forgets_state`.
-    pub(super) changed: BTreeMap<Value, Nanos>,
+    pub(super) changed: SortedMap<Value, Nanos>,
     /// Whether recovery removed a torn tail that no note has reported yet.
     repaired: bool,
 }
@@ -152,7 +153,7 @@ impl Paxos {
     pub(super) fn with(
         config: &Config,
         me: NodeId,
-        instances: BTreeMap<Value, Instance>,
+        instances: SortedMap<Value, Instance>,
         repaired: bool,
     ) -> Paxos {
         let highest = instances.values().map(|instance| match instance {
@@ -169,13 +170,13 @@ impl Paxos {
             instances,
             keys_max: KEYS_MAX,
             records: 0,
-            attempts: BTreeMap::new(),
+            attempts: SortedMap::new(),
             waiting: Vec::new(),
-            reads: BTreeMap::new(),
+            reads: SortedMap::new(),
             own_answers: VecDeque::new(),
             durable: WriteId::NONE,
             wakes_at: None,
-            changed: BTreeMap::new(),
+            changed: SortedMap::new(),
             repaired,
         }
     }

@@ -1,7 +1,6 @@
 //! Proposer: phases 1 and 2 of a ballot (*Paxos Made Simple*, §2.2).
 
-use std::collections::BTreeSet;
-
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Nanos, NodeId, Note, Value};
 
 use super::message::Body;
@@ -32,7 +31,7 @@ enum Phase {
     /// Phase 1: collects promises.
     Prepare {
         /// Nodes that promised the ballot.
-        promises: BTreeSet<NodeId>,
+        promises: SortedSet<NodeId>,
         /// Newest vote that these nodes reported.
         newest: Option<Vote>,
     },
@@ -41,7 +40,7 @@ enum Phase {
         /// Proposal of the ballot.
         proposal: Proposal,
         /// Nodes that accepted the proposal.
-        votes: BTreeSet<NodeId>,
+        votes: SortedSet<NodeId>,
     },
 }
 
@@ -85,7 +84,7 @@ impl Paxos {
         let Some(attempt) = self.attempts.get_mut(key) else { return };
         attempt.tries = tries;
         attempt.ballot = attempt.ballot.max(attempt.refused_by).max(promised).next(me);
-        attempt.phase = Phase::Prepare { promises: BTreeSet::new(), newest: None };
+        attempt.phase = Phase::Prepare { promises: SortedSet::new(), newest: None };
         attempt.retries_at = retries_at;
         let ballot = attempt.ballot;
         self.wake(retries_at, out);
@@ -131,7 +130,7 @@ impl Paxos {
             }
             None => attempt.own.clone(),
         };
-        attempt.phase = Phase::Accept { proposal: proposal.clone(), votes: BTreeSet::new() };
+        attempt.phase = Phase::Accept { proposal: proposal.clone(), votes: SortedSet::new() };
         let vote = Vote { ballot, proposal };
         // Send to the other nodes first, so that the messages do not wait until this node's own
         // vote is durable.
@@ -190,8 +189,8 @@ impl Paxos {
         now: Nanos,
         out: &mut Effects<Paxos>,
     ) {
-        let wanted: BTreeSet<&Value> = self.waiting.iter().map(|waiting| &waiting.key).collect();
-        self.attempts.retain(|key, _| wanted.contains(key));
+        let wanted: SortedSet<&Value> = self.waiting.iter().map(|waiting| &waiting.key).collect();
+        self.attempts.retain(|key, _| wanted.contains(&key));
         let is_due = |attempt: &Attempt| attempt.retries_at <= now;
         let due = self.attempts.iter().filter(|(_, attempt)| is_due(attempt));
         let due: Vec<Value> = due.map(|(key, _)| key.clone()).collect();

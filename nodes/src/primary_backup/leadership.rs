@@ -1,7 +1,8 @@
 //! State that a server has only while it is primary.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Operation};
 
 use crate::relay::{Origin, Relays, SeenRequests, respond};
@@ -48,7 +49,7 @@ pub(super) struct WaitingRead {
 pub(super) struct Leadership {
     /// Last index of the log at the beginning of the view.
     pub(super) start: u64,
-    pub(super) backups: BTreeMap<NodeId, Peer>,
+    pub(super) backups: SortedMap<NodeId, Peer>,
     /// Commands without an answer. Their indices are consecutive.
     pub(super) commands: VecDeque<WaitingCommand>,
     /// Waiting reads, in order of arrival.

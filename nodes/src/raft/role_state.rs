@@ -1,7 +1,6 @@
 //! Role of a node, and the data that only this role needs.
 
-use std::collections::BTreeSet;
-
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{NodeId, Role};
 
 use super::leadership::Leadership;
@@ -18,13 +17,13 @@ pub(super) enum RoleState {
     /// Asks the other nodes whether they would vote for this node; behaves as a follower otherwise.
     PreCandidate {
         /// Nodes that would vote for this node, including itself.
-        granted: BTreeSet<NodeId>,
+        granted: SortedSet<NodeId>,
     },
     /// Asks for votes in the current term.
     Candidate {
         /// Nodes that voted for this node. Includes the node itself only once its own vote is
         /// durable.
-        granted: BTreeSet<NodeId>,
+        granted: SortedSet<NodeId>,
         /// Write that makes this node's own vote durable.
         own_vote: WriteId,
     },

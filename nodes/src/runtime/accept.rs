@@ -7,6 +7,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
+use super::tasks;
+
 /// Delay after a failed accept. If the process has no free file descriptors, the next accept would
 /// fail at once.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(50);
@@ -36,7 +38,7 @@ pub(super) async fn accept_each<F>(
             continue;
         };
         let served = serve(stream);
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             served.await;
             drop(permit);
         });

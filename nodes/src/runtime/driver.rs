@@ -1,4 +1,3 @@
-use std::collections::BTreeMap;
 use std::sync::mpsc as std_mpsc;
 use std::time::Instant;
 
@@ -6,8 +5,10 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep_until;
 use tribunal_history::admin::{Ask, Reply};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Random, Role};
 
+use super::tasks;
 use crate::erased::{AnyCore, AnyMessage, CoreOutput, ReadyEffect};
 use crate::store::StoreError;
 use crate::tls::Right;
@@ -37,8 +38,8 @@ pub(super) struct Driver {
     unchecked_forwards: bool,
     timers: Timers,
     notes: Notes,
-    peers: BTreeMap<NodeId, PeerQueue<AnyMessage>>,
-    clients: BTreeMap<ClientId, mpsc::Sender<Answer>>,
+    peers: SortedMap<NodeId, PeerQueue<AnyMessage>>,
+    clients: SortedMap<ClientId, mpsc::Sender<Answer>>,
     store: std_mpsc::Sender<StoreRequest>,
 }
 
@@ -67,7 +68,7 @@ impl Driver {
     pub(super) fn new(
         core: Box<dyn AnyCore>,
         context: DriverContext,
-        peers: BTreeMap<NodeId, PeerQueue<AnyMessage>>,
+        peers: SortedMap<NodeId, PeerQueue<AnyMessage>>,
         store: std_mpsc::Sender<StoreRequest>,
     ) -> Driver {
         Driver {
@@ -81,7 +82,7 @@ impl Driver {
             timers: Timers::default(),
             notes: Notes::new(),
             peers,
-            clients: BTreeMap::new(),
+            clients: SortedMap::new(),
             store,
         }
     }
@@ -286,7 +287,7 @@ impl Driver {
     ) {
         let (count_sender, answered) = oneshot::channel();
         drop(self.store.send(ask(count_sender)));
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let answer = match answered.await {
                 Ok(unsynced) => Reply::Disk { unsynced },
                 Err(_) => Reply::Refused { reason: "the store has stopped".to_owned() },

@@ -1,8 +1,9 @@
 //! State machine of the scheduler: jobs, their tasks, and the attempts that workers run.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Function, NodeId, Operation, Value};
 
 use super::LEASE;
@@ -40,7 +41,7 @@ pub(crate) enum Report {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Job {
     parts: Vec<String>,
-    committed: BTreeSet<usize>,
+    committed: SortedSet<usize>,
     /// Outputs of the committed map tasks; after the reduce task, only its output.
     outputs: Vec<Counts>,
 }
@@ -61,10 +62,10 @@ pub(super) struct Attempt {
 /// All jobs.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Jobs {
-    jobs: BTreeMap<Value, Job>,
+    jobs: SortedMap<Value, Job>,
     /// Keys of the unfinished jobs, the oldest first.
     unfinished: Vec<Value>,
-    pub(super) attempts: BTreeMap<u64, Attempt>,
+    pub(super) attempts: SortedMap<u64, Attempt>,
     commits_twice: bool,
     endless_lease: bool,
     early_output: bool,
@@ -90,9 +91,9 @@ impl Job {
 impl Jobs {
     pub(crate) fn new(config: &Config) -> Jobs {
         Jobs {
-            jobs: BTreeMap::new(),
+            jobs: SortedMap::new(),
             unfinished: Vec::new(),
-            attempts: BTreeMap::new(),
+            attempts: SortedMap::new(),
             commits_twice: config.bugs.has(COMMITS_TWICE.name),
             endless_lease: config.bugs.has(ENDLESS_LEASE.name),
             early_output: config.bugs.has(EARLY_OUTPUT.name),
@@ -112,7 +113,7 @@ impl Jobs {
         let parts: Option<Vec<String>> = parts.iter().map(text).collect();
         let is_new = !self.jobs.contains_key(&operation.key);
         let parts = parts.filter(|it| is_new && it.len() <= PARTS_MAX).ok_or(Refusal::Rejected)?;
-        let job = Job { parts, committed: BTreeSet::new(), outputs: Vec::new() };
+        let job = Job { parts, committed: SortedSet::new(), outputs: Vec::new() };
         self.jobs.insert(operation.key.clone(), job);
         self.unfinished.push(operation.key.clone());
         Ok(None)

@@ -1,7 +1,8 @@
 //! Recovery: reads the store's files when the store is opened.
 
-use std::collections::BTreeMap;
 use std::fmt;
+
+use tribunal_history::sorted::SortedMap;
 
 use crate::{Disk, DiskError, Recovered};
 
@@ -51,7 +52,7 @@ pub(super) struct Found {
 struct Files {
     checkpoints: Vec<u64>,
     /// Numbers of the segments of each generation, in order.
-    segments: BTreeMap<u64, Vec<u64>>,
+    segments: SortedMap<u64, Vec<u64>>,
     has_unfinished_checkpoint: bool,
 }
 
@@ -95,7 +96,7 @@ impl Files {
     fn list<D: Disk>(disk: &mut D) -> Result<Files, DiskError> {
         let mut files = Files {
             checkpoints: Vec::new(),
-            segments: BTreeMap::new(),
+            segments: SortedMap::new(),
             has_unfinished_checkpoint: false,
         };
         for name in disk.list()? {

@@ -2,13 +2,13 @@
 
 mod rule;
 
-use std::collections::BTreeMap;
 use std::ffi::{CStr, CString};
 use std::net::Ipv4Addr;
 
 use netlink_bindings::nftables::{Chained, ObjData, ObjectType, Request, VerdictCode};
 use netlink_bindings::traits::NetlinkChained;
 use netlink_socket2::{NetlinkSocket, ReplyError};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Link, NodeId};
 
 use super::netlink::{self, AckLast};
@@ -42,9 +42,9 @@ pub(super) struct Tally {
 pub(super) struct Cuts {
     socket: NetlinkSocket,
     /// Packets and bytes that were counted in tables that no longer exist.
-    past_tallies: BTreeMap<Link, Tally>,
+    past_tallies: SortedMap<Link, Tally>,
     /// Names of the table's counters by link; `None` without a table.
-    counters: Option<BTreeMap<Link, CString>>,
+    counters: Option<SortedMap<Link, CString>>,
     in_force: Vec<Rule>,
 }
 
@@ -69,7 +69,7 @@ impl Cuts {
     }
 
     fn untested() -> Cuts {
-        let (socket, past_tallies) = (NetlinkSocket::new(), BTreeMap::new());
+        let (socket, past_tallies) = (NetlinkSocket::new(), SortedMap::new());
         Cuts { socket, past_tallies, counters: None, in_force: Vec::new() }
     }
 
@@ -93,7 +93,7 @@ impl Cuts {
     ///
     /// # Errors
     /// Returns the kernel's error.
-    pub(super) fn tallies(&mut self) -> Result<BTreeMap<Link, Tally>, String> {
+    pub(super) fn tallies(&mut self) -> Result<SortedMap<Link, Tally>, String> {
         let live = self.read_counters().map_err(|error| reason(&error))?;
         let mut sums = self.past_tallies.clone();
         add(&mut sums, &live);
@@ -155,11 +155,11 @@ impl Cuts {
     }
 
     /// Current values of the table's counters.
-    fn read_counters(&mut self) -> Result<BTreeMap<Link, Tally>, ReplyError> {
-        let Some(counters) = self.counters.clone() else { return Ok(BTreeMap::new()) };
+    fn read_counters(&mut self) -> Result<SortedMap<Link, Tally>, ReplyError> {
+        let Some(counters) = self.counters.clone() else { return Ok(SortedMap::new()) };
         for _ in 0..LISTINGS_MAX {
             let named = list_counters(&mut self.socket)?;
-            let live: BTreeMap<Link, Tally> = counters
+            let live: SortedMap<Link, Tally> = counters
                 .iter()
                 .filter_map(|(link, name)| Some((*link, *named.get(name)?)))
                 .collect();
@@ -205,11 +205,11 @@ pub(super) fn remove_leftovers() -> Result<(), String> {
     }
 }
 
-fn list_counters(socket: &mut NetlinkSocket) -> Result<BTreeMap<CString, Tally>, ReplyError> {
+fn list_counters(socket: &mut NetlinkSocket) -> Result<SortedMap<CString, Tally>, ReplyError> {
     let mut request = Request::new().op_getobj_dump(&IPV4);
     request.encode().push_table(TABLE).push_type(ObjectType::Counter as u32);
     let mut reply = socket.request(&request)?;
-    let mut named = BTreeMap::new();
+    let mut named = SortedMap::new();
     while let Some(object) = reply.recv() {
         let (_, object) = object?;
         // The kernel filters by table since 4.11. On older kernels, this check excludes the
@@ -248,7 +248,7 @@ fn empty_chain(batch: &mut Chained, name: &CStr) {
     batch.request().op_delrule_do(&IPV4).encode().push_table(TABLE).push_chain(name);
 }
 
-fn add(sums: &mut BTreeMap<Link, Tally>, more: &BTreeMap<Link, Tally>) {
+fn add(sums: &mut SortedMap<Link, Tally>, more: &SortedMap<Link, Tally>) {
     for (link, tally) in more {
         let sum = sums.entry(*link).or_default();
         sum.packets += tally.packets;

@@ -1,9 +1,10 @@
 //! Packets that wait until they are due.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeSet, BinaryHeap};
+use std::collections::BinaryHeap;
 
 use tribunal_history::Nanos;
+use tribunal_history::sorted::SortedSet;
 
 /// Maximum number of packets that wait on one link.
 pub(super) const PACKETS_MAX: usize = 4_096;
@@ -30,7 +31,7 @@ pub(super) struct Waiting {
 pub(super) struct Queue {
     heap: BinaryHeap<Reverse<Waiting>>,
     /// Arrival numbers of the waiting packets.
-    orders: BTreeSet<u64>,
+    orders: SortedSet<u64>,
     bytes: usize,
     /// Arrival number of the next packet.
     next: u64,

@@ -1,6 +1,5 @@
 //! Controller's side of a node's admin channel.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -12,7 +11,9 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::codec::{Framed, LinesCodec};
 use tribunal_history::NodeId;
 use tribunal_history::admin::{Ask, FromNode, Reply, Request};
+use tribunal_history::sorted::SortedMap;
 
+use crate::tasks;
 use crate::{Connection, DriverEvent, DriverEvents, Handshake};
 
 /// Maximum length of a line from a node.
@@ -57,7 +58,7 @@ impl Admin {
     /// dropped.
     pub(super) fn open(options: AdminOptions) -> (Admin, JoinHandle<()>) {
         let (requests, pending_requests) = mpsc::channel(QUEUED_MAX);
-        (Admin { requests }, tokio::spawn(run_channel(options, pending_requests)))
+        (Admin { requests }, tasks::spawn(run_channel(options, pending_requests)))
     }
 
     /// Sends a request and waits for the reply until `by`; returns `None` if there is no reply. A
@@ -107,7 +108,7 @@ async fn serve_requests(
     mut lines: Lines,
     pending_requests: &mut mpsc::Receiver<PendingRequest>,
 ) {
-    let mut open: BTreeMap<u64, oneshot::Sender<Reply>> = BTreeMap::new();
+    let mut open: SortedMap<u64, oneshot::Sender<Reply>> = SortedMap::new();
     for number in 1.. {
         let pending = loop {
             tokio::select! {

@@ -1,6 +1,5 @@
 //! Live cluster, independent of the place where its nodes run.
 
-use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,6 +10,7 @@ use tokio::join;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
 
 use super::host::{Host, NodePlacement};
@@ -21,6 +21,7 @@ use super::node_supervisor::{NodeStatus, NodeSupervisor, NodeSupervisorOptions};
 use super::running::{Pending, Running, SupervisorHandle, collect, forget};
 use super::{observe, supported};
 use crate::ledger::file_error;
+use crate::tasks;
 use crate::{
     ActiveFaults, BoxFuture, Cause, Cluster, ClusterError, Command, DriverEvent, DriverEvents,
     HostState, SpecFn, Unsupported,
@@ -139,7 +140,7 @@ impl<H: Host> LiveCluster<H> {
             let (requests, received) = mpsc::unbounded_channel();
             (
                 node,
-                SupervisorHandle { requests, status, task: tokio::spawn(supervisor.run(received)) },
+                SupervisorHandle { requests, status, task: tasks::spawn(supervisor.run(received)) },
             )
         };
         let supervisors = setup.places.into_iter().map(supervise).collect();
@@ -161,7 +162,7 @@ impl<H: Host> LiveCluster<H> {
             (self.before(by, REPORT_MARGIN), running.driver_events.clone());
         if !fault.links.is_empty() {
             let answered = running.links.install(fault, &transitions, at_latest);
-            tokio::spawn(async move {
+            tasks::spawn(async move {
                 let injection = match links_answer(deadline, answered).await {
                     Ok(evidence) => Injection::Installed(evidence),
                     Err(reason) => Injection::Indeterminate(reason),
@@ -181,7 +182,7 @@ impl<H: Host> LiveCluster<H> {
             .iter()
             .map(|(node, supervisor)| (*node, supervisor.requests.clone()))
             .collect();
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let parts = collected.await;
             let effective = parts.iter().all(NodeOutcome::has_no_effect).then_some(false);
             let (injection, readings) = merge(parts);
@@ -206,7 +207,7 @@ impl<H: Host> LiveCluster<H> {
             (self.before(by, REPORT_MARGIN), running.driver_events.clone());
         if !fault.links.is_empty() {
             let answered = running.links.heal(fault, &transitions, at_latest);
-            tokio::spawn(async move {
+            tasks::spawn(async move {
                 let (injection, effective) = match links_answer(deadline, answered).await {
                     Ok((text, has_effect)) => (Injection::Installed(text), Some(has_effect)),
                     Err(reason) => (Injection::Indeterminate(reason), None),
@@ -217,7 +218,7 @@ impl<H: Host> LiveCluster<H> {
         }
         let requests = running.request_heal(&fault, &transitions, &self.active_faults(), at_latest);
         let collected = collect(requests, deadline);
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let parts = collected.await;
             // Only at the heal do the nodes report whether the cluster had removed them.
             let has_effect = || !parts.iter().all(NodeOutcome::has_no_effect);
@@ -239,7 +240,7 @@ impl<H: Host> LiveCluster<H> {
         let deadline = self.before(by, REPORT_MARGIN);
         let (status, driver_events) =
             (Arc::clone(&supervisor.status), running.driver_events.clone());
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let (change, missing) = match timeout_at(deadline, answered).await {
                 Ok(Ok(part)) => (part.change, "its supervisor reported no change"),
                 Ok(Err(_)) => (None, "its supervisor has ended"),
@@ -267,7 +268,7 @@ impl<H: Host> LiveCluster<H> {
             })
             .collect();
         let (by, driver_events) = (self.before(by, REPORT_MARGIN), running.driver_events.clone());
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let _ = driver_events.send(DriverEvent::Roles(observe::roles(status, by).await));
         });
     }
@@ -331,7 +332,7 @@ async fn links_answer<T>(
 
 /// Waits until all supervisors have ended and aborts those that have not ended by `by`. The host
 /// then removes their processes.
-async fn end_supervisors(supervisors: BTreeMap<NodeId, SupervisorHandle>, by: Instant) {
+async fn end_supervisors(supervisors: SortedMap<NodeId, SupervisorHandle>, by: Instant) {
     // This drops all request channels, which ends the supervisors in parallel.
     let mut tasks: Vec<_> = supervisors.into_values().map(|supervisor| supervisor.task).collect();
     if timeout_at(by, join_all(&mut tasks)).await.is_ok() {

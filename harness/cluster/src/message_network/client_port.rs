@@ -1,6 +1,5 @@
 //! Address at which clients join a message network. Clients exchange the same lines as nodes.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -12,10 +11,12 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::sleep;
+use tribunal_history::sorted::SortedMap;
 
 use super::Router;
 use super::envelope::Envelope;
 use super::line_splitter::{LINE_BYTES_MAX, Line, LineSplitter};
+use crate::tasks;
 
 /// Maximum number of client connections. Further ones are closed at once.
 const CONNECTIONS_MAX: usize = 4_096;
@@ -34,7 +35,7 @@ impl ClientPort {
     pub(crate) async fn open(router: Arc<Router>) -> io::Result<ClientPort> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
-        Ok(ClientPort { address, accepting: tokio::spawn(accept(listener, router)) })
+        Ok(ClientPort { address, accepting: tasks::spawn(accept(listener, router)) })
     }
 
     pub(crate) const fn address(&self) -> SocketAddr {
@@ -59,7 +60,7 @@ async fn accept(listener: TcpListener, router: Arc<Router>) {
         while connections.try_join_next().is_some() {}
         match listener.accept().await {
             Ok((stream, _)) if connections.len() < CONNECTIONS_MAX => {
-                connections.spawn(serve(stream, Arc::clone(&router)));
+                tasks::spawn_in(&mut connections, serve(stream, Arc::clone(&router)));
             }
             Ok(_) => {}
             Err(_) => sleep(ACCEPT_RETRY_DELAY).await,
@@ -73,8 +74,8 @@ async fn serve(stream: TcpStream, router: Arc<Router>) {
     let (reader, writer) = stream.into_split();
     let (answers, outbox) = mpsc::channel(1_024);
     let mut writing = JoinSet::new();
-    writing.spawn(write(writer, outbox));
-    let mut clients = BTreeMap::new();
+    tasks::spawn_in(&mut writing, write(writer, outbox));
+    let mut clients = SortedMap::new();
     read(reader, &router, &mut clients, &answers, &mut writing).await;
     for (name, number) in clients {
         router.remove(&name, number);
@@ -84,7 +85,7 @@ async fn serve(stream: TcpStream, router: Arc<Router>) {
 async fn read(
     mut reader: OwnedReadHalf,
     router: &Arc<Router>,
-    clients: &mut BTreeMap<String, u64>,
+    clients: &mut SortedMap<String, u64>,
     answers: &mpsc::Sender<Vec<u8>>,
     tasks: &mut JoinSet<()>,
 ) {
@@ -98,7 +99,7 @@ async fn read(
                 let (number, mut inbox) = router.register(&envelope.src);
                 clients.insert(envelope.src.clone(), number);
                 let answers = answers.clone();
-                tasks.spawn(async move {
+                tasks::spawn_in(tasks, async move {
                     while let Some(line) = inbox.recv().await {
                         if answers.send(line).await.is_err() {
                             return;

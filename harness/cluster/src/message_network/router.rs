@@ -12,6 +12,7 @@ use super::envelope::Envelope;
 use super::link::{MessageCounters, MessageLink};
 use super::message_log::MessageLog;
 use super::{Body, MessageNetwork, MessageService};
+use crate::tasks;
 use crate::{ClusterError, LinkState};
 
 /// Maximum number of messages that wait for one receiver. Further ones are lost.
@@ -246,7 +247,7 @@ impl Router {
             number
         };
         let router = Arc::clone(self);
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             sleep(delay.to_duration()).await;
             // A heal may have delivered the message already.
             let transfer = router.state().delayed.remove(&number);

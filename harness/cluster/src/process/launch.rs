@@ -26,6 +26,7 @@ use crate::ledger::file_error;
 use crate::live::{End, Launcher, LogCapture, Logs, NodeProcess};
 use crate::message_network::{NodePipes, Router};
 use crate::procfs::Stat;
+use crate::tasks;
 use crate::this_program::name_like_this;
 use crate::{
     BoxFuture, ClusterError, Companion, Ledger, LedgerEntry, NodeContext, NodeSpec, Probe,
@@ -96,11 +97,11 @@ impl ProcessLauncher {
                     let stdin = Sender::from_owned_fd(stdin.into()).map_err(cannot)?;
                     let errors = stderr_capture.clone();
                     let pipes = NodePipes { stdin, stdout: out, messages, errors };
-                    captures.spawn(pipes.run(Arc::clone(router), node));
+                    tasks::spawn_in(&mut captures, pipes.run(Arc::clone(router), node));
                 }
-                _ => drop(captures.spawn(capture(out, messages))),
+                _ => tasks::spawn_in(&mut captures, capture(out, messages)),
             }
-            captures.spawn(capture(err, stderr_capture.clone()));
+            tasks::spawn_in(&mut captures, capture(err, stderr_capture.clone()));
         }
         Ok(Launched {
             child,

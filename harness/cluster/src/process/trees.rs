@@ -4,12 +4,12 @@
 //! their parent. Faults must reach all of them, and a connection belongs to the node whose process
 //! opened it.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use nix::sys::signal::Signal;
 use tribunal_history::NodeId;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use crate::pidfd::PidFd;
 use crate::procfs::{self, Stat, Variable};
@@ -39,12 +39,12 @@ pub(super) struct ProcessTrees {
     mark: String,
     /// All living processes of nodes that were seen so far. A process stays with its node after its
     /// parent has ended.
-    members: Mutex<BTreeMap<Identity, NodeId>>,
+    members: Mutex<SortedMap<Identity, NodeId>>,
     /// Living processes that do not belong to a node. They are stored, because reading the
     /// environment of every process in every search would take longer than the rest of the search.
-    strangers: Mutex<BTreeSet<Identity>>,
+    strangers: Mutex<SortedSet<Identity>>,
     /// Processes of clients that were found to have a connection open.
-    clients: Mutex<BTreeSet<Identity>>,
+    clients: Mutex<SortedSet<Identity>>,
 }
 
 impl ProcessTrees {
@@ -67,7 +67,7 @@ impl ProcessTrees {
         Ok(started)
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Identity, NodeId>> {
+    fn lock(&self) -> MutexGuard<'_, SortedMap<Identity, NodeId>> {
         self.members.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -77,7 +77,7 @@ impl ProcessTrees {
     /// # Errors
     /// If a process cannot be signalled, or new ones appear in every scan.
     pub(super) fn signal(&self, node: NodeId, signal: Signal) -> io::Result<usize> {
-        let mut signalled = BTreeSet::new();
+        let mut signalled = SortedSet::new();
         for _ in 0..SCANS_MAX {
             let members: Vec<Identity> = {
                 let scan = self.scan();
@@ -96,13 +96,13 @@ impl ProcessTrees {
     }
 
     /// Finds new processes of nodes, removes ended ones, and returns all living ones.
-    fn scan(&self) -> BTreeMap<Identity, NodeId> {
+    fn scan(&self) -> SortedMap<Identity, NodeId> {
         let mut members = self.lock();
         let processes = processes();
         members.retain(|process, _| {
             processes.get(&process.pid).is_some_and(|stat| stat.start_time == process.start_time)
         });
-        let (mut found, mut others) = (BTreeMap::new(), BTreeSet::new());
+        let (mut found, mut others) = (SortedMap::new(), SortedSet::new());
         let mut strangers = self.strangers.lock().unwrap_or_else(PoisonError::into_inner);
         for (pid, stat) in &processes {
             let process = Identity { pid: *pid, start_time: stat.start_time };
@@ -124,8 +124,8 @@ impl ProcessTrees {
     fn inherited(
         &self,
         pid: u32,
-        processes: &BTreeMap<u32, Stat>,
-        members: &BTreeMap<Identity, NodeId>,
+        processes: &SortedMap<u32, Stat>,
+        members: &SortedMap<Identity, NodeId>,
         is_stranger: bool,
     ) -> Option<NodeId> {
         let me = std::process::id();
@@ -198,7 +198,7 @@ impl ProcessTrees {
 }
 
 /// Whether this process started `pid`, directly or through others.
-fn is_descendant(pid: u32, processes: &BTreeMap<u32, Stat>) -> bool {
+fn is_descendant(pid: u32, processes: &SortedMap<u32, Stat>) -> bool {
     let me = std::process::id();
     let mut next = pid;
     for _ in 0..processes.len() {
@@ -212,7 +212,7 @@ fn is_descendant(pid: u32, processes: &BTreeMap<u32, Stat>) -> bool {
 }
 
 /// All processes of the machine that have not ended.
-fn processes() -> BTreeMap<u32, Stat> {
+fn processes() -> SortedMap<u32, Stat> {
     let stats = procfs::every_pid().into_iter().filter_map(|pid| Some((pid, Stat::read(pid)?)));
     stats.filter(|(_, stat)| !stat.has_ended()).collect()
 }

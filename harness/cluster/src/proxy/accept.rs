@@ -11,6 +11,7 @@ use tokio::time::sleep;
 
 use super::LinkGate;
 use super::connection::Connection;
+use crate::tasks;
 
 /// Delay after a failed `accept`, for example when no file descriptors are left.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(10);
@@ -91,7 +92,7 @@ impl Proxy {
 
     fn forward_all(listener: TcpListener, forwarding: Forwarding) -> io::Result<Proxy> {
         let address = listener.local_addr()?;
-        Ok(Proxy { address, accepting: tokio::spawn(accept(listener, forwarding)) })
+        Ok(Proxy { address, accepting: tasks::spawn(accept(listener, forwarding)) })
     }
 
     /// Address to dial.
@@ -145,7 +146,7 @@ fn forward_connection(near: TcpStream, forwarding: &Forwarding, connections: &mu
     // Small messages must not wait for acknowledgements. If the option fails, they are only late.
     let _ = near.set_nodelay(true);
     let (upstream, route) = (forwarding.upstream, forwarding.route.clone());
-    connections.spawn(async move {
+    tasks::spawn_in(connections, async move {
         match gates_of(&near, route).await {
             Some(Gates { ahead, back }) => Connection { near, upstream, ahead, back }.run().await,
             None => drop(near.set_zero_linger()),

@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tribunal_cluster::DriverEvent;
+use tribunal_cluster::tasks;
 use tribunal_history::{Finding, Nanos, NodeId, OpId, Operation, ProcessId};
 use tribunal_systems::{ClientSecurity, ClientSetUp, UnauthorizedClient};
 
@@ -28,7 +29,7 @@ impl Driver {
         };
         let nodes = NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect();
         let preparing = callers.prepare(ClientSetUp { nodes, folder: self.folder.clone() });
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let late = |_| Err("they did not get ready in time".to_owned());
             let ready = tokio::time::timeout_at(by, preparing).await.unwrap_or_else(late);
             let _ = driver_events.send(DriverEvent::ClientsReady(ready));

@@ -1,11 +1,11 @@
 //! Record of a live run, in memory and on disk.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::Write;
 
 use serde::Serialize;
 use tribunal_cluster::Entry;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{FaultId, FaultRecord, History, HistoryError, Record, jsonl};
 
 use crate::store::{RunFolder, StoreError};
@@ -16,7 +16,7 @@ const BUFFER_BYTES: usize = 64 * 1024;
 /// Record in memory, and the files to which each new entry is appended.
 pub(super) struct Recorder {
     record: Record,
-    faults: BTreeMap<FaultId, FaultRecord>,
+    faults: SortedMap<FaultId, FaultRecord>,
     history: Sink,
     fault_lines: Sink,
     node_lines: Sink,
@@ -73,7 +73,7 @@ impl Recorder {
         let (fault_lines, node_lines) = (open("faults.jsonl"), open("nodes.jsonl"));
         Recorder {
             record: Record::default(),
-            faults: BTreeMap::new(),
+            faults: SortedMap::new(),
             history,
             fault_lines,
             node_lines,

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
+use tribunal_cluster::tasks;
 use tribunal_cluster::{Command, DriverEvent};
 use tribunal_history::{At, Check, Nanos, NodeId, NodeState, Plan, Role, Roles};
 use tribunal_systems::{ClientSecurity, Security, node_serves};
@@ -119,7 +120,7 @@ impl Driver {
                 let served = until_all_serve(nodes, security.clone());
                 let driver_events = self.driver_events.clone();
                 let mut probes = JoinSet::new();
-                probes.spawn(async move {
+                tasks::spawn_in(&mut probes, async move {
                     served.await;
                     let _ = driver_events.send(DriverEvent::ClientsReady(Ok(())));
                 });

@@ -1,7 +1,6 @@
 //! Last answers of the nodes after the heal.
 
-use std::collections::BTreeMap;
-
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Object, Value};
 
 /// Time for which the values of a counter must stay equal. Nodes that each lack other additions can
@@ -14,13 +13,13 @@ const EQUAL_SUMS_TIME: Nanos = Nanos::from_secs(1);
 pub(super) struct LastAnswers {
     object: Object,
     /// `None` if the answers need not be compared.
-    answers: Option<BTreeMap<NodeId, Value>>,
+    answers: Option<SortedMap<NodeId, Value>>,
     /// Time of each node's last answer.
-    answered: BTreeMap<NodeId, Nanos>,
+    answered: SortedMap<NodeId, Nanos>,
     /// Time at which an answer last differed from the previous one of its node.
     changed: Nanos,
     /// Start of each node's last answered read.
-    asked: BTreeMap<NodeId, Nanos>,
+    asked: SortedMap<NodeId, Nanos>,
     /// Time at which the last change of the load was acknowledged.
     acknowledged: Nanos,
 }
@@ -28,8 +27,8 @@ pub(super) struct LastAnswers {
 impl LastAnswers {
     /// Creates an empty collection. `must_agree` is [`super::RunOptions::must_agree`].
     pub(super) fn new(object: Object, must_agree: bool) -> LastAnswers {
-        let answers = must_agree.then(BTreeMap::new);
-        let (answered, asked, start) = (BTreeMap::new(), BTreeMap::new(), Nanos::ZERO);
+        let answers = must_agree.then(SortedMap::new);
+        let (answered, asked, start) = (SortedMap::new(), SortedMap::new(), Nanos::ZERO);
         LastAnswers { object, answers, answered, changed: start, asked, acknowledged: start }
     }
 

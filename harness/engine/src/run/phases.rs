@@ -1,8 +1,9 @@
 //! Phases of a run and the conditions that end them.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use tribunal_cluster::Command;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     ErrorClass, Function, Nanos, NodeId, NodeState, Object, Operation, Outcome, Phase, PhaseSpan,
 };
@@ -37,7 +38,7 @@ pub(super) struct Phases {
     /// passed.
     pub(super) healed_at: Option<Nanos>,
     /// Time of each node's first `ok` after the heal phase.
-    pub(super) recovered: BTreeMap<NodeId, Nanos>,
+    pub(super) recovered: SortedMap<NodeId, Nanos>,
     /// Final reads that must still start, including failed ones to repeat.
     pub(super) unread: VecDeque<Operation>,
     /// Final reads in progress.
@@ -58,7 +59,7 @@ impl Phases {
             spans: Vec::new(),
             load_began: None,
             healed_at: None,
-            recovered: BTreeMap::new(),
+            recovered: SortedMap::new(),
             unread: VecDeque::new(),
             reading: Vec::new(),
             keys_read: 0,

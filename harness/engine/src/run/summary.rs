@@ -1,7 +1,6 @@
 //! Summary of a run: counts, gates and health.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{
     Check, ExitRecord, FaultFamily, FaultProfile, Function, Injection, Nanos, NodeId, Outcome,
     PhaseSpan,
@@ -76,13 +75,13 @@ impl Counts {
 /// Data for the gates, which check that a run was meaningful.
 pub(super) struct GateTracker {
     required: Vec<Function>,
-    succeeded: BTreeMap<Function, u64>,
+    succeeded: SortedMap<Function, u64>,
     nodes: u16,
 }
 
 impl GateTracker {
     pub(super) const fn new(required: Vec<Function>, nodes: u16) -> GateTracker {
-        GateTracker { required, succeeded: BTreeMap::new(), nodes }
+        GateTracker { required, succeeded: SortedMap::new(), nodes }
     }
 
     pub(super) fn succeeded(&mut self, function: Function) {
@@ -139,7 +138,7 @@ impl Run {
     /// Summary of the run; preliminary before its end.
     pub fn summary(&self) -> RunSummary {
         let entries = self.faults.entries();
-        let families: BTreeSet<_> = entries.iter().map(family).collect();
+        let families: SortedSet<_> = entries.iter().map(family).collect();
         let mut gates = vec![self.functions_gate()];
         for family in FaultFamily::ALL.iter().filter(|family| families.contains(family)) {
             gates.extend(family_gates(*family, entries, self.faults.has_commands));

@@ -115,11 +115,12 @@ impl Threads {
         if self.next_due().is_none_or(|next| next > now) {
             return Vec::new();
         }
-        let is_due = |index: &u32| {
-            let thread = &self.all[*index as usize];
-            !thread.busy && thread.due <= now && !self.must_wait_for_predecessor(thread, now)
-        };
-        let mut due: Vec<u32> = (0..self.working).filter(is_due).collect();
+        let mut due = Vec::new();
+        for (index, thread) in self.all[..self.working as usize].iter().enumerate() {
+            if !thread.busy && thread.due <= now && !self.must_wait_for_predecessor(thread, now) {
+                due.push(index as u32);
+            }
+        }
         if let Some(script) = &self.script {
             due.sort_by_key(|index| script.script_position(*index));
         }
@@ -143,7 +144,12 @@ impl Threads {
         let working = &self.all[..self.working as usize];
         // Without a branch for each thread, because a processor cannot predict which ones are busy.
         let due = |thread: &Thread| thread.due.0 | u64::from(thread.busy).wrapping_neg();
-        working.iter().map(due).min().map(Nanos).filter(|due| *due < Nanos::MAX)
+        // Not `min`, for which this crate would call an unoptimised copy; see `Cargo.toml`.
+        let mut earliest = u64::MAX;
+        for thread in working {
+            earliest = if due(thread) < earliest { due(thread) } else { earliest };
+        }
+        (earliest < u64::MAX).then_some(Nanos(earliest))
     }
 
     /// Earliest deadline of an operation in progress. Deadlines are in the order of invocation.

@@ -1,10 +1,10 @@
 //! Messages that a live run logged, for the diagram of its report.
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 
 use tribunal_cluster::MESSAGE_FILE;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Message, MessageFate, Messages, Nanos};
 
 use super::RunFolder;
@@ -16,7 +16,7 @@ impl RunFolder {
         let file = File::open(self.path().join(MESSAGE_FILE)).ok()?;
         // The lines are in the order in which the messages ended, so sort them by the time of
         // sending.
-        let mut latest: BTreeMap<(Nanos, u64), Message> = BTreeMap::new();
+        let mut latest: SortedMap<(Nanos, u64), Message> = SortedMap::new();
         let mut count = 0;
         for line in BufReader::new(file).split(b'\n').map_while(Result::ok) {
             let Ok(mut message) = serde_json::from_slice::<Message>(&line) else { continue };

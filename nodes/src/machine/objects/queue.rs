@@ -1,8 +1,9 @@
 //! First-in, first-out queues.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Operation, Value};
 
 use super::list_size::ListSize;
@@ -13,7 +14,7 @@ use crate::machine::{Answer, StateMachine};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Queue {
-    queues: BTreeMap<Value, (ListSize, VecDeque<Value>)>,
+    queues: SortedMap<Value, (ListSize, VecDeque<Value>)>,
 }
 
 impl Queue {

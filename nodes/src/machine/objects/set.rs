@@ -1,8 +1,7 @@
 //! Sets of values.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Function, Operation, Value};
 
 use super::list_size::ListSize;
@@ -13,7 +12,7 @@ use crate::machine::{Answer, StateMachine, truth_value};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Set {
-    sets: BTreeMap<Value, (ListSize, BTreeSet<Value>)>,
+    sets: SortedMap<Value, (ListSize, SortedSet<Value>)>,
 }
 
 impl Set {

@@ -6,6 +6,7 @@ use tribunal_history::admin::{Ask, Reply};
 
 use super::NodeSupervisor;
 use crate::live::node_request::NodeOutcome;
+use crate::tasks;
 
 impl NodeSupervisor {
     /// Tells the node to pass the leadership to another member.
@@ -39,7 +40,9 @@ impl NodeSupervisor {
         let ask = Ask::Member { joins };
         if current.is_stopped == Some(true) {
             // The request waits in the connection. Nobody needs the answer.
-            tokio::spawn(async move { admin.ask(ask, by).await });
+            tasks::spawn(async move {
+                admin.ask(ask, by).await;
+            });
             return NodeOutcome::unchanged(format!(
                 "{node} is paused; it is told when it continues"
             ));
