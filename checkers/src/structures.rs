@@ -4,5 +4,3 @@ pub(crate) mod adjacent;
 pub(crate) mod persistent;
 pub(crate) mod precedence;
 pub(crate) mod sort;
-pub(crate) mod sorted_map;
-pub(crate) mod sorted_set;

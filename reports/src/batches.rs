@@ -10,5 +10,5 @@ pub(crate) mod matrix;
 pub(crate) mod page;
 pub(crate) mod parts;
 pub(crate) mod rate;
-pub(crate) mod standing;
+pub(crate) mod shown_status;
 pub(crate) mod table;

@@ -1,5 +1,6 @@
 //! The checker `bank`: transfers keep the sum of all balances.
 
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, Finding, Function, Record, Value, ValueId, Values};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -11,7 +12,6 @@ use super::replay::bank::Books;
 use super::statement::{Error, Statement};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Checks that every read of all accounts of a bank shows the right total.

@@ -1,5 +1,6 @@
 //! The checker `counter`: every read lies within the bounds that the adds allow.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Finding, Function, Record};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -10,7 +11,6 @@ use super::replay::counter::{BoundedRead, Bounds};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
-use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Checker};
 
 /// Checks that each read of a counter is between the least and the greatest possible value.

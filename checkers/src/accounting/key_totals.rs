@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
 };
@@ -15,7 +16,6 @@ use crate::Budget;
 use crate::count::{plural, with_thousands};
 use crate::start::Start;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
 
 /// Maximum number of keys with their own detail line, for each verdict. The key that the summary
 /// describes does not count.

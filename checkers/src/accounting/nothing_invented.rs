@@ -3,6 +3,7 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Finding, Function, Record, ValueId, Values};
 
 use super::counter_bounds::delta;
@@ -13,8 +14,6 @@ use super::money::Money;
 use super::proof::Proof;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Checks that results contain only values that an earlier operation on the key may have written.

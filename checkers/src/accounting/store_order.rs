@@ -1,12 +1,11 @@
 //! Decides whether a store that numbers its writes can have produced the results that clients saw.
 
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::is_ok;
 use super::store_revisions::Observation;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 
 /// Reason why no order is legal. Operations are indices into the calls.
 #[derive(Clone, Debug, PartialEq, Eq)]

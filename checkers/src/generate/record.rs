@@ -1,12 +1,12 @@
 //! Conversion of generated operations into a recorded history.
 
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     Function, History, HistoryError, Nanos, Operation, Outcome, ProcessId, Seed, Value, Values,
 };
 
 use super::{Functions, Generator};
 use crate::structures::sort::Sort;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Cell, CellInput, CellOutput, Datum, Interval};
 
 /// Time between two events.

@@ -1,6 +1,7 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
 use tribunal_history::ProcessId;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::anomaly::Anomaly;
 use super::cycle::shortest_cycle;
@@ -10,8 +11,6 @@ use super::groups::NONE;
 use super::reads::{INITIAL, Reads};
 use super::transactions::Transactions;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 
 /// Memory for each fact in bytes, including its edge in the graph.
 const FACT_BYTES: u64 = 64;

@@ -1,5 +1,6 @@
 //! Proof of a violation: a cycle of dependencies, and its verification against the history.
 
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Completion, ValueId};
 
 use super::decide::Analysis;
@@ -8,7 +9,6 @@ use super::inference::{Fact, Rule};
 use super::level::{Base, IsolationLevel, Order};
 use super::reads::INITIAL;
 use super::transactions::{Datatype, Ending};
-use crate::structures::sorted_set::SortedSet;
 
 /// Reason why one version of a key comes before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

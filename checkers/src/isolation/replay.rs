@@ -10,6 +10,7 @@ mod key_promises;
 mod tests;
 mod visible;
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Completion, ValueId};
 
 use super::decide::{Meter, Obstacle};
@@ -19,7 +20,6 @@ use super::inference::Inference;
 use super::level::{Base, IsolationLevel, Order};
 use super::reads::INITIAL;
 use super::transactions::{Datatype, Ending, Transactions};
-use crate::structures::sorted_map::SortedMap;
 
 /// State after all commits.
 struct Replay<'a> {

@@ -9,7 +9,10 @@
 use std::collections::VecDeque;
 use std::mem::replace;
 
-use super::decide::{self, Analysis, Meter, Obstacle, Sorted, graph_of};
+use tribunal_history::sorted::SortedMap;
+
+use super::decide;
+use super::decide::{Analysis, Meter, Obstacle, Sorted, graph_of};
 use super::dependencies::{Dependencies, Hop, process_predecessors};
 use super::groups::{Groups, NONE};
 use super::level::Base;
@@ -17,7 +20,6 @@ use super::proof::{Basis, Choice, Edge, Proof, Reason};
 use super::reads::INITIAL;
 use super::transactions::Datatype;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
 
 /// Number of processes whose vector clocks are in memory at a time.
 const CLOCK_WIDTH: usize = 32;

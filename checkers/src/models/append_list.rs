@@ -4,6 +4,7 @@ mod text;
 
 use std::sync::Arc;
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::chain::Chain;
@@ -11,7 +12,6 @@ use super::text::{answer, bad_argument, bad_result, no_function, show, title};
 use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::list;
 use crate::linearizability::notation::Decoded;
-use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// Maximum number of elements that are printed.

@@ -1,12 +1,12 @@
 //! Model of a number with the operations fetch-and-add and read.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{Class, answer, bad_argument, bad_result, no_function, number, show, title};
 use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::sums;
 use crate::linearizability::notation::Decoded;
-use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Kind, Malformed, Model, Notation, WhyNot};
 
 /// A number, 0 at first, that never overflows. A fetch-and-add returns the value before the

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
@@ -11,7 +12,6 @@ use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::unique_ids;
 use crate::linearizability::notation::Decoded;
 use crate::structures::persistent::PersistentMap;
-use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// A generator that never returns an id twice. The ids need not be in any order.

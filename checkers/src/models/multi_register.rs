@@ -5,15 +5,15 @@ mod reductions;
 use std::fmt;
 use std::marker::PhantomData;
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
-use super::Data;
-use super::text::{self, answer, bad_argument, bad_result, no_function, show, title};
+use super::text::{answer, bad_argument, bad_result, no_function, show, title};
+use super::{Data, text};
 use crate::linearizability::normal::Applied;
 use crate::linearizability::notation::Decoded;
 use crate::micro_operation::{Micro, answer_all};
 use crate::structures::persistent::PersistentMap;
-use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// Registers by key, all nil at first. A transaction reads and writes some of them atomically. Its

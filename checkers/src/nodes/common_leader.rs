@@ -1,9 +1,9 @@
 //! The checker `common-leader`: in the end all nodes name the same leader.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, ValueId, Verdict};
 
 use crate::checker::plain_finding;
-use crate::structures::sorted_map::SortedMap;
 use crate::weaker::last_heal;
 use crate::{Budget, Checker};
 

@@ -1,8 +1,8 @@
 //! The checker `one-leader`: reports terms that two nodes led.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, Leadership, Record, Verdict, leaderships};
 
-use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Checker};
 
 /// Maximum number of violations in the details.

@@ -1,9 +1,9 @@
 //! Gives every object of a checker the same initial value.
 
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Finding, Function, History, Record, Value, Verdict};
 
 use crate::start::{Begins, Start, Step};
-use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Maximum revision at which a versioned register can begin, because the checker adds one write for

@@ -1,13 +1,12 @@
 //! Search for an initial value from which an illegal history would be legal.
 
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Completion, Function, Record, Value, ValueId, Values, Verdict};
 
 use super::{Named, Settings};
 use crate::Budget;
 use crate::micro_operation::Micro;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 
 /// Maximum number of initial values that are tried.
 const TRIED_MAX: usize = 4;

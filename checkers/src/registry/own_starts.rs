@@ -1,10 +1,10 @@
 //! Search for an initial value of each key from which an illegal history would be legal.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Event, Function, History, Record, Value, ValueId, Verdict};
 
 use super::{Named, Settings};
 use crate::Budget;
-use crate::structures::sorted_map::SortedMap;
 
 /// Models that judge each key separately and whose reads show the initial value.
 const BY_KEY: &[&str] = &[

@@ -1,12 +1,11 @@
 //! The checker `versioned`: distinguishes revisions of a key from revisions of a whole store.
 
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Completion, Finding, Record, Value, ValueId, Verdict};
 
 use super::begun::REVISION_MAX;
 use crate::accounting::StoreRevisions;
 use crate::start::{Begins, Start};
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker, Linearizable, Monitor, Versioned};
 
 /// Checker for versioned registers that each count their own writes.

@@ -4,6 +4,7 @@ mod elements;
 #[cfg(test)]
 mod tests;
 
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Finding, Function, Nanos, NodeId, Object, Record, Verdict};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -13,8 +14,6 @@ use crate::accounting::pn_counter::Adds;
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::nodes::outages::Outages;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Time after the last change and the last fault from which copies must be equal.

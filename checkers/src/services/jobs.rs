@@ -4,6 +4,7 @@
 //! `[committed-tasks counts attempts]`: task n counts text n, and one more task ends the job. An
 //! attempt is `[task node]`. `poll` is a read that is rejected while the job is unfinished.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, ErrorClass, Finding, Function, Nanos, NodeId, Record, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -12,7 +13,6 @@ use crate::accounting::key_totals::{Account, check};
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::nodes::outages::{Outages, timer_restarts};
-use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Checker};
 
 /// Time after its submission and the last fault within which a job must end.

@@ -1,5 +1,6 @@
 //! The checker `non-blocking`: no key stays locked because a transaction's outcome is unknown.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, ErrorClass, Finding, Function, Nanos, Record, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -9,7 +10,6 @@ use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::micro_operation::Micro;
-use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Checker};
 
 /// Checks that no transaction ends `fail` with the error `timeout`, by which a system says that a

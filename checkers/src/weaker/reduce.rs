@@ -1,12 +1,12 @@
 //! Reduction of a history without a common order to a small part that has none either.
 
 use tribunal_history::ValueId;
+use tribunal_history::sorted::SortedMap;
 
 use super::meter::Meter;
 use super::read_sources::ReadSources;
 use super::sequential::{Sequential, sequential};
 use super::trace::Trace;
-use crate::structures::sorted_map::SortedMap;
 
 /// Accesses that are left out together: all accesses of a key or of a few values, or a single read.
 type Atom = Vec<usize>;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use tribunal_docker::TOKEN_VARIABLE;
-use tribunal_docker::agent::{self, AgentError, AgentOptions};
+use tribunal_docker::agent::{AgentError, AgentOptions};
+use tribunal_docker::{TOKEN_VARIABLE, agent};
 
 use crate::args::{AgentAction, AgentArgs};
 use crate::exit::{Exit, Failure};

@@ -1,7 +1,6 @@
 //! `tribunal run --runs N`: prints the result of a batch.
 
-use tribunal_reports::Style;
-use tribunal_reports::{batch_markdown, batch_table};
+use tribunal_reports::{Style, batch_markdown, batch_table};
 use tribunal_runner::unstable::{EndedBatch, Settings};
 
 use crate::args::{Cli, Format};

@@ -6,10 +6,8 @@ mod args;
 pub(crate) use args::{CampaignArgs, MergeArgs};
 
 use serde_json::json;
-use tribunal_reports::Style;
-use tribunal_reports::{batch_markdown, batch_table};
-use tribunal_runner::unstable::merge;
-use tribunal_runner::unstable::{Campaign, CampaignSettings, EndedCampaign, Threshold};
+use tribunal_reports::{Style, batch_markdown, batch_table};
+use tribunal_runner::unstable::{Campaign, CampaignSettings, EndedCampaign, Threshold, merge};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};

@@ -1,7 +1,6 @@
 //! `tribunal demo`: finds and explains a planted bug.
 
-use tribunal_runner::unstable::Settings;
-use tribunal_runner::unstable::run;
+use tribunal_runner::unstable::{Settings, run};
 
 use crate::args::{Cli, DemoArgs};
 use crate::exit::{Exit, Failure};

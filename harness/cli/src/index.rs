@@ -1,7 +1,6 @@
 //! `tribunal index`: a summary of all runs of some stores, and the pages of `serve` as files.
 
-use tribunal_reports::Style;
-use tribunal_reports::{batch_markdown, batch_table};
+use tribunal_reports::{Style, batch_markdown, batch_table};
 use tribunal_runner::unstable::write_index;
 
 use crate::args::{Cli, Format, IndexArgs};

@@ -41,9 +41,9 @@ mod watchdog;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
-use tribunal_runner::unstable::environment;
 
 use clap::error::ErrorKind;
+use tribunal_runner::unstable::environment;
 
 use args::{Cli, Command};
 use exit::{Exit, Failure};

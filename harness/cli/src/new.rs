@@ -1,6 +1,7 @@
 //! `tribunal new`: writes a folder with a small system, as a template for the user's own system.
 
-use std::fs::{self, OpenOptions};
+use std::fs;
+use std::fs::OpenOptions;
 use std::io::Write;
 use std::path::Path;
 

@@ -2,7 +2,8 @@
 
 use std::process;
 
-use tribunal_nodes::runtime::{self, NodeOptions};
+use tribunal_nodes::runtime;
+use tribunal_nodes::runtime::NodeOptions;
 use tribunal_nodes::tls::Identity;
 
 use crate::args::NodeArgs;

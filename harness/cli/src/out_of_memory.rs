@@ -4,9 +4,6 @@
 //! break `try_reserve`. So the allocator only notes the failure, and a handler of SIGABRT reads the
 //! note. `errno` is not enough, because printing a backtrace changes it.
 
-use std::alloc::{GlobalAlloc, Layout, System};
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, sigaction};
@@ -15,49 +12,6 @@ use crate::exit::Exit;
 
 const MESSAGE: &str = "error: tribunal is out of memory\n\
     help: raise the limit (ulimit -v), or lower --rate, --time-limit, --jobs or --memory\n";
-
-static HAS_FAILED: AtomicBool = AtomicBool::new(false);
-
-/// The system's allocator, with one comparison more.
-struct NotingFailures;
-
-#[global_allocator]
-static ALLOCATOR: NotingFailures = NotingFailures;
-
-#[inline]
-fn noted(memory: *mut u8) -> *mut u8 {
-    if memory.is_null() {
-        HAS_FAILED.store(true, Ordering::Relaxed);
-    }
-    memory
-}
-
-// SAFETY: every method passes its arguments to `System`, and returns its result.
-unsafe impl GlobalAlloc for NotingFailures {
-    #[inline]
-    unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        // SAFETY: the caller keeps the same contract.
-        noted(unsafe { System.alloc(layout) })
-    }
-
-    #[inline]
-    unsafe fn alloc_zeroed(&self, layout: Layout) -> *mut u8 {
-        // SAFETY: the caller keeps the same contract.
-        noted(unsafe { System.alloc_zeroed(layout) })
-    }
-
-    #[inline]
-    unsafe fn realloc(&self, memory: *mut u8, layout: Layout, size: usize) -> *mut u8 {
-        // SAFETY: the caller keeps the same contract.
-        noted(unsafe { System.realloc(memory, layout, size) })
-    }
-
-    #[inline]
-    unsafe fn dealloc(&self, memory: *mut u8, layout: Layout) {
-        // SAFETY: the caller keeps the same contract.
-        unsafe { System.dealloc(memory, layout) }
-    }
-}
 
 /// Installs the handler. An abort for another reason stays an abort.
 pub(crate) fn install_handler() {
@@ -68,8 +22,8 @@ pub(crate) fn install_handler() {
 }
 
 extern "C" fn on_abort(signal: libc::c_int) {
-    // The C library allocates without `ALLOCATOR`.
-    let is_out_of_memory = HAS_FAILED.load(Ordering::Relaxed) || Errno::last() == Errno::ENOMEM;
+    // The C library allocates without Rust's allocator.
+    let is_out_of_memory = tribunal_allocator::has_failed() || Errno::last() == Errno::ENOMEM;
     // SAFETY: these three functions are async-signal-safe, and `MESSAGE` has this length.
     unsafe {
         if is_out_of_memory {

@@ -146,19 +146,8 @@ pub(crate) fn stderr_is_terminal() -> bool {
 
 /// Formats a path as a `file://` URL that terminals make clickable. Escapes all special characters.
 pub(crate) fn file_url(path: &std::path::Path) -> String {
-    use std::os::unix::ffi::OsStrExt;
     let absolute = path.canonicalize().or_else(|_| std::path::absolute(path));
-    let absolute = absolute.unwrap_or_else(|_| path.to_path_buf());
-    let mut url = String::from("file://");
-    for byte in absolute.as_os_str().as_bytes() {
-        match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'/' | b'-' | b'_' | b'.' | b'~' => {
-                url.push(char::from(*byte));
-            }
-            other => url.push_str(&format!("%{other:02X}")),
-        }
-    }
-    url
+    tribunal_reports::file_url(absolute.as_deref().unwrap_or(path))
 }
 
 /// Name by which the user called this program, for commands to copy.

@@ -5,8 +5,7 @@ mod args;
 pub(crate) use args::ReplayArgs;
 
 use tribunal_runner::ClusterKind;
-use tribunal_runner::unstable::ReplaySettings;
-use tribunal_runner::unstable::replay;
+use tribunal_runner::unstable::{ReplaySettings, replay};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};

@@ -1,8 +1,7 @@
 //! `tribunal show`: prints the result of a run as Markdown.
 
 use tribunal_reports::summary_markdown;
-use tribunal_runner::unstable::change_since_run;
-use tribunal_runner::unstable::find_run;
+use tribunal_runner::unstable::{change_since_run, find_run};
 
 use crate::args::{Cli, Format, ShowArgs};
 use crate::exit::{Exit, Failure};

@@ -179,7 +179,7 @@ mod tests {
     use tribunal_cluster::SpecFn;
     use tribunal_history::{Claim, Object, Promise};
     use tribunal_nodes::NodeCount;
-    use tribunal_systems::Callers;
+    use tribunal_systems::{Callers, System};
 
     use super::*;
 

@@ -172,9 +172,9 @@ fn size(bytes: u64) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
-
     use std::io::Write;
+
+    use super::*;
 
     fn fifo(folder: &Path) -> std::path::PathBuf {
         let path = folder.join("pipe");

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
 
 use crate::batches::parts::Part;
-use crate::batches::standing::Standing;
+use crate::batches::shown_status::ShownStatus;
 use crate::run::status::RunStatus;
 use crate::sorting::sort_by_key;
 use crate::text::{clean, counted, listed};
@@ -111,7 +111,7 @@ impl Tally {
             tally.faults = tally.faults.saturating_add(line.faults_installed);
             tally.took = tally.took + line.duration;
             tally.missed += u64::from(!line.missed_thresholds.is_empty());
-            tally.failed += u64::from(Standing::of_line(line) != Standing::PASSED);
+            tally.failed += u64::from(ShownStatus::of_line(line) != ShownStatus::PASSED);
             match RunStatus::of_line(line) {
                 RunStatus::Invalid => tally.invalid += 1,
                 RunStatus::HarnessError => tally.harness += 1,
@@ -198,14 +198,14 @@ impl Batch {
         self.coverage.iter().any(|row| row.passed == Some(false))
     }
 
-    /// Standing of the batch: the worst one of its runs, its gap and its coverage.
-    pub(crate) fn standing(&self) -> Standing {
+    /// Status of the batch: the worst one of its runs, its gap and its coverage.
+    pub(crate) fn shown_status(&self) -> ShownStatus {
         let tally = self.tally();
         let gap = self.gap.as_ref().map(Gap::run_status);
         let lacks = self.lacks_coverage().then_some(RunStatus::Unknown);
         let worse = |a: RunStatus, b: RunStatus| if b.severity() < a.severity() { b } else { a };
         let worst = gap.into_iter().chain(lacks).fold(tally.run_status(), worse);
-        Standing::new(worst, tally.missed > 0)
+        ShownStatus::new(worst, tally.missed > 0)
     }
 
     /// Text about missing runs, followed by at most 20 notes.
@@ -214,10 +214,10 @@ impl Batch {
         self.gap.iter().map(Gap::describe).chain(notes).collect()
     }
 
-    /// The runs, sorted by standing, the worst first. Runs with the same standing stay in order.
+    /// The runs, sorted by status, the worst first. Runs with the same status stay in order.
     pub(crate) fn worst_first(&self) -> Vec<&BatchRun> {
         let mut runs = self.tested();
-        sort_by_key(&mut runs, |run| Standing::of_line(&run.line).severity());
+        sort_by_key(&mut runs, |run| ShownStatus::of_line(&run.line).severity());
         runs
     }
 }

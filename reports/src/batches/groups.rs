@@ -6,7 +6,7 @@ use tribunal_history::{RunLine, Verdict};
 
 use crate::batches::batch::{Batch, BatchRun, cell, cell_of, operations};
 use crate::batches::rate::rate_words;
-use crate::batches::standing::{Standing, missed};
+use crate::batches::shown_status::{ShownStatus, missed};
 use crate::run::status::RunStatus;
 use crate::sorting::{distinct, sort_by_key};
 use crate::text::{clean, counted, thousands};
@@ -23,8 +23,8 @@ type RunKey<'a> = (&'a str, [&'a str; 3], &'a [String]);
 /// Runs that failed in the same way, as far as their summaries show. They probably have one cause.
 pub(crate) struct Group<'a> {
     pub(crate) key: GroupKey,
-    /// [`Standing::Missed`] if the runs missed the same threshold, whatever their verdicts.
-    pub(crate) standing: Standing,
+    /// [`ShownStatus::Missed`] if the runs missed the same threshold, whatever their verdicts.
+    pub(crate) shown_status: ShownStatus,
     /// Cell of the runs, as [`cell`] returns it. Parts that differ between the runs are counted.
     pub(crate) cell: String,
     /// Kind of failure, such as `linearizable/stale-read`, or the threshold.
@@ -44,10 +44,10 @@ impl<'a> Group<'a> {
         self.shrunk.unwrap_or(self.runs[0])
     }
 
-    /// Name of the standing. Runs that missed a threshold may have any verdict.
+    /// Name of the status. Runs that missed a threshold may have any verdict.
     pub(crate) const fn word(&self) -> &'static str {
-        match self.standing {
-            Standing::Missed => "THRESHOLD MISSED",
+        match self.shown_status {
+            ShownStatus::Missed => "THRESHOLD MISSED",
             other => other.word(),
         }
     }
@@ -55,7 +55,7 @@ impl<'a> Group<'a> {
     /// Failure of the example in one sentence without a full stop.
     pub(crate) fn sentence(&self) -> String {
         let line = &self.example().line;
-        if self.standing != Standing::Missed {
+        if self.shown_status != ShownStatus::Missed {
             return clean(&line.sentence, 300);
         }
         let own = missed(line).find(|(name, _)| clean(name, 100) == self.kind);
@@ -65,16 +65,16 @@ impl<'a> Group<'a> {
     /// Explanation of the example, at most 40 lines; empty if there is none.
     pub(crate) fn words(&self) -> Vec<String> {
         let line = &self.example().line;
-        let words = match self.standing {
-            Standing::Missed => &[],
+        let words = match self.shown_status {
+            ShownStatus::Missed => &[],
             // An invariant has no counterexample, but its finding says what happened.
-            Standing::Status(RunStatus::Invalid) if line.words.is_empty() => {
+            ShownStatus::Status(RunStatus::Invalid) if line.words.is_empty() => {
                 let finding = line.points.first().map(|point| &point.words);
                 let is_new =
                     |it: &&String| !line.sentence.to_lowercase().contains(&it.to_lowercase());
                 finding.filter(is_new).map_or(&[][..], std::slice::from_ref)
             }
-            Standing::Status(_) => line.words.as_slice(),
+            ShownStatus::Status(_) => line.words.as_slice(),
         };
         words.iter().take(40).map(|line| clean(line, 300)).collect()
     }
@@ -130,7 +130,7 @@ impl Batch {
     /// report was kept.
     pub fn unshrunk_examples(&self) -> Vec<&RunLine> {
         let is_open = |group: &Group<'_>| {
-            group.standing == Standing::Status(RunStatus::Invalid) && group.shrunk.is_none()
+            group.shown_status == ShownStatus::Status(RunStatus::Invalid) && group.shrunk.is_none()
         };
         let examples = self.groups().into_iter().filter(is_open).map(|group| group.runs[0]);
         let usable = examples.filter(|run| run.report.is_some() && run.line.cluster == "sim");
@@ -169,24 +169,32 @@ impl Batch {
         let mut groups: Vec<Group<'_>> = Vec::new();
         let mut places = BTreeMap::new();
         for run in &tested {
-            for (standing, key) in failures(&run.line) {
+            for (shown_status, key) in failures(&run.line) {
                 let at = *places.entry(key).or_insert_with_key(|key: &GroupKey| {
                     let (key, kind) = (key.clone(), key.2.clone());
                     let (cell, runs) = (String::new(), Vec::new());
-                    groups.push(Group { key, standing, cell, kind, runs, shrunk: None, total: 0 });
+                    groups.push(Group {
+                        key,
+                        shown_status,
+                        cell,
+                        kind,
+                        runs,
+                        shrunk: None,
+                        total: 0,
+                    });
                     groups.len() - 1
                 });
                 groups[at].runs.push(*run);
             }
         }
-        sort_by_key(&mut groups, |group| group.standing.severity());
+        sort_by_key(&mut groups, |group| group.shown_status.severity());
         let totals = Totals::of(self, &tested);
         for group in &mut groups {
             sort_by_key(&mut group.runs, |run| {
                 let counterexample = run.line.counterexample_operations.unwrap_or(u64::MAX);
                 (run.report.is_none(), counterexample, operations(&run.line))
             });
-            if group.standing != Standing::Missed {
+            if group.shown_status != ShownStatus::Missed {
                 let keys = group.runs.iter().map(|run| run_key(&run.line, &run.line.run_id));
                 let smaller = keys.filter_map(|key| shrunk.get(&key)).flatten().copied();
                 group.shrunk = smaller.min_by_key(|it| (it.report.is_none(), operations(&it.line)));
@@ -255,14 +263,15 @@ impl<'a> Totals<'a> {
 }
 
 /// Groups to which a run belongs: one for its status, and one for each threshold that it missed.
-fn failures(line: &RunLine) -> Vec<(Standing, GroupKey)> {
-    let group = |standing: Standing, kind, error| {
-        (standing, (standing.severity(), subject(line), kind, error))
+fn failures(line: &RunLine) -> Vec<(ShownStatus, GroupKey)> {
+    let group = |shown_status: ShownStatus, kind, error| {
+        (shown_status, (shown_status.severity(), subject(line), kind, error))
     };
-    let status = Standing::Status(RunStatus::of_line(line));
-    let own = (status != Standing::PASSED).then(|| group(status, kind(line), harness_error(line)));
+    let status = ShownStatus::Status(RunStatus::of_line(line));
+    let own =
+        (status != ShownStatus::PASSED).then(|| group(status, kind(line), harness_error(line)));
     let thresholds = distinct(missed(line).map(|(name, _)| clean(name, 100)).collect());
-    let thresholds = thresholds.into_iter().map(|it| group(Standing::Missed, it, String::new()));
+    let thresholds = thresholds.into_iter().map(|it| group(ShownStatus::Missed, it, String::new()));
     own.into_iter().chain(thresholds).collect()
 }
 

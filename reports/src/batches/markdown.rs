@@ -4,7 +4,7 @@ use crate::batches::batch::{Batch, Tally, cell, length};
 use crate::batches::figures::{FIGURES, figures};
 use crate::batches::groups::Group;
 use crate::batches::parts::{PARTS_MAX, push_markdown};
-use crate::batches::standing::{Standing, reason};
+use crate::batches::shown_status::{ShownStatus, reason};
 use crate::run::markdown::{escaped, fenced};
 use crate::run::status::RunStatus;
 use crate::text::{clean, thousands};
@@ -23,11 +23,11 @@ const ROWS_MAX: usize = 400;
 /// runs. Strings of the system under test cannot leave their table cell or become markup.
 pub fn batch_markdown(batch: &Batch) -> String {
     let tally = batch.tally();
-    let standing = batch.standing();
+    let shown_status = batch.shown_status();
     let mut out = format!(
         "### {} {}: {}\n\n**{}**\n\n{}.\n\n",
-        standing.mark(),
-        standing.word(),
+        shown_status.mark(),
+        shown_status.word(),
         escaped(&clean(&batch.title, 200)),
         escaped(&tally.sentence()),
         tally.effort()
@@ -82,7 +82,7 @@ pub fn cut_markdown(text: &str, most: usize) -> String {
 
 fn push_group(out: &mut String, group: &Group<'_>) {
     let line = &group.example().line;
-    let what = format!("{} {} {}", group.standing.mark(), group.word(), group.kind);
+    let what = format!("{} {} {}", group.shown_status.mark(), group.word(), group.kind);
     out.push_str(&format!(
         "#### {}\n\n{}.  \n{}; {}.  \nRate: {}.\n\n",
         escaped(what.trim_end()),
@@ -155,12 +155,12 @@ fn push_runs(out: &mut String, batch: &Batch) {
     out.push_str(&format!("|---|---|---|{}---|\n", "---:|".repeat(FIGURES.len())));
     for run in runs.iter().take(ROWS_MAX) {
         let line = &run.line;
-        let standing = Standing::of_line(line);
+        let shown_status = ShownStatus::of_line(line);
         out.push_str(&format!(
             "| {} | {} {} | {} | {} | {} |\n",
             line.seed,
-            standing.mark(),
-            standing.word(),
+            shown_status.mark(),
+            shown_status.word(),
             escaped(&cell(line)),
             figures(line).collect::<Vec<_>>().join(" | "),
             escaped(&clean(&reason(line), 160)),

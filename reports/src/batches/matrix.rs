@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
-use crate::batches::standing::Standing;
+use crate::batches::shown_status::ShownStatus;
 use crate::sorting::sort_by_key;
 use crate::text::{counted, thousands};
 use crate::url::href;
@@ -27,7 +27,7 @@ pub(crate) struct Entry {
     /// Position in the campaign, counted from 1, which links use.
     pub(crate) number: usize,
     pub(crate) name: String,
-    pub(crate) standing: Standing,
+    pub(crate) shown_status: ShownStatus,
     /// Text such as `3 of 200 runs`, or `200 runs` if all passed.
     pub(crate) count: String,
     /// Kind of the worst failure; empty if no run failed.
@@ -62,7 +62,7 @@ impl Matrix {
     /// Matrix of at most [`PARTS_MAX`] combinations, the worst ones; `None` if there are none.
     pub(crate) fn of(parts: &[Part]) -> Option<Matrix> {
         let mut shown: Vec<(usize, &Part)> = (1..).zip(parts).collect();
-        sort_by_key(&mut shown, |(_, part)| part.standing().severity());
+        sort_by_key(&mut shown, |(_, part)| part.shown_status().severity());
         shown.truncate(PARTS_MAX);
         sort_by_key(&mut shown, |(number, _)| *number);
         let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect();
@@ -84,7 +84,7 @@ fn entry((number, part): (usize, &Part)) -> Entry {
     Entry {
         number,
         name: part.name().to_owned(),
-        standing: part.standing(),
+        shown_status: part.shown_status(),
         count: match part.failed() {
             0 => runs,
             failed => format!("{} of {runs}", thousands(failed)),

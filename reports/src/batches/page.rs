@@ -11,7 +11,7 @@ use crate::batches::figures::{FIGURES, Figure, figures};
 use crate::batches::groups::Group;
 use crate::batches::matrix::Matrix;
 use crate::batches::parts::PARTS_MAX;
-use crate::batches::standing::{Standing, reason};
+use crate::batches::shown_status::{ShownStatus, reason};
 use crate::policy::policy;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
@@ -40,7 +40,7 @@ struct SeedLink {
 }
 
 struct GroupView {
-    standing: Standing,
+    shown_status: ShownStatus,
     word: &'static str,
     cell: String,
     kind: String,
@@ -98,7 +98,7 @@ struct Page {
     policy: String,
     style: &'static str,
     script: &'static str,
-    standing: Standing,
+    shown_status: ShownStatus,
     title: String,
     sentence: String,
     effort: String,
@@ -126,7 +126,7 @@ pub fn render_batch_html(batch: &Batch) -> String {
         policy: policy(SCRIPT, STYLE),
         style: STYLE,
         script: SCRIPT,
-        standing: batch.standing(),
+        shown_status: batch.shown_status(),
         title: clean(&batch.title, 200),
         sentence: tally.sentence(),
         effort: tally.effort(),
@@ -166,7 +166,7 @@ fn groups(batch: &Batch, cuts: &mut Vec<String>) -> Vec<GroupView> {
 fn group(group: &Group<'_>) -> GroupView {
     let seed = |run: &&BatchRun| SeedLink { seed: run.line.seed.to_string(), href: link(run) };
     GroupView {
-        standing: group.standing,
+        shown_status: group.shown_status,
         word: group.word(),
         cell: group.cell.clone(),
         kind: group.kind.clone(),
@@ -189,7 +189,8 @@ fn example(group: &Group<'_>) -> String {
     if group.shrunk.is_some() {
         return format!("Shrunk to {size}");
     }
-    let needed = line.counterexample_operations.filter(|_| group.standing != Standing::Missed);
+    let needed =
+        line.counterexample_operations.filter(|_| group.shown_status != ShownStatus::Missed);
     let needed = needed.map(|count| {
         format!("; the counterexample has {}", counted(count, "operation", "operations"))
     });
@@ -226,7 +227,10 @@ fn cells(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CellView> {
     let view = |(name, runs): (String, Vec<&BatchRun>)| CellView {
         name,
         runs: runs.len(),
-        failed: runs.iter().filter(|it| Standing::of_line(&it.line) != Standing::PASSED).count(),
+        failed: runs
+            .iter()
+            .filter(|it| ShownStatus::of_line(&it.line) != ShownStatus::PASSED)
+            .count(),
         chips: runs.iter().take(CHIPS_MAX).map(|run| chip(run)).collect(),
         more: runs.len().saturating_sub(CHIPS_MAX),
     };
@@ -234,11 +238,11 @@ fn cells(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CellView> {
 }
 
 fn chip(run: &BatchRun) -> Chip {
-    let standing = Standing::of_line(&run.line);
+    let shown_status = ShownStatus::of_line(&run.line);
     Chip {
-        mark: standing.mark(),
-        class: standing.class(),
-        title: format!("seed {}: {}", run.line.seed, standing.word()),
+        mark: shown_status.mark(),
+        class: shown_status.class(),
+        title: format!("seed {}: {}", run.line.seed, shown_status.word()),
         href: link(run),
     }
 }
@@ -251,12 +255,12 @@ fn rows(batch: &Batch, cuts: &mut Vec<String>) -> Vec<RowView> {
 
 fn row(run: &BatchRun) -> RowView {
     let line = &run.line;
-    let standing = Standing::of_line(line);
+    let shown_status = ShownStatus::of_line(line);
     RowView {
         seed: line.seed.to_string(),
-        mark: standing.mark(),
-        word: standing.word(),
-        class: standing.class(),
+        mark: shown_status.mark(),
+        word: shown_status.word(),
+        class: shown_status.class(),
         cell: cell(line),
         figures: figures(line).collect(),
         what: clean(&reason(line), 300),

@@ -4,7 +4,7 @@ use tribunal_history::PartitionTotals;
 
 use crate::batches::batch::{Batch, Tally, length};
 use crate::batches::groups::{Group, GroupKey};
-use crate::batches::standing::Standing;
+use crate::batches::shown_status::ShownStatus;
 use crate::run::markdown::escaped;
 use crate::sorting::sort_by_key;
 use crate::style::Style;
@@ -28,7 +28,7 @@ pub(crate) const TITLES: [&str; 7] =
 #[derive(Clone, Debug)]
 pub struct Part {
     name: String,
-    standing: Standing,
+    shown_status: ShownStatus,
     tally: Tally,
     what: String,
     /// Missing runs, missed coverage and expected violations.
@@ -84,7 +84,7 @@ impl Part {
         let what: Vec<String> = failure.into_iter().chain(remarks.iter().cloned()).collect();
         Part {
             name: clean(name, 300),
-            standing: batch.standing(),
+            shown_status: batch.shown_status(),
             tally: batch.tally(),
             what: clean(&what.join("; "), 600),
             remarks: clean(&remarks.join("; "), 600),
@@ -112,8 +112,8 @@ impl Part {
         [runs, invalid, harness, unknown, operations, thousands(it.faults), length(it.took)]
     }
 
-    pub(crate) const fn standing(&self) -> Standing {
-        self.standing
+    pub(crate) const fn shown_status(&self) -> ShownStatus {
+        self.shown_status
     }
 
     pub(crate) fn name(&self) -> &str {
@@ -158,7 +158,7 @@ impl Part {
 /// Appends the parts as a table for a terminal.
 pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
     let cells = |part: &Part| {
-        let verdict = format!("{} {}", part.standing.mark(), part.standing.word());
+        let verdict = format!("{} {}", part.shown_status.mark(), part.shown_status.word());
         let what = shortened(&part.what, WHAT_MAX);
         let mut cells = vec![verdict, part.name.clone()];
         cells.extend(part.figures());
@@ -174,7 +174,7 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
     align(&mut rows, 2..2 + TITLES.len());
     push_row(out, &rows[0]);
     for (row, part) in rows[1..].iter_mut().zip(&parts) {
-        paint_verdict(&mut row[0], part.standing.class(), style);
+        paint_verdict(&mut row[0], part.shown_status.class(), style);
         push_row(out, row);
     }
     if all > parts.len() {
@@ -185,7 +185,7 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
 /// At most `most` parts in their order. If there are more, those that failed are kept first.
 fn worst_in_order(parts: &[Part], most: usize) -> Vec<&Part> {
     let mut kept: Vec<(usize, &Part)> = parts.iter().enumerate().collect();
-    sort_by_key(&mut kept, |(_, part)| part.standing.severity());
+    sort_by_key(&mut kept, |(_, part)| part.shown_status.severity());
     kept.truncate(most);
     sort_by_key(&mut kept, |(place, _)| *place);
     kept.into_iter().map(|(_, part)| part).collect()
@@ -199,8 +199,8 @@ pub(crate) fn push_markdown(out: &mut String, parts: &[Part]) {
         out.push_str(&format!(
             "| {} | {} {} | {} | {} |\n",
             escaped(&part.name),
-            part.standing.mark(),
-            part.standing.word(),
+            part.shown_status.mark(),
+            part.shown_status.word(),
             part.figures().join(" | "),
             escaped(&clean(&part.what, 200)),
         ));
@@ -227,8 +227,8 @@ mod tests {
     #[test]
     fn a_part_without_runs_is_unknown_and_has_the_reason() {
         let parts = parts();
-        assert_eq!(parts[0].standing, Standing::PASSED);
-        assert_eq!(parts[1].standing, Standing::Status(RunStatus::Unknown));
+        assert_eq!(parts[0].shown_status, ShownStatus::PASSED);
+        assert_eq!(parts[1].shown_status, ShownStatus::Status(RunStatus::Unknown));
         assert!(parts[1].what.contains("0 of 5 runs"));
     }
 
@@ -237,7 +237,7 @@ mod tests {
         let expected = vec!["one-at-a-time: two leaders (expected): in 3 runs".to_owned()];
         let passed = Passed { runs: 3, ..Passed::default() };
         let part = Part::of("bully", &Batch { passed, expected, ..Batch::default() });
-        assert_eq!(part.standing, Standing::PASSED);
+        assert_eq!(part.shown_status, ShownStatus::PASSED);
         assert!(part.what.contains("two leaders (expected)"), "{}", part.what);
     }
 

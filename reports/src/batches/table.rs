@@ -5,7 +5,7 @@ use crate::batches::batch::{Batch, BatchRun, length, operations};
 use crate::batches::figures::{FIGURES, figures};
 use crate::batches::groups::Group;
 use crate::batches::parts::push_table as push_parts;
-use crate::batches::standing::{Standing, reason};
+use crate::batches::shown_status::{ShownStatus, reason};
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, shortened, thousands};
 use crate::text_table::{align, paint_verdict, push_row};
@@ -36,8 +36,8 @@ struct Row<'a> {
 /// passed. A campaign has a row for each combination instead.
 pub fn batch_table(batch: &Batch, style: Style) -> String {
     let tally = batch.tally();
-    let standing = batch.standing();
-    let word = style.paint(standing.class(), standing.word());
+    let shown_status = batch.shown_status();
+    let word = style.paint(shown_status.class(), shown_status.word());
     let mut out = format!("{word}  {}\n\n", style.paint("strong", &clean(&batch.title, 200)));
     out.push_str(&format!("  {}: {}\n\n", tally.sentence(), tally.effort()));
     if !batch.parts.is_empty() {
@@ -47,7 +47,7 @@ pub fn batch_table(batch: &Batch, style: Style) -> String {
     }
     let (groups, runs) = (batch.groups(), batch.tested());
     let failed = groups.iter().map(group_row);
-    let passed = runs.iter().filter(|run| Standing::of_line(&run.line) == Standing::PASSED);
+    let passed = runs.iter().filter(|run| ShownStatus::of_line(&run.line) == ShownStatus::PASSED);
     let (shown, hidden) =
         if runs.len() <= ALL_MAX { (ALL_MAX, 0) } else { (0, passed.clone().count()) };
     let passed = passed.take(shown).map(|run| Row { run, what: String::new(), below: Vec::new() });
@@ -116,7 +116,7 @@ fn push_table(out: &mut String, runs: &[Row<'_>], style: Style) {
     align(&mut rows, 2..2 + FIGURES.len());
     push_row(out, &rows[0]);
     for (cells, row) in rows[1..].iter_mut().zip(runs) {
-        paint_verdict(&mut cells[1], Standing::of_line(&row.run.line).class(), style);
+        paint_verdict(&mut cells[1], ShownStatus::of_line(&row.run.line).class(), style);
         push_row(out, cells);
         for line in &row.below {
             out.push_str(&format!("    {}\n", style.paint("dim", line)));
@@ -134,24 +134,24 @@ fn whole_row(
 
 fn row(Row { run, what, .. }: &Row<'_>) -> Vec<String> {
     let line = &run.line;
-    let standing = Standing::of_line(line);
-    let first = [line.seed.to_string(), format!("{} {}", standing.mark(), standing.word())];
+    let shown_status = ShownStatus::of_line(line);
+    let first = [line.seed.to_string(), format!("{} {}", shown_status.mark(), shown_status.word())];
     whole_row(first, figures(line), shortened(&clean(what, WHAT_MAX), WHAT_MAX))
 }
 
 /// One line about a run, for progress output.
 pub fn run_words(run: &tribunal_history::RunLine) -> String {
-    let standing = Standing::of_line(run);
+    let shown_status = ShownStatus::of_line(run);
     let mut text = format!(
         "{} {:13} {:>7} operations   {:>3}/{} faults   {}",
-        standing.mark(),
-        standing.word(),
+        shown_status.mark(),
+        shown_status.word(),
         thousands(operations(run)),
         run.faults_installed,
         run.faults_planned,
         length(run.duration)
     );
-    if standing != Standing::PASSED {
+    if shown_status != ShownStatus::PASSED {
         text.push_str(&format!("   {}", shortened(&clean(&reason(run), 120), 120)));
     }
     text

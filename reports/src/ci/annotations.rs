@@ -3,7 +3,7 @@
 use tribunal_history::RunLine;
 
 use crate::batches::batch::Batch;
-use crate::batches::standing::Standing;
+use crate::batches::shown_status::ShownStatus;
 use crate::text::{clean, counted};
 
 /// Maximum number of error annotations. GitHub shows ten for each step and drops the others
@@ -20,7 +20,7 @@ const SEEDS_MAX: usize = 12;
 pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<String> {
     let mut groups = batch.groups();
     let mut uncounted = 0;
-    for group in groups.iter_mut().filter(|group| group.standing != Standing::Missed) {
+    for group in groups.iter_mut().filter(|group| group.shown_status != ShownStatus::Missed) {
         let before = group.runs.len();
         group.runs.retain(|run| counts(&run.line));
         uncounted += (before - group.runs.len()) as u64;

@@ -10,7 +10,7 @@ use tribunal_history::{
 };
 
 use crate::batches::batch::{Batch, Gap, cell, cell_of};
-use crate::batches::standing::{Standing, missed};
+use crate::batches::shown_status::{ShownStatus, missed};
 use crate::faults::view::fault_views;
 use crate::figures::run_line::{finding, gate, harness, slug};
 use crate::run::status::RunStatus;
@@ -103,7 +103,7 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
     let mut suite = TestSuite::new(batch_suite_name("together", batch));
     // Any other combination of a campaign appears as failed test cases of its runs, coverage or
     // gap.
-    let valid = batch.parts.iter().filter(|part| part.standing() == Standing::PASSED);
+    let valid = batch.parts.iter().filter(|part| part.shown_status() == ShownStatus::PASSED);
     for part in valid.take(SUITES_MAX) {
         let name = format!("{}: {} runs", part.name(), part.runs());
         suite.add_test_case(case("together", &passed_point(&name), &[]));

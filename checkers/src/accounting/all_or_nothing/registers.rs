@@ -1,5 +1,6 @@
 //! Registers that a transaction read and wrote.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId};
 
 use crate::accounting::index::Index;
@@ -7,7 +8,6 @@ use crate::accounting::key_calls::KeyCalls;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::micro_operation::{Micro, answer_all};
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
 
 const STEPS_FORM: &str = "steps [\"r\" k v] and [\"w\" k v]";
 

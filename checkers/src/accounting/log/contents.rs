@@ -1,6 +1,8 @@
 //! Contents of the log under one choice of sends: the calls that committed, the offsets of their
 //! messages, and the messages that no poll returned.
 
+use tribunal_history::sorted::{SortedMap, SortedSet};
+
 use super::class::{Case, Class, Sighting, Tallies};
 use super::commit_order::commit_order;
 use super::senders::Senders;
@@ -9,8 +11,6 @@ use super::steps::{NONE, Steps};
 use super::walk::Walk;
 use crate::accounting::key_calls::is_ok;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 
 /// Facts of a history that hold under every choice of sends.
 #[derive(Clone, Copy)]

@@ -4,10 +4,10 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Completion, ProcessId};
 
 use super::steps::{Move, Origin, Steps};
-use crate::structures::sorted_map::SortedMap;
 
 /// Explanation of a history.
 #[derive(Clone)]

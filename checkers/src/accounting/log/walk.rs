@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, ProcessId};
 
 use super::class::{Case, Class, Tallies};
@@ -10,7 +11,6 @@ use super::slots::Slots;
 use super::steps::{Batch, Move, Origin, Steps};
 use crate::accounting::key_calls::{is_fail, is_ok};
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
 
 /// Offsets of a partition, both included, at which every message must have been polled.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -1,12 +1,12 @@
 //! Turns the contradiction that ended a search into a proof.
 
+use tribunal_history::sorted::{SortedMap, SortedSet};
+
 use super::Decision;
 use super::ordered_graph::Arrow;
 use crate::isolation::dependencies::{Dependencies, Hop, Link};
 use crate::isolation::groups::NONE;
 use crate::isolation::proof::{Basis, Choice, Edge, Proof, Reason};
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 
 /// Proof from a cycle and the decisions on which it depends.
 pub(super) fn proof(

@@ -1,11 +1,12 @@
 //! Replay of the promises about each key, and of the versions that the system reported.
 
+use tribunal_history::sorted::SortedMap;
+
 use super::Replay;
 use crate::isolation::decide::Obstacle;
 use crate::isolation::inference::Inference;
 use crate::isolation::level::Base;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
 
 impl Replay<'_> {
     pub(super) fn check_promises(&self, promises: Inference) -> Result<(), Obstacle> {

@@ -1,10 +1,11 @@
 //! Replay of read atomic and causal: no read misses a write of a transaction that its own sees.
 
+use tribunal_history::sorted::SortedMap;
+
 use super::Replay;
 use crate::isolation::decide::Obstacle;
 use crate::isolation::groups::{Groups, NONE};
 use crate::isolation::transactions::Datatype;
-use crate::structures::sorted_map::SortedMap;
 
 /// Number of processes that one pass follows.
 const WIDTH: usize = 8;

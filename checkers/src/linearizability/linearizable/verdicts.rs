@@ -2,6 +2,7 @@
 //!
 //! Nothing here depends on the model, so this code is compiled once and not for each model.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, UnsupportedOperation, ValueId, Values, Verdict};
 
 use super::LINEARIZABLE;
@@ -9,7 +10,6 @@ use crate::count::{plural, with_thousands};
 use crate::linearizability::decide::SEARCH;
 use crate::linearizability::engine::Exhausted;
 use crate::linearizability::normal::Applied;
-use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Datum, Malformed};
 
 /// Largest number of keys that a finding lists for one kind of detail, such as the reasons for

@@ -20,10 +20,9 @@
 use std::collections::{HashMap, VecDeque};
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{Step, Stream};
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Cell, CellInput, CellOutput, Datum};
 
 /// Maximum number of writes whose values no operation has seen yet.

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, Event, EventKind, History, ProcessId, ValueId, Values};
 
 use super::recheck::Recheck;
@@ -10,7 +11,6 @@ use super::{Alarm, Monitor, Step, Stream, Watching};
 use crate::Notation;
 use crate::linearizability::interval::moment;
 use crate::linearizability::linearizable::LINEARIZABLE;
-use crate::structures::sorted_map::SortedMap;
 
 /// Maximum number of operations stored for a key that a stream judges. If the stream gives up
 /// before the key has more, the key is judged again at intervals instead.

@@ -7,12 +7,12 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::SortedMap;
 
 use super::tokens::{Tokens, is_made_of};
 use super::{Cell, CellInput, Datum};
 use crate::linearizability::interval::{Interval, NEVER};
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
 
 /// Maximum size of a conflict that is classified. Larger ones remain only if the budget for
 /// shrinking ran out.

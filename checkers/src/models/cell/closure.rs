@@ -1,10 +1,11 @@
 //! Checks whether a conflict on a cell proves that the whole history has no legal order.
 
+use tribunal_history::sorted::SortedMap;
+
 use super::projection::is_projection;
 use super::{Cell, CellInput, CellOutput, Datum};
 use crate::Interval;
 use crate::linearizability::certificate::is_plain_reduction;
-use crate::structures::sorted_map::SortedMap;
 
 type Operation = Interval<Cell>;
 

@@ -4,12 +4,12 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::SortedMap;
 
 use super::tokens::{TokenRule, token};
 use super::{CellInput, CellOutput, Datum};
 use crate::Interval;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
 
 type Operation = Interval<super::Cell>;
 

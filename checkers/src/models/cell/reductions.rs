@@ -3,6 +3,7 @@
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::anomaly::first_from_nowhere;
 use super::normal::drop_needless;
@@ -10,8 +11,6 @@ use super::{Cell, CellInput, CellOutput, Datum};
 use crate::Reductions;
 use crate::linearizability::interval::{Interval, NEVER};
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 
 type Operation = Interval<Cell>;
 

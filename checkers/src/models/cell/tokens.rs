@@ -3,10 +3,10 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::SortedSet;
 
 use super::{Cell, CellInput, Datum};
 use crate::linearizability::interval::Interval;
-use crate::structures::sorted_set::SortedSet;
 
 /// Maximum length of a text that [`is_made_of`] examines, in bytes.
 const TEXT_MAX: usize = 1 << 16;

@@ -1,7 +1,8 @@
 //! Anomaly classes of conflicts on a container.
 
+use tribunal_history::sorted::SortedMap;
+
 use super::{Container, ContainerInput, ContainerOutput, Discipline};
-use crate::structures::sorted_map::SortedMap;
 use crate::{Interval, Kind, Speaker};
 
 type Operation<D> = Interval<Container<D>>;

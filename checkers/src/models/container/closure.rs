@@ -1,10 +1,10 @@
 //! Checks whether a conflict on a container proves that the whole history has no legal order.
 
+use tribunal_history::sorted::{SortedMap, SortedSet};
+
 use super::{Container, ContainerInput, Discipline};
 use crate::Interval;
 use crate::linearizability::interval::NEVER;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 
 type Operation<D> = Interval<Container<D>>;
 

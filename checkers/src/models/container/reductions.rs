@@ -3,10 +3,10 @@
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::SortedSet;
 
 use super::normal::normalise;
 use super::{Container, ContainerInput, ContainerOutput, Discipline};
-use crate::structures::sorted_set::SortedSet;
 use crate::{Interval, Reductions};
 
 type Operation<D> = Interval<Container<D>>;

@@ -1,9 +1,10 @@
 //! Checks whether a conflict on a counter proves that the whole history has no legal order.
 
+use tribunal_history::sorted::SortedMap;
+
 use super::{Counter, CounterInput, CounterOutput};
 use crate::Interval;
 use crate::models::text::last_end;
-use crate::structures::sorted_map::SortedMap;
 
 type Operation = Interval<Counter>;
 

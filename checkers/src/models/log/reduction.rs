@@ -1,11 +1,10 @@
 //! Checks whether a conflict on a log proves that the whole history has no legal order.
 
 use tribunal_history::ValueId;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{Entry, Log, LogInput, LogOutput};
 use crate::Interval;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 
 type Operation = Interval<Log>;
 

@@ -5,12 +5,11 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{MicroOperation, MultiRegister};
 use crate::linearizability::normal::{Applied, drop_pure};
 use crate::models::Data;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Interval, Reductions};
 
 type Operation<K, V> = Interval<MultiRegister<K, V>>;

@@ -4,14 +4,13 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{Set, SetInput, SetOutput, saw};
 use crate::linearizability::normal::{Applied, drop_pure};
 use crate::models::Data;
 use crate::models::text::last_end;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Interval, Model, Reductions};
 
 type Operation<V> = Interval<Set<V>>;

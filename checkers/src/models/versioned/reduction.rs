@@ -2,11 +2,11 @@
 //! order.
 
 use tribunal_history::ValueId;
+use tribunal_history::sorted::SortedMap;
 
 use super::{Versioned, VersionedInput, VersionedOutput};
 use crate::Interval;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
 
 type Operation = Interval<Versioned>;
 

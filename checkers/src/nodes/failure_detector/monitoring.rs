@@ -1,9 +1,9 @@
 //! Opinions of nodes about the servers that they monitor.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeEvent, NodeId, NodeState, Record, Suspicion};
 
 use crate::nodes::outages::Span;
-use crate::structures::sorted_map::SortedMap;
 
 /// Time in which one process monitored a server, with its opinions.
 #[derive(Debug)]

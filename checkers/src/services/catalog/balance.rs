@@ -1,5 +1,6 @@
 //! The checker `balance`: no balancer keeps choosing an instance that refuses.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, NodeId};
 
 use super::answers::{Answer, Request, answers};
@@ -9,7 +10,6 @@ use crate::accounting::key_totals::Account;
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::count::plural;
-use crate::structures::sorted_map::SortedMap;
 
 /// Number of refusals in a row that makes a black hole. The workload's weights allow at most three
 /// requests in a row for one list.

@@ -1,5 +1,6 @@
 //! The checkers `listings` and `health`: dead instances leave the list, and living ones stay.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Finding, Function, Nanos, NodeId, Record};
 
 use super::answers::{Answer, answers};
@@ -10,7 +11,6 @@ use crate::accounting::key_totals::{Account, check};
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::nodes::outages::{Outages, timer_restarts};
-use crate::structures::sorted_map::SortedMap;
 use crate::{Budget, Checker};
 
 /// Age up to which nodes call their lists current.

@@ -1,5 +1,6 @@
 //! The checker `catalog`: all clients see one sequence of changes, in real time.
 
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Finding, Record};
 
 use super::answers::{Answer, Change, answers};
@@ -9,8 +10,6 @@ use crate::accounting::key_totals::{Account, check};
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_map::SortedMap;
-use crate::structures::sorted_set::SortedSet;
 use crate::{Budget, Checker};
 
 /// Checks a catalog by the indices in its answers, which order them without a search.

@@ -1,13 +1,15 @@
 //! Histories of a suite as files.
 
 use std::fs::{DirBuilder, File};
-use std::io::{self, BufWriter, Write};
+use std::io;
+use std::io::{BufWriter, Write};
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use tribunal_history::{Event, EventKind, Function, History, jsonl};
 
-use super::row::{self, Row};
+use super::row;
+use super::row::Row;
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
 use crate::output;

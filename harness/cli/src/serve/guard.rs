@@ -1,8 +1,8 @@
 //! Checks of every request, and security headers of every response.
 
-use hyper::header::{self, HeaderValue};
+use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
-use hyper::{Method, Response, StatusCode};
+use hyper::{Method, Response, StatusCode, header};
 
 use super::answers::Refusal;
 use super::body::Body;

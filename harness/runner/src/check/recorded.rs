@@ -145,5 +145,7 @@ fn logged(folder: &Path) -> Option<RunLine> {
     file.take(LOG_BYTES_MAX).read_to_string(&mut log).ok()?;
     // Parse only lines that contain the run's id, because a log has thousands of lines.
     let lines = log.lines().rev().filter(|line| line.contains(id));
-    lines.filter_map(|line| serde_json::from_str::<RunLine>(line).ok()).find(|it| it.run_id == id)
+    lines
+        .filter_map(|line| serde_json::from_slice::<RunLine>(line.as_bytes()).ok())
+        .find(|it| it.run_id == id)
 }

@@ -52,7 +52,7 @@ pub(super) fn read_plan(store: &Path, name: &str) -> Result<Plan, Failure> {
 
 pub(super) fn read_schedule(path: &Path) -> Result<Schedule, Failure> {
     let text = read_flag("--schedule", path)?;
-    serde_json::from_str(&text).map_err(|error| {
+    serde_json::from_slice(text.as_bytes()).map_err(|error| {
         usage(
             format!("--schedule {}: {error}", path.display()),
             "give a file in the format of a run's schedule.json",

@@ -127,8 +127,9 @@ fn recorded_fault(record: &FaultRecord, load: Nanos) -> Option<PlannedFault> {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use tribunal_history::{Fault, FaultFamily, FaultId, FaultKind, NodeId, PlannedKind, Targets};
+
+    use super::*;
 
     fn fault(injection: Option<Injection>) -> FaultRecord {
         let planned = PlannedFault {

@@ -1,11 +1,11 @@
 //! Tests that the recorded plan of a run reproduces the run.
 
-use crate::context::Context;
 use std::sync::atomic::AtomicU32;
 
 use tribunal_history::{PhaseSpan, Plan, Record, jsonl};
 use tribunal_nodes::in_core;
 
+use crate::context::Context;
 use crate::plan::recorded::record_plan;
 use crate::plan::{PreparedTest, prepare};
 use crate::run::{run_options, sim};

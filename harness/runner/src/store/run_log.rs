@@ -129,9 +129,10 @@ fn repeat(context: &Context, settings: &Settings, trial: &Trial) -> String {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_engine::RunFolder;
+
     use super::*;
     use crate::plan::prepare;
-    use tribunal_engine::RunFolder;
 
     #[test]
     fn the_repeat_command_contains_every_given_flag() {

@@ -1,5 +1,9 @@
 //! Contradictions between elements of a container, and the conflicts that show them.
 
+use tribunal_history::sorted::SortedSet;
+
+use super::lifetimes::{Lifetime, NONE};
+use super::slots::FOREVER;
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::linearizability::certificate::{Confirmation, confirm};
@@ -7,10 +11,6 @@ use crate::linearizability::interval::NEVER;
 use crate::models::container::closure::are_puts_taken;
 use crate::models::container::{Container, ContainerInput, Discipline, Outcome};
 use crate::structures::sort::Sort;
-use crate::structures::sorted_set::SortedSet;
-
-use super::lifetimes::{Lifetime, NONE};
-use super::slots::FOREVER;
 
 /// Reason why the algorithms for unique elements do not apply.
 pub(super) const SEVERAL_AT_ONCE: &str = "a drain takes several values at once";

@@ -4,6 +4,8 @@
 //! first operation that contradicts its presence. If a crashed take had begun by then, it removes
 //! the element just before that operation. An element that contradicts no operation stays.
 
+use tribunal_history::sorted::SortedSet;
+
 use super::crashed_takes::{CrashedTakes, Judge};
 use super::element_conflict::ElementConflict;
 use super::emptiness::Emptiness;
@@ -11,7 +13,6 @@ use super::lifetimes::{Lifetime, Lifetimes, NONE, Peek};
 use super::refine::refine;
 use super::slots::FOREVER;
 use crate::structures::sort::Sort;
-use crate::structures::sorted_set::SortedSet;
 
 /// An order of the operations on all elements that were taken or seen. Loose elements that were
 /// peeked leave as soon as possible.

@@ -4,11 +4,12 @@
 //! If several operations show the same contradiction, those that give the smallest conflict are
 //! chosen.
 
+use tribunal_history::sorted::SortedSet;
+
 use super::Operation;
 use super::clusters::{Chains, Clusters, NONE};
 use super::conflict_builder::ConflictBuilder;
 use crate::linearizability::near_linear::blocks::{BlockConflict, Placed, Zone};
-use crate::structures::sorted_set::SortedSet;
 
 /// Largest number of clusters of a cycle that are searched for a short contradiction.
 const CYCLE_MAX: usize = 64;

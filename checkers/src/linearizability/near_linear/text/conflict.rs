@@ -1,12 +1,13 @@
 //! Turns contradictions between texts into conflicts: a few operations that have no legal order by
 //! themselves.
 
+use tribunal_history::sorted::SortedSet;
+
 use super::conflict_builder::ConflictBuilder;
 use super::texts::Texts;
 use super::{Operation, TextMismatch};
 use crate::linearizability::near_linear::blocks::{BlockConflict, Placed, Zone};
 use crate::models::cell::tokens::token;
-use crate::structures::sorted_set::SortedSet;
 
 /// Best conflict so far, with its cost: number of operations and last beginning. The lowest cost
 /// wins.

@@ -95,13 +95,14 @@ fn last_state(node: NodeId, events: &[NodeEvent]) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::AtomicU32;
+
     use super::*;
     use crate::context::Context;
     use crate::plan::prepare;
     use crate::run::run_options;
     use crate::run::sim::simulate_in_memory;
     use crate::settings::Settings;
-    use std::sync::atomic::AtomicU32;
 
     fn progress_finding(limit: &str, options: &[&str]) -> Vec<String> {
         let store = tempfile::tempdir().unwrap();

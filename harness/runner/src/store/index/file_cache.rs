@@ -1,7 +1,8 @@
 //! Parsed files, kept between two readings of a store so that only changed files are parsed again.
 
 use std::collections::BTreeMap;
-use std::io::{self, Read};
+use std::io;
+use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::Arc;

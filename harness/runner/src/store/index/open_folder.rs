@@ -1,7 +1,8 @@
 //! Folder of a store that is open, so that its entries can be opened without following links.
 
 use std::fs::File;
-use std::io::{self, ErrorKind};
+use std::io;
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
 use nix::fcntl::{OFlag, openat};

@@ -2,12 +2,11 @@
 
 use std::io;
 use std::sync::Arc;
-use tribunal_history::Status as RunResult;
 
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tribunal_engine::PassedLine;
-use tribunal_history::{Record, RunLine, RunState, Trial};
+use tribunal_history::{Record, RunLine, RunState, Status as RunResult, Trial};
 use tribunal_reports::store_pages::{Status, Subject};
 use tribunal_reports::{Ending, run_line};
 

@@ -1,10 +1,11 @@
 //! Finds a few elements of a stack that contradict each other.
 
+use tribunal_history::sorted::SortedSet;
+
 use super::super::cover::Cover;
 use super::super::element_conflict::ElementConflict;
 use super::super::lifetimes::{Lifetime, Lifetimes, NONE, Peek};
 use super::{Stay, peek_window, push_and_pop_windows};
-use crate::structures::sorted_set::SortedSet;
 
 /// Largest number of elements from which the search for a contradiction starts.
 const STARTS_MAX: usize = 64;
