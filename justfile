@@ -32,11 +32,19 @@ page-speed:
 
 # Check on thousands of runs that their recorded plans repeat them event for event.
 written-down:
-    cargo test -p tribunal --bin tribunal --release --locked -- --ignored thousands_of_recorded_plans
+    cargo test -p tribunal-runner --lib --release --locked -- --ignored thousands_of_recorded_plans
 
 # Shrink a thousand failing runs for `time` each, and repeat each result in a new process.
 shrinks time="1s":
     TRIBUNAL_SHRINK_FOR={{time}} cargo test -p tribunal --test black_box --release --locked -- --ignored --nocapture a_thousand_failing
+
+# Run the runner's example as a package of its own, which depends on the last commit through git.
+example:
+    .ci/example
+
+# Compare the public items with those of a release (needs `cargo install cargo-semver-checks`).
+semver release="1859f758":
+    cargo semver-checks --workspace --exclude tribunal-runner --exclude tribunal-allocator --baseline-rev {{release}} --release-type patch
 
 # Check the workflows against the schema of GitHub Actions (needs `cargo install action-validator`).
 workflows:
