@@ -126,8 +126,8 @@ struct RunningBatch<'a> {
     /// Worst status so far, after applying `--fail-on`.
     status: Option<Status>,
     failed: u64,
-    /// Status of the worst failed run whose folder was kept, and the suggested next command for this
-    /// run.
+    /// Status of the worst failed run whose folder was kept, and the suggested next command for
+    /// this run.
     next: Option<(Status, String)>,
     /// Part of the results that could not be written.
     unsaved: Option<Unsaved>,
@@ -193,8 +193,8 @@ impl RunningBatch<'_> {
         self.earlier_time + self.started.elapsed().into()
     }
 
-    /// Applies `--fail-on` to the status of a run and returns the result. Counts the run as failed if
-    /// the result is not [`Status::Valid`].
+    /// Applies `--fail-on` to the status of a run and returns the result. Counts the run as failed
+    /// if the result is not [`Status::Valid`].
     fn count_if_failed(&mut self, status: Status, is_missed: bool) -> Status {
         let status = counted_status(status, is_missed, &self.settings.fail_on);
         if status != Status::Valid {

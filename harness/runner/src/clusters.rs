@@ -113,8 +113,8 @@ pub(crate) fn find(name: &str) -> Option<&'static ClusterKind> {
 }
 
 impl ClusterKind {
-    /// Kind of live cluster that `make` creates for each run, without starting it. Packet faults are
-    /// drawn for links that carry streams.
+    /// Kind of live cluster that `make` creates for each run, without starting it. Packet faults
+    /// are drawn for links that carry streams.
     pub fn new(
         name: &'static str,
         make: impl Fn(LiveParts<'_>) -> Box<dyn Cluster> + Send + Sync + 'static,

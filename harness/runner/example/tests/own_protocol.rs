@@ -1,4 +1,4 @@
-//! A counter on the first node, to which all nodes forward, under partitions and power cuts.
+//! Counters on the first node, to which all nodes forward, under partitions and power cuts.
 
 use tribunal_runner::*;
 
@@ -8,10 +8,13 @@ enum Message {
     Done(u64, Value),
 }
 
-/// The count, and a planted bug: whether it answers before it writes.
-struct Counter(i64, bool);
+struct Counters {
+    /// The key of each addition.
+    added: Vec<Vec<u8>>,
+    has_bug: bool,
+}
 
-impl Node for Counter {
+impl Node for Counters {
     type Message = Message;
 
     fn request(&mut self, id: u64, operation: Operation, io: &mut Io<Message>) {
@@ -20,22 +23,26 @@ impl Node for Counter {
 
     fn receive(&mut self, from: NodeId, message: Message, io: &mut Io<Message>) {
         match message {
-            Message::Forward(id, Operation { function: Function::Add, value, .. }) => {
-                if self.1 {
+            Message::Forward(id, Operation { function: Function::Add, key, value }) => {
+                if self.has_bug {
                     io.send(from, Message::Done(id, value.clone()));
                 }
-                self.0 += 1;
-                io.write(b"+1".to_vec());
+                self.added.push(key.to_string().into());
+                io.write(key.to_string().into());
                 io.send(from, Message::Done(id, value)); // leaves once the record is synced
             }
-            Message::Forward(id, _read) => io.send(from, Message::Done(id, self.0.into())),
+            Message::Forward(id, read) => {
+                let key = read.key.to_string().into_bytes();
+                let count = self.added.iter().filter(|it| **it == key).count();
+                io.send(from, Message::Done(id, Value::Int(count as i64)));
+            }
             Message::Done(id, value) => io.reply(id, Outcome::Ok(value)),
         }
     }
 }
 
 pub(crate) fn test(has_bug: bool) -> Test {
-    let nodes = SimulatedNodes::new("mine", move |disk, _io| Counter(disk.len() as i64, has_bug));
+    let nodes = SimulatedNodes::new("mine", move |disk, _io| Counters { added: disk, has_bug });
     Test::new(nodes).workload("counter").nemesis("partition,power").seed(1)
 }
 

@@ -1,4 +1,4 @@
-//! Three processes of this package's server, under partitions and kills.
+//! Three processes of this package's server, under partitions.
 
 use std::{net::SocketAddr, process::Command};
 
@@ -33,7 +33,7 @@ pub(crate) fn test(caches: bool) -> Test {
     };
     let workload = OwnWorkload::new("mostly-reads", Object::Register, &[Read, Write], next);
     let test = Test::new(Servers::new("mine", server, connect)).workload(workload);
-    test.nemesis("partition,kill").set("time-limit", "8s").seed(1)
+    test.nemesis("partition").set("time-limit", "8s").seed(1)
 }
 
 #[test]

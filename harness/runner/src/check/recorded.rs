@@ -32,8 +32,8 @@ pub(super) struct Recorded {
     pub trial: Trial,
     /// Failed gates that follow from the state of the run's files.
     pub doubts: Vec<Check>,
-    /// Status of the run in the store's log, if it is more severe than that in `run.json`. The check
-    /// never returns a less severe status.
+    /// Status of the run in the store's log, if it is more severe than that in `run.json`. The
+    /// check never returns a less severe status.
     pub status: Option<Status>,
 }
 
@@ -108,8 +108,8 @@ impl Recorded {
         bundle::changed_record(&self.folder, &bundle)
     }
 
-    /// Failure for a run that is not checked again because of this `change` to a file. Its status is
-    /// never less severe than that of the run.
+    /// Failure for a run that is not checked again because of this `change` to a file. Its status
+    /// is never less severe than that of the run.
     pub(super) fn refusal(&self, context: &Context, change: &str) -> Failure {
         let found = match (self.trial.verdict, self.status) {
             (Verdict::Invalid, _) | (_, Some(Status::Invalid)) => {

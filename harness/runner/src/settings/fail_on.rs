@@ -47,7 +47,8 @@ impl FailOn {
     }
 }
 
-/// Status after applying `--fail-on`: a result that this flag does not name becomes [`Status::Valid`].
+/// Status after applying `--fail-on`: a result that this flag does not name becomes
+/// [`Status::Valid`].
 pub(crate) fn after_fail_on(status: Status, fail_on: &[FailOn]) -> Status {
     let named = |kind| fail_on.is_empty() || fail_on.contains(&kind);
     match status {
@@ -58,8 +59,9 @@ pub(crate) fn after_fail_on(status: Status, fail_on: &[FailOn]) -> Status {
     }
 }
 
-/// Status of a run after applying `--fail-on`. `is_missed` tells whether the run missed a threshold,
-/// which a more severe `status` hides, and which counts even if the flag accepts that status.
+/// Status of a run after applying `--fail-on`. `is_missed` tells whether the run missed a
+/// threshold, which a more severe `status` hides, and which counts even if the flag accepts that
+/// status.
 pub fn counted_status(status: Status, is_missed: bool, fail_on: &[FailOn]) -> Status {
     after_fail_on(status, fail_on).merge(if is_missed { Status::Threshold } else { Status::Valid })
 }

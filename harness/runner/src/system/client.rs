@@ -115,6 +115,10 @@ impl OwnCaller {
 impl Caller for OwnCaller {
     fn invoke<'a>(&'a mut self, operation: &'a Operation) -> BoxFuture<'a, Outcome> {
         Box::pin(async move {
+            // The run has failed, and each further panic would print its message.
+            if self.all.seen.first_panic.get().is_some() {
+                return Outcome::Fail(ErrorClass::Protocol);
+            }
             let ended = AssertUnwindSafe(self.attempt(operation)).catch_unwind().await;
             let seen = &self.all.seen;
             match ended {

@@ -65,7 +65,7 @@ fn run_with(client: Broken) -> Run {
 fn a_panic_of_a_client_is_a_harness_error() {
     let run = run_with(Broken::Panics);
     assert_eq!(run.status(), Status::Harness);
-    assert!(run.to_string().contains("a client panicked: a slip"), "{run}");
+    assert!(run.to_string().contains("client panicked: a slip"), "{run}");
 }
 
 #[test]
@@ -79,6 +79,14 @@ fn a_client_with_only_errors_is_a_harness_error_that_names_one() {
 fn a_client_that_missed_a_deadline_is_not_used_again() {
     let run = run_with(Broken::Hangs);
     assert_eq!(run.status(), Status::Unknown, "{run}");
+}
+
+#[test]
+fn a_killed_server_starts_again_with_its_data() {
+    let test = crate::own_server::test(false).nodes(1).nemesis("kill");
+    let run = test.set("time-limit", "5s").run().unwrap();
+    assert!(run.record().faults.iter().any(|fault| fault.is_installed()));
+    run.assert_valid();
 }
 
 #[test]

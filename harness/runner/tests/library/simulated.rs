@@ -71,7 +71,7 @@ fn a_shrunk_failure_is_small_and_gone_after_the_fix() {
 
 #[test]
 #[should_panic(expected = "test.seed(1).run()")]
-fn a_run_without_evidence_fails_the_test_and_says_how_to_repeat_it() {
+fn an_unknown_run_fails_the_test_and_names_its_seed() {
     let run = answering(|_, _| Outcome::Fail(ErrorClass::NoLeader)).run().unwrap();
     assert_eq!(run.status(), Status::Unknown);
     run.assert_valid();
@@ -158,7 +158,7 @@ impl Checker for AtMostFive {
 }
 
 #[test]
-fn an_own_checker_judges_and_guides_shrinking_on_a_built_in_system() {
+fn an_own_checker_judges_and_guides_shrinking() {
     let workload = additions().checker(|| AtMostFive);
     let test = Test::new("raft").cluster("sim").workload(workload).set("time-limit", "1s").seed(1);
     let small = test.shrink(test.run().unwrap(), Duration::MAX).unwrap();
