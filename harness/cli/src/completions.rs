@@ -72,7 +72,7 @@ fn script(shell: Shell) -> String {
 }
 
 /// Adds the names that each argument accepts. Only the completion script uses this command. The
-/// parser accepts any text, because the errors of [`crate::suggest`] are more helpful.
+/// parser accepts any text, because the errors of the runner are more helpful.
 fn with_names(command: Command) -> Command {
     let named = |arg: Arg| match names(&arg) {
         Some(names) => arg.value_parser(PossibleValuesParser::new(names)),

@@ -110,7 +110,7 @@ pub(crate) fn open(path: &Path) -> Result<File, Failure> {
 /// Reads a text file of at most `limit` bytes, in UTF-8 or UTF-16.
 ///
 /// # Errors
-/// As [`open`], or if the file is too long, cannot be read, or is not text. The message begins with
+/// If the file is missing, is too long, cannot be read, or is not text. The message begins with
 /// the path.
 pub fn read_text(path: &Path, limit: u64) -> Result<String, Failure> {
     let file = open(path)?;

@@ -30,6 +30,7 @@ mod interrupts;
 #[cfg(test)]
 mod mutation_tests;
 #[cfg(test)]
+#[expect(clippy::print_stdout, reason = "a test prints its counts")]
 #[path = "../../../fuzz/mutator.rs"]
 mod mutator;
 mod observer;

@@ -17,7 +17,7 @@ pub(crate) fn changed_record(folder: &RunFolder, bundle: &Bundle) -> Option<Stri
     files.filter_map(|file| difference(folder, file)).next()
 }
 
-/// As [`changed_record`], with the bundle in the folder. `None` also without a usable bundle.
+/// As `changed_record`, with the bundle in the folder. `None` also without a usable bundle.
 pub fn change_since_run(folder: &RunFolder) -> Option<String> {
     let bundle = super::read(folder).ok().filter(Bundle::is_as_sealed)?;
     Some(format!("{} since the run", changed_record(folder, &bundle)?))
