@@ -119,6 +119,17 @@ jobs:
           retention-days: 30
           if-no-files-found: ignore
 
+  example:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+          # Cargo cannot fetch a git dependency from a shallow clone.
+          fetch-depth: 0
+      - run: .ci/example
+
   index:
     needs: [cell, canary]
     if: ${{ !cancelled() }}

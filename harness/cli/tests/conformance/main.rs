@@ -7,6 +7,7 @@ mod foreign;
 #[path = "../prerequisites/mod.rs"]
 mod prerequisites;
 mod rig;
+mod rust_client;
 
 /// Defines a test for each case on each cluster. All clusters share one list, so none can omit a
 /// case.
