@@ -3,4 +3,3 @@
 pub(crate) mod adjacent;
 pub(crate) mod persistent;
 pub(crate) mod precedence;
-pub(crate) mod sort;

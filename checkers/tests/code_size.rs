@@ -13,13 +13,12 @@ const BANNED: [(&str, &str); 5] = [
     ("BTreeSet", "SortedSet"),
 ];
 
-/// Files with a B-tree of the public interface, and the shared sorts.
-const EXEMPT: [&str; 5] = [
+/// Files with a B-tree of the public interface.
+const EXEMPT: [&str; 4] = [
     "linearizability/near_linear/grow_only_set.rs",
     "models/set.rs",
     "registry.rs",
     "registry/settings.rs",
-    "structures/sort.rs",
 ];
 
 /// Files and folders that only tests use.

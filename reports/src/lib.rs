@@ -18,7 +18,6 @@ mod faults;
 mod figures;
 mod policy;
 mod run;
-mod sorting;
 pub mod store_pages;
 mod style;
 mod text;

@@ -6,6 +6,7 @@ mod text;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Function, Record, ValueId};
 
 use super::index::Index;
@@ -16,7 +17,6 @@ use super::unknown_reason::UnknownReason;
 use crate::micro_operation::Micro;
 use crate::start::{Begins, Start};
 use crate::structures::precedence::{Precedence, short_cycle};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 use registers::Transaction;
 

@@ -5,7 +5,7 @@
 //! *disputed*: its client went on to an operation of unknown outcome, so it may have read on under
 //! another number; or a change of unknown outcome or a fault had not ended when it began.
 
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Call, Completion, EventKind, Function, History, Nanos, NodeId, ProcessId, Record, Verdict,
 };
@@ -14,7 +14,6 @@ use super::key_calls::{KeyCalls, is_fail, is_ok};
 use super::key_result::KeyResult;
 use super::unknown_reason::UnknownReason;
 use crate::start::Start;
-use crate::structures::sort::Sort;
 use crate::weaker::last_heal;
 
 /// End of the reason for *unknown* if the verdict depends on disputed reads.

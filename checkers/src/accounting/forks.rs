@@ -5,11 +5,10 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::key_calls::KeyCalls;
 use super::versions::NONE;
-use crate::structures::sort::Sort;
 
 /// Versions that one read saw.
 pub(crate) struct Snapshot {

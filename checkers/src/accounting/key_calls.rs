@@ -2,9 +2,9 @@
 
 use std::fmt::Write as _;
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
-use crate::structures::sort::Sort;
 use crate::{Budget, Malformed};
 
 /// Length at which the text of a value is cut, in characters.

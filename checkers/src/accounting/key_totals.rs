@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
 };
@@ -15,7 +15,6 @@ use super::unknown_reason::UnknownReason;
 use crate::Budget;
 use crate::count::{plural, with_thousands};
 use crate::start::Start;
-use crate::structures::sort::Sort;
 
 /// Maximum number of keys with their own detail line, for each verdict. The key that the summary
 /// describes does not count.

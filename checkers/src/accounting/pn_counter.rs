@@ -1,6 +1,6 @@
 //! The checker `pn-counter`: the final reads are possible sums of the adds.
 
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Finding, Function, Record};
 
 use super::counter_bounds::{delta, sum_read};
@@ -14,7 +14,6 @@ use super::sums::{Membership, Origins, Sums};
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checks the final reads of an eventually consistent counter. Each must be the sum of all

@@ -1,12 +1,11 @@
 //! Witness of a violation: the operations that prove it, and the argument.
 
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Witness, WitnessOperation, WitnessRole};
 
 use super::key_calls::KeyCalls;
 use super::key_result::KeyViolation;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
-use crate::structures::sort::Sort;
 
 /// Selected calls of one key, named A, B, … in order of invocation.
 pub(crate) struct Proof<'a> {

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use crate::structures::sort::Sort;
+use tribunal_history::sorted::Sort;
 
 /// Quantiles in thousandths, and their names.
 const POINTS: [(usize, &str); 5] =

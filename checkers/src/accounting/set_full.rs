@@ -1,5 +1,6 @@
 //! The checker `set-full`: follows every element of a set through all reads.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Finding, Function, Record, Verdict};
 
 use super::element::{Element, NONE};
@@ -15,7 +16,6 @@ use super::set::FAILED_ADDS;
 use super::unknown_reason::UnknownReason;
 use crate::count::plural;
 use crate::start::{Begins, Start};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checks every element of a grow-only set that is read often.

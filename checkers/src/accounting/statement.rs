@@ -1,12 +1,11 @@
 //! Balances in one read of a bank, and the errors that a read can have.
 
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::KeyCalls;
 use super::money::Money;
 use super::unknown_reason::UnknownReason;
-use crate::structures::sort::Sort;
 
 /// Balances of one read, sorted by the ids of their accounts. `None` stands for nil.
 pub(crate) struct Statement {

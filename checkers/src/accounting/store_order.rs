@@ -1,11 +1,10 @@
 //! Decides whether a store that numbers its writes can have produced the results that clients saw.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::is_ok;
 use super::store_revisions::Observation;
-use crate::structures::sort::Sort;
 
 /// Reason why no order is legal. Operations are indices into the calls.
 #[derive(Clone, Debug, PartialEq, Eq)]

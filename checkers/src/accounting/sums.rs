@@ -1,6 +1,6 @@
 //! All sums of a fixed number and subsets of other numbers, as a union of intervals.
 
-use crate::structures::sort::Sort;
+use tribunal_history::sorted::Sort;
 
 /// Maximum number of intervals in a union.
 const INTERVALS_MAX: usize = 1 << 16;

@@ -1,11 +1,11 @@
 //! Transactions of the long-fork workload: one write, or reads of several keys.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::key_calls::{KeyCalls, is_ok};
 use super::unknown_reason::UnknownReason;
 use crate::micro_operation::{Access, Micro};
-use crate::structures::sort::Sort;
 
 /// Effect of a transaction.
 pub(crate) enum Transaction {

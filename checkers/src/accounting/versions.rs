@@ -1,9 +1,9 @@
 //! Versions of one key, and whether their order is known.
 
 use tribunal_history::ValueId;
+use tribunal_history::sorted::Sort;
 
 use super::key_calls::KeyCalls;
-use crate::structures::sort::Sort;
 
 /// Version that cannot be compared with other versions of its key.
 pub(crate) const NONE: u32 = u32::MAX;

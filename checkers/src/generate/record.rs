@@ -1,12 +1,11 @@
 //! Conversion of generated operations into a recorded history.
 
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{
     Function, History, HistoryError, Nanos, Operation, Outcome, ProcessId, Seed, Value, Values,
 };
 
 use super::{Functions, Generator};
-use crate::structures::sort::Sort;
 use crate::{Cell, CellInput, CellOutput, Datum, Interval};
 
 /// Time between two events.

@@ -3,8 +3,9 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use tribunal_history::sorted::Sort;
+
 use super::groups::{Groups, NONE};
-use crate::structures::sort::Sort;
 
 /// Number of edges that the search may follow after it has found one cycle, in addition to
 /// [`ROUNDS_MAX`] times all edges.

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
+use tribunal_history::sorted::Sort;
 
 use super::decide::Analysis;
 use super::groups::NONE;
@@ -11,7 +12,6 @@ use super::level::{Base, IsolationLevel, Order};
 use super::proof::{Basis, Edge, Reason};
 use super::reads::INITIAL;
 use super::transactions::Datatype;
-use crate::structures::sort::Sort;
 
 /// Edge between two vertices, with its meaning.
 #[derive(Clone, Copy, Debug)]

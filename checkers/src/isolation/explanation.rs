@@ -3,6 +3,7 @@
 mod cycles;
 mod direct;
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, ValueId, Witness, WitnessRole};
 
 use super::decide::Analysis;
@@ -14,7 +15,6 @@ use super::transactions::{Datatype, Ending};
 use super::violations::Violation;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
 use crate::models::text::show;
-use crate::structures::sort::Sort;
 
 /// Number of elements at the end of a list, and of steps of a transaction, that a text shows.
 const ELEMENTS_MAX: usize = 6;

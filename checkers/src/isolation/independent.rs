@@ -1,5 +1,6 @@
 //! Independent transactions: those with the same key of the operation are a history of their own.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
 
 use super::Isolation;
@@ -7,7 +8,6 @@ use super::finding::{Judged, judged, summarised};
 use crate::Budget;
 use crate::count::plural;
 use crate::models::text::show;
-use crate::structures::sort::Sort;
 
 /// Findings about all transactions. Of each anomaly, only the first key with it has a finding.
 pub(super) fn findings(

@@ -1,7 +1,7 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
 use tribunal_history::ProcessId;
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::anomaly::Anomaly;
 use super::cycle::shortest_cycle;
@@ -10,7 +10,6 @@ use super::graph::Graph;
 use super::groups::NONE;
 use super::reads::{INITIAL, Reads};
 use super::transactions::Transactions;
-use crate::structures::sort::Sort;
 
 /// Memory for each fact in bytes, including its edge in the graph.
 const FACT_BYTES: u64 = 64;

@@ -13,12 +13,13 @@
 mod ordered_graph;
 mod to_proof;
 
+use tribunal_history::sorted::Sort;
+
 use super::decide::{Analysis, Meter, Obstacle, Sorted};
 use super::dependencies::Dependencies;
 use super::graph::Graph;
 use super::groups::{Groups, NONE};
 use super::level::Base;
-use crate::structures::sort::Sort;
 use ordered_graph::{Arrow, OrderedGraph};
 
 /// Memory in bytes for each vertex, and for each decision without its lists.

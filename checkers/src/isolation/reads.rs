@@ -1,13 +1,13 @@
 //! Finds the write that each read saw, and the anomalies that this reveals.
 
 use tribunal_history::ValueId;
+use tribunal_history::sorted::Sort;
 
 use super::anomaly::{Anomalies, Anomaly};
 use super::groups::NONE;
 use super::transactions::{Datatype, Ending, Transactions};
 use crate::Malformed;
 use crate::models::text::bad_argument;
-use crate::structures::sort::Sort;
 
 /// Number that stands for the write of a key's initial value.
 pub(super) const INITIAL: u32 = NONE - 1;

@@ -1,9 +1,10 @@
 //! Committed versions of each key, in the order that reads reveal.
 
+use tribunal_history::sorted::Sort;
+
 use super::groups::{Groups, NONE};
 use super::reads::{INITIAL, Reads};
 use super::transactions::{Datatype, Transactions};
-use crate::structures::sort::Sort;
 
 /// Versions of all keys, each named by its write, in chains.
 ///

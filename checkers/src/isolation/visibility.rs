@@ -9,7 +9,7 @@
 use std::collections::VecDeque;
 use std::mem::replace;
 
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::decide;
 use super::decide::{Analysis, Meter, Obstacle, Sorted, graph_of};
@@ -19,7 +19,6 @@ use super::level::Base;
 use super::proof::{Basis, Choice, Edge, Proof, Reason};
 use super::reads::INITIAL;
 use super::transactions::Datatype;
-use crate::structures::sort::Sort;
 
 /// Number of processes whose vector clocks are in memory at a time.
 const CLOCK_WIDTH: usize = 32;

@@ -4,10 +4,10 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::{Sort, order_by};
 
 use crate::linearizability::interval::NEVER;
 use crate::linearizability::operations::{Operations, Span, Typed, spans};
-use crate::structures::sort::{Sort, order_by};
 use crate::{Budget, Interval, Model};
 
 /// Maximum number of operations in a conflict. The orders of a larger one are not tried.

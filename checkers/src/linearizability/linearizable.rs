@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 
 use foldhash::fast::FixedState;
 use rayon::prelude::*;
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Finding, Record, TimeBase, ValueId, Values, Verdict};
 
 use crate::linearizability::decide::{Decided, Doubt, Found, Proof};
@@ -15,7 +16,6 @@ use crate::linearizability::notation::NOT_LINEARIZABLE;
 use crate::linearizability::online::keys::Keys;
 use crate::models::cell::Cell;
 use crate::start::{Begins, Start};
-use crate::structures::sort::Sort;
 use crate::weaker::ladder::{Subject, judge_all_models};
 use crate::{Budget, Checker, Confirmation, Engine, Monitor, Notation};
 use key_model::{Core, KeyModel};

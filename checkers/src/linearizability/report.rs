@@ -3,13 +3,13 @@
 use std::fmt::{self, Debug};
 
 use tribunal_history::Verdict;
+use tribunal_history::sorted::Sort;
 
 use crate::linearizability::decide::{Decided, Doubt, Found, SpacedMoments, decide_spaced};
 use crate::linearizability::engine::{Aim, Answer, Exhausted, search};
 use crate::linearizability::interval::NEVER;
 use crate::linearizability::operations::Typed;
 use crate::linearizability::witness::shrink::conflict;
-use crate::structures::sort::Sort;
 use crate::{Budget, Confirmation, Interval, Model, Recorder, confirm_within};
 
 /// Maximum number of operations of a counterexample that are printed.

@@ -1,12 +1,11 @@
 //! Common parts of the lock models: inputs, outputs, anomaly classes, and the proof that a conflict
 //! made of whole holds is a conflict of the history.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Function};
 
 use super::text::{Class, last_end};
 use crate::linearizability::certificate::is_plain_reduction;
-use crate::structures::sort::Sort;
 use crate::{Interval, Model, Reductions, WhyNot};
 
 /// Input of a lock operation.

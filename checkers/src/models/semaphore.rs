@@ -1,5 +1,6 @@
 //! Model of a semaphore: acquire and release permits.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{answer, bad_argument, last_end, no_function, number, show, title, truth};
@@ -7,7 +8,6 @@ use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::certificate::is_plain_reduction;
 use crate::linearizability::near_linear::semaphore_sweep;
 use crate::linearizability::notation::Decoded;
-use crate::structures::sort::Sort;
 use crate::{Interval, Kind, Malformed, Model, Notation, Speaker, WhyNot};
 
 /// A number of permits that clients take and give back. A client can give back permits that another

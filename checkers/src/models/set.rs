@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
@@ -16,7 +17,6 @@ use crate::linearizability::near_linear::{grow_only_set, set_elements};
 use crate::linearizability::normal::Applied;
 use crate::linearizability::notation::Decoded;
 use crate::structures::persistent::PersistentMap;
-use crate::structures::sort::Sort;
 use crate::{Interval, Kind, Malformed, Model, Notation, Reductions, WhyNot};
 
 /// Maximum number of elements of a state that are printed.

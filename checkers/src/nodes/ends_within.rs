@@ -1,6 +1,6 @@
 //! The checker `ends-within`: clients do not wait for a key longer than a time limit.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, Completion, Cost, ErrorClass, Finding, History, Nanos, NodeId, Record, ValueId, Verdict,
 };
@@ -10,7 +10,6 @@ use crate::accounting::key_totals::by_key;
 use crate::checker::plain_finding;
 use crate::count::plural;
 use crate::nodes::outages::{Outages, Span};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Maximum number of blocked keys in the details.

@@ -3,11 +3,11 @@
 
 mod monitoring;
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, Verdict};
 
 use crate::checker::plain_finding;
 use crate::nodes::outages::{Outages, Span, length, outside};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 use monitoring::{Monitoring, monitorings};
 

@@ -1,11 +1,9 @@
 //! Times in which nodes did not run or could not reach each other.
 
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     FaultRecord, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
 };
-
-use crate::structures::sort::Sort;
 
 /// Time after an outage in which nodes may still suspect each other: they must connect again, and
 /// the next heartbeat must arrive.

@@ -1,12 +1,11 @@
 //! Search for an initial value from which an illegal history would be legal.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Completion, Function, Record, Value, ValueId, Values, Verdict};
 
 use super::{Named, Settings};
 use crate::Budget;
 use crate::micro_operation::Micro;
-use crate::structures::sort::Sort;
 
 /// Maximum number of initial values that are tried.
 const TRIED_MAX: usize = 4;

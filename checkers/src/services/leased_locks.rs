@@ -4,7 +4,7 @@
 //! is `granted`, the detail is the fencing token. `write` returns the content of the lock's file,
 //! which is one more than its client last saw there.
 
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Finding, Function, Nanos, ProcessId, Record, ValueId};
 
 use crate::accounting::key_calls::KeyCalls;
@@ -12,7 +12,6 @@ use crate::accounting::key_result::{KeyResult, KeyViolation};
 use crate::accounting::key_totals::{Account, check};
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checks that no two sessions hold a lock in conflicting modes at the same time.

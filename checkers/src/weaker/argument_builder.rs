@@ -1,10 +1,10 @@
 //! Builder of a counterexample: collects the operations and the lines of its argument.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole};
 
 use super::trace::Trace;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
-use crate::structures::sort::Sort;
 use crate::{Cell, Notation};
 
 /// Maximum number of lines in an argument.

@@ -1,7 +1,8 @@
 //! Blocks of one key: groups of operations that every legal order keeps together.
 
+use tribunal_history::sorted::Sort;
+
 use super::read_sources::{ReadSources, Source};
-use crate::structures::sort::Sort;
 
 /// Accesses of one key with unique values, grouped into blocks.
 ///

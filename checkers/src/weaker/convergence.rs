@@ -1,7 +1,7 @@
 //! The checker `convergence`: in the end all processes read the same value, and it is one of the
 //! last written.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
 };
@@ -15,7 +15,6 @@ use crate::accounting::final_reads::{DISPUTE, Ending, FinalReads, REMEDY, positi
 use crate::accounting::key_calls::is_fail;
 use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checker for eventual convergence (Vogels 2009; Viotti and Vukolić 2016, §3.2, made finite).

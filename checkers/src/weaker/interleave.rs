@@ -4,13 +4,13 @@ use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
+use tribunal_history::sorted::Sort;
 
 use super::meter::Meter;
 use super::relation::Relation;
 use super::trace::{Trace, by_number};
 use crate::linearizability::engine::Exhausted;
 use crate::structures::adjacent::Adjacent;
-use crate::structures::sort::Sort;
 
 /// Result of the search.
 #[derive(Clone, Debug, PartialEq, Eq)]

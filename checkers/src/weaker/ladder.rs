@@ -1,5 +1,6 @@
 //! Strongest consistency model that a key still satisfies.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, Event, EventKind, Function, History, Record, ValueId, Values, Verdict,
 };
@@ -14,7 +15,6 @@ use super::session::{Guarantees, guarantees};
 pub(crate) use super::trace::Subject;
 use super::trace::Trace;
 use crate::start::{Begins, Start};
-use crate::structures::sort::Sort;
 use crate::{Budget, Linearizable, Malformed};
 
 /// Consistency model for one key, strongest first; [`ModelRung::Regular`] is a separate branch.

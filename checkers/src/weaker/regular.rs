@@ -1,6 +1,7 @@
 //! The checker `regular`: a read returns no value that was certainly replaced before the read
 //! began.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Record, ValueId, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -11,7 +12,6 @@ use super::trace::{Access, Trace, by_number};
 use super::verdict;
 use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checker for weak regularity of registers with several writers (MWRegWeak; Shao, Welch, Pierce

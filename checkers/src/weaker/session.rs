@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -17,7 +18,6 @@ use super::verdict;
 use crate::checker::plain_finding;
 use crate::linearizability::engine::Exhausted;
 use crate::start::{Begins, Start};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checker for the session guarantees: read your writes, monotonic reads, monotonic writes and

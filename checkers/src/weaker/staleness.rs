@@ -1,5 +1,6 @@
 //! The checker `bounded-staleness`: measures the age of the values that reads return.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Nanos, Record, TimeBase, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -14,7 +15,6 @@ use super::verdict;
 use super::zones::{INITIAL, ZoneConflict, Zones};
 use crate::checker::plain_finding;
 use crate::start::{Begins, Start};
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checker that measures how stale reads were.

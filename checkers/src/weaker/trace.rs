@@ -3,11 +3,10 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Completion, Function, History, ProcessId, TimeBase, ValueId, Values};
 
 use crate::start::Start;
-use crate::structures::sort::Sort;
 use crate::{Datum, Malformed};
 
 /// Name of the model in errors about unsupported operations.

@@ -1,8 +1,9 @@
 //! Zones of blocks: decide whether one key with unique values is atomic if its reads may be late.
 
+use tribunal_history::sorted::Sort;
+
 use super::blocks::Blocks;
 use super::read_sources::ReadSources;
-use crate::structures::sort::Sort;
 
 /// Stands for the initial value where an access is expected.
 pub(crate) const INITIAL: usize = usize::MAX;

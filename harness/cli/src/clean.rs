@@ -2,6 +2,7 @@
 
 use tribunal_cluster::{CleanReport, ClusterError, Ledger, ledgers};
 use tribunal_docker::{Engine, remove_images};
+use tribunal_history::sorted::Sort;
 
 use crate::args::{CleanArgs, Cli, Format};
 use crate::exit::{Exit, Failure};
@@ -61,7 +62,7 @@ pub(crate) fn remove_remains(cli: &Cli) -> Result<CleanReport, Failure> {
     report.removed.extend(processes.removed);
     report.left.extend(processes.left);
     report.live.extend(processes.live);
-    report.live.sort_unstable();
+    report.live.sort_with(Ord::cmp);
     report.live.dedup();
     Ok(report)
 }

@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tribunal_history::sorted::Sort;
+
 use crate::ledger::{LedgerContent, LedgerLock, file_error};
 use crate::pidfd::PidFd;
 use crate::procfs::{self, Stat, Variable};
@@ -50,7 +52,7 @@ fn clean_among(store: &Path, pids: &[u32]) -> Result<CleanReport, ClusterError> 
         }
     }
     clean_unlisted(pids, &mut report);
-    report.live.sort_unstable();
+    report.live.sort_with(Ord::cmp);
     report.live.dedup();
     Ok(report)
 }
@@ -70,7 +72,7 @@ pub fn ledgers(store: &Path) -> Result<Vec<PathBuf>, ClusterError> {
         .map(|entry| entry.path().join(LEDGER_FILE))
         .filter(|path| path.is_file())
         .collect();
-    paths.sort_unstable();
+    paths.sort_with(Ord::cmp);
     Ok(paths)
 }
 

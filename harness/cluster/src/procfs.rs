@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::Sort;
 
 /// A process id with the start time of the process. Unlike the id alone, this pair is not reused
 /// within a boot.
@@ -110,7 +111,7 @@ pub(crate) fn every_pid() -> Vec<u32> {
     let entries = std::fs::read_dir(PathBuf::from("/proc")).into_iter().flatten().flatten();
     let mut pids: Vec<u32> =
         entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();
-    pids.sort_unstable();
+    pids.sort_with(Ord::cmp);
     pids
 }
 

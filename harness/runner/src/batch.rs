@@ -16,11 +16,11 @@ mod tallies;
 pub(crate) use flags::refuse_flags;
 pub use results::EndedBatch;
 
-use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::Instant;
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, RunLine, Status};
 use tribunal_reports::{Batch, BatchRun, run_words};
 
@@ -146,7 +146,7 @@ struct RunningBatch<'a> {
     /// Time that earlier processes spent on the batch.
     earlier_time: Nanos,
     /// Log lines of runs that an earlier process made but did not evaluate, by the run's number.
-    recorded: BTreeMap<u64, RunLine>,
+    recorded: SortedMap<u64, RunLine>,
     /// Number of runs of earlier processes whose lines are no longer in the store's log, which
     /// removes old lines at its maximum size.
     lost: u64,

@@ -9,11 +9,11 @@ mod record;
 pub use merge::merge;
 pub use outcome::EndedCampaign;
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tribunal_history::Status;
+use tribunal_history::sorted::SortedSet;
 use tribunal_reports::Gap;
 
 use crate::context::Context;
@@ -147,11 +147,12 @@ fn first_seed(
 /// Reports how many combinations changed since the campaign was last started. A changed combination
 /// has another folder, so it begins again.
 fn report_changes(context: &Context, campaign_folder: &Path, earlier: &Record, record: &Record) {
-    let ids = |record: &Record| -> BTreeSet<String> {
+    let ids = |record: &Record| -> SortedSet<String> {
         record.combinations.iter().map(|combination| combination.id.clone()).collect()
     };
     let (before, now) = (ids(earlier), ids(record));
-    let (new, gone) = (now.difference(&before).count(), before.difference(&now).count());
+    let kept = now.iter().filter(|id| before.contains(*id)).count();
+    let (new, gone) = (now.len() - kept, before.len() - kept);
     if new + gone > 0 {
         context.say(format!(
             "the settings changed since the last start: {new} combinations are new or changed and begin \

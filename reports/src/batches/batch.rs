@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
 
 use crate::batches::parts::Part;
 use crate::batches::shown_status::ShownStatus;
 use crate::run::status::RunStatus;
-use crate::sorting::sort_by_key;
 use crate::text::{clean, counted, listed};
 
 /// System that is left out of the name of a [`cell`].
@@ -217,7 +217,7 @@ impl Batch {
     /// The runs, sorted by status, the worst first. Runs with the same status stay in order.
     pub(crate) fn worst_first(&self) -> Vec<&BatchRun> {
         let mut runs = self.tested();
-        sort_by_key(&mut runs, |run| ShownStatus::of_line(&run.line).severity());
+        runs.sort_on_cached(|run| ShownStatus::of_line(&run.line).severity());
         runs
     }
 }

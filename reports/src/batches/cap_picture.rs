@@ -1,11 +1,11 @@
 //! Comparison of a campaign's combinations under partitions: the CAP triangle, and its figures.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{PartitionTotals, Served};
 
 use crate::batches::parts::Part;
 use crate::drawing::svg::{Anchor, Svg, line_to, move_to};
 use crate::figures::partitions::{GivenUp, percent, stale_words};
-use crate::sorting::sort_by_key;
 use crate::text::shortened;
 
 /// Maximum number of combinations in the table, and of names at one place of the triangle.
@@ -39,7 +39,7 @@ impl CapPicture {
     pub(crate) fn of(parts: &[Part], cuts: &mut Vec<String>) -> Option<CapPicture> {
         let measured = parts.iter().filter(|part| part.partitions().minority.invoked > 0);
         let mut all: Vec<_> = measured.map(|it| (GivenUp::of(it.partitions()), it)).collect();
-        sort_by_key(&mut all, |(given_up, _)| *given_up);
+        all.sort_on_cached(|(given_up, _)| *given_up);
         if all.len() > ROWS_MAX {
             cuts.push(format!("{} more combinations under partitions", all.len() - ROWS_MAX));
         }

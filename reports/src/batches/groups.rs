@@ -1,14 +1,12 @@
 //! Groups of runs that failed in the same way, each with its rate and its smallest example.
 
-use std::collections::BTreeMap;
-
+use tribunal_history::sorted::{Sort, SortedMap, distinct};
 use tribunal_history::{RunLine, Verdict};
 
 use crate::batches::batch::{Batch, BatchRun, cell, cell_of, operations};
 use crate::batches::rate::rate_words;
 use crate::batches::shown_status::{ShownStatus, missed};
 use crate::run::status::RunStatus;
-use crate::sorting::{distinct, sort_by_key};
 use crate::text::{clean, counted, thousands};
 
 /// System of a run with its planted bugs. Failures of different subjects have different causes.
@@ -141,10 +139,10 @@ impl Batch {
     /// A shrunk run only repeats a violation, so counting it would raise the rate.
     pub(crate) fn tested_and_shrunk(
         &self,
-    ) -> (Vec<&BatchRun>, BTreeMap<RunKey<'_>, Vec<&BatchRun>>) {
-        let (mut tested, mut shrunk) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    ) -> (Vec<&BatchRun>, SortedMap<RunKey<'_>, Vec<&BatchRun>>) {
+        let (mut tested, mut shrunk) = (Vec::new(), SortedMap::<_, Vec<_>>::new());
         // For each run, the tested run that it repeats or is, with the verdict of that run.
-        let mut origins: BTreeMap<RunKey<'_>, (RunKey<'_>, Verdict)> = BTreeMap::new();
+        let mut origins: SortedMap<RunKey<'_>, (RunKey<'_>, Verdict)> = SortedMap::new();
         for run in &self.runs {
             let line = &run.line;
             let origin =
@@ -167,7 +165,7 @@ impl Batch {
     pub(crate) fn groups(&self) -> Vec<Group<'_>> {
         let (tested, shrunk) = self.tested_and_shrunk();
         let mut groups: Vec<Group<'_>> = Vec::new();
-        let mut places = BTreeMap::new();
+        let mut places = SortedMap::new();
         for run in &tested {
             for (shown_status, key) in failures(&run.line) {
                 let at = *places.entry(key).or_insert_with_key(|key: &GroupKey| {
@@ -187,10 +185,10 @@ impl Batch {
                 groups[at].runs.push(*run);
             }
         }
-        sort_by_key(&mut groups, |group| group.shown_status.severity());
+        groups.sort_on_cached(|group| group.shown_status.severity());
         let totals = Totals::of(self, &tested);
         for group in &mut groups {
-            sort_by_key(&mut group.runs, |run| {
+            group.runs.sort_on_cached(|run| {
                 let counterexample = run.line.counterexample_operations.unwrap_or(u64::MAX);
                 (run.report.is_none(), counterexample, operations(&run.line))
             });
@@ -211,17 +209,17 @@ impl Batch {
 struct Totals<'a> {
     batch: &'a Batch,
     all: u64,
-    of_cells: BTreeMap<String, u64>,
-    of_subjects: BTreeMap<Subject, u64>,
-    of_batches: BTreeMap<Option<&'a str>, u64>,
+    of_cells: SortedMap<String, u64>,
+    of_subjects: SortedMap<Subject, u64>,
+    of_batches: SortedMap<Option<&'a str>, u64>,
     /// For each group, the runs of the combinations in which it occurred.
-    of_parts: BTreeMap<&'a GroupKey, u64>,
+    of_parts: SortedMap<&'a GroupKey, u64>,
 }
 
 impl<'a> Totals<'a> {
     fn of(batch: &'a Batch, tested: &[&'a BatchRun]) -> Totals<'a> {
         let lines = || tested.iter().map(|run| &run.line);
-        let mut of_parts = BTreeMap::new();
+        let mut of_parts = SortedMap::new();
         for part in &batch.parts {
             part.group_keys()
                 .iter()
@@ -281,8 +279,8 @@ fn run_key<'a>(line: &'a RunLine, run_id: &'a str) -> RunKey<'a> {
 }
 
 /// Number of occurrences of each value.
-fn count<T: Ord>(all: impl Iterator<Item = T>) -> BTreeMap<T, u64> {
-    let mut counts = BTreeMap::new();
+fn count<T: Ord>(all: impl Iterator<Item = T>) -> SortedMap<T, u64> {
+    let mut counts = SortedMap::new();
     all.for_each(|one| *counts.entry(one).or_default() += 1);
     counts
 }

@@ -1,5 +1,7 @@
 //! Many runs as Markdown, for step summaries and mails.
 
+use tribunal_history::sorted::SortedMap;
+
 use crate::batches::batch::{Batch, Tally, cell, length};
 use crate::batches::figures::{FIGURES, figures};
 use crate::batches::groups::Group;
@@ -124,7 +126,7 @@ fn push_coverage(out: &mut String, batch: &Batch) {
 }
 
 fn push_cells(out: &mut String, batch: &Batch) {
-    let mut cells = std::collections::BTreeMap::<String, Vec<_>>::new();
+    let mut cells = SortedMap::<String, Vec<_>>::new();
     for run in batch.tested() {
         cells.entry(cell(&run.line)).or_default().push(&run.line);
     }

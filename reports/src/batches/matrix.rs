@@ -1,10 +1,9 @@
 //! Combinations of a campaign as a matrix, and the details that a cell of it opens.
 
-use std::collections::BTreeMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
 use crate::batches::shown_status::ShownStatus;
-use crate::sorting::sort_by_key;
 use crate::text::{counted, thousands};
 use crate::url::href;
 
@@ -62,9 +61,9 @@ impl Matrix {
     /// Matrix of at most [`PARTS_MAX`] combinations, the worst ones; `None` if there are none.
     pub(crate) fn of(parts: &[Part]) -> Option<Matrix> {
         let mut shown: Vec<(usize, &Part)> = (1..).zip(parts).collect();
-        sort_by_key(&mut shown, |(_, part)| part.shown_status().severity());
+        shown.sort_on_cached(|(_, part)| part.shown_status().severity());
         shown.truncate(PARTS_MAX);
-        sort_by_key(&mut shown, |(number, _)| *number);
+        shown.sort_on_cached(|(number, _)| *number);
         let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect();
         let (columns, rows) = arranged(&names);
         let entries: Vec<Entry> = shown.into_iter().map(entry).collect();
@@ -115,7 +114,7 @@ fn arranged(names: &[&str]) -> (Vec<String>, Vec<MatrixRow>) {
 /// Matrix for these pairs of row and column; `None` if it has more than [`COLUMNS_MAX`] columns.
 fn grid(places: Vec<(String, String)>) -> Option<(Vec<String>, Vec<MatrixRow>)> {
     let (mut columns, mut rows) = (Vec::<String>::new(), Vec::<MatrixRow>::new());
-    let mut row_of = BTreeMap::new();
+    let mut row_of = SortedMap::new();
     for (position, (row, column)) in places.into_iter().enumerate() {
         let at = columns.iter().position(|it| *it == column).unwrap_or(columns.len());
         if at == COLUMNS_MAX {

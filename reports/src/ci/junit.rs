@@ -5,6 +5,7 @@
 //! No test is `skipped`, because a test that was not meaningful enough must not look green.
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Check, ExpectedViolation, Finding, Nanos, Point, Record, RunLine, Seed, Trial, Verdict,
 };
@@ -15,7 +16,6 @@ use crate::faults::view::fault_views;
 use crate::figures::run_line::{finding, gate, harness, slug};
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
-use crate::sorting::sort_by_key;
 use crate::text::clean;
 
 /// Maximum number of test cases for one run.
@@ -184,7 +184,7 @@ fn batch_suite_name(what: &str, batch: &Batch) -> String {
 
 /// Numbers suites that still have equal names, for example because a store was given twice.
 fn make_names_unique(suites: &mut [TestSuite]) {
-    let mut seen = std::collections::BTreeMap::<String, u64>::new();
+    let mut seen = SortedMap::<String, u64>::new();
     for suite in suites {
         let count = seen.entry(suite.name.as_str().to_owned()).or_default();
         *count += 1;
@@ -292,7 +292,7 @@ fn add_bounded(suite: &mut TestSuite, mut cases: Vec<TestCase>) {
     let rest = cases.len().saturating_sub(CASES_MAX);
     if rest > 0 {
         // Failed cases come first, so that they are kept.
-        sort_by_key(&mut cases, |case| !is_unsuccessful(case));
+        cases.sort_on_cached(|case| !is_unsuccessful(case));
         cases.truncate(CASES_MAX);
         suite.set_system_out(format!("{rest} more test cases are left out"));
     }

@@ -2,10 +2,10 @@
 //! touch. Apart from that, the axis keeps the real proportions as far as possible. Greedy, after
 //! Porcupine's visualisation: one pass from left to right, O(n log n).
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, Witness};
 
 use crate::figures::percentile::upper_median;
-use crate::sorting::sort;
 
 /// Minimum distance between two events on the axis, in pixels.
 const EDGE_DISTANCE_MIN: f64 = 13.0;
@@ -128,7 +128,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
         let latest = operation.completed.unwrap_or(Nanos::MAX);
         edges.push((reached.min(latest), Edge::Point(position)));
     }
-    sort(&mut edges);
+    edges.sort_with(Ord::cmp);
     edges
 }
 

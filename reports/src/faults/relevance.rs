@@ -3,11 +3,11 @@
 //! If the simulator tried the run without its faults, these results decide. Otherwise a fault
 //! matters if it was in force while the violation came about, for more than a moment.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Finding, Nanos, NodeId, Removed, Trial};
 
 use crate::faults::sides;
 use crate::faults::view::FaultView;
-use crate::sorting::sort_by_key;
 
 /// A fault that began so shortly before the violation is not its cause, unless it acts at once.
 const MOMENT: Nanos = Nanos::from_millis(10);
@@ -56,7 +56,7 @@ pub(crate) fn relevant_faults<'a, 'b>(
         let stance = |node| sides::stance(fault.record.resolved.as_ref()?, node, trial.plan.nodes);
         nodes.iter().any(|node| stance(*node).is_some())
     };
-    sort_by_key(&mut chosen, |it| std::cmp::Reverse((is_timely(it), touches(it), it.began)));
+    chosen.sort_on_cached(|it| std::cmp::Reverse((is_timely(it), touches(it), it.began)));
     RelevantFaults { faults: chosen, evidence }
 }
 

@@ -1,9 +1,8 @@
 //! Effect of a link fault on a cluster: the nodes that can still communicate, and the nodes whose
 //! packets are affected.
 
+use tribunal_history::sorted::{Sort, distinct};
 use tribunal_history::{Fault, FaultKind, Link, LinkEnd, LinkFault, NodeId};
-
-use crate::sorting::{distinct, sort, sort_by_key};
 
 /// Maximum number of links that are listed.
 const LINKS_SHOWN_MAX: usize = 4;
@@ -16,7 +15,7 @@ const LINKS_SHOWN_MAX: usize = 4;
 /// log links).
 pub(crate) fn parts(links: &[Link], nodes: u16) -> Option<Vec<Vec<NodeId>>> {
     let mut cut: Vec<Link> = links.to_vec();
-    sort(&mut cut);
+    cut.sort_with(Ord::cmp);
     let is_cut = |a: NodeId, b: NodeId| cut.binary_search(&Link::between(a, b)).is_ok();
     let mut parts: Vec<Vec<NodeId>> = Vec::new();
     for node in NodeId::all(nodes) {
@@ -32,7 +31,7 @@ pub(crate) fn parts(links: &[Link], nodes: u16) -> Option<Vec<Vec<NodeId>>> {
     if !clean || parts.len() < 2 {
         return None;
     }
-    sort_by_key(&mut parts, |part| (std::cmp::Reverse(part.len()), part[0]));
+    parts.sort_on_cached(|part| (std::cmp::Reverse(part.len()), part[0]));
     Some(parts)
 }
 
@@ -138,7 +137,7 @@ fn cut_off_clients(fault: &Fault) -> Option<Vec<NodeId>> {
             _ => return None,
         }
     }
-    sort(&mut nodes);
+    nodes.sort_with(Ord::cmp);
     nodes.dedup();
     Some(nodes)
 }

@@ -1,11 +1,11 @@
 //! The CAP theorem, measured: what each side of a partition served, and how stale its reads were.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, FaultFamily, Nanos, NodeId, PartitionTotals, Record, Served, Trial};
 
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView, fault_views};
 use crate::figures::stale_reads::staleness;
-use crate::sorting::sort;
 use crate::text::{counted, thousands};
 
 /// Maximum number of sides in the table.
@@ -108,7 +108,7 @@ impl Partitions {
         let span =
             |it: &FaultView<'_>| (it.began.unwrap_or_default(), it.ended.unwrap_or(Nanos::MAX));
         let mut spans: Vec<_> = installed().map(span).chain([(Nanos::MAX, Nanos::MAX)]).collect();
-        sort(&mut spans);
+        spans.sort_with(Ord::cmp);
         let mut calm_from = Nanos::ZERO;
         for (from, until) in spans {
             all.totals.outside.add(served((calm_from, from), None));

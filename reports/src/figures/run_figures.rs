@@ -1,12 +1,10 @@
 //! Figures of a run that thresholds and trends use: throughput, latency, share of `ok`, recovery.
 
-use std::collections::BTreeMap;
-
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Check, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::faults::view::{Fate, fault_views};
 use crate::figures::percentile::percentile;
-use crate::sorting::sort;
 
 /// Time for which the departure of a node counts as a fault. A departure is never healed.
 const DEPARTURE_WINDOW: Nanos = Nanos::from_secs(1);
@@ -77,7 +75,7 @@ fn fault_windows(trial: &Trial, record: &Record) -> Vec<(Nanos, Nanos)> {
 }
 
 fn joined(mut windows: Vec<(Nanos, Nanos)>) -> Vec<(Nanos, Nanos)> {
-    sort(&mut windows);
+    windows.sort_with(Ord::cmp);
     windows.dedup_by(|later, earlier| {
         let overlaps = later.0 <= earlier.1;
         if overlaps {
@@ -90,7 +88,7 @@ fn joined(mut windows: Vec<(Nanos, Nanos)>) -> Vec<(Nanos, Nanos)> {
 
 /// Time until the slowest node answered `ok` to an operation that began after the last heal.
 fn recovery(calls: &[Call], healed: Nanos) -> Option<Nanos> {
-    let mut first_ok = BTreeMap::new();
+    let mut first_ok = SortedMap::new();
     for call in calls.iter().filter(|call| call.invoked_at >= healed && call.result().is_some()) {
         let end = call.completed_at.unwrap_or(call.invoked_at);
         first_ok.entry(call.node).and_modify(|it: &mut Nanos| *it = end.min(*it)).or_insert(end);

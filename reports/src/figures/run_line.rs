@@ -1,5 +1,6 @@
 //! A run as one line of JSON, short enough to keep permanently.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Check, EventKind, Finding, Nanos, Point, Record, RunLine, RunState, Trial, Verdict,
 };
@@ -8,7 +9,6 @@ use crate::faults::view::{Fate, fault_views};
 use crate::figures::run_figures::run_figures;
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
-use crate::sorting::sort_by_key;
 use crate::text::{clean, with_clients};
 
 /// Maximum number of checkers and gates in a line.
@@ -114,7 +114,7 @@ fn points(trial: &Trial) -> Vec<Point> {
     let gates = trial.gates.iter().filter(|gate| gate.passed == Some(false)).map(gate);
     let mut points: Vec<Point> = findings.chain(gates).chain(harness(trial)).collect();
     // The sort is stable, so points with equal verdicts stay in the order of the checkers.
-    sort_by_key(&mut points, |point| std::cmp::Reverse(point.verdict));
+    points.sort_on_cached(|point| std::cmp::Reverse(point.verdict));
     points.truncate(POINTS_MAX);
     points
 }

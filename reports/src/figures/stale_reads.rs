@@ -5,9 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId, Values};
-
-use crate::sorting::sort;
 
 /// For each call, the time for which a read has missed an acknowledged change, which is zero for a
 /// current read; `None` if the call is no measured read. O(n log n + reads of sets × elements).
@@ -60,7 +59,7 @@ impl Changes {
         let acknowledged = calls.iter().filter(|call| call.result().is_some());
         let mut adds: Vec<_> =
             acknowledged.filter_map(|it| Some((it.completed_at?, it.argument))).collect();
-        sort(&mut adds);
+        adds.sort_with(Ord::cmp);
         let mut sum = 0_i64;
         let running_sum = |(_, id): &(Nanos, ValueId)| {
             sum = sum.saturating_add(amount(*id).unwrap_or(0));

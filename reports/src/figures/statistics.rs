@@ -1,11 +1,9 @@
 //! Counts and latencies of a history, by function and by error.
 
-use std::collections::BTreeMap;
-
 use hdrhistogram::Histogram;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Completion, EventKind, Function, History, Nanos, ValueId};
 
-use crate::sorting::sort_by_key;
 use crate::text::{clean, seconds, thousands};
 use crate::timeline::view::filter;
 
@@ -91,7 +89,7 @@ impl Tally {
 }
 
 fn functions(history: &History) -> Vec<FunctionRow> {
-    let mut tallies: BTreeMap<Function, Tally> = BTreeMap::new();
+    let mut tallies: SortedMap<Function, Tally> = SortedMap::new();
     let mut others: Option<Tally> = None;
     for call in history.calls() {
         let room = tallies.len() < ROWS_MAX || tallies.contains_key(&call.function);
@@ -118,7 +116,7 @@ fn functions(history: &History) -> Vec<FunctionRow> {
 }
 
 fn errors(history: &History) -> (Vec<ErrorRow>, String) {
-    let mut classes: BTreeMap<(EventKind, ValueId), (u64, Nanos)> = BTreeMap::new();
+    let mut classes: SortedMap<(EventKind, ValueId), (u64, Nanos)> = SortedMap::new();
     for event in history.events() {
         if matches!(event.kind, EventKind::Fail | EventKind::Info) {
             let (count, first) =
@@ -128,9 +126,8 @@ fn errors(history: &History) -> (Vec<ErrorRow>, String) {
         }
     }
     let mut classes: Vec<_> = classes.into_iter().collect();
-    sort_by_key(&mut classes, |((kind, error), (count, _))| {
-        (std::cmp::Reverse(*count), *kind, *error)
-    });
+    classes
+        .sort_on_cached(|((kind, error), (count, _))| (std::cmp::Reverse(*count), *kind, *error));
     let left_out = classes.len().saturating_sub(ROWS_MAX) as u64;
     let rows = classes
         .into_iter()

@@ -1,8 +1,8 @@
 //! Logs of the nodes, cut to a bounded size.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{LogExcerpt, LogMatch, Trial};
 
-use crate::sorting::sort_by_key;
 use crate::text::{clean, counted, seconds, thousands};
 
 /// Maximum number of log files in a report.
@@ -98,7 +98,7 @@ pub(crate) fn matches(matches: &[LogMatch], cuts: &mut Vec<String>) -> Vec<Match
 pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
     note_cut(trial.exits.len(), "exits", cuts);
     let mut exits: Vec<_> = trial.exits.iter().collect();
-    sort_by_key(&mut exits, |exit| (exit.asked, exit.time, exit.node));
+    exits.sort_on_cached(|exit| (exit.asked, exit.time, exit.node));
     exits
         .into_iter()
         .take(ROWS_MAX)

@@ -1,5 +1,6 @@
 //! Texts that describe one run. The page, the terminal output and the Markdown all contain them.
 
+use tribunal_history::sorted::distinct;
 use tribunal_history::{
     Check, EventKind, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial,
     Verdict,
@@ -8,7 +9,6 @@ use tribunal_history::{
 use crate::faults::view::{Fate, FaultView};
 use crate::figures::partitions::Partitions;
 use crate::run::status::RunStatus;
-use crate::sorting::distinct;
 use crate::text::{capitalised, clean, counted, listed, thousands};
 use crate::violation::cause::Cause;
 use crate::violation::decisive_pair::{DecisivePair, WitnessRow, decisive_pair};

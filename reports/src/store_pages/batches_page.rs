@@ -1,8 +1,7 @@
 //! Page with the campaigns and the batches, newest first.
 
-use std::collections::BTreeMap;
-
 use askama::Template;
+use tribunal_history::sorted::{Sort, SortedMap, distinct};
 
 use super::catalog::{
     Activity, BatchRuns, Catalog, ListedBatch, ListedCampaign, ListedRun, batch_started,
@@ -15,7 +14,6 @@ use super::query::Query;
 use super::site::Site;
 use super::status::Status;
 use crate::batches::batch::length;
-use crate::sorting::{distinct, sort_by_key};
 use crate::text::{clean, counted, thousands};
 
 /// Maximum number of campaigns on the page, and of links to the pages of one campaign.
@@ -64,10 +62,10 @@ pub fn render_batches(catalog: &Catalog, query: &Query, site: Site) -> String {
     let newest_first = catalog.batches.iter().rev();
     let mut batches: Vec<&ListedBatch> =
         newest_first.filter(|batch| filter.accepts_batch(batch, runs.of(batch))).collect();
-    sort_by_key(&mut batches, |batch| batch.activity != Activity::Running);
+    batches.sort_on_cached(|batch| batch.activity != Activity::Running);
     let pager = Pager::new(batches.len(), query, site, "batches");
     let all = counted(catalog.batches.len() as u64, "batch", "batches");
-    let mut last_of_place = BTreeMap::new();
+    let mut last_of_place = SortedMap::new();
     for batch in &catalog.batches {
         last_of_place.insert(batch.place.as_str(), (batch, batch.status(runs.of(batch))));
     }
@@ -133,7 +131,7 @@ pub(super) fn batch_row(batch: &ListedBatch, runs: &[&ListedRun], site: Site) ->
 
 fn campaign_row(
     campaign: &ListedCampaign,
-    last_of_place: &BTreeMap<&str, (&ListedBatch, Status)>,
+    last_of_place: &SortedMap<&str, (&ListedBatch, Status)>,
     site: Site,
 ) -> CampaignRow {
     let places = campaign.combinations.iter();

@@ -1,7 +1,6 @@
 //! Figures of each night, for the trends. A *night* is a date in UTC on which something ran.
 
-use std::collections::BTreeMap;
-
+use tribunal_history::sorted::{Sort, SortedMap, distinct};
 use tribunal_history::{Nanos, RunState};
 
 use super::catalog::{
@@ -10,7 +9,6 @@ use super::catalog::{
 use super::filter::Filter;
 use super::status::Status;
 use crate::figures::percentile::percentile;
-use crate::sorting::{distinct, sort_by};
 
 /// Maximum number of nights in a trend; older ones are left out.
 pub(super) const NIGHTS_MAX: usize = 60;
@@ -35,7 +33,7 @@ pub(super) struct Search {
 }
 
 /// Values of each night, by date.
-pub(super) type ByNight<'a, T> = BTreeMap<&'a str, T>;
+pub(super) type ByNight<'a, T> = SortedMap<&'a str, T>;
 
 /// Settings in which runs must agree to have comparable figures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -55,11 +53,11 @@ pub(super) struct Nights<'a> {
     pub(super) omitted: usize,
     pub(super) results: ByNight<'a, Results>,
     /// Throughputs of the valid runs.
-    pub(super) throughput: BTreeMap<Combination<'a>, ByNight<'a, Vec<u64>>>,
+    pub(super) throughput: SortedMap<Combination<'a>, ByNight<'a, Vec<u64>>>,
     /// Recovery times in nanoseconds.
-    pub(super) recovery: BTreeMap<Combination<'a>, ByNight<'a, Vec<u64>>>,
+    pub(super) recovery: SortedMap<Combination<'a>, ByNight<'a, Vec<u64>>>,
     /// Searches by system and planted bugs.
-    pub(super) searches: BTreeMap<(&'a str, &'a [String]), ByNight<'a, Search>>,
+    pub(super) searches: SortedMap<(&'a str, &'a [String]), ByNight<'a, Search>>,
 }
 
 /// Search for a planted bug by one batch or one single run.
@@ -119,7 +117,7 @@ impl<'a> Nights<'a> {
     }
 
     fn add_searches(&mut self, mut attempts: Vec<Attempt<'a>>) {
-        sort_by(&mut attempts, |a, b| a.started.cmp(&b.started));
+        attempts.sort_with(|a, b| a.started.cmp(&b.started));
         for Attempt { night, bug, search, .. } in attempts {
             let sum = self.searches.entry(bug).or_default().entry(night).or_default();
             if !sum.is_found {

@@ -2,10 +2,10 @@
 //! planted bug.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 
 use askama::Template;
 use tribunal_history::Nanos;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::catalog::Catalog;
 use super::filter::Filter;
@@ -17,7 +17,6 @@ use super::run_facts::rate_text;
 use super::site::Site;
 use super::trend_chart::{Point, Scale, trend_chart};
 use crate::batches::batch::length;
-use crate::sorting::sort_by_key;
 use crate::text::{clean, counted, thousands};
 
 /// Maximum number of charts for throughput, and for recovery time.
@@ -193,15 +192,13 @@ impl Trends<'_> {
     fn medians(
         &self,
         (id, title, about): (&'static str, &'static str, &'static str),
-        all: &BTreeMap<Combination<'_>, ByNight<'_, Vec<u64>>>,
+        all: &SortedMap<Combination<'_>, ByNight<'_, Vec<u64>>>,
         scale: Scale,
         text: fn(u64) -> String,
     ) -> Section {
         let mut series: Vec<_> =
             all.iter().map(|(key, nights)| (key, nights, change(nights))).collect();
-        sort_by_key(&mut series, |(_, nights, change)| {
-            Reverse((change.map(i64::abs), nights.len()))
-        });
+        series.sort_on_cached(|(_, nights, change)| Reverse((change.map(i64::abs), nights.len())));
         let mut charts = Vec::new();
         for (combination, nights, change) in series.into_iter().take(COMBINATIONS_MAX) {
             let [system, workload, nemesis, cluster] =
@@ -227,7 +224,7 @@ impl Trends<'_> {
 
     fn bugs(&self) -> Section {
         let mut series: Vec<_> = self.nights.searches.iter().collect();
-        sort_by_key(&mut series, |(_, nights)| {
+        series.sort_on_cached(|(_, nights)| {
             nights.values().next_back().is_some_and(|it| it.is_found)
         });
         let mut charts = Vec::new();

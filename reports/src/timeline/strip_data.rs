@@ -1,10 +1,10 @@
 //! Data for the strips, which show a run on a time axis.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, PhaseSpan, Record, Trial};
 
 use crate::faults::view::FaultView;
 use crate::figures::series::Series;
-use crate::sorting::sort;
 use crate::timeline::node_lanes::{NodeLane, node_lanes};
 
 /// All data of a run that belongs on the time axis.
@@ -33,7 +33,7 @@ impl<'a> StripData<'a> {
         let nodes = node_lanes(record, trial.plan.nodes, end);
         let family = |family: &FaultFamily| faults.iter().any(|fault| fault.family == *family);
         let mut findings: Vec<Nanos> = trial.violations().filter_map(|it| it.at).collect();
-        sort(&mut findings);
+        findings.sort_with(Ord::cmp);
         findings.dedup();
         StripData {
             end,

@@ -2,15 +2,13 @@
 //! each message (Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System*, CACM
 //! 1978, figure 1).
 
-use std::collections::BTreeMap;
-
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
     Witness, WitnessOperation,
 };
 
 use crate::drawing::svg::{Anchor, Svg, line_to, move_to};
-use crate::sorting::sort;
 use crate::text::{clean, counted, seconds, shortened};
 use crate::timeline::node_lanes::{NODES_MAX, NodeLane, node_lanes};
 
@@ -271,7 +269,7 @@ fn timeline(
         timeline.extend(began.map(|at| (at, TimelinePoint::Began(number))));
         timeline.extend(operation.completed.map(|at| (at, TimelinePoint::Finished(number))));
     }
-    sort(&mut timeline);
+    timeline.sort_with(Ord::cmp);
     timeline
 }
 
@@ -286,8 +284,8 @@ fn text_width(changes: &[Change], violation: Option<&str>) -> f64 {
 fn heights(
     timeline: &[(Nanos, TimelinePoint)],
     messages: &[Message],
-) -> (BTreeMap<TimelinePoint, f64>, f64) {
-    let mut heights = BTreeMap::new();
+) -> (SortedMap<TimelinePoint, f64>, f64) {
+    let mut heights = SortedMap::new();
     let mut y = TOP;
     let mut last = timeline.first().map_or(Nanos::ZERO, |first| first.0);
     for (at, point) in timeline {
@@ -339,7 +337,7 @@ struct Drawing<'a> {
     svg: Svg,
     clock: AxisUnit,
     timeline: &'a [(Nanos, TimelinePoint)],
-    heights: &'a BTreeMap<TimelinePoint, f64>,
+    heights: &'a SortedMap<TimelinePoint, f64>,
     bottom: f64,
     /// Left edge of the column of texts.
     texts: f64,

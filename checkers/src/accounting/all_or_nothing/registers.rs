@@ -1,13 +1,12 @@
 //! Registers that a transaction read and wrote.
 
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Function, ValueId};
 
 use crate::accounting::index::Index;
 use crate::accounting::key_calls::KeyCalls;
 use crate::accounting::unknown_reason::UnknownReason;
 use crate::micro_operation::{Micro, answer_all};
-use crate::structures::sort::Sort;
 
 const STEPS_FORM: &str = "steps [\"r\" k v] and [\"w\" k v]";
 

@@ -1,10 +1,11 @@
 //! Order in which the calls commit. A call commits between its invocation and its end, and after
 //! every call whose message it polled.
 
+use tribunal_history::sorted::Sort;
+
 use super::class::{Case, Class, Dependency, Tallies};
 use super::contents::Facts;
 use super::steps::NONE;
-use crate::structures::sort::Sort;
 
 /// Progress of the depth-first search at one call.
 #[derive(Clone, Copy)]

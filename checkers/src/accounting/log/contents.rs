@@ -1,7 +1,7 @@
 //! Contents of the log under one choice of sends: the calls that committed, the offsets of their
 //! messages, and the messages that no poll returned.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::class::{Case, Class, Sighting, Tallies};
 use super::commit_order::commit_order;
@@ -10,7 +10,6 @@ use super::slots::{Slots, enter_clash};
 use super::steps::{NONE, Steps};
 use super::walk::Walk;
 use crate::accounting::key_calls::is_ok;
-use crate::structures::sort::Sort;
 
 /// Facts of a history that hold under every choice of sends.
 #[derive(Clone, Copy)]

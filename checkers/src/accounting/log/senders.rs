@@ -6,13 +6,13 @@ use std::ops::Range;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
+use tribunal_history::sorted::Sort;
 
 use super::class::{Case, Class, Sighting, Tallies};
 use super::contents::{Contents, Facts};
 use super::slots::enter_clash;
 use super::steps::NONE;
 use crate::accounting::key_calls::{is_fail, is_ok};
-use crate::structures::sort::Sort;
 
 /// Steps of the search for each state of the budget, and for each message of a choice it judges.
 const STEPS_PER_STATE: u64 = 20;

@@ -1,11 +1,11 @@
 //! Messages that the history shows at an offset, by a poll or by the answer of a send.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, ValueId};
 
 use super::class::{Case, Class, Sighting, Tallies};
 use super::steps::{NONE, Steps};
 use crate::accounting::key_calls::{is_fail, is_ok};
-use crate::structures::sort::Sort;
 
 /// A value at an offset of a partition.
 #[derive(Clone, Copy)]

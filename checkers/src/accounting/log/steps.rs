@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{
     Call, Completion, ConsumerMark, EventKind, Function, ProcessId, Value, ValueId,
 };
@@ -13,7 +13,6 @@ use super::Rules;
 use crate::accounting::index::Index;
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
 use crate::accounting::unknown_reason::UnknownReason;
-use crate::structures::sort::Sort;
 
 /// Value of an index that refers to nothing.
 pub(super) const NONE: u32 = u32::MAX;

@@ -3,14 +3,13 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Nanos, ProcessId};
 
 use super::class::{Case, Class, Tallies};
 use super::slots::Slots;
 use super::steps::{Batch, Move, Origin, Steps};
 use crate::accounting::key_calls::{is_fail, is_ok};
-use crate::structures::sort::Sort;
 
 /// Offsets of a partition, both included, at which every message must have been polled.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

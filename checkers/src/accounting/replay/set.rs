@@ -1,9 +1,9 @@
 //! Replays for sets.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, Values};
 
 use super::{Refuted, is_done, list_of, require, require_source};
-use crate::structures::sort::Sort;
 
 /// Evidence that a final read has all that was acknowledged, and only what was added.
 pub(crate) struct FinalContents {

@@ -1,13 +1,13 @@
 //! Replay of the levels below read committed, at which a read may return any write.
 
 use tribunal_history::ValueId;
+use tribunal_history::sorted::Sort;
 
 use super::Replay;
 use crate::isolation::decide::Obstacle;
 use crate::isolation::groups::NONE;
 use crate::isolation::level::Base;
 use crate::isolation::transactions::{Datatype, Ending};
-use crate::structures::sort::Sort;
 
 impl Replay<'_> {
     /// Every value that was read from the key was written to it, and is in its list once. At read

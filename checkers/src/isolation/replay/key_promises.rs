@@ -1,12 +1,11 @@
 //! Replay of the promises about each key, and of the versions that the system reported.
 
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::Replay;
 use crate::isolation::decide::Obstacle;
 use crate::isolation::inference::Inference;
 use crate::isolation::level::Base;
-use crate::structures::sort::Sort;
 
 impl Replay<'_> {
     pub(super) fn check_promises(&self, promises: Inference) -> Result<(), Obstacle> {

@@ -1,11 +1,12 @@
 //! Decides each part of the operations on its own, and combines the results.
 
+use tribunal_history::sorted::Sort;
+
 use super::{Decided, Doubt, Found, Obstacles, Portfolio, Proof, decide_part};
 use crate::Budget;
 use crate::linearizability::algorithm::Obstacle;
 use crate::linearizability::engine::Aim;
 use crate::linearizability::normal::Applied;
-use crate::structures::sort::Sort;
 
 /// Decides each part in turn until one has no legal order. Linearizability is local (Herlihy and
 /// Wing 1990, Theorem 1), so the whole has a legal order if every part has one. `obstacles` are the

@@ -1,8 +1,9 @@
 //! Replaces moments by distinct odd numbers in the same order, so that there is a free moment
 //! between any two.
 
+use tribunal_history::sorted::Sort;
+
 use crate::linearizability::interval::{NEVER, moment};
-use crate::structures::sort::Sort;
 use crate::{Interval, Model};
 
 use super::{Decision, Ground, Ruling};

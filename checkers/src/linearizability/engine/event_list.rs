@@ -1,6 +1,6 @@
 //! List of the beginnings and ends of the operations that the plain search has not placed yet.
 
-use crate::structures::sort::Sort;
+use tribunal_history::sorted::Sort;
 
 /// Link that marks the start and the end of the list.
 const HEAD: u32 = u32::MAX;

@@ -3,6 +3,8 @@
 //! Each rule (**J0** to **J7**) leaves out steps without losing a legal order.
 //! `docs/checkers/search.md` proves each of them under the same name.
 
+use tribunal_history::sorted::Sort;
+
 use super::configuration::{Configuration, slots};
 use super::crash_counts::CrashCounts;
 use super::lookahead::Lookahead;
@@ -13,7 +15,6 @@ use super::trail::{Step, Trail};
 use super::window::Window;
 use super::{Aim, Exhausted, is_recorded};
 use crate::linearizability::operations::{Operations, Span};
-use crate::structures::sort::Sort;
 
 /// A step that may come next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

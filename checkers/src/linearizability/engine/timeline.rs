@@ -1,9 +1,10 @@
 //! A history prepared for the search: beginnings and ends in order of time.
 
+use tribunal_history::sorted::{Sort, order_by};
+
 use super::configuration::{BITS, Layout};
 use super::input_numbers::InputNumbers;
 use crate::linearizability::operations::{Operations, Span};
-use crate::structures::sort::{Sort, order_by};
 
 /// Largest number of operations in a search: a step of the trail stores an operation's number in 30
 /// bits, beside two flags.

@@ -1,12 +1,13 @@
 //! Records of the steps that led to a configuration. They become the legal order that a search
 //! returns.
 
+use tribunal_history::sorted::Sort;
+
 use super::Exhausted;
 use super::configuration::Head;
 use super::meter::{Meter, bytes};
 use super::timeline::Timeline;
 use crate::linearizability::operations::Span;
-use crate::structures::sort::Sort;
 
 /// Tip of a configuration to which no step has led yet.
 const ROOT: u32 = 0;

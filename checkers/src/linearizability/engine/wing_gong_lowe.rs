@@ -22,6 +22,8 @@
 
 use std::cmp::Reverse;
 
+use tribunal_history::sorted::order_by;
+
 use super::event_list::EventList;
 use super::input_numbers::InputNumbers;
 use super::meter::Meter;
@@ -31,7 +33,6 @@ use super::{Answer, Exhausted, Outcome, Stuck, is_recorded};
 use crate::Budget;
 use crate::linearizability::interval::NEVER;
 use crate::linearizability::operations::{Operations, Span, spans};
-use crate::structures::sort::order_by;
 
 /// Number of states between two calls of [`Budget::stop`].
 const STOP_INTERVAL: u64 = 4_096;

@@ -5,7 +5,8 @@
 //! It generalises the zones of Gibbons and Korach (1997, §4.2), whose blocks are one write and its
 //! reads. See `docs/checkers/blocks.md`.
 
-use crate::structures::sort::Sort;
+use tribunal_history::sorted::Sort;
+
 use crate::{Interval, Model};
 
 /// An operation with its block, and its group within the block.

@@ -4,10 +4,11 @@
 //! all decrements that began before the read ended. Values that are too high are found in the same
 //! way, with the signs exchanged. These bounds are necessary for a legal order, not sufficient.
 
+use tribunal_history::sorted::Sort;
+
 use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
 use crate::models::counter::{Counter, CounterInput, CounterOutput};
-use crate::structures::sort::Sort;
 
 /// Largest number of additions that a counterexample shows one by one; if there are more, it
 /// combines them into one.

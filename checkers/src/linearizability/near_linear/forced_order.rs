@@ -5,7 +5,8 @@
 //! elements of a list, results of a fetch-and-add. Then linearizability is decided in linear time
 //! after sorting (Gibbons and Korach 1997, Theorem 4.13). See `docs/checkers/forced-order.md`.
 
-use crate::structures::sort::Sort;
+use tribunal_history::sorted::Sort;
+
 use crate::{Interval, Model};
 
 /// An operation with the groups to which it may belong.

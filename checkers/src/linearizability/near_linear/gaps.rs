@@ -4,8 +4,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-
-use crate::structures::sort::Sort;
+use tribunal_history::sorted::Sort;
 
 /// A version that no completed write created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

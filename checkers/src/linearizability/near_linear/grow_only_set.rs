@@ -7,13 +7,13 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::Sort;
 
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::models::Data;
 use crate::models::set::reductions::projected;
 use crate::models::set::{Set, SetInput, SetOutput, output_fits, saw};
-use crate::structures::sort::Sort;
 
 type Operation<V> = Interval<Set<V>>;
 

@@ -7,13 +7,12 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::models::append_list::{AppendList, ListOutput};
-use crate::structures::sort::Sort;
 
 type Operation = Interval<AppendList>;
 

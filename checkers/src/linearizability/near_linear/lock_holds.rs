@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::Sort;
 
 use super::blocks::{BlockConflict, Placed, block_order};
 use super::forced_order::{Ranked, forced_order};
@@ -17,7 +18,6 @@ use crate::models::fenced_lock::{FencedLock, FencedOutput};
 use crate::models::holds::{self, Lock};
 use crate::models::mutex::Mutex;
 use crate::models::text::{Class, last_end};
-use crate::structures::sort::Sort;
 
 /// Largest number of operations in a conflict between the operations of one client, such as too
 /// many acquires without a release.

@@ -7,11 +7,12 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use tribunal_history::sorted::Sort;
+
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::linearizability::interval::NEVER;
 use crate::models::semaphore::{Semaphore, SemaphoreInput, SemaphoreOutput};
-use crate::structures::sort::Sort;
 
 /// Largest number of operations in a counterexample.
 const CONFLICT_MAX: usize = 100;

@@ -3,11 +3,12 @@
 //! The number only grows, so operations are ordered by the value they returned. The forced-order
 //! lemma then decides. See `docs/checkers/forced-order.md`.
 
+use tribunal_history::sorted::Sort;
+
 use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::models::fetch_and_add::{FetchAndAdd, FetchAndAddInput, FetchAndAddOutput};
-use crate::structures::sort::Sort;
 
 type Operation = Interval<FetchAndAdd>;
 

@@ -3,12 +3,12 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::Sort;
 
 use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
 use crate::models::Data;
 use crate::models::id_generator::IdGenerator;
-use crate::structures::sort::Sort;
 
 /// Judges a generator of ids. Takes O(n) expected time, plus sorting by beginning.
 ///

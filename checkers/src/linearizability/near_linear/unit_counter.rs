@@ -8,13 +8,13 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::Sort;
 
 use super::counter_bounds::{too_high, too_low};
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::linearizability::interval::NEVER;
 use crate::models::counter::{Counter, CounterInput, CounterOutput};
-use crate::structures::sort::Sort;
 
 /// Marks a missing operation.
 const NONE: u32 = u32::MAX;

@@ -1,5 +1,6 @@
 //! Witness of a finding: the readable form of a conflict.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole, WitnessStep,
 };
@@ -8,7 +9,6 @@ use super::shown_call::{SHOWN_MAX, entry};
 use super::speaker::describe;
 use crate::linearizability::engine::{Answer, is_recorded, search};
 use crate::linearizability::operations::{Operations, Typed, spans};
-use crate::structures::sort::Sort;
 use crate::{Budget, Interval, Kind, Notation, Speaker};
 
 /// Maximum number of operations that a witness shows as impossible next steps.

@@ -16,11 +16,12 @@
 
 mod candidate;
 
+use tribunal_history::sorted::{Sort, order_by};
+
 use crate::linearizability::decide::Proof;
 use crate::linearizability::engine::{Aim, Answer, Engine, Outcome};
 use crate::linearizability::interval::{Interval, NEVER};
 use crate::linearizability::operations::{Operations, Selection, Span, copies, spans};
-use crate::structures::sort::{Sort, order_by};
 use crate::{Budget, Model};
 use candidate::{Candidate, Candidates};
 

@@ -1,12 +1,11 @@
 //! Anomaly classes of conflicts on a list.
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::AppendList;
 use crate::Interval;
 use crate::models::text::Class;
-use crate::structures::sort::Sort;
 
 /// Returns the first class whose condition is true. Each condition proves that no order is legal.
 pub(super) fn classify(conflict: &[Interval<AppendList>], all: &[Interval<AppendList>]) -> Class {

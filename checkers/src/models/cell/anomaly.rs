@@ -7,12 +7,11 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::tokens::{Tokens, is_made_of};
 use super::{Cell, CellInput, Datum};
 use crate::linearizability::interval::{Interval, NEVER};
-use crate::structures::sort::Sort;
 
 /// Maximum size of a conflict that is classified. Larger ones remain only if the budget for
 /// shrinking ran out.

@@ -4,12 +4,11 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::tokens::{TokenRule, token};
 use super::{CellInput, CellOutput, Datum};
 use crate::Interval;
-use crate::structures::sort::Sort;
 
 type Operation = Interval<super::Cell>;
 

@@ -3,14 +3,13 @@
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::anomaly::first_from_nowhere;
 use super::normal::drop_needless;
 use super::{Cell, CellInput, CellOutput, Datum};
 use crate::Reductions;
 use crate::linearizability::interval::{Interval, NEVER};
-use crate::structures::sort::Sort;
 
 type Operation = Interval<Cell>;
 

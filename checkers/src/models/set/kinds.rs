@@ -1,10 +1,11 @@
 //! Anomaly classes of conflicts on a set.
 
+use tribunal_history::sorted::Sort;
+
 use super::{Set, SetInput, SetOutput, saw};
 use crate::Interval;
 use crate::models::Data;
 use crate::models::text::Class;
-use crate::structures::sort::Sort;
 
 /// Maximum size of a conflict that is classified.
 const CONFLICT_MAX: usize = 64;

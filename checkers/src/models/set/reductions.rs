@@ -4,13 +4,12 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::{Set, SetInput, SetOutput, saw};
 use crate::linearizability::normal::{Applied, drop_pure};
 use crate::models::Data;
 use crate::models::text::last_end;
-use crate::structures::sort::Sort;
 use crate::{Interval, Model, Reductions};
 
 type Operation<V> = Interval<Set<V>>;

@@ -2,11 +2,10 @@
 //! order.
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::{Versioned, VersionedInput, VersionedOutput};
 use crate::Interval;
-use crate::structures::sort::Sort;
 
 type Operation = Interval<Versioned>;
 

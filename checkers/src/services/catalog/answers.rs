@@ -1,10 +1,10 @@
 //! Meaning of the operations on a catalog that ended `ok`.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId};
 
 use crate::accounting::key_calls::KeyCalls;
 use crate::accounting::unknown_reason::UnknownReason;
-use crate::structures::sort::Sort;
 
 /// Change of an instance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

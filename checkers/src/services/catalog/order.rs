@@ -1,6 +1,6 @@
 //! The checker `catalog`: all clients see one sequence of changes, in real time.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Finding, Record};
 
 use super::answers::{Answer, Change, answers};
@@ -9,7 +9,6 @@ use crate::accounting::key_result::{KeyResult, KeyViolation};
 use crate::accounting::key_totals::{Account, check};
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
-use crate::structures::sort::Sort;
 use crate::{Budget, Checker};
 
 /// Checks a catalog by the indices in its answers, which order them without a search.

@@ -1,13 +1,12 @@
 //! Elements of a set with copies: which must be there in the end, and how fast they spread.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Function, History, Nanos, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_ok};
 use crate::accounting::key_result::KeyViolation;
 use crate::accounting::proof::Proof;
 use crate::accounting::unknown_reason::UnknownReason;
-use crate::structures::sort::Sort;
 
 /// Calls on one element that did not fail, as positions.
 #[derive(Default)]

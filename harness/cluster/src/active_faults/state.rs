@@ -1,7 +1,6 @@
 //! Set of active faults and its combined effect.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{ClockKind, Fault, FaultId, FaultKind, Link, NodeId};
 
 use super::{LinkState, NodeOutage, Transition};
@@ -16,7 +15,7 @@ const CLOCKS: [ClockKind; 2] = [ClockKind::Wall, ClockKind::Monotonic];
 /// active faults and their targets.
 #[derive(Clone, Debug, Default)]
 pub struct ActiveFaults {
-    active: BTreeMap<FaultId, Fault>,
+    active: SortedMap<FaultId, Fault>,
 }
 
 impl ActiveFaults {
@@ -129,20 +128,20 @@ fn narrow(wide: i128) -> i64 {
 
 /// Links and nodes that a change to the set of faults can affect.
 struct Touched {
-    links: BTreeSet<Link>,
-    nodes: BTreeSet<NodeId>,
+    links: SortedSet<Link>,
+    nodes: SortedSet<NodeId>,
 }
 
 impl Touched {
     fn by(fault: &Fault) -> Touched {
-        let mut touched = Touched { links: BTreeSet::new(), nodes: BTreeSet::new() };
+        let mut touched = Touched { links: SortedSet::new(), nodes: SortedSet::new() };
         touched.add(fault);
         touched
     }
 
     fn add(&mut self, fault: &Fault) {
-        self.links.extend(&fault.links);
-        self.nodes.extend(&fault.nodes);
+        self.links.extend(fault.links.iter().copied());
+        self.nodes.extend(fault.nodes.iter().copied());
     }
 
     fn changes(&self, before: &ActiveFaults, after: &ActiveFaults) -> Vec<Transition> {

@@ -5,6 +5,8 @@
 
 use std::sync::Arc;
 
+use tribunal_history::sorted::Sort;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 
@@ -51,7 +53,7 @@ impl Secrets {
             let parts = value.lines().map(|line| line.trim().to_owned()).chain(in_base64(value));
             texts.extend(parts.filter(|part| part.len() >= PART_LENGTH_MIN));
         }
-        texts.sort_unstable();
+        texts.sort_with(Ord::cmp);
         texts.dedup();
         Secrets(texts.iter().map(|text| Pattern::new(text, true)).collect())
     }
@@ -135,7 +137,7 @@ impl Pattern {
             if next.is_empty() {
                 return compared;
             }
-            next.sort_unstable();
+            next.sort_with(Ord::cmp);
             next.dedup();
             std::mem::swap(&mut ends, &mut next);
         }
@@ -195,7 +197,7 @@ fn spellings(character: char) -> Vec<String> {
         }
     }
     all.push(plain);
-    all.sort_unstable();
+    all.sort_with(Ord::cmp);
     all.dedup();
     all
 }

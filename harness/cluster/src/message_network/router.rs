@@ -1,11 +1,12 @@
 //! Router of a message network.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Link, LinkEnd, Message, MessageFate, Nanos, NodeId, Seed};
 
 use super::envelope::Envelope;
@@ -34,15 +35,15 @@ pub(crate) struct Router {
 
 struct State {
     /// Registered receivers by name, each with the number of its registration.
-    inboxes: BTreeMap<String, (u64, mpsc::Sender<Vec<u8>>)>,
+    inboxes: SortedMap<String, (u64, mpsc::Sender<Vec<u8>>)>,
     /// Messages from other nodes to a node that has started but does not know its name yet, by this
     /// name. The router delivers them after the node's `init_ok`.
-    early: BTreeMap<String, Vec<Transfer>>,
+    early: SortedMap<String, Vec<Transfer>>,
     registrations: u64,
     /// Names of all clients that have connected.
-    clients: BTreeSet<String>,
-    services: BTreeMap<&'static str, Box<dyn MessageService>>,
-    links: BTreeMap<Link, MessageLink>,
+    clients: SortedSet<String>,
+    services: SortedMap<&'static str, Box<dyn MessageService>>,
+    links: SortedMap<Link, MessageLink>,
     log: MessageLog,
     /// Delayed messages by their numbers, which ascend in the order of sending.
     delayed: BTreeMap<u64, Transfer>,
@@ -82,10 +83,10 @@ impl Router {
             names: NodeId::all(nodes).map(network.name).collect(),
             origin,
             state: Mutex::new(State {
-                inboxes: BTreeMap::new(),
-                early: BTreeMap::new(),
+                inboxes: SortedMap::new(),
+                early: SortedMap::new(),
                 registrations: 0,
-                clients: BTreeSet::new(),
+                clients: SortedSet::new(),
                 services: services.into_iter().map(|service| (service.name(), service)).collect(),
                 links: pairs.map(link).collect(),
                 log: MessageLog::create(folder)?,
@@ -333,7 +334,7 @@ impl Router {
     /// arrive at once.
     pub(super) fn set(self: &Arc<Self>, changes: &[(Link, LinkState)]) {
         let mut state = self.state();
-        let mut freed = BTreeSet::new();
+        let mut freed = SortedSet::new();
         for (link, new) in changes {
             if state.links.get_mut(link).is_some_and(|it| it.set(*new)) {
                 freed.insert(*link);

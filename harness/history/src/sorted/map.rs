@@ -225,9 +225,16 @@ impl<'a, K: Ord, V> Entry<'a, K, V> {
     }
 
     pub fn or_insert_with(self, value: impl FnOnce() -> V) -> &'a mut V {
+        self.or_insert_with_key(|_| value())
+    }
+
+    pub fn or_insert_with_key(self, value: impl FnOnce(&K) -> V) -> &'a mut V {
         let (leaf, at) = match self.map.find(&self.key) {
             Ok(place) => place,
-            Err(place) => self.map.insert_at(place, (self.key, value())),
+            Err(place) => {
+                let value = value(&self.key);
+                self.map.insert_at(place, (self.key, value))
+            }
         };
         &mut self.map.leaves[leaf][at].1
     }

@@ -1,5 +1,6 @@
 //! An ordered set that is cheap to compile.
 
+use std::borrow::Borrow;
 use std::fmt;
 use std::iter::Map;
 use std::ops::RangeBounds;
@@ -48,7 +49,10 @@ impl<T> SortedSet<T> {
 }
 
 impl<T: Ord> SortedSet<T> {
-    pub fn contains(&self, item: &T) -> bool {
+    pub fn contains<Q: Ord + ?Sized>(&self, item: &Q) -> bool
+    where
+        T: Borrow<Q>,
+    {
         self.0.contains_key(item)
     }
 
@@ -56,7 +60,10 @@ impl<T: Ord> SortedSet<T> {
         self.0.insert(item, ()).is_none()
     }
 
-    pub fn remove(&mut self, item: &T) -> bool {
+    pub fn remove<Q: Ord + ?Sized>(&mut self, item: &Q) -> bool
+    where
+        T: Borrow<Q>,
+    {
         self.0.remove(item).is_some()
     }
 

@@ -1,14 +1,16 @@
 //! Sorting that is cheap to compile.
 //!
-//! The standard sorts add about 10 kB of code for each type and closure, and this crate sorts in
-//! some 140 places. This merge sort adds under 1 kB. It is also fast on items that are nearly in
-//! order, as the operations of a history are. `tests/code_size.rs` bans the standard sorts.
+//! The standard sorts add about 10 kB of code for each type and closure, and the program sorts in
+//! some 200 places. This merge sort adds under 1 kB. It is also fast on items that are nearly in
+//! order, as the operations of a history are.
+
+use std::cmp::Ordering;
 
 /// Largest number of items that are sorted by insertion.
 const INSERTION_MAX: usize = 12;
 
 /// Stable sorts in O(n log n) time and O(n) memory.
-pub(crate) trait Sort<T> {
+pub trait Sort<T> {
     fn sort_ascending(&mut self)
     where
         T: Copy + Ord;
@@ -21,6 +23,9 @@ pub(crate) trait Sort<T> {
     /// Computes each key once and moves each item about once. For costly keys, and for items that
     /// are large or not `Copy`.
     fn sort_on_cached<K: Ord>(&mut self, key: impl Fn(&T) -> K);
+
+    /// Sorts positions by an indirect call, and so adds almost no code. For cold code.
+    fn sort_with(&mut self, compare: impl Fn(&T, &T) -> Ordering);
 }
 
 impl<T> Sort<T> for [T] {
@@ -42,10 +47,28 @@ impl<T> Sort<T> for [T] {
         let order = order_by(self.len(), &|at| key(&self[at]));
         arrange(order, &mut |one, other| self.swap(one, other));
     }
+
+    fn sort_with(&mut self, compare: impl Fn(&T, &T) -> Ordering) {
+        let order = order_with(self.len(), &|one, other| compare(&self[one], &self[other]));
+        arrange(order, &mut |one, other| self.swap(one, other));
+    }
+}
+
+fn order_with(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
+    let mut order: Vec<usize> = (0..count).collect();
+    merge_sort(&mut order, &mut Vec::new(), &|one, other| compare(*one, *other).is_lt());
+    order
+}
+
+/// The items in ascending order, without duplicates.
+pub fn distinct<T: Ord>(mut items: Vec<T>) -> Vec<T> {
+    items.sort_with(T::cmp);
+    items.dedup();
+    items
 }
 
 /// Positions below `count`, sorted by their keys; equal keys keep their order.
-pub(crate) fn order_by<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
+pub fn order_by<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
     let keys: Vec<K> = (0..count).map(key).collect();
     let mut order: Vec<usize> = (0..count).collect();
     if !keys.is_sorted() {
@@ -56,7 +79,7 @@ pub(crate) fn order_by<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<us
 
 /// The standard unstable sort, for callers whose counterexamples depend on its order of equal keys.
 /// It is compiled once for each type, and not for each closure.
-pub(crate) fn sort_unstable_on<T>(items: &mut [T], key: &dyn Fn(&T) -> u64) {
+pub fn sort_unstable_on<T>(items: &mut [T], key: &dyn Fn(&T) -> u64) {
     items.sort_unstable_by_key(key);
 }
 
@@ -110,9 +133,8 @@ fn merge_sort<T: Copy>(items: &mut [T], buffer: &mut Vec<T>, is_less: &impl Fn(&
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::Seed;
-
     use super::*;
+    use crate::Seed;
 
     #[test]
     fn sorts_agree_with_the_standard_stable_sort() {
@@ -123,14 +145,16 @@ mod tests {
             {
                 let items: Vec<(i64, i64)> =
                     (0..count).map(|at| (slope * at + random.below(noise) as i64, at)).collect();
-                let [mut expected, mut whole, mut keyed, mut cached] =
-                    [(); 4].map(|()| items.clone());
+                let [mut expected, mut whole, mut keyed, mut cached, mut compared] =
+                    [(); 5].map(|()| items.clone());
                 expected.sort_by_key(|item| item.0);
                 whole.sort_ascending();
                 keyed.sort_on(|item| item.0);
                 cached.sort_on_cached(|item| item.0);
-                assert_eq!([&whole, &keyed, &cached], [&expected; 3]);
+                compared.sort_with(|one, other| one.0.cmp(&other.0));
+                assert_eq!([&whole, &keyed, &cached, &compared], [&expected; 4]);
             }
         }
+        assert_eq!(distinct(vec![2, 1, 2]), [1, 2]);
     }
 }

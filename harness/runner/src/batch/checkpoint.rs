@@ -103,8 +103,9 @@ impl RunningBatch<'_> {
                 self.recorded.insert(number, line);
             }
         }
-        let later = self.recorded.split_off(&checkpoint.done);
-        for (_, line) in std::mem::replace(&mut self.recorded, later) {
+        while self.recorded.keys().next().is_some_and(|number| *number < checkpoint.done)
+            && let Some((_, line)) = self.recorded.pop_first()
+        {
             self.adopt(line);
         }
         self.lost = checkpoint.logged.saturating_sub(self.batch.runs.len() as u64);

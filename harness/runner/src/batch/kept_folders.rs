@@ -1,8 +1,7 @@
 //! Choice of the run folders that a batch keeps.
 
-use std::collections::BTreeSet;
-
 use tribunal_engine::remove_run;
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{RunLine, Status};
 
 use crate::context::Context;
@@ -79,7 +78,7 @@ impl KeptFolders {
             return None;
         }
         let rank = Status::rank;
-        let mut kinds = BTreeSet::new();
+        let mut kinds = SortedSet::new();
         let runs = self.kept.iter().enumerate();
         let (_, _, position) = runs
             .map(|(position, kept)| (rank(kept.status), !kinds.insert(&kept.kind), position))

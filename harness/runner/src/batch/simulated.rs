@@ -3,13 +3,13 @@
 //! Runs end in any order but are evaluated in order of their seeds, so the result does not depend
 //! on the number of jobs: the first reported failure has the lowest seed.
 
-use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Condvar, Mutex, PoisonError};
 
 use tribunal_engine::{PassedLine, RunLog};
 use tribunal_history::Status;
+use tribunal_history::sorted::SortedMap;
 use tribunal_reports::Passed;
 
 use super::series::Series;
@@ -171,7 +171,7 @@ impl RunningBatch<'_> {
         ends_batch: &dyn Fn(Status) -> bool,
     ) -> Option<Failure> {
         self.show_progress(self.done);
-        let (mut waiting, mut next_number) = (BTreeMap::new(), self.done);
+        let (mut waiting, mut next_number) = (SortedMap::new(), self.done);
         for (number, summary) in results {
             waiting.insert(number, summary);
             while let Some(summary) = waiting.remove(&next_number) {

@@ -1,8 +1,7 @@
 //! Totals over the simulations of a batch.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, CoverageMark, Nanos, PartitionTotals, Seed};
 use tribunal_reports::Passed;
 
@@ -24,13 +23,13 @@ pub(super) struct Tallies {
     runs: u64,
     /// For each gate that a batch passes if one of its runs does: number of runs that passed the
     /// gate, number of runs that have the gate, and the gate's remedy.
-    gates: BTreeMap<String, (u64, u64, String)>,
+    gates: SortedMap<String, (u64, u64, String)>,
     /// For each coverage mark, the number of runs that reached it.
-    marks: BTreeMap<CoverageMark, u64>,
+    marks: SortedMap<CoverageMark, u64>,
     /// For each kind of violation that the system's claim allows: number of runs, and the first
     /// seed.
     #[serde(default)]
-    expected: BTreeMap<String, (u64, Seed)>,
+    expected: SortedMap<String, (u64, Seed)>,
     /// Digest of all traces.
     digest: u64,
     /// Virtual time of all runs together, in nanoseconds.

@@ -1,9 +1,9 @@
 //! One result for all combinations of a campaign: table, page, JUnit file, summary, JSON.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
 use tribunal_reports::{Batch, Gap, Part};
 
@@ -59,7 +59,7 @@ pub struct EndedCampaign {
     /// Suggested next command.
     pub next: Option<String>,
     /// Id and command of the runs that the `fail-on` of their combination accepts.
-    pub(super) accepted: BTreeSet<(String, String)>,
+    pub(super) accepted: SortedSet<(String, String)>,
 }
 
 impl EndedCampaign {
@@ -145,7 +145,7 @@ impl Outcome<'_> {
         let json =
             serde_json::to_string_pretty(&document).expect("invariant: a result is plain data");
         let (repeat, next) = self.suggestions();
-        Ok(EndedCampaign { batch, status, page, json, repeat, next, accepted: BTreeSet::new() })
+        Ok(EndedCampaign { batch, status, page, json, repeat, next, accepted: SortedSet::new() })
     }
 
     /// Suggested commands for the worst combination: the one that repeats it, and the next one.

@@ -1,8 +1,7 @@
 //! Verdict of a check: combines its findings, those of the run, and the failed gates.
 
-use std::collections::BTreeSet;
-
 use tribunal_engine::{claim_gate_if_failed, give_verdict, success_gates};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, EventKind, Finding, Record, RunState, Status, Verdict};
 
 use super::doubts::gate;
@@ -15,7 +14,7 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
     let found: Vec<Finding> = found.into_iter().map(|it| losses.qualify(it, model)).collect();
     let kept = kept_run_findings(&found, std::mem::take(&mut trial.findings));
     if !kept.is_empty() {
-        let checkers: BTreeSet<&str> = kept.iter().map(|finding| &*finding.checker).collect();
+        let checkers: SortedSet<&str> = kept.iter().map(|finding| &*finding.checker).collect();
         let checkers: Vec<&str> = checkers.into_iter().collect();
         notes.push(format!("the run itself found: {}", checkers.join(", ")));
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_history::Setting;
+use tribunal_history::sorted::Sort;
 use tribunal_nodes::NodeOption;
 use tribunal_systems::{Foreign, SYSTEMS, System};
 use tribunal_workloads::GeneratorOptions;
@@ -80,7 +81,7 @@ fn known(system: &dyn SystemUnderTest) -> Vec<&str> {
     let workloads = GeneratorOptions::NAMES.iter().copied();
     let mut known: Vec<&str> = nodes.chain(workloads).chain(clusters).collect();
     known.extend(own);
-    known.sort_unstable();
+    known.sort_with(Ord::cmp);
     known.dedup();
     known
 }

@@ -3,8 +3,7 @@
 //! Runs with the same size, timeouts and faults find the same bugs repeatedly. Runs that each omit
 //! most features find others (Groce et al., *Swarm Testing*, ISSTA 2012).
 
-use std::collections::BTreeMap;
-
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Claim, FaultFamily, Nanos, Random, Seed};
 use tribunal_nemesis::{NEMESES, NemesisInfo, SupportedOn};
 
@@ -14,8 +13,8 @@ use crate::system::SystemUnderTest;
 /// Settings and options of one run, in the form of flags.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DrawnSettings {
-    settings: BTreeMap<&'static str, String>,
-    options: BTreeMap<&'static str, String>,
+    settings: SortedMap<&'static str, String>,
+    options: SortedMap<&'static str, String>,
     /// Whether faults overlap.
     pub overlap: bool,
     /// Interval of the fault schedule, unless it is the default.
@@ -101,7 +100,7 @@ fn nemesis(random: &mut Random, claim: &Claim, has_links: bool) -> String {
     let most = names.len().min(5) as u64;
     let count = if most == 0 { 0 } else { random.between(1, most) };
     names.truncate(count as usize);
-    names.sort_unstable();
+    names.sort_with(Ord::cmp);
     if names.is_empty() { "none".to_owned() } else { names.join(",") }
 }
 

@@ -1,8 +1,7 @@
 //! Totals over the live runs of one schedule.
 
-use std::collections::BTreeMap;
-
 use serde::Serialize;
+use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Injection, Record, Status, with_thousands};
 
 use super::rate::Rate;
@@ -76,22 +75,22 @@ fn harness_error(done: &FinishedRun) -> String {
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Tally {
     /// Number of runs with the same failure as the replayed run, for each kind of failure.
-    same: BTreeMap<String, u64>,
+    same: SortedMap<String, u64>,
     /// Number of runs with other failures, for each kind of failure.
-    other: BTreeMap<String, u64>,
+    other: SortedMap<String, u64>,
     passed: u64,
     /// Number of inconclusive runs for each reason.
-    unknown: BTreeMap<String, u64>,
+    unknown: SortedMap<String, u64>,
     /// Number of runs in which the harness failed, for each error.
-    harness: BTreeMap<String, u64>,
+    harness: SortedMap<String, u64>,
     /// Number of planned faults in all runs.
     faults_planned: u64,
     faults_installed: u64,
     /// Number of faults that were not installed, for each reason.
-    faults_skipped: BTreeMap<String, u64>,
+    faults_skipped: SortedMap<String, u64>,
 }
 
-fn count(counts: &BTreeMap<String, u64>) -> u64 {
+fn count(counts: &SortedMap<String, u64>) -> u64 {
     counts.values().sum()
 }
 
@@ -164,7 +163,7 @@ impl Tally {
 
     /// Lines of the table.
     pub(super) fn lines(&self, original_failed: bool) -> Vec<String> {
-        let row = |name: &str, counts: &BTreeMap<String, u64>| {
+        let row = |name: &str, counts: &SortedMap<String, u64>| {
             format!("  {name:<18}{:>6}   {}", with_thousands(count(counts)), listed(counts))
         };
         let mut lines = Vec::new();
@@ -194,9 +193,9 @@ impl Tally {
 }
 
 /// Lists the most frequent entries with their counts.
-fn listed(counts: &BTreeMap<String, u64>) -> String {
+fn listed(counts: &SortedMap<String, u64>) -> String {
     let mut all: Vec<_> = counts.iter().collect();
-    all.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
+    all.sort_on_cached(|(_, count)| std::cmp::Reverse(**count));
     let mut parts: Vec<String> =
         all.iter().take(LISTED_MAX).map(|(what, count)| format!("{count} × {what}")).collect();
     let rest: u64 = all.iter().skip(LISTED_MAX).map(|(_, count)| **count).sum();

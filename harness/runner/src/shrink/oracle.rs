@@ -1,8 +1,8 @@
 //! Tests whether candidates fail in the same way, within a time limit.
 
-use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, Plan};
 
 use crate::failure::Failure;
@@ -32,7 +32,7 @@ pub(super) struct Oracle {
     pub(super) target_failure: FailureKind,
     pub(super) candidates: u64,
     /// Other kinds of failure, with the number of candidates that showed them.
-    pub(super) others: BTreeMap<FailureKind, u64>,
+    pub(super) others: SortedMap<FailureKind, u64>,
     /// Time of the failure in the last accepted candidate, since the start of its load.
     pub(super) failed_at: Option<Nanos>,
     /// Number of events in the last accepted candidate.
@@ -64,7 +64,7 @@ impl Oracle {
             deadline: begun + budget.min(BUDGET_MAX),
             target_failure,
             candidates: 0,
-            others: BTreeMap::new(),
+            others: SortedMap::new(),
             failed_at: None,
             events: examined.events,
             simulated_events: 0,

@@ -1,5 +1,6 @@
 //! Single steps that simplify a plan beyond removing groups of items.
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{
     At, Link, LinkEnd, Nanos, NodeId, Plan, PlannedFault, PlannedKind, ScriptedOperation, Targets,
 };
@@ -181,7 +182,7 @@ pub(super) fn shorter_gaps(plan: &Plan) -> Vec<Step> {
             times.extend([at, at + fault.lasts.unwrap_or_default()]);
         }
     }
-    times.sort_unstable();
+    times.sort_with(Ord::cmp);
     let mut found: Vec<(Nanos, Nanos)> = times
         .windows(2)
         .filter(|pair| pair[1] - pair[0] > DURATION_MIN.times(2))
@@ -195,12 +196,12 @@ fn merge(fault: &mut PlannedFault, other: &PlannedFault) {
     match (&mut fault.targets, &other.targets) {
         (Targets::Nodes(nodes), Targets::Nodes(more)) => {
             nodes.extend(more);
-            nodes.sort_unstable();
+            nodes.sort_with(Ord::cmp);
             nodes.dedup();
         }
         (Targets::Links(links), Targets::Links(more)) => {
             links.extend(more);
-            links.sort_unstable();
+            links.sort_with(Ord::cmp);
             links.dedup();
         }
         _ => {}

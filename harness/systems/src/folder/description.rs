@@ -1,11 +1,11 @@
 //! Checked content of `system.toml`.
 
-use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
 use toml::Spanned;
 use tribunal_cluster::{ExistingNodes, SystemPorts};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, UserMix};
 use tribunal_nodes::NodeCount;
 
@@ -29,7 +29,7 @@ pub(super) struct Description {
     pub(super) own_workloads: Vec<(String, UserMix)>,
     pub(super) ports: SystemPorts,
     pub(super) options: Vec<(String, String)>,
-    pub(super) lists: BTreeMap<String, NodeList>,
+    pub(super) lists: SortedMap<String, NodeList>,
     pub(super) files: Vec<File>,
     pub(super) processes: Vec<Process>,
     /// Nodes that Tribunal did not start. If there are any, the system has no processes.
@@ -269,11 +269,11 @@ impl Reader<'_> {
 
     fn lists(
         &self,
-        lists: &BTreeMap<String, file::List>,
-    ) -> Result<BTreeMap<String, NodeList>, FolderError> {
+        lists: &SortedMap<String, file::List>,
+    ) -> Result<SortedMap<String, NodeList>, FolderError> {
         // A list cannot contain lists, so replacing its placeholders always ends.
         let inner = Reader { names: Names { lists: &[], ..self.names }, ..*self };
-        let mut read = BTreeMap::new();
+        let mut read = SortedMap::new();
         for (name, list) in lists {
             let each = inner.template(&list.each, Place::StoredFile)?;
             let mine = list.mine.as_ref().map(|mine| inner.template(mine, Place::StoredFile));
@@ -303,7 +303,7 @@ impl Reader<'_> {
 
     pub(super) fn environment(
         &self,
-        texts: &BTreeMap<String, file::Text>,
+        texts: &SortedMap<String, file::Text>,
         place: Place,
     ) -> Result<Vec<(String, Template)>, FolderError> {
         let read =

@@ -1,12 +1,12 @@
 //! System that a folder describes, as the harness sees it.
 
-use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tribunal_cluster::{
     Control, ExistingNodes, NodeCommands, NodeSpec, SpecFn, SystemImage, SystemPorts,
 };
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, UserMix};
 
 use super::claim::Level;
@@ -86,7 +86,7 @@ impl FolderSystem {
             here: &self.here,
             context: &context,
             node: NodeId(1),
-            lists: &BTreeMap::new(),
+            lists: &SortedMap::new(),
             options: &options,
             with_environment,
         };

@@ -16,6 +16,7 @@ mod template;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Object};
 
 pub use problem::FolderError;
@@ -110,7 +111,7 @@ fn files_of(folder: &Path) -> Vec<PathBuf> {
             }
         }
     }
-    files.sort_unstable();
+    files.sort_with(Ord::cmp);
     files.truncate(FILES_MAX);
     files
 }

@@ -1,11 +1,11 @@
 //! Texts with placeholders, such as `--name={node}`.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::Path;
 
 use tribunal_cluster::NodeContext;
 use tribunal_history::NodeId;
+use tribunal_history::sorted::SortedMap;
 
 /// Text with placeholders. A brace that does not begin a word, as in JSON, stands for itself;
 /// `{{word}` stands for `{word}`.
@@ -190,7 +190,7 @@ pub(super) struct Values<'a> {
     pub(super) context: &'a NodeContext,
     /// Node to which `{node}`, `{index}`, `{listen.…}` and `{address.…}` refer.
     pub(super) node: NodeId,
-    pub(super) lists: &'a BTreeMap<String, NodeList>,
+    pub(super) lists: &'a SortedMap<String, NodeList>,
     /// Values of all options.
     pub(super) options: &'a [(String, String)],
     /// Whether environment variables are replaced. They may be secret, so texts that are shown or

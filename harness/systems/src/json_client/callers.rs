@@ -1,6 +1,5 @@
 //! Clients of a run whose operations a program performs.
 
-use std::collections::BTreeSet;
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,6 +9,7 @@ use futures_util::future::join_all;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tribunal_cluster::{BoxFuture, LEDGER_FILE, Ledger, Logs};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 
 use super::ClientProgram;
@@ -55,7 +55,7 @@ struct State {
     /// preparation.
     run: Option<(Logs, Option<String>)>,
     /// Errors of the program itself, not of the system under test.
-    errors: BTreeSet<String>,
+    errors: SortedSet<String>,
     is_closed: bool,
     /// Number of children whose answers are late.
     late: usize,

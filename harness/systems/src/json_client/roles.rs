@@ -1,6 +1,5 @@
 //! Roles of nodes, as the client program reports them.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,6 +8,7 @@ use tokio::sync::Mutex;
 use tokio::time::timeout;
 use tribunal_cluster::{BoxFuture, LogCapture, RoleSource};
 use tribunal_history::Role;
+use tribunal_history::sorted::SortedMap;
 
 use super::ClientProgram;
 use super::child::Child;
@@ -22,7 +22,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(30);
 
 /// One child for each node, so that a paused node delays no other answer. `None` while the child
 /// has not answered.
-type Children = Arc<Mutex<BTreeMap<SocketAddr, Option<Child>>>>;
+type Children = Arc<Mutex<SortedMap<SocketAddr, Option<Child>>>>;
 
 /// Source that asks the client program for the role of a node.
 pub(crate) fn role_source(program: ClientProgram) -> RoleSource {

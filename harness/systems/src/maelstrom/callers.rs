@@ -1,6 +1,5 @@
 //! Clients of nodes that speak Maelstrom's protocol.
 
-use std::collections::BTreeSet;
 use std::io::{Error, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -13,6 +12,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 use tribunal_cluster::{Body, BoxFuture, parse_json};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 
 use super::name_of;
@@ -25,7 +25,7 @@ const ERRORS_MAX: usize = 10;
 /// Time limit for the requests after an operation.
 const FOLLOW_UPS_TIMEOUT: Duration = Duration::from_millis(200);
 
-type Errors = Arc<Mutex<BTreeSet<String>>>;
+type Errors = Arc<Mutex<SortedSet<String>>>;
 
 /// Makes the clients of one run.
 #[derive(Debug)]

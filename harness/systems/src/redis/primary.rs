@@ -1,12 +1,12 @@
 //! Finds the primary for the client of a replica.
 
-use std::collections::BTreeMap;
 use std::io::{Error, Result};
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::select_ok;
 use tokio::net::lookup_host;
+use tribunal_history::sorted::SortedMap;
 
 use super::resp::{Connection, Reply};
 
@@ -19,7 +19,7 @@ pub(super) struct Nodes {
     addresses: Vec<SocketAddr>,
     /// For each node whose clients have searched, the primary outside the run that it names; `None`
     /// once they have reached a primary.
-    strangers: Mutex<BTreeMap<SocketAddr, Option<String>>>,
+    strangers: Mutex<SortedMap<SocketAddr, Option<String>>>,
 }
 
 impl Nodes {
@@ -27,7 +27,7 @@ impl Nodes {
         Nodes { addresses, strangers: Mutex::default() }
     }
 
-    fn strangers(&self) -> MutexGuard<'_, BTreeMap<SocketAddr, Option<String>>> {
+    fn strangers(&self) -> MutexGuard<'_, SortedMap<SocketAddr, Option<String>>> {
         self.strangers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

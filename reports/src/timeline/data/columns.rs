@@ -13,9 +13,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, EventKind, History, Nanos, Value, ValueId, Values};
 
-use crate::sorting::sort_by_key;
 use crate::text::{clean, shortened};
 use crate::timeline::view::tick;
 
@@ -77,7 +77,7 @@ impl Columns {
         values(&|call| (call.argument, false));
         values(&|call| call.result().map_or_else(|| (error(call), true), |it| (it, false)));
         let mut functions: Vec<_> = functions.into_iter().collect();
-        sort_by_key(&mut functions, |(_, position)| *position);
+        functions.sort_on_cached(|(_, position)| *position);
         (texts.bytes <= TEXT_BYTES_MAX).then(|| Columns {
             bytes,
             functions: functions.iter().map(|it| clean(history.function_name(it.0), 40)).collect(),

@@ -1,9 +1,9 @@
 //! Events of the nodes for the timeline: states, roles, log lines and messages, in order of time.
 
 use serde_json::{Value, json};
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, NodeEvent, NodeId, Note, Record};
 
-use crate::sorting::sort_by_key;
 use crate::text::{clean, thousands};
 use crate::timeline::view::tick;
 
@@ -47,7 +47,7 @@ pub(super) fn rows(
         let text = format!("{}, {}", message.label, message.fate.as_str());
         events.push((message.sent, format!("{from} → {to}"), "message", text));
     }
-    sort_by_key(&mut events, |event| event.0);
+    events.sort_on_cached(|event| event.0);
     let rest = events.len().saturating_sub(EVENTS_MAX);
     if rest > 0 {
         cuts.push(format!("{} more events of nodes on the timeline", thousands(rest as u64)));

@@ -1,7 +1,8 @@
 //! Slots in which an element was certainly in the container.
 
+use tribunal_history::sorted::Sort;
+
 use super::lifetimes::Lifetime;
-use crate::structures::sort::Sort;
 
 /// The slots that each element *covers*: those in which the element was certainly in the container.
 /// They begin after the last slot of its put, and end before [`Lifetime::until`].

@@ -7,6 +7,8 @@
 //! come last. In a bag, no element is higher than another. The proof that these slots give a legal
 //! order is in `docs/checkers/priority-queue.md`.
 
+use tribunal_history::sorted::Sort;
+
 use super::cover::{Cover, covered};
 use super::crashed_takes::judge_with_crashed_takes;
 use super::element_conflict::ElementConflict;
@@ -17,7 +19,6 @@ use super::slot_set::SlotSet;
 use super::slots::FOREVER;
 use crate::Interval;
 use crate::models::container::{Container, Discipline, Outcome};
-use crate::structures::sort::Sort;
 
 /// Judges a priority queue that returns its highest element first. Takes O(n log n) time, except on
 /// a few histories with crashed takes.

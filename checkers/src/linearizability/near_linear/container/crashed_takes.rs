@@ -5,6 +5,8 @@
 //! such element needs a crashed take of its own that had begun by the deadline. Assigning takes in
 //! the order of the deadlines succeeds whenever any assignment does (Jackson 1955).
 
+use tribunal_history::sorted::Sort;
+
 use super::element_conflict::ElementConflict;
 use super::lifetimes::{Lifetimes, NONE};
 use super::slots::{FOREVER, Slots};
@@ -14,7 +16,6 @@ use crate::linearizability::certificate::{Confirmation, confirm};
 use crate::linearizability::interval::NEVER;
 use crate::models::container::closure::is_reduction;
 use crate::models::container::{Container, Discipline, Outcome};
-use crate::structures::sort::Sort;
 
 /// Judges lifetimes without regard to crashed takes. Returns an order, or a contradiction if a few
 /// elements show it.

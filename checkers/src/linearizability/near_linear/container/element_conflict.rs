@@ -1,6 +1,6 @@
 //! Contradictions between elements of a container, and the conflicts that show them.
 
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::lifetimes::{Lifetime, NONE};
 use super::slots::FOREVER;
@@ -10,7 +10,6 @@ use crate::linearizability::certificate::{Confirmation, confirm};
 use crate::linearizability::interval::NEVER;
 use crate::models::container::closure::are_puts_taken;
 use crate::models::container::{Container, ContainerInput, Discipline, Outcome};
-use crate::structures::sort::Sort;
 
 /// Reason why the algorithms for unique elements do not apply.
 pub(super) const SEVERAL_AT_ONCE: &str = "a drain takes several values at once";

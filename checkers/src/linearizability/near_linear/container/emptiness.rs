@@ -6,13 +6,14 @@
 //! elements only grows with time, so each answer can choose its slot independently. The proof is in
 //! `docs/checkers/queues.md`.
 
+use tribunal_history::sorted::Sort;
+
 use super::cover::{Cover, covered};
 use super::crashed_takes::{CrashedTakes, Due};
 use super::element_conflict::ElementConflict;
 use super::lifetimes::{Lifetime, Lifetimes, NONE};
 use super::slot_set::SlotSet;
 use super::slots::FOREVER;
-use crate::structures::sort::Sort;
 
 /// Slots in which a container may be empty.
 pub(super) struct Emptiness<'a, E> {

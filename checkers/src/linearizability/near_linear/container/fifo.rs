@@ -12,6 +12,8 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use tribunal_history::sorted::sort_unstable_on;
+
 use super::cover::Cover;
 use super::crashed_takes::judge_with_crashed_takes;
 use super::element_conflict::ElementConflict;
@@ -19,7 +21,6 @@ use super::lifetimes::{Lifetime, Lifetimes, NONE};
 use super::slots::{FOREVER, order_by_key};
 use crate::Interval;
 use crate::models::container::{Container, Discipline, Outcome};
-use crate::structures::sort::sort_unstable_on;
 
 pub(crate) mod drains;
 mod due;

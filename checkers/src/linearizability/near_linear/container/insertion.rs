@@ -4,7 +4,7 @@
 //! first operation that contradicts its presence. If a crashed take had begun by then, it removes
 //! the element just before that operation. An element that contradicts no operation stays.
 
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::crashed_takes::{CrashedTakes, Judge};
 use super::element_conflict::ElementConflict;
@@ -12,7 +12,6 @@ use super::emptiness::Emptiness;
 use super::lifetimes::{Lifetime, Lifetimes, NONE, Peek};
 use super::refine::refine;
 use super::slots::FOREVER;
-use crate::structures::sort::Sort;
 
 /// An order of the operations on all elements that were taken or seen. Loose elements that were
 /// peeked leave as soon as possible.

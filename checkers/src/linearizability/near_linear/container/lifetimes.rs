@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::sort_unstable_on;
 
 use super::element_conflict::{ElementConflict, SEVERAL_AT_ONCE};
 use super::slots::{FOREVER, Slots};
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::models::container::{Container, ContainerInput, ContainerOutput, Discipline, Outcome};
-use crate::structures::sort::sort_unstable_on;
 
 /// Marks a missing operation.
 pub(crate) const NONE: u32 = u32::MAX;

@@ -8,6 +8,8 @@
 //! Two parts are our own: a peek needs a slot in which only its own element was certainly present,
 //! and the algorithm also returns the order. The proofs are in `docs/checkers/stack.md`.
 
+use tribunal_history::sorted::{Sort, sort_unstable_on};
+
 use super::cover::{Cover, covered};
 use super::crashed_takes::judge_with_crashed_takes;
 use super::element_conflict::ElementConflict;
@@ -18,8 +20,6 @@ use super::slot_set::SlotSet;
 use super::trees::{CountTree, EndTree};
 use crate::Interval;
 use crate::models::container::{Container, Discipline, Outcome};
-use crate::structures::sort::Sort;
-use crate::structures::sort::sort_unstable_on;
 
 mod conflict;
 mod peeks;

@@ -1,12 +1,13 @@
 //! Judges bags: does every take have a put of its own?
 
+use tribunal_history::sorted::Sort;
+
 use super::coverage;
 use super::element_conflict::ElementConflict;
 use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
 use crate::linearizability::interval::NEVER;
 use crate::models::container::{Container, ContainerInput, ContainerOutput, Discipline, Outcome};
-use crate::structures::sort::Sort;
 
 /// A put, or a completed take.
 #[derive(Clone, Copy)]

@@ -1,8 +1,9 @@
 //! Divides a history into slots: the periods between a beginning and an end that directly follows
 //! it.
 
+use tribunal_history::sorted::Sort;
+
 use crate::linearizability::interval::NEVER;
-use crate::structures::sort::Sort;
 use crate::{Interval, Model};
 
 /// Last slot of an operation that never ends; greater than every slot.

@@ -1,12 +1,11 @@
 //! Turns contradictions between numbered changes into conflicts: a few operations that have no
 //! legal order by themselves.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::{Changes, Failure, Numbered};
 use crate::linearizability::algorithm::Obstacle;
 use crate::linearizability::near_linear::gaps::Gap;
-use crate::structures::sort::Sort;
 use crate::{Confirmation, Interval, confirm};
 
 /// Largest number of operations in a conflict that contains crashed operations.

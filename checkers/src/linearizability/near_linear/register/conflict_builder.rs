@@ -1,11 +1,10 @@
 //! Builds a conflict. Each operation is reduced to the effects that the contradiction needs.
 
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::Operation;
 use super::clusters::{Clusters, Proof};
 use crate::models::cell::{CellInput, CellOutput};
-use crate::structures::sort::Sort;
 
 /// Largest number of operations in a conflict. It is limited because every order is tried to
 /// confirm the conflict.

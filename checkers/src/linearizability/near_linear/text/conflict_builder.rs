@@ -1,12 +1,11 @@
 //! Builds a conflict. The texts read in it are reduced to a few tokens.
 
-use tribunal_history::sorted::SortedSet;
+use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::Operation;
 use super::texts::{Texts, own_block};
 use crate::models::cell::tokens::token;
 use crate::models::cell::{CellInput, CellOutput, Datum};
-use crate::structures::sort::Sort;
 
 /// Largest number of operations, and of tokens, in a conflict that contains complete texts.
 const WHOLE_MAX: usize = 5;

@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::sorted::Sort;
 
 use super::{Operation, TextMismatch};
 use crate::linearizability::algorithm::Obstacle;
 use crate::linearizability::near_linear::blocks::Placed;
 use crate::models::cell::tokens::{TokenRule, token};
 use crate::models::cell::{CellInput, Datum};
-use crate::structures::sort::Sort;
 
 /// Number of the block that begins with the missing key. No put comes before its operations.
 const FIRST_BLOCK: u32 = 0;

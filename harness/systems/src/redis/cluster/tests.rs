@@ -1,7 +1,5 @@
 //! Tests of a client that servers on loopback redirect to one another.
 
-use std::collections::BTreeMap;
-
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tribunal_history::Value;
@@ -57,7 +55,7 @@ async fn serve(stream: TcpStream, reply: String, commands: Arc<Mutex<Vec<String>
 fn callers(local_reads: bool, nodes: &[&Server]) -> ClusterCallers {
     let callers = ClusterCallers::new(Object::Register, local_reads);
     let announced = (1..).zip(nodes).map(|(n, node)| (format!("n{n}:6379"), node.address));
-    *callers.announced.lock().unwrap() = Arc::new(announced.collect::<BTreeMap<_, _>>());
+    *callers.announced.lock().unwrap() = Arc::new(announced.collect());
     callers
 }
 

@@ -1,8 +1,9 @@
 //! Inserts the peeks into an order of the other operations of a stack.
 
+use tribunal_history::sorted::Sort;
+
 use super::super::lifetimes::{Lifetimes, NONE};
 use super::Placed;
-use crate::structures::sort::Sort;
 
 /// The order with every peek at a place in its window where its element is on top; `None` if a peek
 /// has no such place. Takes O(n log n) time.
