@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use quick_junit::Report;
 use serde_json::Value;
 
-use crate::support::{Tribunal, alone, nodes_of, wait_until};
+use crate::support::{Tribunal, nodes_of, wait_until};
 
 const NO_NODES: [u32; 0] = [];
 
@@ -56,7 +56,6 @@ fn junit(path: PathBuf) -> Report {
 
 #[test]
 fn a_passed_run_leaves_a_log_line_and_no_folder() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let ended = tribunal.call(&[QUICK, &["--runs", "3", "--seed", "5"]].concat()).exits(0);
     let ended = ended.prints("VALID").prints("seeds 5–7").prints("No violation found in 3 runs");
@@ -86,7 +85,6 @@ fn a_passed_run_leaves_a_log_line_and_no_folder() {
 
 #[test]
 fn a_single_run_keeps_its_folder_with_junit_and_summary() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     tribunal.call(&[QUICK, &["--seed", "5"]].concat()).exits(0);
     let folder = tribunal.store().join("latest");
@@ -103,7 +101,6 @@ fn a_single_run_keeps_its_folder_with_junit_and_summary() {
 
 #[test]
 fn a_batch_stops_at_its_first_failure() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     // On a busy machine a run may be inconclusive, which this test accepts.
     let ten = ["--runs", "10", "--fail-on", "invalid"];
@@ -133,7 +130,6 @@ fn a_batch_stops_at_its_first_failure() {
 
 #[test]
 fn keep_going_completes_the_batch_with_the_worst_exit() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let keep_going = ["--runs", "3", "--keep-going", "--format", "json"];
     let ended = tribunal.call(&[INCONCLUSIVE, &keep_going].concat()).exits(2);
@@ -149,7 +145,6 @@ fn keep_going_completes_the_batch_with_the_worst_exit() {
 
 #[test]
 fn folders_of_failures_are_bounded() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let keep_going = ["--runs", "4", "--keep-going", "--keep-failures", "2"];
     let ended = tribunal.call(&[INCONCLUSIVE, &keep_going].concat()).exits(2);
@@ -166,7 +161,6 @@ fn folders_of_failures_are_bounded() {
 
 #[test]
 fn a_batch_can_repeat_one_plan() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     tribunal.call(&[QUICK, &["--seed", "41", "--rate", "300"]].concat()).exits(0);
     let again = ["run", "--plan", "latest", "--runs", "2", "--keep-all"];
@@ -185,7 +179,6 @@ fn a_batch_can_repeat_one_plan() {
 
 #[test]
 fn a_missing_requirement_ends_the_batch_at_once() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let args = ["run", "--cluster", "docker", "--nodes", "3", "--runs", "3", "--keep-going"];
     let mut command = tribunal.command(&args);
@@ -210,7 +203,6 @@ fn a_missing_requirement_ends_the_batch_at_once() {
 
 #[test]
 fn an_interrupt_still_heals_and_checks_the_current_run() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let args = ["run", "--nodes", "3", "--time-limit", "60s", "--runs", "50", "--keep-going"];
     let mut command = tribunal.command(&args);
@@ -237,7 +229,6 @@ fn an_interrupt_still_heals_and_checks_the_current_run() {
 
 #[test]
 fn a_run_that_cannot_start_ends_the_batch_with_its_table() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     tribunal.call(&[QUICK, &["--runs", "1"]].concat()).exits(0);
     // Replace the folder of runs by a file, so that no run can start.
@@ -253,7 +244,6 @@ fn a_run_that_cannot_start_ends_the_batch_with_its_table() {
 
 #[test]
 fn an_index_page_covers_several_stores() {
-    let _alone = alone();
     let (a, b) = (Tribunal::new(), Tribunal::new());
     a.call(&[QUICK, &["--runs", "2", "--seed", "1"]].concat()).exits(0);
     b.call(&[INCONCLUSIVE, &["--runs", "1"]].concat()).exits(2);

@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use tribunal_cluster::{LEDGER_FILE, Ledger};
 
 use crate::prerequisites::has_docker;
-use crate::support::{Tribunal, alone, wait_until};
+use crate::support::{Tribunal, lock_clean, wait_until};
 
 fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime")
@@ -27,7 +27,6 @@ fn remaining(tribunal: &Tribunal) -> Vec<String> {
 
 #[test]
 fn a_run_in_containers_is_valid_and_removes_them() {
-    let _alone = alone();
     if !has_engine() {
         return;
     }
@@ -40,12 +39,12 @@ fn a_run_in_containers_is_valid_and_removes_them() {
     assert!(faults.contains("dropped by nftables"), "{faults}");
     assert!(faults.contains("packets on their way"), "{faults}");
     tribunal.call(&["check", "latest"]).exits(0).prints("VALID");
+    let _cleaning = lock_clean();
     tribunal.call(&["clean"]).exits(0);
 }
 
 #[test]
 fn clean_removes_only_the_containers_of_killed_runs() {
-    let _alone = alone();
     if !has_engine() {
         return;
     }
@@ -62,6 +61,7 @@ fn clean_removes_only_the_containers_of_killed_runs() {
                 && remaining(tribunal).len() == 5
         });
     }
+    let _cleaning = lock_clean();
     first.kill().expect("SIGKILL");
     first.wait().expect("it ends");
     assert_eq!(remaining(&killed).len(), 5, "two nodes, their agents and a network");
@@ -80,7 +80,6 @@ fn clean_removes_only_the_containers_of_killed_runs() {
 
 #[test]
 fn the_demo_finds_its_bug_in_containers() {
-    let _alone = alone();
     if !has_engine() {
         return;
     }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use crate::support::{Ended, Tribunal, alone};
+use crate::support::{Ended, Tribunal};
 
 fn ended(mut command: Command) -> Ended {
     let output = command.output().expect("it starts");
@@ -18,7 +18,6 @@ const INCONCLUSIVE: &[&str] =
 
 #[test]
 fn annotations_and_summary_stay_out_of_the_result() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let summary = tribunal.file("summary.md", "# before\n");
     let call = |args: &[&str]| {
@@ -44,7 +43,6 @@ fn annotations_and_summary_stay_out_of_the_result() {
 
 #[test]
 fn a_summary_stays_below_the_limit_of_github() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let full = "x".repeat((900 << 10) - 300);
     let summary = tribunal.file("summary.md", &full);

@@ -8,7 +8,7 @@ use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
-use crate::support::{Ended, Tribunal, alone, nodes_of, wait_until};
+use crate::support::{Ended, Tribunal, lock_clean, nodes_of, wait_until};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
@@ -77,7 +77,6 @@ fn assert_shows_log(tribunal: &Tribunal, page: &str, node: &str) {
 
 #[test]
 fn a_correct_cluster_is_valid_and_leaves_nothing_running() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let verbose = [SHORT_RAFT, &["-v"]].concat();
     tribunal.call(&verbose).exits(0).prints("VALID").prints("kill faults installed");
@@ -101,7 +100,6 @@ fn a_correct_cluster_is_valid_and_leaves_nothing_running() {
 
 #[test]
 fn a_plan_and_a_schedule_repeat_a_run() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let first = ["run", "--system", "single", "--nemesis", "pause", "--time-limit", "3s"];
     tribunal.call(&[&first[..], &["--seed", "7"]].concat()).exits(0);
@@ -123,7 +121,6 @@ fn a_plan_and_a_schedule_repeat_a_run() {
 
 #[test]
 fn a_power_cut_reveals_an_answer_before_the_sync() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let run = |bug: &[&str]| {
         let args = ["run", "--system", "single", "--nemesis", "power:all", "--seed", "3"];
@@ -136,13 +133,13 @@ fn a_power_cut_reveals_an_answer_before_the_sync() {
 
 #[test]
 fn a_killed_run_leaves_its_history_but_no_nodes() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let mut child = start(&tribunal, &["run", "--time-limit", "60s", "--seed", "5"]);
     wait_for_load(&tribunal, 200);
     child.kill().expect("SIGKILL");
     child.wait().expect("it is gone");
     wait_until("the nodes are gone", || nodes_of(&tribunal.store()).is_empty());
+    let _cleaning = lock_clean();
     tribunal.call(&["clean"]).exits(0);
     tribunal.call(&["check", "latest"]).exits(2).prints("the run was killed");
     tribunal.call(&["list", "runs"]).exits(0).prints("KILLED");
@@ -151,7 +148,6 @@ fn a_killed_run_leaves_its_history_but_no_nodes() {
 
 #[test]
 fn an_interrupt_still_heals_checks_and_reports() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let child = start(&tribunal, &["run", "--time-limit", "60s", "--seed", "6"]);
     wait_for_load(&tribunal, 200);
@@ -163,7 +159,6 @@ fn an_interrupt_still_heals_checks_and_reports() {
 
 #[test]
 fn parallel_runs_do_not_disturb_each_other() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let (a, b) = (start(&tribunal, SHORT_RAFT), start(&tribunal, SHORT_RAFT));
     end(a).exits(0);
@@ -175,11 +170,11 @@ fn parallel_runs_do_not_disturb_each_other() {
 
 #[test]
 fn clean_does_not_affect_a_live_run() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let quiet = ["run", "--nodes", "3", "--nemesis", "none", "--time-limit", "60s"];
     let child = start(&tribunal, &quiet);
     wait_for_load(&tribunal, 50);
+    let _cleaning = lock_clean();
     tribunal.call(&["clean"]).exits(0);
     assert_eq!(nodes_of(&tribunal.store()).len(), 3, "the run's nodes survive");
     // Two signals at once are one interrupt, after which the run is still judged.
@@ -191,7 +186,6 @@ fn clean_does_not_affect_a_live_run() {
 
 #[test]
 fn format_json_prints_valid_json() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let args = ["run", "--system", "memory", "--time-limit", "1s", "--format", "json"];
     let ended = tribunal.call(&args).exits(0);
@@ -206,7 +200,6 @@ fn format_json_prints_valid_json() {
 
 #[test]
 fn stop_on_violation_ends_the_load_early() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let mut run = vec!["run", "--nodes", "3", "--concurrency", "9", "--rate", "300"];
     run.extend(["--nemesis", "isolate-leader", "--time-limit", "60s", "--seed", "7"]);
@@ -223,7 +216,6 @@ fn stop_on_violation_ends_the_load_early() {
 
 #[test]
 fn the_demo_finds_its_bug() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let ended = tribunal.call(&["demo"]).exits(1).prints("INVALID").prints("planted");
     assert!(ended.stdout.contains("stale read"), "{}", ended.stdout);
@@ -231,7 +223,6 @@ fn the_demo_finds_its_bug() {
 
 #[test]
 fn repeated_commands_without_sessions_are_found() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let run = |bug: &[&str]| {
         let args = ["run", "--nodes", "3", "--workload", "kv-append", "--nemesis", "lose-reply"];
@@ -243,7 +234,6 @@ fn repeated_commands_without_sessions_are_found() {
 
 #[test]
 fn a_history_is_checked_without_its_run_json() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     tribunal.call(&["run", "--system", "memory", "--time-limit", "1s"]).exits(0);
     let folder = latest(&tribunal);
@@ -256,7 +246,6 @@ fn a_history_is_checked_without_its_run_json() {
 
 #[test]
 fn processes_support_packet_delay_but_not_loss() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let run = |nemesis| {
         tribunal.call(&["run", "--nemesis", nemesis, "--time-limit", "6s", "--seed", "1", "-v"])
@@ -274,7 +263,6 @@ fn processes_support_packet_delay_but_not_loss() {
 
 #[test]
 fn the_load_begins_when_the_cluster_serves() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     for system in ["raft", "multi-raft"] {
         let run = ["run", "--system", system, "--nemesis", "none", "--time-limit", "1s", "-v"];
@@ -289,7 +277,6 @@ fn the_load_begins_when_the_cluster_serves() {
 
 #[test]
 fn a_run_says_early_what_it_knows() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let ended = tribunal.call(&["run", "--system", "memory", "--time-limit", "3s"]).exits(0);
     assert!(ended.stderr.contains("so far      no violation found in "), "{}", ended.stderr);

@@ -6,7 +6,7 @@ use std::process::Command;
 use quick_junit::Report;
 use serde_json::{Value, json};
 
-use crate::support::{Ended, Tribunal, alone};
+use crate::support::{Ended, Tribunal};
 
 const FILE: &str = r#"[profile.default]
 cluster = "sim"
@@ -260,7 +260,6 @@ fn a_threshold_does_not_change_the_verdict_in_a_batch() {
 
 #[test]
 fn live_runs_are_measured_too() {
-    let _alone = alone();
     let project = Project::new("[profile.default]\njobs = 2\nshrink = true");
     let run = "run --system memory --time-limit 200ms --runs 2 --fail-on invalid --threshold";
     project.call(&format!("{run} throughput>0")).exits(0);

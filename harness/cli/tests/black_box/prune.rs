@@ -4,7 +4,7 @@ use std::fs::File;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-use crate::support::{Tribunal, alone};
+use crate::support::{Tribunal, lock_clean};
 
 /// Sets the modification time of all files in a folder to this age.
 fn age(folder: &Path, days: u64) {
@@ -19,7 +19,6 @@ fn age(folder: &Path, days: u64) {
 
 #[test]
 fn only_old_and_finished_runs_are_removed() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let quick = ["run", "--cluster", "sim", "--nemesis", "none", "--time-limit", "2s", "--seed"];
     for seed in ["1", "2", "3"] {
@@ -42,6 +41,7 @@ fn only_old_and_finished_runs_are_removed() {
         age(folder, 40);
     }
 
+    let _cleaning = lock_clean();
     let clean = ["clean", "--runs-older-than", "30d"];
     let name = |path: &Path| path.file_name().expect("a name").to_string_lossy().into_owned();
     let dry = tribunal.call(&[&clean[..], &["--dry-run"]].concat()).exits(0);

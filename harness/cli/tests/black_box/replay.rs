@@ -8,7 +8,7 @@ use nix::unistd::Pid;
 use serde_json::Value;
 use tribunal_history::{Bundle, Digest, StoredFile};
 
-use crate::support::{Tribunal, alone, nodes_of, wait_until};
+use crate::support::{Tribunal, nodes_of, wait_until};
 
 const SHORT: &[&str] = &["run", "--cluster", "sim", "--time-limit", "5s", "--seed", "1"];
 
@@ -182,7 +182,6 @@ fn runs_that_cannot_be_replayed_are_refused() {
 
 #[test]
 fn a_live_run_is_repeated_and_its_failures_counted() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let quick = ["run", "--system", "memory", "--time-limit", "200ms", "--seed", "5"];
     tribunal.call(&quick).exits(0);
@@ -199,7 +198,6 @@ fn a_live_run_is_repeated_and_its_failures_counted() {
 
 #[test]
 fn a_simulated_failure_is_repeated_with_real_processes() {
-    let _alone = alone();
     let tribunal = simulated(&[WITH_BUG, &["--option", "transport=stream"]].concat(), 1);
     let id = file(&tribunal, "").file_name().unwrap().to_string_lossy().into_owned();
     let play = |more: &[&str]| {
@@ -231,7 +229,6 @@ fn a_simulated_failure_is_repeated_with_real_processes() {
 
 #[test]
 fn a_shrunk_run_is_repeated_with_its_exact_operations() {
-    let _alone = alone();
     let tribunal = simulated(WITH_BUG, 1);
     tribunal.call(&["shrink", "--time-limit", "20s"]).exits(1);
     tribunal.call(&["replay"]).exits(0).prints("the same bytes");
@@ -257,7 +254,6 @@ fn a_shrunk_run_is_repeated_with_its_exact_operations() {
 
 #[test]
 fn an_interrupted_replay_prints_its_results_so_far() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let long = ["run", "--cluster", "sim", "--nodes", "3", "--nemesis", "kill", "--seed", "7"];
     tribunal.call(&[&long[..], &["--time-limit", "60s"]].concat()).exits(0);

@@ -11,7 +11,7 @@ use nix::unistd::Pid;
 use serde_json::json;
 
 use crate::list_runs::with_old_store;
-use crate::support::{Tribunal, alone, wait_until};
+use crate::support::{Tribunal, wait_until};
 
 /// Runs of the first release's store.
 const VALID: &str = "runs/2026-12-19T22-22-43Z-3";
@@ -254,7 +254,6 @@ fn a_connection_beyond_the_limit_waits_until_another_one_ends() {
 
 #[test]
 fn every_link_works_for_batches_and_campaigns() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let server = Server::start(&tribunal);
     server.get("/", 200).shows("The store has no runs yet");
@@ -307,7 +306,6 @@ fn several_processes_can_write_the_index_of_one_store() {
 
 #[test]
 fn a_batch_and_its_run_are_running_until_they_are_killed() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let server = Server::start(&tribunal);
     let batch =

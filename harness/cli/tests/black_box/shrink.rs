@@ -9,7 +9,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
 
-use crate::support::{Tribunal, alone};
+use crate::support::Tribunal;
 
 fn json(file: &Path) -> Value {
     let text = std::fs::read(file).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
@@ -132,7 +132,6 @@ fn shrink_all_of(bug: &str, seeds: (u64, u64), most: usize, time_limit: &str) ->
 
 #[test]
 fn shrunk_runs_fail_in_the_same_way() {
-    let _alone = alone();
     for (bug, seeds) in [
         ("read.local_leader", (3, 1)),
         ("session.none", (1, 1)),
@@ -151,7 +150,6 @@ fn shrunk_runs_fail_in_the_same_way() {
 
 #[test]
 fn an_interrupt_leaves_the_smallest_failure_so_far() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let runs = failing(&tribunal, "wal.ack_before_fsync", (10, 1));
     let before = json(&runs[0].join("plan.json"));
@@ -182,7 +180,6 @@ fn an_interrupt_leaves_the_smallest_failure_so_far() {
 
 #[test]
 fn a_tiny_time_limit_keeps_the_failure() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     assert_eq!(failing(&tribunal, "session.none", (1, 1)).len(), 1);
     tribunal.call(&["shrink", "--time-limit", "1ns"]).exits(1).prints("the time limit was reached");
@@ -214,7 +211,6 @@ fn changed(tribunal: &Tribunal, change: impl Fn(&mut Value)) -> String {
 
 #[test]
 fn operations_on_missing_nodes_are_refused() {
-    let _alone = alone();
     let tribunal = small();
     let plan = changed(&tribunal, |plan| plan["script"]["operations"][0]["node"] = "n99".into());
     tribunal
@@ -239,7 +235,6 @@ fn a_run_without_a_violation_has_nothing_to_shrink() {
 
 #[test]
 fn a_plan_of_another_version_is_refused() {
-    let _alone = alone();
     let tribunal = stale();
     let plan = changed(&tribunal, |plan| {
         plan["tribunal_plan"] = 2.into();
@@ -251,7 +246,6 @@ fn a_plan_of_another_version_is_refused() {
 
 #[test]
 fn a_modified_run_is_not_shrunk() {
-    let _alone = alone();
     let tribunal = stale();
     let file = |name: &str| tribunal.store().join("latest").canonicalize().unwrap().join(name);
     let set = |name: &str, change: &dyn Fn(&mut Value)| {
@@ -274,7 +268,6 @@ fn a_modified_run_is_not_shrunk() {
 
 #[test]
 fn a_run_stopped_by_its_violation_is_shrunk() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let run = ["run", "--cluster", "sim", "--seed", "1", "--stop-on-violation"];
     let planted = ["--bug", "read.local_leader", "--nemesis", "isolate-leader"];
@@ -288,7 +281,6 @@ fn a_run_stopped_by_its_violation_is_shrunk() {
 
 #[test]
 fn recorded_faults_do_not_depend_on_the_seed() {
-    let _alone = alone();
     let tribunal = small();
     let file = changed(&tribunal, |_| {});
     let schedule = || json(&tribunal.store().join("latest/schedule.json"));

@@ -7,7 +7,7 @@ use std::process::Stdio;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 
-use crate::support::{Tribunal, alone, wait_until};
+use crate::support::{Tribunal, wait_until};
 
 const SHORT: &[&str] = &["run", "--cluster", "sim", "--time-limit", "10s", "--seed", "7"];
 
@@ -68,7 +68,6 @@ fn is_verifying(tribunal: &Tribunal) -> bool {
 
 #[test]
 fn an_interrupted_verify_still_prints_the_result() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let long = ["run", "--cluster", "sim", "--seed", "7", "--time-limit", "3m", "--verify"];
     let mut command = tribunal.command(&long);
@@ -102,7 +101,6 @@ fn cpu_ticks(pid: u32) -> u64 {
 
 #[test]
 fn an_interrupted_failure_is_not_verified() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let planted = ["--bug", "read.local_leader", "--nemesis", "isolate-leader"];
     let long = ["run", "--cluster", "sim", "--seed", "1", "--time-limit", "1h", "--verify"];

@@ -67,8 +67,8 @@ pub(crate) fn has_program(name: &str) -> bool {
     crate::prerequisites::is_met("TRIBUNAL_REQUIRE_PROGRAMS", started)
 }
 
-/// Lets one test run at a time, so that the runs do not compete for processors.
-pub(crate) fn alone() -> MutexGuard<'static, ()> {
+/// Lock for `tribunal clean`, which removes the containers of killed runs in all stores.
+pub(crate) fn lock_clean() -> MutexGuard<'static, ()> {
     static ONE_AT_A_TIME: Mutex<()> = Mutex::new(());
     ONE_AT_A_TIME.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::support::{Tribunal, alone};
+use crate::support::Tribunal;
 
 const RUN: &[&str] = &["run", "--nodes", "3", "--option", "tls=on", "--seed", "1"];
 
@@ -16,7 +16,6 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 #[test]
 fn a_run_with_tls_is_valid_and_stores_no_key() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let args = [RUN, &["--time-limit", "15s", "--nemesis", "kill"]].concat();
     tribunal.call(&args).exits(0).prints("VALID");
@@ -36,7 +35,6 @@ fn a_run_with_tls_is_valid_and_stores_no_key() {
 
 #[test]
 fn unauthorized_clients_find_planted_bugs() {
-    let _alone = alone();
     for (bug, words) in [
         ("tls.any_authority", "opened a session for a client of another authority"),
         ("rights.unchecked_forwards", "opened a session for a client that may only read"),

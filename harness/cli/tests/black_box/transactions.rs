@@ -1,6 +1,6 @@
 //! Transactions: histories of other tools, and runs of the workloads.
 
-use crate::support::{Tribunal, alone};
+use crate::support::Tribunal;
 
 /// Write skew, in Elle's form.
 const SKEW: &str = "\
@@ -64,7 +64,6 @@ fn reads_outside_the_snapshot_are_found_and_shrunk() {
 
 #[test]
 fn reads_outside_the_snapshot_are_found_on_processes() {
-    let _alone = alone();
     let run = "run --nodes 3 --seed 1 --time-limit 3s --nemesis none --workload list-append";
     let planted = format!("{run} --bug txn.outside_snapshot");
     Tribunal::new().call(&words(&planted)).exits(1).prints("Strict-serializable does not hold");

@@ -8,7 +8,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
 
 use super::{NO_NODES, SHORT_RAFT, end, latest, start, wait_for_load};
-use crate::support::{Ended, Tribunal, alone, nodes_of, wait_until};
+use crate::support::{Ended, Tribunal, nodes_of, wait_until};
 
 /// Command that runs a shell script, in which `$1` is the program and `$2` the store.
 fn script(tribunal: &Tribunal, text: &str) -> Command {
@@ -25,7 +25,6 @@ fn call(command: &mut Command) -> Ended {
 
 #[test]
 fn a_low_file_limit_is_reported_with_flags_that_fit() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let none = call(&mut script(&tribunal, "ulimit -n 64; exec \"$1\" run --store \"$2\""));
     none.exits(69).prints("the limit is 64").prints("prlimit --pid $$");
@@ -156,7 +155,6 @@ fn only_a_closed_pipe_may_drop_the_result() {
 
 #[test]
 fn signals_ignored_at_the_start_stay_ignored() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let run = "trap '' HUP INT; exec \"$1\" run --system single --nemesis pause --time-limit 3s \
                --seed 7 --store \"$2\"";
@@ -169,7 +167,6 @@ fn signals_ignored_at_the_start_stay_ignored() {
 
 #[test]
 fn nodes_restart_after_the_program_file_was_replaced() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     // Use a folder next to the program, because the folder for temporary files may forbid
     // execution.
@@ -191,7 +188,6 @@ fn nodes_restart_after_the_program_file_was_replaced() {
 
 #[test]
 fn a_node_killed_from_outside_is_a_harness_error() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     let child = start(&tribunal, &["run", "--nemesis", "none", "--time-limit", "60s"]);
     wait_for_load(&tribunal, 50);
@@ -205,7 +201,6 @@ fn a_node_killed_from_outside_is_a_harness_error() {
 
 #[test]
 fn a_failed_start_is_reported_with_the_nodes_output() {
-    let _alone = alone();
     let tribunal = Tribunal::new();
     // Run the program through its dynamic loader, so that nodes fail to start: they are started
     // from `/proc/self/exe`, which is then the loader.
