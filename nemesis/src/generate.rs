@@ -29,6 +29,17 @@ pub struct GenerateOptions {
     pub members: Option<ChangingMembers>,
 }
 
+/// Times that the user gives for faults.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct FaultTimes {
+    /// Length of a slot. It has one fault, if that has a [fitted](NemesisInfo::has_fitted_length)
+    /// length.
+    pub interval: Option<Nanos>,
+    /// Length of these faults; at most four fifths of the interval.
+    pub length: Option<Nanos>,
+}
+
 impl GenerateOptions {
     fn pace(&self, template: FaultTemplate) -> Pace {
         match template {
@@ -53,9 +64,21 @@ impl GenerateOptions {
 /// A schedule has at most 5,000 slots (counted for all nemeses together, if they overlap) with at
 /// most 20 faults each. A longer load gets longer slots. O(faults · log faults).
 pub fn generate(spec: &Spec, seed: Seed, load: Nanos, options: &GenerateOptions) -> Schedule {
+    generate_with(spec, seed, load, options, FaultTimes::default()).0
+}
+
+/// As [`generate`], with the user's times. Also returns the nemesis of each fault.
+pub fn generate_with(
+    spec: &Spec,
+    seed: Seed,
+    load: Nanos,
+    options: &GenerateOptions,
+    times: FaultTimes,
+) -> (Schedule, Vec<&'static NemesisInfo>) {
+    let options = &GenerateOptions { interval: times.interval.or(options.interval), ..*options };
     let interval = interval(spec, load, options);
     if spec.is_none() || interval == Nanos::ZERO {
-        return Schedule::default();
+        return Default::default();
     }
     let mut planner = Planner {
         seed: seed.child("nemesis"),
@@ -63,6 +86,8 @@ pub fn generate(spec: &Spec, seed: Seed, load: Nanos, options: &GenerateOptions)
         options: *options,
         turns: vec![0; spec.items().len()],
         planned: Vec::new(),
+        nemeses: Vec::new(),
+        times,
     };
     for slot in 0..load.0 / interval.0 {
         planner.plan_slot(spec, slot, options.overlap);
@@ -87,6 +112,9 @@ struct Planner {
     /// Number of faults so far, for each nemesis.
     turns: Vec<u64>,
     planned: Vec<TimedFault>,
+    /// Nemesis of each planned fault.
+    nemeses: Vec<&'static NemesisInfo>,
+    times: FaultTimes,
 }
 
 impl Planner {
@@ -104,11 +132,13 @@ impl Planner {
 
     /// Fills a slot with the faults of one nemesis.
     fn fill_slot(&mut self, spec: &Spec, index: usize, slot: u64) {
-        let item: &NemesisInfo = spec.items()[index];
+        let item = spec.items()[index];
+        let times = if item.has_fitted_length() { self.times } else { FaultTimes::default() };
         let (pace, medium) = (self.options.pace(item.template), self.options.medium);
         let begins = self.interval.times(slot);
         let most = if item.template.is_swizzle() { REPEATS_MAX / MEMBERS_MAX } else { REPEATS_MAX };
         let repeats = (self.interval.0 / 2 / pace.period.0.max(1)).clamp(1, most);
+        let repeats = if times.interval.is_some() { 1 } else { repeats };
         let step = if repeats == 1 { self.interval } else { pace.period };
         for repeat in 0..repeats {
             let turn = self.turns[index];
@@ -122,7 +152,7 @@ impl Planner {
             }
             let time = |random: &mut Random| {
                 let (offset, lasts) = pace.draw(step, random);
-                (begins + step.times(repeat) + offset, lasts)
+                (begins + step.times(repeat) + offset, times.length.unwrap_or(lasts))
             };
             match (item.template, self.options.members) {
                 (FaultTemplate::Membership(change), Some(members)) => {
@@ -139,12 +169,15 @@ impl Planner {
                 }
             }
         }
+        self.nemeses.resize(self.planned.len(), item);
     }
 
-    fn into_schedule(mut self) -> Schedule {
-        self.planned.sort_by_key(|(at, ..)| *at);
-        let numbered = self.planned.into_iter().zip(1..);
-        let faults = numbered.map(|((at, lasts, drawn), number)| PlannedFault {
+    fn into_schedule(self) -> (Schedule, Vec<&'static NemesisInfo>) {
+        let mut all: Vec<_> = self.planned.into_iter().zip(self.nemeses).collect();
+        all.sort_by_key(|((at, ..), _)| *at);
+        let nemeses = all.iter().map(|(_, nemesis)| *nemesis).collect();
+        let numbered = all.into_iter().zip(1..);
+        let faults = numbered.map(|(((at, lasts, drawn), _), number)| PlannedFault {
             id: FaultId(number),
             family: drawn.family,
             kind: drawn.kind,
@@ -152,6 +185,6 @@ impl Planner {
             at: At::Time(at),
             lasts,
         });
-        Schedule::new(faults.collect())
+        (Schedule::new(faults.collect()), nemeses)
     }
 }

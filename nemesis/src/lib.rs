@@ -8,6 +8,7 @@
 mod clique;
 mod disks;
 mod fault_template;
+mod fitting;
 mod generate;
 mod leader_tracker;
 mod medium;
@@ -25,7 +26,8 @@ mod survivable;
 mod swizzle;
 mod validate;
 
-pub use generate::{GenerateOptions, generate};
+pub use fitting::fitted_length;
+pub use generate::{FaultTimes, GenerateOptions, generate, generate_with};
 pub use leader_tracker::{LeaderInterval, LeaderTracker};
 pub use medium::Medium;
 pub use members::ChangingMembers;

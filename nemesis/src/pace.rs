@@ -68,6 +68,11 @@ impl FaultTemplate {
 }
 
 impl Pace {
+    /// Whether the duration of a fault depends on its slot.
+    pub(crate) const fn fills_slot(self) -> bool {
+        self.lasts.is_none()
+    }
+
     /// Draws the start of a fault in a slot of length `slot`, and its duration. The fault ends
     /// within the first half of the slot; the second half is for recovery.
     pub(crate) fn draw(self, slot: Nanos, random: &mut Random) -> (Nanos, Nanos) {

@@ -82,6 +82,11 @@ pub trait Cluster: Send {
         Vec::new()
     }
 
+    /// Whether the cluster carries every message of its nodes, and none went to another node.
+    fn has_idle_links(&self) -> bool {
+        false
+    }
+
     /// Durations of the set-up steps, in order.
     fn timings(&self) -> Vec<(String, Nanos)> {
         Vec::new()

@@ -6,6 +6,7 @@ mod logs;
 mod removal;
 mod routed_messages;
 mod run_log;
+mod sampled_roles;
 
 use std::fs::{self, File};
 use std::io::{BufReader, Write};

@@ -168,6 +168,8 @@ impl Check {
     pub const FINAL_READS: &str = "final read of every key";
     /// Start of the names of the gates that count operations under a kind of fault.
     pub const OPERATIONS_UNDER: &str = "operations under ";
+    /// Name of the health row that says what the faults of a live run exercised.
+    pub const EXERCISED: &str = "exercised";
 }
 
 /// Exit of a node's process.

@@ -1,6 +1,7 @@
 //! Makes a plan of settings, a stored plan, the swarm and defaults, and records the origin of each
 //! value.
 
+mod fault_times;
 mod files;
 mod numbers;
 mod options;
@@ -107,7 +108,7 @@ pub(crate) fn prepare_with(
     require_nodes(&plan)?;
     GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
         .map_err(|error| usage(error.to_string(), "see `tribunal list workloads`"))?;
-    schedule::schedule(&mut sources, &mut plan, system, &cluster)?;
+    let fitting = schedule::schedule(&mut sources, &mut plan, system, &cluster)?;
     let stop_on_violation = settings.stop_on_violation;
     let verify = settings.verify;
     if verify && plan.cluster != SIM {
@@ -132,6 +133,7 @@ pub(crate) fn prepare_with(
         leaders,
         thresholds,
         shares_gates,
+        fitting,
     })
 }
 

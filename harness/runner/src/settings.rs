@@ -53,6 +53,10 @@ pub struct Settings {
     pub options: Vec<String>,
     /// Whether every promise is required, whatever the faults.
     pub strict_claim: bool,
+    /// Time between the starts of two faults.
+    pub fault_interval: Option<String>,
+    /// Duration of a fault.
+    pub fault_length: Option<String>,
     /// Whether faults overlap.
     pub overlap: bool,
     /// Whether settings without a value are drawn from the seed.

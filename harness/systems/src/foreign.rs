@@ -13,6 +13,8 @@ use tribunal_history::{
     ProcessId, UserMix,
 };
 
+use crate::SystemTimes;
+
 /// System of another project. Only its nodes, its clients and its claim are required.
 pub trait Foreign: Debug + Sync {
     /// Specifications of the system's nodes. [`tribunal_cluster::Control`] lists the ways to
@@ -66,6 +68,11 @@ pub trait Foreign: Debug + Sync {
     /// Time limit for starting the system's nodes.
     fn start_timeout(&self) -> Nanos {
         Nanos::from_secs(15)
+    }
+
+    /// Times in which the system reacts to faults.
+    fn times(&self) -> SystemTimes {
+        SystemTimes::default()
     }
 
     /// Whether the system's clients must be prepared when the nodes are ready.

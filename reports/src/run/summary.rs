@@ -93,7 +93,11 @@ impl Summary {
             paragraph: Vec::new(),
             properties: bounded_rows(properties(trial), "properties", &mut cuts),
             coverage: bounded_rows(trial.gates.iter().map(gate), "gates", &mut cuts),
-            health: bounded_rows(trial.health.iter().map(health), "health checks", &mut cuts),
+            health: bounded_rows(
+                trial.health.iter().filter(|it| it.name != Check::EXERCISED).map(health),
+                "health checks",
+                &mut cuts,
+            ),
             thresholds: bounded_rows(trial.thresholds.iter().map(gate), "thresholds", &mut cuts),
             partitions: Partitions::of(trial, record, faults),
             cause,
@@ -111,6 +115,7 @@ impl Summary {
             RunStatus::HarnessError => summary.describe_harness_error(trial),
             RunStatus::Valid => summary.describe_valid(trial, faults),
         }
+        summary.add_exercised(trial);
         summary.add_measurements(trial);
         summary.add_not_judged(trial);
         summary.add_expected_violations(trial);
@@ -212,6 +217,14 @@ impl Summary {
         };
         if let Some(decisive_pair) = &self.decisive_pair {
             self.paragraph.extend(pair_lines(decisive_pair));
+        }
+    }
+
+    /// Adds what the faults exercised, unless a violation shows that they were enough.
+    fn add_exercised(&mut self, trial: &Trial) {
+        let row = trial.health.iter().find(|row| row.name == Check::EXERCISED);
+        if let (Some(row), RunStatus::Valid | RunStatus::Unknown) = (row, self.run_status) {
+            self.paragraph.push(format!("Exercised: {}.", clean(&row.figure, SENTENCE_MAX)));
         }
     }
 

@@ -127,6 +127,9 @@ fn describe(now: &Progress, plan: &Plan, per_second: u64) -> String {
     };
     let mut parts = Vec::new();
     match (now.phase, now.load_began) {
+        (Some(Phase::Load), Some(began)) if now.now - began > plan.time_limit => {
+            parts.push(clock(now.now - began))
+        }
         (Some(Phase::Load), Some(began)) => {
             parts.push(format!("{} / {}", clock(now.now - began), clock(plan.time_limit)));
         }

@@ -43,7 +43,7 @@ pub(crate) struct RunArgs {
     /// Operations per second of all clients together, or `max` [default: 200]
     #[arg(long, value_name = "N|max", allow_hyphen_values = true)]
     pub rate: Option<String>,
-    /// Duration of the load [default: 20s]
+    /// Duration of the load [default: 20s, and longer while a live run lacks evidence]
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
     pub time_limit: Option<String>,
     /// Time after which an unanswered operation ends as `info` [default: 1s]
@@ -64,6 +64,12 @@ pub(crate) struct RunArgs {
     /// Require every promise of the claim, whatever the faults
     #[arg(long)]
     pub strict_claim: bool,
+    /// Time from one fault to the next [default: up to 10s, and until the system has recovered]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub fault_interval: Option<String>,
+    /// Duration of each fault [default: fitted to the system's failover]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
+    pub fault_length: Option<String>,
     /// Let faults overlap in time
     #[arg(long)]
     pub overlap: bool,
@@ -159,6 +165,8 @@ impl RunArgs {
             bug: flags.bug,
             options: flags.options,
             strict_claim: flags.strict_claim,
+            fault_interval: flags.fault_interval,
+            fault_length: flags.fault_length,
             overlap: flags.overlap,
             swarm: flags.swarm,
             schedule: flags.schedule,

@@ -18,9 +18,10 @@ fn the_example_keeps_the_promise_of_every_workload() {
         return;
     }
     let tribunal = Tribunal::new();
-    for workload in ["echo", "unique-ids", "broadcast", "g-set", "lin-kv", "kafka"] {
+    for workload in ["echo", "broadcast", "g-set", "lin-kv", "kafka"] {
         run(&tribunal, "", workload, &[]).exits(0).prints("VALID");
     }
+    run(&tribunal, "", "unique-ids", &["--nemesis", "partition"]).exits(0).prints("VALID");
     for workload in ["g-counter", "pn-counter"] {
         run(&tribunal, "counter", workload, &[]).exits(0).prints("VALID");
     }

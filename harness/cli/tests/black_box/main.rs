@@ -11,6 +11,7 @@ mod docker;
 #[path = "../ended/mod.rs"]
 mod ended;
 mod explore;
+mod fault_times;
 mod github;
 mod lenient;
 mod list_runs;

@@ -39,6 +39,11 @@ pub trait Host: Send + Sync {
         Vec::new()
     }
 
+    /// See [`crate::Cluster::has_idle_links`].
+    fn has_idle_links(&self) -> bool {
+        false
+    }
+
     /// Durations of the steps of `open`, in order.
     fn timings(&self) -> Vec<(String, Nanos)> {
         Vec::new()

@@ -411,6 +411,10 @@ impl<H: Host> Cluster for LiveCluster<H> {
         self.host.obstacles()
     }
 
+    fn has_idle_links(&self) -> bool {
+        self.host.has_idle_links()
+    }
+
     fn timings(&self) -> Vec<(String, Nanos)> {
         self.host.timings()
     }

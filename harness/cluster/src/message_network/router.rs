@@ -49,6 +49,8 @@ struct State {
     delayed: BTreeMap<u64, Transfer>,
     /// Number of messages that were delayed so far.
     delays: u64,
+    /// Whether a node has sent a message to another.
+    have_nodes_talked: bool,
 }
 
 /// A message in transit.
@@ -92,6 +94,7 @@ impl Router {
                 log: MessageLog::create(folder)?,
                 delayed: BTreeMap::new(),
                 delays: 0,
+                have_nodes_talked: false,
             }),
         }))
     }
@@ -102,6 +105,10 @@ impl Router {
 
     fn now(&self) -> Nanos {
         self.origin.elapsed().into()
+    }
+
+    pub(crate) fn have_nodes_talked(&self) -> bool {
+        self.state().have_nodes_talked
     }
 
     /// Name of a node in messages.
@@ -195,6 +202,7 @@ impl Router {
         let message = self.describe((from, to), &envelope, now);
         let delays = {
             let mut state = self.state();
+            state.have_nodes_talked |= from != to && ![from, to].contains(&LinkEnd::Harness);
             let conditions = state.links.get_mut(&link).filter(|_| !is_exempt);
             conditions.map_or([Some(Nanos::ZERO), None], |link| {
                 link.send(now, line.len() as u64, is_reply)

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use tokio::time::Instant;
 use tribunal_history::{Check, Fault, FaultKind, LinkEnd, LinkFault, NodeId, Seed};
@@ -84,6 +84,7 @@ impl ProcessCluster {
             network: None,
             trees: None,
             udp: None,
+            router: Weak::new(),
         };
         LiveCluster::on(host, LiveOptions { folder, run_id, token, lossy, all_notes, origin })
     }
@@ -103,6 +104,8 @@ pub struct ProcessHost {
     trees: Option<Arc<ProcessTrees>>,
     /// `None` unless named ports are behind proxies.
     udp: Option<UdpWatch>,
+    /// Router of the messages, which the links own.
+    router: Weak<Router>,
 }
 
 impl ProcessHost {
@@ -120,6 +123,7 @@ impl ProcessHost {
         self.trees = Some(Arc::clone(&trees));
         if let Some(network) = self.messages {
             let router = Router::new(network, nodes, (self.seed, self.origin), &self.folder)?;
+            self.router = Arc::downgrade(&router);
             let clients = ClientPort::open(Arc::clone(&router)).await;
             let clients = clients.map_err(|source| ClusterError::Address {
                 address: "a port of 127.0.0.1".into(),
@@ -303,6 +307,10 @@ impl Host for ProcessHost {
     fn obstacles(&self) -> Vec<Check> {
         let udp = self.udp.as_ref().and_then(UdpWatch::obstacle);
         self.hidden_senders().into_iter().chain(udp).collect()
+    }
+
+    fn has_idle_links(&self) -> bool {
+        self.router.upgrade().is_some_and(|router| !router.have_nodes_talked())
     }
 
     fn sweep(&mut self) -> BoxFuture<'_, Vec<String>> {

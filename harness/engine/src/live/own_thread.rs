@@ -14,15 +14,28 @@ use tribunal_cluster::{
 };
 use tribunal_history::{Check, Fault, Nanos, NodeId};
 
-use super::{ClusterWithSpec, LiveOptions, RunOutput, drive};
+use super::{ClusterWithSpec, LiveOptions, RunOutput, drive_with};
+use crate::Fitting;
 
-/// As [`drive`], but blocks: driver and clients run on this thread, and the tasks of the cluster
-/// on `background`, which must have threads of its own.
+/// As [`drive`](super::drive), but blocks: driver and clients run on this thread, and the tasks of
+/// the cluster on `background`, which must have threads of its own.
 ///
 /// # Errors
-/// As [`drive`], and if this thread gets no runtime.
+/// As `drive`, and if this thread gets no runtime.
 pub fn drive_on_this_thread(
+    options: LiveOptions,
+    background: &Handle,
+) -> Result<RunOutput, ClusterError> {
+    drive_fitted(options, Fitting::default(), background)
+}
+
+/// As [`drive_on_this_thread`], for a run that fits its faults and its length to the system.
+///
+/// # Errors
+/// The same.
+pub fn drive_fitted(
     mut options: LiveOptions,
+    fitting: Fitting,
     background: &Handle,
 ) -> Result<RunOutput, ClusterError> {
     let runtime = Builder::new_current_thread().enable_all().build().map_err(|error| {
@@ -33,7 +46,7 @@ pub fn drive_on_this_thread(
         let cluster = Box::new(Background { cluster, runtime: background.clone() });
         ClusterWithSpec { cluster, spec }
     });
-    let output = runtime.block_on(drive(options));
+    let output = runtime.block_on(drive_with(options, fitting));
     // Do not wait for clients whose connections are still open.
     runtime.shutdown_background();
     output
@@ -87,6 +100,10 @@ impl Cluster for Background {
 
     fn has_role_source(&self) -> bool {
         self.cluster.has_role_source()
+    }
+
+    fn has_idle_links(&self) -> bool {
+        self.cluster.has_idle_links()
     }
 
     fn facts(&self) -> Vec<(String, String)> {

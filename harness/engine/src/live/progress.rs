@@ -19,7 +19,7 @@ pub struct Progress {
     pub fail: u64,
     /// Operations that ended `info`.
     pub info: u64,
-    /// Faults in force.
+    /// Faults in force, followed by what the run waits for.
     pub faults: Vec<String>,
     /// Current leader.
     pub leader: Option<NodeId>,

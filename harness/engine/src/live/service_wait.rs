@@ -10,10 +10,11 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tribunal_cluster::tasks;
 use tribunal_cluster::{Command, DriverEvent};
-use tribunal_history::{At, Check, Nanos, NodeId, NodeState, Plan, Role, Roles};
+use tribunal_history::{At, Check, Nanos, NodeId, NodeState, Plan};
 use tribunal_systems::{ClientSecurity, Security, node_serves};
 
 use super::{Access, Driver};
+use crate::run::is_settled;
 
 /// Time limit for the cluster to serve.
 const SERVICE_TIMEOUT: Nanos = Nanos::from_secs(5);
@@ -165,11 +166,4 @@ async fn until_all_serve(nodes: Vec<SocketAddr>, security: Security) {
             sleep(PROBE_INTERVAL).await;
         }
     }
-}
-
-/// Whether a node leads, and every running node is a leader or a follower.
-pub(super) fn is_settled(roles: &Roles) -> bool {
-    let mut running = roles.nodes.iter().filter(|node| node.up);
-    roles.leader().is_some()
-        && running.all(|node| matches!(node.role, Some(Role::Leader | Role::Follower)))
 }

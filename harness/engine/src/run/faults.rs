@@ -1,6 +1,7 @@
 //! State of the fault schedule: waiting, active and completed faults.
 
 mod absence;
+mod changes;
 mod counting;
 mod targets;
 
@@ -9,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_cluster::{Command, Entry};
 use tribunal_history::{
     At, CoverageMark, FaultId, FaultRecord, Injection, Nanos, NodeId, NodeReading, Plan,
-    PlannedKind, Roles, Seed,
+    PlannedFault, PlannedKind, Roles, Seed,
 };
 
 use super::node_mapping::NodeMapping;
@@ -17,7 +18,7 @@ use super::node_mapping::NodeMapping;
 /// Known roles, and the mapping of node names if the plan needs it.
 type RoleContext<'a> = (&'a Roles, Option<&'a NodeMapping>);
 
-/// Time limit for the nodes to report their roles.
+/// Time limit for Tribunal's own nodes to report their roles.
 const ROLES_TIMEOUT: Nanos = Nanos::from_millis(200);
 
 /// All faults of the schedule with their states.
@@ -43,6 +44,10 @@ pub(super) struct FaultTracker {
     spared: BTreeMap<FaultId, BTreeSet<NodeId>>,
     /// See [`super::SetUp::has_fault_commands`].
     pub(super) has_commands: bool,
+    /// Time limit for the nodes to report their roles.
+    pub(super) roles_timeout: Nanos,
+    /// Number of operations that were invoked under any fault.
+    pub(super) invoked: u64,
 }
 
 /// Result of installing a fault.
@@ -79,6 +84,17 @@ pub(super) enum Stage {
 }
 
 impl FaultEntry {
+    const fn new(planned: PlannedFault) -> FaultEntry {
+        FaultEntry {
+            record: FaultRecord::planned(planned),
+            stage: Stage::Waiting,
+            unsupported: false,
+            invoked: 0,
+            ok: 0,
+            on_targets: (0, 0),
+        }
+    }
+
     fn change(&mut self, stage: Stage, out: &mut Vec<Command>) {
         self.stage = stage;
         out.push(Command::Record(Entry::Fault(Box::new(self.record.clone()))));
@@ -97,14 +113,7 @@ impl FaultEntry {
 
 impl FaultTracker {
     pub(super) fn new(plan: &Plan, heal_timeout: Nanos) -> FaultTracker {
-        let entries = plan.schedule.faults.iter().map(|planned| FaultEntry {
-            record: FaultRecord::planned(planned.clone()),
-            stage: Stage::Waiting,
-            unsupported: false,
-            invoked: 0,
-            ok: 0,
-            on_targets: (0, 0),
-        });
+        let entries = plan.schedule.faults.iter().map(|planned| FaultEntry::new(planned.clone()));
         let marks = plan.schedule.faults.iter().filter_map(|planned| match planned.at {
             At::Mark { mark } => Some((mark, None)),
             At::Time(_) | At::After { .. } => None,
@@ -121,6 +130,8 @@ impl FaultTracker {
             unsupported: BTreeMap::new(),
             spared: BTreeMap::new(),
             has_commands: false,
+            roles_timeout: ROLES_TIMEOUT,
+            invoked: 0,
         }
     }
 
@@ -195,7 +206,7 @@ impl FaultTracker {
             }
         }
         if observe && self.observing_until.is_none() {
-            let by = now + ROLES_TIMEOUT;
+            let by = now + self.roles_timeout;
             self.observing_until = Some(by + ROLES_TIMEOUT);
             out.push(Command::Observe { by });
         }

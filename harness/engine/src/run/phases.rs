@@ -46,7 +46,7 @@ pub(super) struct Phases {
     pub(super) keys_read: u64,
     /// Earliest time of the next read in the phases after the heal.
     probe_at: Nanos,
-    deadline: Nanos,
+    pub(super) deadline: Nanos,
     started: bool,
 }
 
@@ -149,7 +149,13 @@ impl Run {
                 break;
             }
         }
-        let next = self.next_wake();
+        let mut next = self.next_wake();
+        if let Some(live) = self.live.as_mut().filter(|_| self.phases.load_began.is_some()) {
+            live.roles.sample(now, out);
+            let look_at =
+                if self.phases.current == Phase::Load { live.pacer.look_at } else { next };
+            next = next.min(look_at).min(live.roles.sample_at.unwrap_or(next));
+        }
         // Never request a wake-up in the past: a defect here would otherwise cause an endless loop.
         let soonest = now + Nanos::from_micros(1);
         // Scripted operations and faults start exactly on time.
@@ -213,13 +219,14 @@ impl Run {
     }
 
     fn load(&mut self, now: Nanos, out: &mut Vec<Command>) {
+        let began = self.phases.load_began.unwrap_or_default();
+        self.pace(now, began);
         if now >= self.phases.deadline || self.interrupted || self.enough {
             self.phases.enter(now, Phase::Heal);
             self.phases.deadline = now + self.set_up.start_timeout + HEAL_MARGIN;
             self.faults.end_of_load(now, out);
             return;
         }
-        let began = self.phases.load_began.unwrap_or_default();
         self.observe_without_answer(now, out);
         let known = (self.roles.roles(), self.node_mapping.as_ref());
         self.faults.begin_due(now, began, known, out);
@@ -307,9 +314,10 @@ impl Run {
         if now < self.phases.probe_at {
             return;
         }
-        let departed = self.faults.departed();
+        let mut excluded = self.faults.departed();
+        excluded.extend(NodeId::all(self.plan.nodes).filter(|node| self.refuses(*node)));
         while !self.phases.unread.is_empty()
-            && let Some(thread) = self.threads.free(&departed)
+            && let Some(thread) = self.threads.free(&excluded)
         {
             let operation = self.next_final_read();
             self.threads.invoke(now, thread, operation, out);

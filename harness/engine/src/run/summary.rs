@@ -1,19 +1,20 @@
 //! Summary of a run: counts, gates and health.
 
+mod fault_gates;
+mod live_gates;
+
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{
-    Check, ExitRecord, FaultFamily, FaultProfile, Function, Injection, Nanos, NodeId, Outcome,
-    PhaseSpan,
+    Check, ExitRecord, FaultFamily, FaultProfile, Function, Nanos, NodeId, Outcome, PhaseSpan,
 };
 
 use super::Run;
 use super::faults::FaultEntry;
+use fault_gates::healing_gate;
+use live_gates::WAITING_REMEDIES;
 
 /// Limit of recorded notes. Further notes are only counted.
 pub(super) const NOTES_MAX: u64 = 200_000;
-
-/// Limit of characters for a reason in a gate's figure.
-const REASON_CHARS_MAX: usize = 200;
 
 const RAISE_TIME_LIMIT: &str = "raise --time-limit";
 const RAISE_TIME_LIMIT_OR_RATE: &str = "raise --time-limit or --rate";
@@ -84,6 +85,16 @@ impl GateTracker {
         GateTracker { required, succeeded: SortedMap::new(), nodes }
     }
 
+    /// Whether one function both reads and writes, as a transaction does.
+    pub(super) const fn has_one_function(&self) -> bool {
+        self.required.len() <= 1
+    }
+
+    /// First required function that has not succeeded.
+    pub(super) fn lacking(&self) -> Option<Function> {
+        self.required.iter().copied().find(|function| !self.succeeded.contains_key(function))
+    }
+
     pub(super) fn succeeded(&mut self, function: Function) {
         *self.succeeded.entry(function).or_default() += 1;
     }
@@ -120,7 +131,8 @@ impl RunSummary {
     pub(crate) fn explain_by(&mut self, obstacles: Vec<Check>) {
         if let Some(Check { remedy, .. }) = obstacles.first() {
             let asks_for_more = |gate: &Check| {
-                let mut advice = LOAD_REMEDIES.iter().chain([&RAISE_RECOVERY_LIMIT]);
+                let mut advice =
+                    LOAD_REMEDIES.iter().chain(&WAITING_REMEDIES).chain([&RAISE_RECOVERY_LIMIT]);
                 gate.passed == Some(false) && advice.any(|it| gate.remedy.starts_with(it))
             };
             for gate in self.gates.iter_mut().filter(|gate| asks_for_more(gate)) {
@@ -141,8 +153,11 @@ impl Run {
         let families: SortedSet<_> = entries.iter().map(family).collect();
         let mut gates = vec![self.functions_gate()];
         for family in FaultFamily::ALL.iter().filter(|family| families.contains(family)) {
-            gates.extend(family_gates(*family, entries, self.faults.has_commands));
+            gates.extend(self.family_gates(self.live.as_deref(), *family));
         }
+        gates.extend(self.live.as_ref().and_then(|live| self.failover_gate(live)));
+        let mut health = self.health();
+        health.extend(self.live.iter().flat_map(|live| self.exercise_rows(live)));
         if self.threads.is_scripted() {
             let of_load = gates.iter_mut().filter(|it| LOAD_REMEDIES.contains(&it.remedy.as_str()));
             of_load.for_each(|gate| gate.remedy.clear());
@@ -155,7 +170,7 @@ impl Run {
         RunSummary {
             phases: self.phases.spans.clone(),
             gates,
-            health: self.health(),
+            health,
             exits: self.exits.clone(),
             counts: self.counts.clone(),
             effective: FaultProfile::recorded(entries.iter().map(|entry| &entry.record)),
@@ -175,18 +190,26 @@ impl Run {
             .collect();
         Check {
             name: "ok of every kind".into(),
-            passed: Some(self.gates.required.iter().all(|function| count(function) > 0)),
+            passed: Some(self.gates.lacking().is_none()),
             figure: figures.join(", "),
-            remedy: RAISE_TIME_LIMIT_OR_RATE.into(),
+            remedy: match self.live.is_some()
+                && self.counts.ok == 0
+                && self.counts.fail + self.counts.info >= 10
+            {
+                true => live_gates::READ_LOGS.into(),
+                false => RAISE_TIME_LIMIT_OR_RATE.into(),
+            },
             shared: true,
         }
     }
 
-    /// Nodes without an `ok` since the last heal, except those that left permanently.
+    /// Nodes without an `ok` since the last heal, except those that left permanently, and
+    /// followers that refuse by design.
     pub(super) fn silent_nodes(&self) -> impl Iterator<Item = NodeId> + use<'_> {
         let (recovered, departed) = (&self.phases.recovered, self.faults.departed());
-        let is_silent =
-            move |node: &NodeId| !recovered.contains_key(node) && !departed.contains(node);
+        let is_silent = move |node: &NodeId| {
+            !recovered.contains_key(node) && !departed.contains(node) && !self.refuses(*node)
+        };
         NodeId::all(self.gates.nodes).filter(is_silent)
     }
 
@@ -207,15 +230,26 @@ impl Run {
         let healed = self.phases.healed_at;
         let slowest = recovered.values().max().zip(healed).map(|(last, healed)| *last - healed);
         let figure = match (missing.is_empty(), slowest) {
+            (true, Some(slowest)) if NodeId::all(self.gates.nodes).any(|it| self.refuses(it)) => {
+                format!("{slowest}; followers refuse")
+            }
             (true, Some(slowest)) => format!("{slowest}"),
             _ if healed.is_none() => "never healed".into(),
             _ => format!("not {}", missing.join(", ")),
+        };
+        let lacks_roles = self
+            .live
+            .as_ref()
+            .is_some_and(|live| !live.roles.had_leader && !live.fitting.is_own_system);
+        let or_roles = match lacks_roles && !recovered.is_empty() {
+            true => "; if only the leader serves, let the client tell roles",
+            false => "",
         };
         Check {
             name: Check::RECOVERY.into(),
             passed: Some(missing.is_empty() && healed.is_some()),
             figure,
-            remedy: RAISE_RECOVERY_LIMIT.into(),
+            remedy: format!("{RAISE_RECOVERY_LIMIT}{or_roles}"),
             shared: false,
         }
     }
@@ -257,116 +291,4 @@ fn health_row(name: &str, passed: Option<bool>, figure: String) -> Check {
 
 fn family(entry: &FaultEntry) -> FaultFamily {
     entry.record.planned.family
-}
-
-/// Gate: all faults were healed. Otherwise recovery and final reads would prove nothing.
-fn healing_gate(entries: &[FaultEntry]) -> Option<Check> {
-    let lasting = |entry: &&FaultEntry| {
-        entry.record.installed.is_some() && !entry.record.planned.is_departure()
-    };
-    let begun: Vec<_> = entries.iter().filter(lasting).collect();
-    let is_healed = |entry: &&&FaultEntry| match &entry.record.healing {
-        // `Skipped` means that the cluster has no such fault in force.
-        Some(Injection::Installed(_) | Injection::Skipped(_)) => true,
-        Some(Injection::Indeterminate(_)) | None => false,
-    };
-    let healed = begun.iter().filter(is_healed).count();
-    let figure = format!("{healed} / {}", begun.len());
-    (!begun.is_empty()).then(|| Check {
-        name: "every fault healed".into(),
-        passed: Some(healed == begun.len()),
-        figure,
-        remedy: "see the healing of each fault in the report".into(),
-        shared: false,
-    })
-}
-
-/// First line of a reason, shortened to the limit. The other lines can be log output of a node.
-fn brief(reason: &str) -> String {
-    let line = reason.lines().next().unwrap_or_default();
-    match line.char_indices().nth(REASON_CHARS_MAX) {
-        Some((end, _)) => format!("{}…", &line[..end]),
-        None => line.to_owned(),
-    }
-}
-
-/// Gates of one fault family: at least one fault had an effect, and operations ran under it.
-fn family_gates(wanted: FaultFamily, entries: &[FaultEntry], has_commands: bool) -> Vec<Check> {
-    let family_entries: Vec<_> = entries.iter().filter(|entry| family(entry) == wanted).collect();
-    let mut installed: Vec<_> =
-        family_entries.iter().filter(|entry| entry.record.is_installed()).collect();
-    let skipped = family_entries.iter().filter_map(|entry| match &entry.record.injection {
-        Some(Injection::Skipped(reason)) => Some(reason.as_str()),
-        _ => None,
-    });
-    let effective = installed.iter().filter(|entry| entry.record.is_effective()).count();
-    let mut figure = format!("{} / {}", installed.len(), family_entries.len());
-    if effective < installed.len() {
-        figure.push_str(&format!(", {} met nothing", installed.len() - effective));
-    }
-    let mut indeterminate =
-        family_entries.iter().filter_map(|entry| match &entry.record.injection {
-            Some(Injection::Indeterminate(reason)) => Some(reason.as_str()),
-            _ => None,
-        });
-    let indeterminate = indeterminate.next().filter(|_| installed.is_empty());
-    if installed.is_empty()
-        && let Some(reason) = indeterminate.or(skipped.into_iter().next())
-    {
-        figure.push_str(&format!(" ({})", brief(reason)));
-    }
-    // If a fault was skipped although it was due, a longer run would not help.
-    let refused = family_entries.iter().any(|entry| {
-        entry.record.begun.is_some()
-            && matches!(entry.record.injection, Some(Injection::Skipped(_)))
-    });
-    let is_unsupported = installed.is_empty() && family_entries.iter().any(|it| it.unsupported);
-    let can_have_commands =
-        has_commands && matches!(wanted, FaultFamily::Kill | FaultFamily::Pause);
-    let remedy = if is_unsupported && can_have_commands {
-        format!("give each [[node]] the commands for {wanted}, or leave it out of --nemesis")
-    } else if is_unsupported {
-        format!("choose another --cluster, or leave {wanted} out of --nemesis")
-    } else if indeterminate.is_some() {
-        "see faults.jsonl: the cluster did not do what it was asked in time; see `tribunal doctor`"
-            .into()
-    } else if refused {
-        format!("raise --nodes, or leave {wanted} out of --nemesis")
-    } else if effective == 0 && has_commands && !installed.is_empty() {
-        format!("check the {wanted} command of each [[node]]: the nodes kept answering")
-    } else if !installed.is_empty() && effective == 0 {
-        format!(
-            "raise --time-limit; if {wanted} cannot affect this system, leave it out of --nemesis"
-        )
-    } else {
-        RAISE_TIME_LIMIT.into()
-    };
-    let gate = Check {
-        name: format!("{wanted} faults installed"),
-        passed: Some(effective > 0),
-        figure,
-        remedy,
-        shared: true,
-    };
-    installed.retain(|entry| entry.record.is_effective());
-    if installed.is_empty() {
-        return vec![gate];
-    }
-    // Ignore operations under faults without an effect.
-    let invoked: u64 = installed.iter().map(|entry| entry.invoked).sum();
-    let ok: u64 = installed.iter().map(|entry| entry.ok).sum();
-    // Require a successful operation only if the faults left a majority.
-    let mut survivable = installed.iter().filter(|entry| entry.record.survivable).peekable();
-    let answered = survivable.peek().is_none() || survivable.any(|entry| entry.ok > 0);
-    let but =
-        if ok > 0 && !answered { ", but none under a fault that left a majority" } else { "" };
-    let operations_gate = Check {
-        name: format!("{}{wanted}", Check::OPERATIONS_UNDER),
-        passed: Some(invoked > 0 && answered),
-        figure: format!("{invoked} invoked, {ok} ok{but}"),
-        // More operations do not help if the fault ends before the cluster serves again.
-        remedy: if invoked == 0 { RAISE_RATE_OR_TIME_LIMIT } else { RAISE_TIME_LIMIT }.into(),
-        shared: true,
-    };
-    vec![gate, operations_gate]
 }

@@ -32,7 +32,7 @@ pub(crate) fn test(caches: bool) -> Test {
         _ => Operation::new(Read, draw.below(8), Value::Nil),
     };
     let workload = OwnWorkload::new("mostly-reads", Object::Register, &[Read, Write], next);
-    let test = Test::new(Servers::new("mine", server, connect)).workload(workload);
+    let test = Test::new(Servers::new("mine", server, connect).failover(None)).workload(workload);
     test.nemesis("partition").set("time-limit", "8s").seed(1)
 }
 

@@ -37,6 +37,8 @@ const SETTINGS: &[&str] = &[
     "time-limit",
     "operation-timeout",
     "recovery-limit",
+    "fault-interval",
+    "fault-length",
     "strict-claim",
     "overlap",
     "swarm",

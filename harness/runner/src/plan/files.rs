@@ -7,7 +7,7 @@ use tribunal_history::{Plan, Schedule};
 
 use crate::failure::{Failure, usage};
 use crate::input;
-use crate::settings::Settings;
+use crate::settings::{Settings, parse_time};
 use crate::store::stored::plan_of;
 
 /// Largest number of bytes of a plan or schedule file. This suffices for several hundred thousand
@@ -52,12 +52,39 @@ pub(super) fn read_plan(store: &Path, name: &str) -> Result<Plan, Failure> {
 
 pub(super) fn read_schedule(path: &Path) -> Result<Schedule, Failure> {
     let text = read_flag("--schedule", path)?;
+    let text = with_nanoseconds(&text).map_err(|reason| {
+        usage(
+            format!("--schedule {}: {reason}", path.display()),
+            "write it as \"500ms\" or \"20s\"",
+        )
+    })?;
     serde_json::from_slice(text.as_bytes()).map_err(|error| {
         usage(
             format!("--schedule {}: {error}", path.display()),
             "give a file in the format of a run's schedule.json",
         )
     })
+}
+
+/// Replaces times such as `"20s"` in a schedule by nanoseconds. It works on the text, so that later
+/// errors name the right line. No text of a valid schedule contains a quote.
+fn with_nanoseconds(schedule: &str) -> Result<String, String> {
+    const KEYS: [&str; 7] = ["at", "time", "lasts", "delay", "jitter", "period", "by"];
+    let (mut out, mut rest, mut key) = (String::new(), schedule, "");
+    while let Some((between, after)) = rest.split_once('"')
+        && let Some((text, after)) = after.split_once('"')
+    {
+        out.push_str(between);
+        if between.trim() == ":" && KEYS.contains(&key) {
+            let time =
+                parse_time(text).map_err(|why| format!("line {}: {why}", out.lines().count()))?.0;
+            out += &if key == "at" { format!("{{\"time\":{time}}}") } else { time.to_string() };
+        } else {
+            out += &format!("\"{text}\"");
+        }
+        (rest, key) = (after, text);
+    }
+    Ok(out + rest)
 }
 
 /// Reads the file given with a flag.

@@ -14,7 +14,7 @@ const CONCURRENCY_MAX: i64 = 1_000;
 /// Largest value of `--rate`.
 const RATE_LIMIT: u64 = 1_000_000;
 /// Largest value of `--time-limit` and of the other flags for times.
-const TIME_LIMIT_MAX: Nanos = Nanos::from_secs(7 * 86_400);
+pub(super) const TIME_LIMIT_MAX: Nanos = Nanos::from_secs(7 * 86_400);
 
 pub(super) fn numbers(
     sources: &mut SettingSources<'_>,
@@ -100,7 +100,7 @@ fn parse_rate(text: &str) -> Result<u64, Failure> {
     }
 }
 
-fn time(
+pub(super) fn time(
     sources: &mut SettingSources<'_>,
     name: &str,
     flag: Option<String>,

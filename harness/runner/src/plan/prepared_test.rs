@@ -30,6 +30,8 @@ pub struct PreparedTest {
     /// The kind of cluster of the plan.
     pub(crate) cluster: ClusterKind,
     pub(crate) context: Context,
+    /// Changes that a live run may make to the plan.
+    pub(crate) fitting: tribunal_engine::Fitting,
     /// Whether the load ends at the first violation.
     pub stop_on_violation: bool,
     /// Whether to simulate the plan again and compare the runs.

@@ -1,13 +1,14 @@
 //! Fault schedule of a plan: from a file, from a stored plan, or drawn for `--nemesis`.
 
+use tribunal_engine::Fitting;
 use tribunal_history::{At, Plan, Schedule};
 use tribunal_nemesis::{
-    ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, generate, validate,
+    ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, generate_with, validate,
 };
 use tribunal_systems::usual_nemesis;
 
-use super::SettingSources;
 use super::files::read_schedule;
+use super::{SettingSources, fault_times};
 use crate::clusters::ClusterKind;
 use crate::failure::{Failure, usage};
 use crate::suggest;
@@ -16,12 +17,13 @@ use crate::system::SystemUnderTest;
 /// Value of a plan's `nemesis` if its schedule was read from a file.
 const NEMESIS_FROM_FILE: &str = "schedule";
 
+/// Gives the plan its faults, and returns the changes that a live run may make to them.
 pub(super) fn schedule(
     sources: &mut SettingSources<'_>,
     plan: &mut Plan,
     system: &dyn SystemUnderTest,
     cluster: &ClusterKind,
-) -> Result<(), Failure> {
+) -> Result<Fitting, Failure> {
     let default = match system.programs() {
         _ if system.is_in_process() => "none",
         Some(programs) => programs.default_nemesis(plan.nodes),
@@ -39,19 +41,28 @@ pub(super) fn schedule(
         return Err(usage(message, "leave --overlap out, or select new faults with --nemesis"));
     }
     let text = sources.value("nemesis", flag, |plan| plan.nemesis.clone(), || default.into());
-    (plan.nemesis, plan.schedule) = match (given, &sources.base) {
-        (Some(schedule), _) => (text, schedule),
-        (None, Some(base)) if !is_nemesis_given && base.nemesis == NEMESIS_FROM_FILE => {
-            (text, base.schedule.clone())
+    let kept = given.or_else(|| stored(sources, plan).filter(|_| !is_nemesis_given));
+    let mut fitting = fault_times::fitting(sources, system);
+    if let Some(schedule) = kept {
+        if fault_times::are_given(sources) {
+            let message = "--fault-interval and --fault-length do not change a given schedule";
+            return Err(usage(message, "leave them out, or draw faults with --nemesis"));
         }
-        (None, _) => {
-            let spec = spec(&text)?;
-            (
-                spec.to_string(),
-                stored_or_drawn(sources, (plan, system, cluster), is_nemesis_given, &spec)?,
-            )
-        }
-    };
+        plan.nemesis = if text == NEMESIS_FROM_FILE { text } else { spec(&text)?.to_string() };
+        (plan.schedule, fitting.is_open_ended) = (schedule, false);
+    } else {
+        let spec = spec(&text)?;
+        plan.nemesis = spec.to_string();
+        let times = fault_times::read(sources, plan, &spec)?;
+        let options = GenerateOptions {
+            overlap: fitting.overlap,
+            medium: (cluster.medium)(plan, system),
+            interval: sources.drawn.as_ref().and_then(|drawn| drawn.interval),
+            members: changing_members(plan, system, &spec)?,
+        };
+        (plan.schedule, fitting.nemeses) =
+            generate_with(&spec, plan.seed, plan.time_limit, &options, times);
+    }
     if system.is_in_process() && (!plan.schedule.faults.is_empty() || plan.nemesis != "none") {
         return Err(usage(
             format!("system '{}' has no nodes for faults", system.name()),
@@ -61,7 +72,8 @@ pub(super) fn schedule(
     require_marks(&plan.schedule, system)?;
     validate(&plan.schedule, plan.nodes).map_err(|error| {
         usage(format!("the schedule cannot be run: {error}"), "see docs/results.md")
-    })
+    })?;
+    Ok(fitting)
 }
 
 /// Refuses faults that wait for an event which the system's nodes never report.
@@ -97,34 +109,16 @@ pub fn spec(text: &str) -> Result<Spec, Failure> {
     })
 }
 
-/// Returns the schedule of the stored plan if that plan was recorded from a run, or if the settings
-/// from which the schedule was drawn are unchanged. Otherwise draws a new schedule.
-///
-/// # Errors
-/// If a nemesis needs options that the plan lacks.
-fn stored_or_drawn(
-    sources: &SettingSources<'_>,
-    (plan, system, cluster): (&Plan, &dyn SystemUnderTest, &ClusterKind),
-    is_nemesis_given: bool,
-    spec: &Spec,
-) -> Result<Schedule, Failure> {
-    let overlap = sources.settings.overlap;
-    let stored = sources.base.as_ref().filter(|base| {
-        let is_unchanged = !overlap && base.seed == plan.seed && base.time_limit == plan.time_limit;
-        !is_nemesis_given && (is_unchanged || base.script.is_some())
-    });
-    match stored {
-        Some(base) => Ok(base.schedule.clone()),
-        None => {
-            let medium = (cluster.medium)(plan, system);
-            let drawn = sources.drawn.as_ref();
-            let overlap = overlap || drawn.is_some_and(|drawn| drawn.overlap);
-            let interval = drawn.and_then(|drawn| drawn.interval);
-            let members = changing_members(plan, system, spec)?;
-            let options = GenerateOptions { overlap, medium, interval, members };
-            Ok(generate(spec, plan.seed, plan.time_limit, &options))
-        }
-    }
+/// Schedule of the stored plan, if that plan was recorded from a run, or if the settings from which
+/// the schedule was drawn are unchanged.
+fn stored(sources: &SettingSources<'_>, plan: &Plan) -> Option<Schedule> {
+    let base = sources.base.as_ref()?;
+    let is_unchanged = !sources.settings.overlap
+        && !fault_times::are_given(sources)
+        && base.seed == plan.seed
+        && base.time_limit == plan.time_limit;
+    let is_kept = is_unchanged || base.script.is_some() || base.nemesis == NEMESIS_FROM_FILE;
+    is_kept.then(|| base.schedule.clone())
 }
 
 /// Members of the plan's cluster, if it can change them.

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
-use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, drive_on_this_thread};
+use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, drive_fitted};
 use tribunal_history::{Plan, RunState, Status, StoredTrace, Trial};
 
 use super::{FinishedRun, post_run, run_options, trial};
@@ -80,7 +80,7 @@ fn require_programs(prepared: &PreparedTest) -> Result<(), Failure> {
 
 /// Performs the run, from the start of the cluster to the report.
 fn perform(
-    begun: Trial,
+    mut begun: Trial,
     folder: &RunFolder,
     origin: Instant,
     prepared: PreparedTest,
@@ -106,7 +106,13 @@ fn perform(
     let run_output = live(&runtime, folder, token, origin, &prepared, (progress, interrupts));
     let _ = runtime.block_on(follower);
     let done = match run_output {
-        Ok(run_output) => {
+        Ok(mut run_output) => {
+            prepared.fitting.amend(&mut begun.plan, &run_output.record, &run_output.summary.phases);
+            if begun.plan != prepared.plan {
+                run_output
+                    .harness_errors
+                    .extend(write_inputs(folder, &begun).err().map(|it| it.message));
+            }
             let done =
                 post_run::conclude(begun, folder, &prepared, run_output, counter.interrupts());
             bundled(done, folder, &prepared, None)
@@ -220,7 +226,7 @@ fn write_inputs(folder: &RunFolder, trial: &Trial) -> Result<(), Failure> {
         .replace_json("plan.json", &trial.plan)
         .and_then(|()| folder.replace_json("schedule.json", &trial.plan.schedule))
         .and_then(|()| folder.replace_json("run.json", trial));
-    written.map_err(|error| environment_failure("cannot start the run", &error))
+    written.map_err(|error| environment_failure("cannot write the plan of the run", &error))
 }
 
 fn announce(context: &Context, trial: &Trial) {
@@ -256,7 +262,7 @@ fn live(
         monitors: prepared.monitors(),
         stop_on_violation: prepared.stop_on_violation,
     };
-    drive_on_this_thread(options, runtime.handle())
+    drive_fitted(options, prepared.fitting.clone(), runtime.handle())
 }
 
 /// Passes the progress of a live run to the observer, until the sender is dropped.

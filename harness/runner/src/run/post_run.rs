@@ -1,6 +1,7 @@
 //! Checks a finished run and writes its files.
 
 use std::any::Any;
+use std::borrow::Cow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -10,7 +11,8 @@ use tribunal_cluster::{ClusterError, DISK_IS_FULL};
 use tribunal_engine::{
     Evidence, Obligations, RunFolder, RunOutput, judge_run, log_matches, timed_log_lines,
 };
-use tribunal_history::{FaultFamily, Nanos, Phase, Record, RunState, Status, Trial};
+use tribunal_history::sorted::Sort;
+use tribunal_history::{FaultFamily, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial};
 use tribunal_reports::{junit, render_html_with_logs, summary_markdown};
 
 use super::FinishedRun;
@@ -223,7 +225,14 @@ pub(super) fn panicked(
 /// Page of a run, with the log lines around its first violation, or around its end.
 pub fn report_page(folder: &RunFolder, trial: &Trial, record: &Record) -> String {
     let around = trial.violations().find_map(|it| it.at).unwrap_or(Nanos::MAX);
-    render_html_with_logs(trial, record, &timed_log_lines(folder, trial.plan.nodes, around))
+    let (mut record, roles) = (Cow::Borrowed(record), folder.sampled_roles());
+    if !roles.is_empty() {
+        let events = &mut record.to_mut().node_events;
+        events.extend(roles);
+        events
+            .sort_on_cached(|(NodeEvent::Note { time, .. } | NodeEvent::State { time, .. })| *time);
+    }
+    render_html_with_logs(trial, &record, &timed_log_lines(folder, trial.plan.nodes, around))
 }
 
 #[cfg(test)]

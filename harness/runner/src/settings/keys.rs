@@ -65,7 +65,7 @@ const fn of_result(name: &'static str, kind: Kind, field: fn(&mut Settings) -> F
 }
 
 /// All keys.
-pub(super) static KEYS: [Key; 29] = [
+pub(super) static KEYS: [Key; 31] = [
     of_run("system", Kind::System, |it| Field::Text(&mut it.system)),
     of_run("maelstrom", Kind::Program, |it| Field::Text(&mut it.maelstrom)),
     of_run("workload", Kind::Name, |it| Field::Text(&mut it.workload)),
@@ -78,6 +78,8 @@ pub(super) static KEYS: [Key; 29] = [
     of_run("time-limit", Kind::Time, |it| Field::Text(&mut it.time_limit)),
     of_run("operation-timeout", Kind::Time, |it| Field::Text(&mut it.operation_timeout)),
     of_run("recovery-limit", Kind::Time, |it| Field::Text(&mut it.recovery_limit)),
+    of_run("fault-interval", Kind::Time, |it| Field::Text(&mut it.fault_interval)),
+    of_run("fault-length", Kind::Time, |it| Field::Text(&mut it.fault_length)),
     of_run("seed", Kind::Number, |it| Field::Seed(&mut it.seed)),
     of_run("bug", Kind::Names, |it| Field::Texts(&mut it.bug)),
     of_run("option", Kind::Options, |it| Field::Texts(&mut it.options)),

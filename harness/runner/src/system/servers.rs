@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use tribunal_cluster::{Control, NodeContext, NodeSpec, Probe, RoleSource, SpecFn, SystemPorts};
 use tribunal_history::{Claim, FaultId, Nanos, Object, Plan, PlannedFault, Role};
-use tribunal_systems::{Callers, Clients, Foreign};
+use tribunal_systems::{Callers, Clients, Failover, Foreign, SystemTimes};
 
 use super::client::{AnyClient, Client, ClientError, Connect, OwnCallers};
 use super::usual_claim;
@@ -28,6 +28,7 @@ pub struct Servers {
     ports: Option<SystemPorts>,
     control: Control,
     start_timeout: Nanos,
+    times: SystemTimes,
 }
 
 impl Servers {
@@ -57,6 +58,7 @@ impl Servers {
             ports: None,
             control: Control::None,
             start_timeout: Nanos::from_secs(15),
+            times: SystemTimes::default(),
         }
     }
 
@@ -81,6 +83,13 @@ impl Servers {
     {
         let source = RoleSource(Arc::new(move |address| Box::pin(ask(address))));
         Servers { control: Control::Roles(source), ..self }
+    }
+
+    /// States after what time other nodes serve in place of a lost one; `None` if they never do.
+    /// By default a run measures it.
+    pub fn failover(mut self, time: Option<Duration>) -> Servers {
+        self.times.failover = time.map_or(Failover::Never, |time| Failover::After(time.into()));
+        self
     }
 
     /// Sets the time within which a node must be ready; 15 s by default.
@@ -140,6 +149,10 @@ impl Foreign for Servers {
 
     fn start_timeout(&self) -> Nanos {
         self.start_timeout
+    }
+
+    fn times(&self) -> SystemTimes {
+        self.times
     }
 
     fn prepares_clients(&self) -> bool {

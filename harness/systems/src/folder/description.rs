@@ -13,6 +13,7 @@ use super::claim::{self, Level};
 use super::file::{self, On, SystemFile};
 use super::problem::{FolderError, Source};
 use super::template::{Names, NodeList, Placeholder, Template};
+use crate::SystemTimes;
 use crate::builtin_client::BuiltinClient;
 
 /// Maximum number of nodes. A process cluster has addresses for no more.
@@ -39,6 +40,7 @@ pub(super) struct Description {
     /// Levels of the claim, strongest first.
     pub(super) claim: Vec<Level>,
     pub(super) start_timeout: Nanos,
+    pub(super) times: SystemTimes,
 }
 
 /// File in a node's data directory.
@@ -140,6 +142,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         fatal: processes.get_ref().iter().flat_map(|it| it.fatal.clone()).collect(),
         claim: claim::levels(&file, source, &options)?,
         start_timeout: reader.start_timeout(processes)?,
+        times: super::times::read(&file.times, source)?,
         ports: SystemPorts { numbers: ports.clone(), client: client_port },
         options: options.clone(),
     })

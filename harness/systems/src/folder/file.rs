@@ -45,6 +45,17 @@ pub(super) struct SystemFile {
     pub(super) own_workloads: Vec<Spanned<OwnWorkload>>,
     #[serde(default, rename = "claim")]
     pub(super) claims: Vec<Spanned<Claim>>,
+    #[serde(default)]
+    pub(super) times: Times,
+}
+
+/// Times in which the system reacts to faults.
+#[derive(Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct Times {
+    pub(super) notice: Option<Text>,
+    pub(super) failover: Option<Text>,
+    pub(super) recovery: Option<Text>,
 }
 
 /// Numbers of nodes that the system supports.

@@ -200,6 +200,10 @@ impl Foreign for FolderSystem {
         self.described.start_timeout
     }
 
+    fn times(&self) -> crate::SystemTimes {
+        self.described.times
+    }
+
     fn prepares_clients(&self) -> bool {
         true
     }

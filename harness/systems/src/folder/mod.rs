@@ -12,6 +12,7 @@ mod problem;
 mod processes;
 mod ready;
 mod template;
+mod times;
 
 use std::io::Read;
 use std::path::{Path, PathBuf};

@@ -8,7 +8,7 @@ use tribunal_history::{
 use tribunal_systems::MemoryAdapter;
 
 use super::*;
-use crate::live::service_wait::is_settled;
+use crate::run::is_settled;
 
 /// Answer of a cluster to the query for roles with this number, counted from 1.
 type Answers = fn(u32) -> DriverEvent;

@@ -31,13 +31,16 @@ impl FaultEntry {
 impl FaultTracker {
     /// Counts an invoked operation for the faults in force.
     pub(in crate::run) fn invoked(&mut self, node: NodeId, now: Nanos) {
+        let mut is_under_fault = false;
         for index in &self.counting {
             let entry = &mut self.entries[*index];
             if entry.counts_at(now) {
                 entry.invoked += 1;
                 entry.on_targets.0 += u64::from(entry.affects(node));
+                is_under_fault = true;
             }
         }
+        self.invoked += u64::from(is_under_fault);
     }
 
     /// Counts a successful operation of this node, which was invoked at `invoked`.

@@ -3,14 +3,46 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::Command;
-use tribunal_history::{Fault, FaultId, Link, Nanos, NodeId, Roles, Targets};
+use tribunal_history::{
+    Fault, FaultId, Link, LinkEnd, Nanos, NodeId, PartitionShape, PlannedKind, Role, Roles, Targets,
+};
 use tribunal_nemesis::{Resolved, resolve, survivable};
 
-use super::{FaultTracker, RoleContext, Stage};
+use super::{FaultEntry, FaultTracker, RoleContext, Stage};
 use crate::run::Run;
+use crate::run::role_watch::has_role;
 
 /// Time limit for installing a fault.
 const INSTALL_TIMEOUT: Nanos = Nanos::from_secs(5);
+
+impl FaultEntry {
+    /// Nodes that the fault stops, or cuts off from the majority in both directions. A leader that
+    /// keeps some links may rightly stay leader.
+    pub(in crate::run) fn lost_nodes(&self, nodes: u16) -> Vec<NodeId> {
+        let Some(fault) = &self.record.resolved else { return Vec::new() };
+        let is_cut_off = |node: &NodeId| {
+            let cut = fault.severed().iter().filter(|link| link.from == LinkEnd::Node(*node));
+            cut.count() * 2 >= usize::from(nodes)
+        };
+        match self.record.planned.kind {
+            PlannedKind::Partition {
+                shape: PartitionShape::One | PartitionShape::Halves, ..
+            } => NodeId::all(nodes).filter(is_cut_off).collect(),
+            _ if fault.kind.stops_nodes() => fault.nodes.clone(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Whether a node was a leader when the fault began.
+    pub(in crate::run) fn led_before(&self, node: NodeId) -> bool {
+        self.record.observed.as_ref().is_some_and(|roles| has_role(roles, node, Role::Leader))
+    }
+
+    /// Time from the installation to the heal; zero without a heal.
+    pub(in crate::run) fn lasted(&self) -> Nanos {
+        self.record.healed.unwrap_or_default().since(self.record.installed.unwrap_or(Nanos::MAX))
+    }
+}
 
 impl FaultTracker {
     /// Resolves the targets of all faults that waited for the nodes' roles.

@@ -12,8 +12,17 @@ type ScriptedCluster = fn(&Command) -> Option<(Nanos, DriverEvent)>;
 
 /// Executes a run in virtual time with a scripted cluster and one additional event.
 pub(super) fn drive(
-    mut run: Run,
+    run: Run,
     cluster: ScriptedCluster,
+    inject: Option<(Nanos, DriverEvent)>,
+) -> (Run, Vec<Entry>, Nanos) {
+    drive_timed(run, &mut |_, command| cluster(command), inject)
+}
+
+/// As [`drive`], with a cluster that has a state and gets the time.
+pub(super) fn drive_timed(
+    mut run: Run,
+    cluster: &mut impl FnMut(Nanos, &Command) -> Option<(Nanos, DriverEvent)>,
     inject: Option<(Nanos, DriverEvent)>,
 ) -> (Run, Vec<Entry>, Nanos) {
     let mut pending: BTreeMap<(Nanos, u64), DriverEvent> = BTreeMap::new();
@@ -38,7 +47,7 @@ pub(super) fn drive(
         let mut commands = Vec::new();
         run.handle(now, event, &mut commands);
         for command in commands {
-            if let Some((after, event)) = cluster(&command) {
+            if let Some((after, event)) = cluster(now, &command) {
                 ordinal += 1;
                 pending.insert((now + after, ordinal), event);
             }

@@ -1,0 +1,76 @@
+//! What a live run knows about its system, and how far it may depart from its plan.
+
+use tribunal_history::{Nanos, Phase, PhaseSpan, Plan, Record};
+use tribunal_nemesis::NemesisInfo;
+use tribunal_systems::{Failover, SystemTimes};
+
+use super::Run;
+use super::pacer::Pacer;
+use super::role_watch::RoleWatch;
+
+/// Longest wait for a failover of a system whose times are unknown.
+pub(super) const FAILOVER_MAX: Nanos = Nanos::from_secs(60);
+
+/// Ways in which a live run fits its faults and its length to the system. With the default, it
+/// follows its plan.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Fitting {
+    /// Times that the system states.
+    pub times: SystemTimes,
+    /// Nemesis of each planned fault. Empty if the faults must stay as they are.
+    pub nemeses: Vec<&'static NemesisInfo>,
+    /// Whether the nodes are Tribunal's own. The planned lengths suit them, so none is drawn again.
+    pub is_own_system: bool,
+    /// Whether the user gave the length of faults.
+    pub has_fixed_lengths: bool,
+    /// Whether a fault begins even if the system has not recovered from the last one.
+    pub overlap: bool,
+    /// Whether the load may last longer than planned.
+    pub is_open_ended: bool,
+}
+
+impl Fitting {
+    pub(super) const fn stated_failover(&self) -> Option<Nanos> {
+        if let Failover::After(time) = self.times.failover { Some(time) } else { None }
+    }
+
+    /// Writes into `plan` the faults and the length that the run had.
+    pub fn amend(&self, plan: &mut Plan, record: &Record, phases: &[PhaseSpan]) {
+        let Some(load) = phases.iter().find(|span| span.phase == Phase::Load) else { return };
+        if !self.nemeses.is_empty() {
+            plan.schedule.faults = record.faults.iter().map(|it| it.planned.clone()).collect();
+        }
+        // Whole tenths of a second, so that a late timer changes no plan.
+        let lasted = load.ended.unwrap_or_default().since(load.began).as_millis() / 100 * 100;
+        if self.is_open_ended {
+            plan.time_limit = plan.time_limit.max(Nanos::from_millis(lasted));
+        }
+    }
+}
+
+/// State that only a live run has.
+pub(super) struct Live {
+    pub(super) fitting: Fitting,
+    pub(super) pacer: Pacer,
+    pub(super) roles: RoleWatch,
+    /// See [`tribunal_cluster::Cluster::has_idle_links`].
+    pub(super) has_idle_links: bool,
+}
+
+impl Run {
+    /// Makes this a live run.
+    pub(crate) fn fitted(mut self, fitting: Fitting) -> Run {
+        let roles = RoleWatch::new(self.plan.nodes);
+        self.live =
+            Some(Box::new(Live { fitting, pacer: Pacer::default(), roles, has_idle_links: false }));
+        self
+    }
+
+    /// Tells the run whether it is certain that no node has sent anything to another.
+    pub(crate) fn note_idle_links(&mut self, are_idle: bool) {
+        if let Some(live) = &mut self.live {
+            live.has_idle_links = are_idle;
+        }
+    }
+}

@@ -1,0 +1,242 @@
+//! Pace of the faults of a live run.
+//!
+//! The pacer changes the times of planned faults just before they are due, and the
+//! [`FaultTracker`](super::faults::FaultTracker) then executes them as usual. So the record has the
+//! schedule that really ran.
+
+mod more_evidence;
+mod outage;
+
+use tribunal_history::{FaultFamily, Nanos, NodeId, Outcome, Role};
+use tribunal_nemesis::fitted_length;
+
+use super::faults::Stage;
+use super::fitting::{FAILOVER_MAX, Live};
+use super::role_watch::{has_role, is_settled};
+use super::{Outstanding, Run};
+use outage::Outage;
+
+/// Time between two looks at the system, and by which a heal or a start is put off each time.
+const STEP: Nanos = Nanos::from_millis(100);
+/// Time by which a load may last longer than planned, unless the system states a slow failover.
+const EXTENSION_MAX: Nanos = Nanos::from_secs(300);
+/// Shortest limit of the wait for a failover.
+const WAIT_MIN: Nanos = Nanos::from_secs(10);
+/// Longest wait for more changes after the first, for workloads and rates with few changes.
+const CHANGES_WAIT: Nanos = Nanos::from_secs(3);
+/// Shortest gap in service that counts as a failover if no roles show one.
+const GAP_MIN: Nanos = Nanos::from_secs(1);
+/// Shortest time of ordinary service between two faults.
+const REST: Nanos = Nanos::from_millis(500);
+
+/// State of the pacer.
+#[derive(Default)]
+pub(super) struct Pacer {
+    pub(super) look_at: Nanos,
+    /// Reaction to the last fault with a fitted length, until the system has rested.
+    outage: Option<Outage>,
+    /// Longest times that the system took to notice a fault, to fail over and to recover.
+    pub(super) notice: Option<Nanos>,
+    pub(super) failover: Option<Nanos>,
+    pub(super) recovery: Option<Nanos>,
+    /// Whether a wait reached its limit. The run then does not wait for that again.
+    pub(super) gave_up_failover: bool,
+    gave_up_recovery: bool,
+    /// Families that have had a fault with a fitted length.
+    begun: Vec<FaultFamily>,
+    has_aimed_at_leader: bool,
+    /// Family of each fault that the run has added.
+    added: Vec<FaultFamily>,
+    /// What the run waits for, for the progress line.
+    pub(super) waits_for: Option<String>,
+}
+
+impl Live {
+    /// Time of a failover, as stated or measured.
+    fn failover(&self) -> Option<Nanos> {
+        self.fitting.stated_failover().max(self.pacer.failover)
+    }
+
+    /// Longest wait for a failover. A measured time does not shorten it: a system may notice a kill
+    /// at once, and a cut only after a long timeout.
+    fn failover_limit(&self) -> Nanos {
+        self.fitting.stated_failover().map_or(FAILOVER_MAX, |stated| stated.times(4).max(WAIT_MIN))
+    }
+}
+
+impl Run {
+    /// Fits the faults that are due, and the end of the load, to what the system does.
+    pub(super) fn pace(&mut self, now: Nanos, load: Nanos) {
+        let Some(live) = &self.live else { return };
+        let due = self.faults.next_due(load).unwrap_or(Nanos::MAX).min(self.phases.deadline);
+        if now < due.min(live.pacer.look_at) {
+            return;
+        }
+        let Some(mut live) = self.live.take() else { return };
+        (live.pacer.look_at, live.pacer.waits_for) = (now + STEP, None);
+        if let Some(mut outage) = live.pacer.outage.take() {
+            let goes_on = self.follow(&mut live, &mut outage, now, load);
+            live.pacer.outage = goes_on.then_some(outage);
+        }
+        self.fit_due_faults(&mut live, now, load);
+        self.seek_evidence(&mut live, now, load);
+        self.live = Some(live);
+    }
+
+    /// Passes the outcome of an operation to the parts of a live run.
+    pub(super) fn watch(
+        &mut self,
+        now: Nanos,
+        node: NodeId,
+        done: &Outstanding,
+        outcome: &Outcome,
+    ) {
+        let Some(live) = &mut self.live else { return };
+        let is_read = done.operation.function == self.probe.function;
+        if is_read && live.roles.is_sampling() && has_role(self.roles.roles(), node, Role::Follower)
+        {
+            let after_heal = self.phases.healed_at.is_some_and(|healed| done.invoked >= healed);
+            live.roles.read(node, (done.invoked, now), outcome, after_heal);
+        }
+        let (Some(outage), Outcome::Ok(_)) = (&mut live.pacer.outage, outcome) else { return };
+        let fault = &self.faults.entries[outage.index];
+        outage.has_answered |= fault.record.healed.is_some_and(|healed| done.invoked >= healed);
+        if matches!(fault.stage, Stage::Active(_)) && (!is_read || self.gates.has_one_function()) {
+            outage.changed(node, done.invoked, now);
+        }
+    }
+
+    /// Latest end of the load.
+    fn latest_end(&self, live: &Live, load: Nanos) -> Nanos {
+        let slow = live.fitting.stated_failover().unwrap_or_default().times(10);
+        let more = if live.fitting.is_open_ended { EXTENSION_MAX.max(slow) } else { Nanos::ZERO };
+        load + self.plan.time_limit + more
+    }
+
+    /// Time until which faults may be put off or prolonged. It leaves room for one fault of each
+    /// family that has had none, and for some load after the last heal.
+    fn latest_wait(&self, live: &Live, load: Nanos) -> Nanos {
+        let after = Nanos(self.plan.time_limit.0 / 10).min(Nanos::from_secs(2));
+        self.latest_end(live, load) - after - self.faults.time_for_all_families()
+    }
+
+    /// Follows the system through a fault. Returns false when the next fault may begin.
+    fn follow(&mut self, live: &mut Live, outage: &mut Outage, now: Nanos, load: Nanos) -> bool {
+        let fault = &self.faults.entries[outage.index];
+        match (fault.stage, fault.record.installed, fault.record.healed) {
+            (Stage::Active(Some(heal_at)), Some(installed), _) => {
+                outage.observe(now, fault, self.roles.roles(), live.roles.changed);
+                live.pacer.measure(outage, installed);
+                let holds = self.holds(live, outage, now, installed);
+                if holds && heal_at <= now && now + STEP <= self.latest_wait(live, load) {
+                    self.faults.prolong(outage.index, now + STEP);
+                }
+                true
+            }
+            (Stage::Done, _, Some(healed)) => self.recovers(live, outage, now, healed),
+            (stage, ..) => stage != Stage::Done,
+        }
+    }
+
+    /// Whether a fault should stay, because other nodes have not served long enough.
+    fn holds(&self, live: &mut Live, outage: &Outage, now: Nanos, installed: Nanos) -> bool {
+        if !outage.is_held || !self.is_worth_waiting() {
+            return false;
+        }
+        let limit = live.failover_limit();
+        let Some(first) = outage.first_change else {
+            let what = if outage.led.is_some() { "other nodes to serve" } else { "a new leader" };
+            live.pacer.waits_for = Some(format!("{what}, at most {limit}"));
+            live.pacer.gave_up_failover |= now >= installed + limit;
+            return now < installed + limit;
+        };
+        live.pacer.waits_for = outage.served.is_none().then(|| "more writes".into());
+        // A quarter more, so that the stored length is also enough for a repetition.
+        let served = outage.served.unwrap_or(Nanos::MAX).min(first + CHANGES_WAIT);
+        now < served + Nanos(served.since(installed).0 / 4)
+    }
+
+    /// Whether the system still needs time after a heal.
+    fn recovers(&self, live: &mut Live, outage: &mut Outage, now: Nanos, healed: Nanos) -> bool {
+        let has_roles = live.roles.is_sampling() && live.roles.had_leader;
+        if outage.has_answered && (!has_roles || is_settled(self.roles.roles())) {
+            let took = outage.recovered.get_or_insert(now).since(healed);
+            live.pacer.recovery = live.pacer.recovery.max(Some(took));
+        }
+        let limit = self.plan.recovery_limit;
+        if outage.recovered.is_none() && !live.pacer.gave_up_recovery && self.is_worth_waiting() {
+            live.pacer.waits_for = Some(format!("recovery, at most {limit}"));
+            live.pacer.gave_up_recovery = now >= healed + limit;
+            return true;
+        }
+        let stated = healed + live.fitting.times.recovery.unwrap_or_default();
+        now < stated.max(outage.recovered.unwrap_or(healed) + REST)
+    }
+
+    /// Whether the system has ever served, and no crash has decided the run.
+    fn is_worth_waiting(&self) -> bool {
+        self.counts.ok > 0 && self.first_crash().is_none()
+    }
+
+    /// Puts off the faults that are due, or chooses their targets and lengths.
+    fn fit_due_faults(&mut self, live: &mut Live, now: Nanos, load: Nanos) {
+        if live.fitting.nemeses.is_empty() {
+            return;
+        }
+        let due = self.faults.due(now, load);
+        let must_wait = !due.is_empty() && live.pacer.outage.is_some() && !live.fitting.overlap;
+        if must_wait && now < self.latest_wait(live, load) {
+            return self.faults.put_off(now + STEP, load);
+        }
+        for index in due {
+            let id = self.faults.entries[index].record.planned.id;
+            // A fault that overlaps another keeps its planned length.
+            let is_alone = live.pacer.outage.is_none() || !live.fitting.overlap;
+            if is_alone
+                && live.fitting.nemeses[index].has_fitted_length()
+                && !self.faults.unsupported.contains_key(&id)
+            {
+                let room = self.latest_wait(live, load).since(now);
+                self.fit(live, index, room);
+            }
+        }
+    }
+
+    fn fit(&mut self, live: &mut Live, index: usize, room: Nanos) {
+        let aimed = self.against_leader(live, index).filter(|_| !live.pacer.has_aimed_at_leader);
+        let has_no_failover = live.pacer.gave_up_failover || self.has_no_failover(live);
+        let is_added = index >= self.plan.schedule.faults.len();
+        let fault = &mut self.faults.entries[index].record.planned;
+        // These faults must give evidence, so none of them is short.
+        let is_needed = aimed.is_some() || is_added || !live.pacer.begun.contains(&fault.family);
+        if is_needed {
+            live.pacer.begun.push(fault.family);
+        }
+        if let Some(aimed) = aimed {
+            (*fault, live.pacer.has_aimed_at_leader) = (aimed, true);
+        }
+        let mut is_held = !live.fitting.has_fixed_lengths && !has_no_failover;
+        let is_free = !live.fitting.has_fixed_lengths && !live.fitting.is_own_system;
+        if let Some(failover) = live.failover().filter(|_| is_free) {
+            let notice = live.fitting.times.notice.or(live.pacer.notice).unwrap_or(failover);
+            let drawn =
+                fitted_length(fault, self.plan.seed, notice, failover).filter(|_| !is_needed);
+            is_held &= drawn.is_none();
+            let planned = fault.lasts.unwrap_or_default();
+            let wanted = drawn.unwrap_or(planned.max(failover + Nanos(failover.0 / 4)));
+            fault.lasts = Some(wanted.min(room.max(planned)));
+        }
+        live.pacer.outage = Some(Outage::new(index, is_held));
+    }
+}
+
+impl Pacer {
+    /// Learns the system's times from a fault in force.
+    fn measure(&mut self, outage: &Outage, installed: Nanos) {
+        self.notice = self.notice.max(outage.noticed.map(|at| at.since(installed)));
+        let gap = outage.first_change.map(|at| at.since(installed));
+        let is_failover =
+            |gap: &Nanos| outage.led > Some(installed) || outage.is_held && *gap >= GAP_MIN;
+        self.failover = self.failover.max(gap.filter(is_failover).map(|gap| gap.min(FAILOVER_MAX)));
+    }
+}

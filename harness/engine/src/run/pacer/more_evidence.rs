@@ -1,0 +1,86 @@
+//! More faults and more load, while a gate lacks its evidence.
+
+use tribunal_history::{At, FaultFamily, Nanos, PlannedFault};
+
+use super::STEP;
+use crate::run::Run;
+use crate::run::fitting::Live;
+
+/// Number of faults of one family that a run adds at most.
+const ADDED_MAX: usize = 3;
+/// Factor by which a load may be longer than planned while a kind of operation has not succeeded.
+const FUNCTIONS_FACTOR: u64 = 2;
+
+impl Run {
+    /// Adds a fault after the planned ones if one can help, and puts off the end of the load.
+    pub(super) fn seek_evidence(&mut self, live: &mut Live, now: Nanos, load: Nanos) {
+        if !self.is_worth_waiting() {
+            return;
+        }
+        let is_busy = !live.fitting.nemeses.is_empty()
+            && (live.pacer.outage.is_some()
+                || self.faults.has_more()
+                || self.add_fault(live, now, load));
+        let planned_end = load + self.plan.time_limit;
+        let lacking = self
+            .gates
+            .lacking()
+            .filter(|_| now < load + self.plan.time_limit.times(FUNCTIONS_FACTOR));
+        if now < planned_end || !is_busy && lacking.is_none() {
+            return;
+        }
+        self.phases.deadline = (now + STEP).min(self.latest_end(live, load));
+        live.pacer.waits_for.get_or_insert_with(|| match (lacking, live.pacer.added.last()) {
+            (Some(function), _) => format!("a {function} that succeeds"),
+            (None, Some(family)) => format!("a {family} fault that tests something"),
+            (None, None) => "the remaining faults".into(),
+        });
+    }
+
+    /// Adds a fault for the first gate that has failed. Returns false if none can help.
+    fn add_fault(&mut self, live: &mut Live, now: Nanos, load: Nanos) -> bool {
+        let room = self.latest_wait(live, load).since(now + STEP);
+        let fits = |(_, fault): &(usize, PlannedFault)| fault.lasts.is_some_and(|it| it <= room);
+        let mut wanted = FaultFamily::ALL.iter().filter_map(|family| self.wanted(live, *family));
+        let Some((like, fault)) = wanted.find(fits) else { return false };
+        live.pacer.added.push(fault.family);
+        live.fitting.nemeses.push(live.fitting.nemeses[like]);
+        self.faults.add(like, PlannedFault { at: At::Time(now + STEP - load), ..fault });
+        true
+    }
+
+    /// Fault of this family that may bring missing evidence, with the position of the planned one
+    /// that it repeats. The cluster is known to support the kind of that one.
+    fn wanted(&self, live: &Live, family: FaultFamily) -> Option<(usize, PlannedFault)> {
+        let attempt = live.pacer.added.iter().filter(|it| **it == family).count();
+        if attempt >= ADDED_MAX || family == FaultFamily::Membership {
+            return None;
+        }
+        let planned = self.plan.schedule.faults.iter().enumerate();
+        let mut usable = planned
+            .filter(|(_, it)| it.family == family && !self.faults.unsupported.contains_key(&it.id));
+        let (index, first) = usable.clone().next()?;
+        if self.family_gates(Some(live), family).iter().any(|gate| gate.passed == Some(false)) {
+            let nemesis = live.fitting.nemeses[index];
+            let mut fault = nemesis.again(first, attempt as u32);
+            if nemesis.has_fitted_length() && !live.fitting.has_fixed_lengths {
+                // A longer fault also meets rare traffic.
+                fault.lasts = fault.lasts.map(|lasts| lasts.times(1 << attempt));
+            }
+            return Some((index, fault));
+        }
+        let lacks_failover = self.failover_gate(live).is_some_and(|it| it.passed == Some(false));
+        let can_help = !live.pacer.gave_up_failover && !live.fitting.has_fixed_lengths;
+        let aimed = |(index, _)| Some((index, self.against_leader(live, index)?));
+        if lacks_failover && can_help { usable.find_map(aimed) } else { None }
+    }
+
+    /// The fault at this position, aimed at the leader; `None` unless the cluster has a leader
+    /// that the fault can take away, and a majority without it.
+    pub(in crate::run) fn against_leader(&self, live: &Live, index: usize) -> Option<PlannedFault> {
+        let fault = &self.faults.entries[index].record.planned;
+        let is_possible =
+            live.roles.had_leader && self.plan.nodes >= 3 && self.faults.reaches_all(fault.id);
+        live.fitting.nemeses.get(index).filter(|_| is_possible)?.against_leader(fault)
+    }
+}

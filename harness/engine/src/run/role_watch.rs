@@ -1,0 +1,148 @@
+//! Roles during a live run: samples, changes of leader, and followers that refuse.
+
+use tribunal_cluster::Command;
+use tribunal_history::{Nanos, NodeEvent, NodeId, NodeState, Note, Outcome, Role, Roles};
+
+use super::Run;
+
+/// Time limit for a program of another project to tell its role.
+const ANSWER_TIMEOUT: Nanos = Nanos::from_secs(1);
+/// Pause between two samples.
+const SAMPLE_PAUSE: Nanos = Nanos::from_millis(400);
+/// Limit of recorded changes of roles.
+const CHANGES_MAX: usize = 20_000;
+
+/// Roles over time. Samples are late and terms are optional, so no checker gets them.
+#[derive(Default)]
+pub(super) struct RoleWatch {
+    /// Time of the next sample; `None` if the nodes report roles by themselves, or have none.
+    pub(super) sample_at: Option<Nanos>,
+    nodes: Vec<Watched>,
+    /// Number of times that a node took the lead after the load had begun under another leader.
+    pub(super) failovers: u64,
+    pub(super) had_leader: bool,
+    /// Last time at which a node told another role or term.
+    pub(super) changed: Nanos,
+    changes: Vec<NodeEvent>,
+    /// Whether a node answered a read between two samples that both show it as a follower.
+    followers_serve: bool,
+}
+
+#[derive(Clone, Default)]
+struct Watched {
+    /// Last role and term that the node told. They outlast a restart, which is no failover.
+    told: Option<(Role, u64)>,
+    /// Whether `changes` has them for the node's current process.
+    is_recorded: bool,
+    /// Whether the node refused a read as a follower after the last heal.
+    has_refused: bool,
+    /// First time at which it answered as a follower. It may have become leader just before.
+    answered: Option<Nanos>,
+}
+
+impl RoleWatch {
+    pub(super) fn new(nodes: u16) -> RoleWatch {
+        RoleWatch { nodes: vec![Watched::default(); nodes.into()], ..RoleWatch::default() }
+    }
+
+    pub(super) const fn is_sampling(&self) -> bool {
+        self.sample_at.is_some()
+    }
+
+    /// Asks for the roles if that is due.
+    pub(super) fn sample(&mut self, now: Nanos, out: &mut Vec<Command>) {
+        if self.sample_at.is_some_and(|at| at <= now) {
+            self.sample_at = Some(now + ANSWER_TIMEOUT + SAMPLE_PAUSE);
+            out.push(Command::Observe { by: now + ANSWER_TIMEOUT });
+        }
+    }
+
+    /// Takes the roles that are known now.
+    pub(super) fn update(
+        &mut self,
+        now: Nanos,
+        roles: &Roles,
+        states: &[NodeState],
+        has_load: bool,
+    ) {
+        self.sample_at = self.sample_at.map(|at| at.min(now + SAMPLE_PAUSE));
+        let mut has_failed_over = false;
+        for ((watched, known), state) in self.nodes.iter_mut().zip(&roles.nodes).zip(states) {
+            watched.is_recorded &= *state != NodeState::Down;
+            let Some(role) = known.role.filter(|_| *state == NodeState::Running) else { continue };
+            let before = watched.told.replace((role, known.term));
+            if before != watched.told {
+                (self.changed, watched.is_recorded) = (now, false);
+                watched.answered = None;
+                has_failed_over |= role == Role::Leader && before.is_some_and(|it| it.0 != role);
+            }
+            self.followers_serve |= watched.answered.is_some_and(|at| now > at + ANSWER_TIMEOUT);
+            if self.sample_at.is_some() && !watched.is_recorded && self.changes.len() < CHANGES_MAX
+            {
+                watched.is_recorded = true;
+                let note = Note::Role { role, term: known.term };
+                self.changes.push(NodeEvent::Note { time: now, node: known.node, note });
+            }
+        }
+        self.failovers += u64::from(has_failed_over && has_load && self.had_leader);
+        self.had_leader |= roles.leader().is_some();
+    }
+
+    /// Takes the outcome of a read on a follower. It says nothing if a role changed meanwhile.
+    pub(super) fn read(
+        &mut self,
+        node: NodeId,
+        (invoked, now): (Nanos, Nanos),
+        outcome: &Outcome,
+        after_heal: bool,
+    ) {
+        let watched = &mut self.nodes[node.slot()];
+        match outcome {
+            _ if invoked < self.changed => {}
+            Outcome::Ok(_) => watched.answered = watched.answered.or(Some(now)),
+            Outcome::Fail(_) => watched.has_refused |= after_heal,
+            Outcome::Info(_) => {}
+        }
+    }
+
+    /// Whether this node is a follower that refuses, in a run in which no follower ever served.
+    pub(super) fn refuses(&self, node: NodeId, roles: &Roles) -> bool {
+        !self.followers_serve
+            && self.nodes.iter().all(|it| it.answered.is_none())
+            && self.nodes[node.slot()].has_refused
+            && has_role(roles, node, Role::Follower)
+            && roles.leader().is_some()
+    }
+}
+
+/// Whether a running node has this role.
+pub(super) fn has_role(roles: &Roles, node: NodeId, role: Role) -> bool {
+    roles.nodes.get(node.slot()).is_some_and(|it| it.up && it.role == Some(role))
+}
+
+/// Whether a node leads, and every running node is a leader or a follower.
+pub(crate) fn is_settled(roles: &Roles) -> bool {
+    let mut running = roles.nodes.iter().filter(|node| node.up);
+    roles.leader().is_some()
+        && running.all(|node| matches!(node.role, Some(Role::Leader | Role::Follower)))
+}
+
+impl Run {
+    /// Makes a live run ask for the roles regularly, from the start of the load.
+    pub(crate) fn sample_roles(&mut self) {
+        if let Some(live) = &mut self.live {
+            live.roles.sample_at.get_or_insert_default();
+            self.faults.roles_timeout = ANSWER_TIMEOUT;
+        }
+    }
+
+    /// Changes of roles that the samples showed.
+    pub(crate) fn sampled_roles(&self) -> &[NodeEvent] {
+        self.live.as_ref().map_or(&[], |live| &live.roles.changes)
+    }
+
+    /// See [`RoleWatch::refuses`].
+    pub(super) fn refuses(&self, node: NodeId) -> bool {
+        self.live.as_ref().is_some_and(|live| live.roles.refuses(node, self.roles.roles()))
+    }
+}

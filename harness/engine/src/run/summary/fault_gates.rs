@@ -1,0 +1,125 @@
+//! Gates of the faults of any run: they had an effect, met operations, and were healed.
+
+use tribunal_history::{Check, FaultFamily, Injection};
+
+use super::{RAISE_RATE_OR_TIME_LIMIT, RAISE_TIME_LIMIT, family};
+use crate::run::faults::FaultEntry;
+
+/// Limit of characters for a reason in a gate's figure.
+const REASON_CHARS_MAX: usize = 200;
+
+/// Gate: all faults were healed. Otherwise recovery and final reads would prove nothing.
+pub(super) fn healing_gate(entries: &[FaultEntry]) -> Option<Check> {
+    let lasting = |entry: &&FaultEntry| {
+        entry.record.installed.is_some() && !entry.record.planned.is_departure()
+    };
+    let begun: Vec<_> = entries.iter().filter(lasting).collect();
+    let is_healed = |entry: &&&FaultEntry| match &entry.record.healing {
+        // `Skipped` means that the cluster has no such fault in force.
+        Some(Injection::Installed(_) | Injection::Skipped(_)) => true,
+        Some(Injection::Indeterminate(_)) | None => false,
+    };
+    let healed = begun.iter().filter(is_healed).count();
+    let figure = format!("{healed} / {}", begun.len());
+    (!begun.is_empty()).then(|| Check {
+        name: "every fault healed".into(),
+        passed: Some(healed == begun.len()),
+        figure,
+        remedy: "see the healing of each fault in the report".into(),
+        shared: false,
+    })
+}
+
+/// First line of a reason, shortened to the limit. The other lines can be log output of a node.
+fn brief(reason: &str) -> String {
+    let line = reason.lines().next().unwrap_or_default();
+    match line.char_indices().nth(REASON_CHARS_MAX) {
+        Some((end, _)) => format!("{}…", &line[..end]),
+        None => line.to_owned(),
+    }
+}
+
+/// Gates of one fault family: at least one fault had an effect, and operations ran under it.
+pub(super) fn family_gates(
+    wanted: FaultFamily,
+    entries: &[FaultEntry],
+    has_commands: bool,
+) -> Vec<Check> {
+    let family_entries: Vec<_> = entries.iter().filter(|entry| family(entry) == wanted).collect();
+    let mut installed: Vec<_> =
+        family_entries.iter().filter(|entry| entry.record.is_installed()).collect();
+    let skipped = family_entries.iter().filter_map(|entry| match &entry.record.injection {
+        Some(Injection::Skipped(reason)) => Some(reason.as_str()),
+        _ => None,
+    });
+    let effective = installed.iter().filter(|entry| entry.record.is_effective()).count();
+    let mut figure = format!("{} / {}", installed.len(), family_entries.len());
+    if effective < installed.len() {
+        figure.push_str(&format!(", {} met nothing", installed.len() - effective));
+    }
+    let mut indeterminate =
+        family_entries.iter().filter_map(|entry| match &entry.record.injection {
+            Some(Injection::Indeterminate(reason)) => Some(reason.as_str()),
+            _ => None,
+        });
+    let indeterminate = indeterminate.next().filter(|_| installed.is_empty());
+    if installed.is_empty()
+        && let Some(reason) = indeterminate.or(skipped.into_iter().next())
+    {
+        figure.push_str(&format!(" ({})", brief(reason)));
+    }
+    // If a fault was skipped although it was due, a longer run would not help.
+    let refused = family_entries.iter().any(|entry| {
+        entry.record.begun.is_some()
+            && matches!(entry.record.injection, Some(Injection::Skipped(_)))
+    });
+    let is_unsupported = installed.is_empty() && family_entries.iter().any(|it| it.unsupported);
+    let can_have_commands =
+        has_commands && matches!(wanted, FaultFamily::Kill | FaultFamily::Pause);
+    let remedy = if is_unsupported && can_have_commands {
+        format!("give each [[node]] the commands for {wanted}, or leave it out of --nemesis")
+    } else if is_unsupported {
+        format!("choose another --cluster, or leave {wanted} out of --nemesis")
+    } else if indeterminate.is_some() {
+        "see faults.jsonl: the cluster did not do what it was asked in time; see `tribunal doctor`"
+            .into()
+    } else if refused {
+        format!("raise --nodes, or leave {wanted} out of --nemesis")
+    } else if effective == 0 && has_commands && !installed.is_empty() {
+        format!("check the {wanted} command of each [[node]]: the nodes kept answering")
+    } else if !installed.is_empty() && effective == 0 {
+        format!(
+            "raise --time-limit; if {wanted} cannot affect this system, leave it out of --nemesis"
+        )
+    } else {
+        RAISE_TIME_LIMIT.into()
+    };
+    let gate = Check {
+        name: format!("{wanted} faults installed"),
+        passed: Some(effective > 0),
+        figure,
+        remedy,
+        shared: true,
+    };
+    installed.retain(|entry| entry.record.is_effective());
+    if installed.is_empty() {
+        return vec![gate];
+    }
+    // Ignore operations under faults without an effect.
+    let invoked: u64 = installed.iter().map(|entry| entry.invoked).sum();
+    let ok: u64 = installed.iter().map(|entry| entry.ok).sum();
+    // Require a successful operation only if the faults left a majority.
+    let mut survivable = installed.iter().filter(|entry| entry.record.survivable).peekable();
+    let answered = survivable.peek().is_none() || survivable.any(|entry| entry.ok > 0);
+    let but =
+        if ok > 0 && !answered { ", but none under a fault that left a majority" } else { "" };
+    let operations_gate = Check {
+        name: format!("{}{wanted}", Check::OPERATIONS_UNDER),
+        passed: Some(invoked > 0 && answered),
+        figure: format!("{invoked} invoked, {ok} ok{but}"),
+        // More operations do not help if the fault ends before the cluster serves again.
+        remedy: if invoked == 0 { RAISE_RATE_OR_TIME_LIMIT } else { RAISE_TIME_LIMIT }.into(),
+        shared: true,
+    };
+    vec![gate, operations_gate]
+}

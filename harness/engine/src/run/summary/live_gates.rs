@@ -1,0 +1,167 @@
+//! Gates of a live run that depend on what its system does under faults.
+
+use tribunal_cluster::quantity;
+use tribunal_history::{Check, FaultFamily, Nanos};
+use tribunal_systems::Failover;
+
+use super::{RAISE_TIME_LIMIT, family, fault_gates, health_row};
+use crate::run::Run;
+use crate::run::faults::FaultEntry;
+use crate::run::fitting::{FAILOVER_MAX, Live};
+
+/// Number of operations that the drawn faults of a family must meet.
+const OPERATIONS_MIN: u64 = 10;
+
+const LEAVE_LIMIT_OUT: &str = "leave --time-limit out, so that the run can wait for its evidence";
+const RAISE_FAULT_LENGTH: &str = "raise --fault-length, or leave it out";
+const DRAW_FAULTS: &str = "give the schedule longer faults, or draw faults with --nemesis";
+pub(super) const READ_LOGS: &str =
+    "read the logs of nodes and clients, because waiting did not help";
+/// Remedies that an obstacle of the cluster replaces.
+pub(super) const WAITING_REMEDIES: [&str; 4] =
+    [LEAVE_LIMIT_OUT, RAISE_FAULT_LENGTH, DRAW_FAULTS, READ_LOGS];
+
+impl Live {
+    /// Remedy for faults that were too short or too few.
+    fn longer_faults(&self) -> &'static str {
+        match &self.fitting {
+            fitting if fitting.nemeses.is_empty() => DRAW_FAULTS,
+            fitting if fitting.has_fixed_lengths => RAISE_FAULT_LENGTH,
+            fitting if fitting.is_open_ended => READ_LOGS,
+            _ => LEAVE_LIMIT_OUT,
+        }
+    }
+
+    /// Remedy for a system in which no node was seen to take over.
+    fn without_service(&self) -> String {
+        let or_state = match self.fitting.times.failover {
+            Failover::Unstated if self.roles.failovers == 0 => {
+                "; if no node ever takes over, state failover = \"never\" in [times] of system.toml"
+            }
+            _ => "",
+        };
+        format!("{}{or_state}", self.longer_faults())
+    }
+}
+
+impl Run {
+    /// Gates of one family of faults.
+    pub(in crate::run) fn family_gates(
+        &self,
+        live: Option<&Live>,
+        wanted: FaultFamily,
+    ) -> Vec<Check> {
+        let entries = self.faults.entries();
+        let mut gates = fault_gates::family_gates(wanted, entries, self.faults.has_commands);
+        let Some(live) = live.filter(|_| !self.threads.is_scripted()) else { return gates };
+        let installed =
+            entries.iter().filter(|it| family(it) == wanted && it.record.is_installed());
+        let is_of_links = matches!(wanted, FaultFamily::Partition | FaultFamily::Packet);
+        match &mut gates[..] {
+            [effect]
+                if is_of_links && live.has_idle_links && installed.clone().any(|it| it.ok > 0) =>
+            {
+                effect.passed = Some(true);
+                effect.figure.push_str("; no node ever sent to another");
+            }
+            [effect]
+                if is_of_links
+                    && !live.fitting.is_own_system
+                    && installed.clone().next().is_some() =>
+            {
+                effect.remedy = format!(
+                    "{}; nodes must reach each other at {{address.…}}; if they never talk, leave \
+                     {wanted} out of --nemesis",
+                    live.longer_faults()
+                );
+            }
+            [effect] => {
+                effect.remedy = effect.remedy.replace(RAISE_TIME_LIMIT, live.longer_faults())
+            }
+            [_, operations] => {
+                let met = installed.filter(|it| it.record.is_effective()).map(|it| it.invoked);
+                self.judge_operations(live, met.sum(), operations);
+            }
+            _ => {}
+        }
+        gates
+    }
+
+    fn judge_operations(&self, live: &Live, invoked: u64, gate: &mut Check) {
+        let least = if live.fitting.nemeses.is_empty() { 1 } else { OPERATIONS_MIN };
+        if invoked < least {
+            gate.passed = Some(false);
+            gate.remedy = "raise --rate and --concurrency".into();
+        } else if gate.passed == Some(false) && self.has_no_failover(live) {
+            gate.passed = Some(true);
+            gate.figure.push_str("; no node takes over");
+        } else {
+            gate.remedy = live.without_service();
+        }
+    }
+
+    /// Whether the system states that no node takes over, or states nothing and has shown it.
+    pub(in crate::run) fn has_no_failover(&self, live: &Live) -> bool {
+        let shows_it = |fault: &FaultEntry| {
+            let is_long = fault.lasted() >= FAILOVER_MAX && fault.record.is_effective();
+            let may_have_led = |node| !live.roles.had_leader || fault.led_before(node);
+            is_long
+                && fault.record.survivable
+                && fault.lost_nodes(self.plan.nodes).into_iter().any(may_have_led)
+                && (live.roles.had_leader || fault.ok == 0 || live.pacer.gave_up_failover)
+        };
+        match live.fitting.times.failover {
+            Failover::Never => true,
+            Failover::Unstated => {
+                live.roles.failovers == 0
+                    && live.pacer.failover.is_none()
+                    && self.faults.entries().iter().any(shows_it)
+            }
+            _ => false,
+        }
+    }
+
+    /// Gate: another node took the lead. `None` unless the system is another project's, tells its
+    /// roles, and the nemesis can take its leader away.
+    pub(in crate::run) fn failover_gate(&self, live: &Live) -> Option<Check> {
+        let mut faults = 0..live.fitting.nemeses.len();
+        let applies =
+            live.roles.is_sampling() && faults.any(|at| self.against_leader(live, at).is_some());
+        (applies && !self.has_no_failover(live)).then(|| Check {
+            name: "leader replaced".into(),
+            passed: Some(live.roles.failovers > 0),
+            figure: quantity(live.roles.failovers, "failover"),
+            remedy: live.without_service(),
+            shared: true,
+        })
+    }
+
+    /// Rows that say what the faults exercised, and how fast the system reacted.
+    pub(super) fn exercise_rows(&self, live: &Live) -> Vec<Check> {
+        let effective = self.faults.entries().iter().filter(|it| it.record.is_effective());
+        let Some(longest) = effective.max_by_key(|it| it.lasted()) else { return Vec::new() };
+        let failovers = match live.roles.failovers {
+            0 if self.has_no_failover(live) => "no failover (no node takes over), ".into(),
+            0 if live.roles.had_leader => "no failover, ".into(),
+            0 => String::new(),
+            count => quantity(count, "failover") + ", ",
+        };
+        let (operations, lasted) = (quantity(self.faults.invoked, "operation"), longest.lasted());
+        let figure = format!(
+            "{failovers}{operations} under faults, longest fault {lasted} ({})",
+            family(longest)
+        );
+        let pacer = &live.pacer;
+        let row =
+            |(name, time): (&str, Option<Nanos>)| Some(health_row(name, None, time?.to_string()));
+        let times = [
+            ("time to notice", pacer.notice),
+            ("time to fail over", pacer.failover),
+            ("time to recover", pacer.recovery),
+        ];
+        [health_row(Check::EXERCISED, None, figure)]
+            .into_iter()
+            .chain(times.into_iter().filter_map(row))
+            .collect()
+    }
+}

@@ -1,0 +1,194 @@
+//! Live runs that fit their faults and their length to the system.
+
+use tribunal_history::{Check, FaultRecord, Nanos, NodeId, Plan, Record, Seed};
+use tribunal_nemesis::{generate_with, validate};
+use tribunal_systems::Failover;
+
+use super::primary_and_backups::Model;
+use super::scripted_cluster::drive_timed;
+use crate::example_run::{options, plan};
+use crate::{Fitting, Run};
+
+const fn secs(count: u64) -> Nanos {
+    Nanos::from_secs(count)
+}
+
+fn slow() -> Model {
+    Model { failover: Some(secs(12)), ..Model::default() }
+}
+
+/// Plan and freedom of a run, with a time limit in seconds if the user gave one.
+fn drawn(nemesis: &str, seed: u64, limit: Option<u64>) -> (Plan, Fitting) {
+    let (seed, time_limit) = (Seed(seed), secs(limit.unwrap_or(20)));
+    let spec = nemesis.parse().unwrap();
+    let (schedule, nemeses) =
+        generate_with(&spec, seed, time_limit, &Default::default(), Default::default());
+    let plan = Plan { nodes: 3, rate: 50, seed, time_limit, schedule, ..plan(nemesis) };
+    (plan, Fitting { nemeses, is_open_ended: limit.is_none(), ..Fitting::default() })
+}
+
+#[derive(Debug)]
+struct Ended {
+    /// The plan that really ran.
+    plan: Plan,
+    failed: Vec<Check>,
+    failovers: u64,
+    faults: Vec<FaultRecord>,
+}
+
+impl Ended {
+    fn failed(&self) -> Vec<&str> {
+        self.failed.iter().map(|gate| gate.name.as_str()).collect()
+    }
+
+    fn lengths(&self) -> impl Iterator<Item = Nanos> {
+        self.faults.iter().filter_map(|it| Some(it.healed? - it.installed?))
+    }
+}
+
+const NONE: [&str; 0] = [];
+
+fn run(mut model: Model, (mut plan, fitting): (Plan, Fitting)) -> Ended {
+    let mut run = Run::new(options(plan.clone())).fitted(fitting.clone());
+    if !model.hides_roles {
+        run.sample_roles();
+    }
+    let (run, ..) = drive_timed(run, &mut |now, command| model.react(now, command), None);
+    let (summary, faults) = (run.summary(), run.faults.entries.iter().map(|it| it.record.clone()));
+    let record = Record { faults: faults.collect(), ..Record::default() };
+    fitting.amend(&mut plan, &record, &summary.phases);
+    validate(&plan.schedule, plan.nodes).unwrap();
+    let failed = summary.gates.into_iter().filter(|gate| gate.passed == Some(false)).collect();
+    Ended { plan, failed, failovers: run.live.unwrap().roles.failovers, faults: record.faults }
+}
+
+#[test]
+fn a_slow_system_fails_over_and_its_stored_plan_does_too() {
+    for (seed, nemesis) in (0..40).zip(["partition", "partition,kill", "pause"].iter().cycle()) {
+        let model = Model { acknowledges_alone: seed % 2 == 0, ..slow() };
+        let (plan, fitting) = drawn(nemesis, seed, None);
+        assert_eq!(run(model.clone(), (plan.clone(), Fitting::default())).failovers, 0);
+        let ended = run(model.clone(), (plan, fitting));
+        assert!(ended.failovers > 0 && ended.failed.is_empty(), "{ended:#?}");
+        let again = run(model, (ended.plan.clone(), Fitting::default()));
+        assert_eq!((again.failovers, &again.plan), (ended.failovers, &ended.plan));
+        assert_eq!(again.failed(), NONE);
+    }
+}
+
+#[test]
+fn a_fast_system_needs_no_longer_load() {
+    for seed in 0..20 {
+        let ended =
+            run(Model { failover: Some(secs(1)), ..slow() }, drawn("partition,kill", seed, None));
+        assert!(ended.plan.time_limit == secs(20) && ended.failed.is_empty(), "{ended:#?}");
+    }
+}
+
+#[test]
+fn lengths_lie_around_the_measured_failover() {
+    let ended = run(slow(), drawn("isolate-leader", 1, Some(600)));
+    for (low, high) in [(0, 2), (8, 12), (13, 20), (24, 40)] {
+        assert!(ended.lengths().any(|it| (secs(low)..secs(high)).contains(&it)), "{low}");
+    }
+}
+
+#[test]
+fn the_next_fault_waits_for_recovery() {
+    let (plan, mut stated) = drawn("kill", 1, None);
+    stated.times.recovery = Some(secs(9));
+    for ended in [
+        run(Model { recovery: secs(9), ..slow() }, drawn("kill", 1, None)),
+        run(slow(), (plan, stated)),
+    ] {
+        assert!(ended.faults[1].installed.unwrap() >= ended.faults[0].healed.unwrap() + secs(9));
+    }
+}
+
+#[test]
+fn a_fixed_limit_stays_and_each_family_gets_its_fault() {
+    for seed in 0..20 {
+        let model = Model { acknowledges_alone: true, ..slow() };
+        let ended = run(model.clone(), drawn("partition,kill,pause", seed, Some(12)));
+        assert_eq!((ended.failed(), ended.plan.time_limit), (vec!["leader replaced"], secs(12)));
+        assert!(ended.faults.iter().all(|it| it.healed < Some(secs(13))));
+        assert!(ended.failed[0].remedy.starts_with("leave --time-limit out"));
+        assert_eq!(run(model, drawn("partition,kill,pause", seed, None)).failed(), NONE);
+    }
+}
+
+#[test]
+fn a_given_length_stays() {
+    let (plan, fitting) = drawn("isolate-leader", 1, None);
+    let ended = run(slow(), (plan, Fitting { has_fixed_lengths: true, ..fitting }));
+    assert!(ended.lengths().all(|it| it < secs(3)) && ended.failed().contains(&"leader replaced"));
+    assert!(ended.failed.iter().all(|it| it.remedy.starts_with("raise --fault-length")));
+}
+
+#[test]
+fn one_primary_passes_after_one_long_wait_or_a_statement() {
+    let ended = run(Model::default(), drawn("isolate-leader,kill:leader", 1, None));
+    assert_eq!((ended.failed(), ended.lengths().filter(|it| *it > secs(9)).count()), (vec![], 1));
+    for (failover, passes) in [(Failover::Never, true), (Failover::After(secs(20)), false)] {
+        let (plan, mut fitting) = drawn("isolate-leader", 1, None);
+        fitting.times.failover = failover;
+        let ended = run(Model::default(), (plan, fitting));
+        assert_eq!((ended.failed.is_empty(), ended.plan.time_limit == secs(20)), (passes, passes));
+    }
+}
+
+#[test]
+fn a_system_without_roles_is_waited_for_too() {
+    let runs =
+        (0..10).map(|seed| run(Model { hides_roles: true, ..slow() }, drawn("kill", seed, None)));
+    let longest = runs.map(|ended| {
+        assert_eq!(ended.failed(), NONE);
+        ended.lengths().max().unwrap()
+    });
+    assert!(longest.max() > Some(secs(12)));
+}
+
+#[test]
+fn clients_that_always_fail_under_faults_fail_a_gate() {
+    // The system claims to serve by electing a leader, or by stating a time.
+    for (hides_roles, failover) in [(false, Failover::Unstated), (true, Failover::After(secs(12)))]
+    {
+        let (plan, mut fitting) = drawn("kill", 1, None);
+        fitting.times.failover = failover;
+        let ended = run(Model { fails_under_faults: true, hides_roles, ..slow() }, (plan, fitting));
+        assert_eq!(ended.failed(), ["operations under kill"]);
+        assert!(ended.plan.time_limit <= secs(320));
+    }
+}
+
+#[test]
+fn a_fault_that_met_nothing_is_repeated_three_times() {
+    for (misses, failed) in [(4, &[][..]), (5, &["partition faults installed"])] {
+        let ended = run(Model { misses, hides_roles: true, ..slow() }, drawn("partition", 1, None));
+        assert_eq!((&ended.failed()[..], ended.plan.schedule.faults.len()), (failed, 5));
+    }
+    let bypassed = run(Model { misses: 99, ..slow() }, drawn("partition", 1, None));
+    assert_eq!(bypassed.failed(), ["partition faults installed", "leader replaced"]);
+}
+
+#[test]
+fn a_few_operations_under_faults_are_not_enough() {
+    for (rate, is_enough) in [(1, false), (50, true)] {
+        let (plan, fitting) = drawn("kill:all", 1, Some(6));
+        let ended = run(slow(), (Plan { rate, concurrency: 1, ..plan }, fitting));
+        assert_eq!(!ended.failed().contains(&"operations under kill"), is_enough);
+    }
+}
+
+#[test]
+fn followers_may_refuse_only_if_they_always_do() {
+    let refusing = Model { followers_refuse: true, ..slow() };
+    for nemesis in ["none", "partition,kill"] {
+        assert_eq!(run(refusing.clone(), drawn(nemesis, 1, None)).failed(), NONE);
+    }
+    let hidden = run(Model { hides_roles: true, ..refusing }, drawn("none", 1, None));
+    assert!(hidden.failed[0].remedy.ends_with("let the client tell roles"), "{hidden:#?}");
+    let stuck =
+        run(Model { stuck: vec![NodeId(2), NodeId(3)], ..slow() }, drawn("clock", 1, Some(100)));
+    assert!(stuck.failed().contains(&Check::RECOVERY));
+}

@@ -1,0 +1,77 @@
+//! Times of faults: those that the user gives, and those that a live run finds out.
+
+use tribunal_engine::Fitting;
+use tribunal_history::{Nanos, Plan};
+use tribunal_nemesis::{FaultTimes, Spec};
+use tribunal_systems::Failover;
+
+use super::{SettingSources, numbers};
+use crate::failure::{Failure, usage};
+use crate::system::SystemUnderTest;
+
+/// Failover of Tribunal's own nodes, for which the nemeses draw their lengths.
+const OWN_FAILOVER: Nanos = Nanos::from_millis(2_500);
+
+/// Whether `--fault-interval` or `--fault-length` is given.
+pub(super) const fn are_given(sources: &SettingSources<'_>) -> bool {
+    sources.settings.fault_interval.is_some() || sources.settings.fault_length.is_some()
+}
+
+/// Reads both flags. Without `--time-limit`, makes the load long enough for each nemesis.
+///
+/// # Errors
+/// If the times contradict each other.
+pub(super) fn read(
+    sources: &mut SettingSources<'_>,
+    plan: &mut Plan,
+    spec: &Spec,
+) -> Result<FaultTimes, Failure> {
+    let settings = sources.settings;
+    let mut time = |name, flag: &Option<String>| {
+        flag.is_some()
+            .then(|| numbers::time(sources, name, flag.clone(), "", |_| Nanos::ZERO))
+            .transpose()
+    };
+    let mut times = FaultTimes::default();
+    times.length = time("fault-length", &settings.fault_length)?;
+    times.interval = time("fault-interval", &settings.fault_interval)?
+        .or(times.length.map(|length| length.times(2)));
+    let Some(interval) = times.interval else { return Ok(times) };
+    if let Some(length) = times.length.filter(|length| length.times(5) > interval.times(4)) {
+        return Err(usage(
+            format!("a fault of {length} does not fit into an interval of {interval}"),
+            "give a --fault-length of at most four fifths of --fault-interval",
+        ));
+    }
+    let slots = spec.items().len().min(if settings.overlap { 1 } else { usize::MAX });
+    let least = interval.times(slots as u64);
+    if plan.time_limit < least {
+        let text = humantime::format_duration(least.to_duration()).to_string();
+        if settings.time_limit.is_some() || least > numbers::TIME_LIMIT_MAX {
+            return Err(usage(
+                format!("one fault of each nemesis takes {text}, which is longer than the load"),
+                "leave --time-limit out, or lower --fault-interval or --fault-length",
+            ));
+        }
+        plan.time_limit = least;
+        if let Some(setting) = sources.decided.iter_mut().find(|it| it.name == "time-limit") {
+            setting.value = text;
+        }
+    }
+    Ok(times)
+}
+
+/// Freedom of a live run, apart from its nemeses.
+pub(super) fn fitting(sources: &SettingSources<'_>, system: &dyn SystemUnderTest) -> Fitting {
+    let settings = sources.settings;
+    let mut fitting = Fitting::default();
+    match system.programs() {
+        Some(programs) => fitting.times = programs.times(),
+        None => fitting.times.failover = Failover::After(OWN_FAILOVER),
+    }
+    fitting.is_own_system = system.programs().is_none();
+    fitting.has_fixed_lengths = settings.fault_length.is_some();
+    fitting.overlap = settings.overlap || sources.drawn.as_ref().is_some_and(|it| it.overlap);
+    fitting.is_open_ended = settings.time_limit.is_none();
+    fitting
+}
