@@ -14,7 +14,7 @@ pub struct SystemTimes {
     pub recovery: Option<Nanos>,
 }
 
-/// What a system says about serving while a minority of its nodes is lost.
+/// Statement of a system about serving while a minority of its nodes is lost.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Failover {

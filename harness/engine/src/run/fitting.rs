@@ -1,4 +1,4 @@
-//! What a live run knows about its system, and how far it may depart from its plan.
+//! Freedom of a live run to depart from its plan, and the state that it needs for that.
 
 use tribunal_history::{Nanos, Phase, PhaseSpan, Plan, Record};
 use tribunal_nemesis::NemesisInfo;

@@ -79,8 +79,12 @@ impl Run {
                 effect.remedy = effect.remedy.replace(RAISE_TIME_LIMIT, live.longer_faults())
             }
             [_, operations] => {
-                let met = installed.filter(|it| it.record.is_effective()).map(|it| it.invoked);
-                self.judge_operations(live, met.sum(), operations);
+                let met = installed.filter(|it| it.record.is_effective());
+                self.judge_operations(live, met.clone().map(|it| it.invoked).sum(), operations);
+                // No fault asked for service, so this run is no evidence for others of its batch.
+                if !met.clone().any(|it| it.record.survivable) {
+                    operations.passed = operations.passed.filter(|passed| !passed);
+                }
             }
             _ => {}
         }

@@ -32,6 +32,7 @@ struct Ended {
     /// The plan that really ran.
     plan: Plan,
     failed: Vec<Check>,
+    unjudged: usize,
     failovers: u64,
     faults: Vec<FaultRecord>,
 }
@@ -58,8 +59,15 @@ fn run(mut model: Model, (mut plan, fitting): (Plan, Fitting)) -> Ended {
     let record = Record { faults: faults.collect(), ..Record::default() };
     fitting.amend(&mut plan, &record, &summary.phases);
     validate(&plan.schedule, plan.nodes).unwrap();
+    let unjudged = summary.gates.iter().filter(|gate| gate.passed.is_none()).count();
     let failed = summary.gates.into_iter().filter(|gate| gate.passed == Some(false)).collect();
-    Ended { plan, failed, failovers: run.live.unwrap().roles.failovers, faults: record.faults }
+    Ended {
+        plan,
+        failed,
+        unjudged,
+        failovers: run.live.unwrap().roles.failovers,
+        faults: record.faults,
+    }
 }
 
 #[test]
@@ -177,6 +185,7 @@ fn a_few_operations_under_faults_are_not_enough() {
         let (plan, fitting) = drawn("kill:all", 1, Some(6));
         let ended = run(slow(), (Plan { rate, concurrency: 1, ..plan }, fitting));
         assert_eq!(!ended.failed().contains(&"operations under kill"), is_enough);
+        assert_eq!(ended.unjudged, usize::from(is_enough), "no fault left a majority");
     }
 }
 
