@@ -34,7 +34,7 @@ pub use batches::parts::Part;
 pub use batches::rate::{rate_interval, rate_words};
 pub use batches::table::{batch_table, run_words};
 pub use ci::annotations::annotations;
-pub use ci::junit::{batch_junit, junit};
+pub use ci::junit::{accepted_junit, batch_junit, batch_junit_for_exit, junit};
 pub use drawing::growth::{GrowthLine, growth_svg};
 pub use figures::partitions::partition_totals;
 pub use figures::run_figures::run_figures;

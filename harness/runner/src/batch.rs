@@ -2,6 +2,7 @@
 //! after the other.
 
 pub(crate) mod checkpoint;
+mod coverage;
 mod flags;
 pub(crate) mod folder;
 pub(crate) mod kept_folders;
@@ -12,6 +13,7 @@ mod series;
 mod shrinking;
 mod simulated;
 mod tallies;
+mod thin_runs;
 
 pub(crate) use flags::refuse_flags;
 pub use results::EndedBatch;
@@ -21,7 +23,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use tribunal_history::sorted::SortedMap;
-use tribunal_history::{CoverageMark, Nanos, RunLine, Status};
+use tribunal_history::{Check, CoverageMark, Nanos, RunLine, Status, Verdict};
 use tribunal_reports::{Batch, BatchRun, run_words};
 
 use crate::commands::next_step;
@@ -32,12 +34,14 @@ use crate::interrupts::InterruptCounter;
 use crate::plan::PreparedTest;
 use crate::run::FinishedRun;
 use crate::run::claims::warn_of_unknown_anomalies;
+use crate::run::threshold::Threshold;
 use crate::settings::{Settings, counted_status};
 use crate::store::run_log;
 use kept_folders::KeptFolders;
 use planned::PlannedBatch;
 use series::Series;
 use tallies::Tallies;
+use thin_runs::ThinRun;
 
 /// Number of failed runs up to which the batch's page is rewritten after each of them. Later, the
 /// page is rewritten only when the number of failed runs is a multiple of this constant.
@@ -48,7 +52,9 @@ const PAGE_WRITE_STEP: u64 = 100;
 /// # Errors
 /// If a setting is invalid.
 pub fn prepare_first(context: &Context, settings: &Settings) -> Result<PreparedTest, Failure> {
-    let mut first = PlannedBatch::new(context, settings)?.first;
+    let PlannedBatch { mut first, series, .. } = PlannedBatch::new(context, settings)?;
+    first.settings.extend(series.thresholds.iter().map(Threshold::setting));
+    settings.origins.restate(&mut first.settings);
     warn_of_unknown_anomalies(&first);
     // The batch passes the seed that it drew to each run as a flag.
     if settings.seed.is_none() && settings.plan.is_none() {
@@ -132,7 +138,7 @@ struct RunningBatch<'a> {
     /// Part of the results that could not be written.
     unsaved: Option<Unsaved>,
     runs_in_parallel: bool,
-    /// Totals of the simulations.
+    /// Totals of the runs.
     tallies: Tallies,
     /// Coverage marks that the system can reach.
     marks: &'static [CoverageMark],
@@ -150,6 +156,10 @@ struct RunningBatch<'a> {
     /// Number of runs of earlier processes whose lines are no longer in the store's log, which
     /// removes old lines at its maximum size.
     lost: u64,
+    /// Evaluated runs that wait for the evidence of later runs, the oldest first.
+    waiting: Vec<ThinRun>,
+    /// Shared gates of the run that has ended but is not evaluated yet. Its log line lacks them.
+    last_gates: Vec<Check>,
 }
 
 /// Part of a batch's results that could not be written.
@@ -180,12 +190,25 @@ impl Unsaved {
 impl RunningBatch<'_> {
     /// Performs the remaining runs. Returns the error that ended the batch, if there was one.
     fn perform(&mut self, interrupt_counter: &InterruptCounter, jobs: u64) -> Option<Failure> {
-        if !self.runs_in_parallel {
-            return self.run_sequentially(interrupt_counter);
+        let fatal;
+        if self.runs_in_parallel {
+            fatal = self.simulate_in_parallel(interrupt_counter, jobs);
+            self.conclude_simulated();
+        } else {
+            fatal = self.run_sequentially(interrupt_counter);
+            self.end_waiting();
         }
-        let fatal = self.simulate_in_parallel(interrupt_counter, jobs);
-        self.conclude_simulated();
+        self.judge_together();
         fatal
+    }
+
+    /// Whether no other process will add runs after this one has made its last.
+    const fn is_final(&self) -> bool {
+        self.is_over || !self.is_continuable
+    }
+
+    fn merge_status(&mut self, status: Status) {
+        self.status = Some(self.status.map_or(status, |worst| worst.merge(status)));
     }
 
     /// Time that the batch has taken, in all processes.
@@ -210,23 +233,29 @@ impl RunningBatch<'_> {
 
     /// Number of runs so far, whether their folders are kept or not.
     fn ran(&self) -> u64 {
-        self.batch.runs.len() as u64 + self.lost + self.tallies.passes()
+        (self.batch.runs.len() + self.waiting.len()) as u64 + self.lost + self.tallies.passes()
+    }
+
+    /// Log line of a run whose folder is kept, and the suggested next command.
+    fn line_and_step(&self, number: u64, done: &FinishedRun) -> (RunLine, String) {
+        let settings = self.series.settings(number);
+        let line = run_log::line(self.context, &settings, done, Some(&self.id), true);
+        (line, next_step(&done.trial, &done.trial.run_id, self.context))
     }
 
     /// Stores the log line of a run, then keeps or removes its folder. The line is stored first, so
     /// that the log contains every removed run.
-    fn store_run(&mut self, number: u64, done: &FinishedRun) {
-        let (context, run_id) = (self.context, &done.trial.run_id);
-        let mut line =
-            run_log::line(context, &self.series.settings(number), done, Some(&self.id), true);
+    fn store_run(&mut self, number: u64, (mut line, step): (RunLine, String)) {
+        let context = self.context;
+        self.count_if_unknown(&line);
         let removed_id = self.kept_folders.add_line(&line);
-        let is_kept = removed_id.as_ref() != Some(run_id);
+        let is_kept = removed_id.as_ref() != Some(&line.run_id);
         let own_report = line.report.take_if(|_| !is_kept);
         let is_stored = run_log::append(context, &line);
         if !is_stored {
             self.unsaved = Some(Unsaved::Lines);
         }
-        self.keep_next_step(done, is_kept);
+        self.keep_next_step(Status::of_code(line.exit), step, is_kept);
         if let Some(removed_id) = removed_id {
             let is_gone = is_stored && kept_folders::discard(context, &removed_id);
             if !is_gone && !is_kept {
@@ -237,23 +266,30 @@ impl RunningBatch<'_> {
                 (other.line.report, other.report) = (None, None);
             }
         }
-        let words = run_words(&line);
-        let count = self.series.count;
-        let kept = if kept_folders::is_kept(&line) {
-            format!("   {}", line.run_id)
-        } else {
-            String::new()
-        };
-        let seed = line.seed;
-        context.say(format!("[{:>3}/{count}]  seed {seed}  {words}{kept}", number + 1));
+        self.announce(number, &line, if kept_folders::is_kept(&line) { &line.run_id } else { "" });
+        self.list(line);
+    }
+
+    fn count_if_unknown(&mut self, line: &RunLine) {
+        self.tallies.unknown += u64::from(line.verdict == Verdict::Unknown);
+    }
+
+    /// Says how a run ended.
+    fn announce(&self, number: u64, line: &RunLine, remark: &str) {
+        let (count, seed, words) = (self.series.count, line.seed, run_words(line));
+        let text = format!("[{:>3}/{count}]  seed {seed}  {words}   {remark}", number + 1);
+        self.context.say(text.trim_end());
+    }
+
+    /// Adds a run to the outputs of the batch.
+    fn list(&mut self, line: RunLine) {
         let report = line.report.as_ref().map(|report| format!("../../{report}"));
         self.batch.runs.push(BatchRun { line, report });
     }
 
     /// Keeps the suggested next command for a run whose folder is kept, if the run failed more
     /// severely than all earlier ones.
-    fn keep_next_step(&mut self, done: &FinishedRun, is_kept: bool) {
-        let status = done.status();
+    fn keep_next_step(&mut self, status: Status, step: String, is_kept: bool) {
         let is_worse = match &self.next {
             // An interrupted run says less about the system than a failed one.
             Some((worst, _)) => status != Status::Interrupted && worst.merge(status) != *worst,
@@ -262,7 +298,6 @@ impl RunningBatch<'_> {
         // Skip runs without a folder, because most suggested commands read the run's folder.
         // A missed threshold needs no further command: its report has the figures.
         if ![Status::Valid, Status::Threshold].contains(&status) && is_kept && is_worse {
-            let step = next_step(&done.trial, &done.trial.run_id, self.context);
             self.next = Some((status, step));
         }
     }

@@ -20,7 +20,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::run::threshold::Threshold;
-use crate::settings::{FailOn, Origins, Settings, counts};
+use crate::settings::{FailOn, Origins, Settings};
 use crate::{batch, environment};
 use combination::{Combination, Combinations};
 use file::CampaignFile;
@@ -240,13 +240,5 @@ fn report(
         failures.iter().map(|failure| failure.status).fold(outcome.status(), Status::merge);
     let status =
         if is_interrupted && left > 0 { status.merge(Status::Interrupted) } else { status };
-    let mut ended = outcome.report(context, status)?;
-    // Each combination has its own `--fail-on`.
-    for (combination, _, result) in &outcome.rows {
-        let Some(result) = result.as_ref().filter(|it| !it.runs.is_empty()) else { continue };
-        let fail_on = combination.settings()?.fail_on;
-        let runs = result.runs.iter().filter(|run| !counts(run, &fail_on));
-        ended.accepted.extend(runs.map(|run| (run.run_id.clone(), run.repeat.clone())));
-    }
-    Ok(ended)
+    outcome.report(context, status)
 }

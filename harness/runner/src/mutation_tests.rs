@@ -78,6 +78,16 @@ fn mutated_thresholds_are_parsed_as_they_are_printed() {
 }
 
 #[test]
+fn mutated_sizes_are_parsed_as_they_are_printed() {
+    use crate::store::node_data::{exact_size, parse_size};
+    mutate_text(&["500MiB", "2000 GB", "all", "0"], 1_000, |text| {
+        let Some(bytes) = parse_size(text) else { return false };
+        assert_eq!(parse_size(&exact_size(bytes)), Some(bytes));
+        true
+    });
+}
+
+#[test]
 fn mutated_promises_are_parsed_or_refused() {
     mutate_text(&["ends-within 10s", "snapshot-isolation"], 1_000, |text| {
         text.parse::<Promise>().is_ok()

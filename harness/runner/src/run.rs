@@ -13,7 +13,7 @@ pub(crate) mod threshold;
 mod trial;
 mod watchdog;
 
-pub(crate) use attempt::attempt;
+pub(crate) use attempt::{attempt, attempt_with};
 pub(crate) use options::run_options;
 pub use post_run::{report_name, report_page};
 pub(crate) use sim_summary::{
@@ -23,7 +23,9 @@ pub(crate) use sim_summary::{
 
 use std::path::PathBuf;
 
+use tribunal_engine::{RunFolder, StoreError, leave_gates_to_batch};
 use tribunal_history::{Nanos, Plan, RunLine, Status, Trial};
+use tribunal_reports::{junit, summary_markdown};
 
 use crate::batch;
 use crate::context::Context;
@@ -31,6 +33,7 @@ use crate::failure::Failure;
 use crate::plan::{PreparedTest, prepare, with_absolute_paths};
 use crate::run::claims::warn_of_unknown_anomalies;
 use crate::settings::Settings;
+use crate::store::node_data::DataLimits;
 use crate::store::run_log;
 
 /// Checks the settings of a single run. Also returns them with absolute paths.
@@ -42,6 +45,7 @@ pub fn prepare_run(
     settings: &Settings,
 ) -> Result<(PreparedTest, Settings), Failure> {
     batch::refuse_flags(settings)?;
+    DataLimits::of(settings)?;
     let settings = with_absolute_paths(settings, &context.store)?;
     let prepared = prepare(&settings, context)?;
     warn_of_unknown_anomalies(&prepared);
@@ -54,7 +58,7 @@ pub fn prepare_run(
 /// If a setting is invalid, or the run cannot start.
 pub fn run(context: &Context, settings: &Settings) -> Result<(FinishedRun, RunLine), Failure> {
     let (prepared, settings) = prepare_run(context, settings)?;
-    let done = attempt(prepared, None)?;
+    let done = attempt_with(prepared, None, &settings)?;
     let line = run_log::append_run(context, &settings, &done);
     Ok((done, line))
 }
@@ -82,9 +86,30 @@ pub struct FinishedRun {
 impl FinishedRun {
     /// Status for the run, considering all errors.
     pub fn status(&self) -> Status {
+        self.status_with(&self.trial)
+    }
+
+    /// Status for the run if other runs of its batch pass the gates that they share.
+    pub(crate) fn status_in_batch(&self) -> Status {
+        let mut trial = self.trial.clone();
+        leave_gates_to_batch(&mut trial);
+        self.status_with(&trial)
+    }
+
+    /// Replaces the files that show the run's description, after a change to it. The bundle has
+    /// the digest of none of them.
+    pub(crate) fn write_again(&self, folder: &RunFolder) -> Result<(), StoreError> {
+        let FinishedRun { trial, record, .. } = self;
+        folder.replace_json("run.json", trial)?;
+        folder.replace(&report_name(trial), report_page(folder, trial, record).as_bytes())?;
+        folder.replace("junit.xml", junit(trial, record).as_bytes())?;
+        folder.replace("summary.md", summary_markdown(trial, record).as_bytes())
+    }
+
+    fn status_with(&self, trial: &Trial) -> Status {
         let status = match &self.failure {
             Some(failure) => failure.status,
-            None => Status::of_trial(&self.trial),
+            None => Status::of_trial(trial),
         };
         let status =
             self.unverified.as_ref().map_or(status, |failure| status.merge(failure.status));

@@ -73,6 +73,10 @@ pub struct Settings {
     pub fail_on: Vec<FailOn>,
     /// Limits for figures.
     pub threshold: Vec<String>,
+    /// Largest size of the node data that a passed run keeps, or `all`.
+    pub keep_data: Option<String>,
+    /// The same for every other run.
+    pub keep_failed_data: Option<String>,
     /// Whether the caller opens the report.
     pub open: bool,
     /// Fault schedule as a value, instead of a file.

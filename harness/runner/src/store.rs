@@ -2,6 +2,7 @@
 
 pub(crate) mod bundle;
 pub(crate) mod index;
+pub(crate) mod node_data;
 pub(crate) mod prune;
 pub(crate) mod run_log;
 pub(crate) mod stored;

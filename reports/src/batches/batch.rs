@@ -134,7 +134,7 @@ impl Tally {
     }
 
     /// Summary as a sentence without full stop.
-    pub(crate) fn sentence(&self) -> String {
+    fn sentence(&self) -> String {
         let runs = counted(self.runs, "run", "runs");
         let mut sentence = match (self.runs, self.invalid) {
             (0, _) => return "No run is recorded".into(),
@@ -177,6 +177,46 @@ pub fn length(time: Nanos) -> String {
 }
 
 impl Batch {
+    /// Start of the name of a row of [`Batch::coverage`] that is a threshold of the whole batch.
+    pub const THRESHOLD: &str = "threshold: ";
+    /// Name of the row of [`Batch::coverage`] that fails if no run is conclusive, although
+    /// [`Batch::passed`] counts some: they left a gate to the batch, and no run passed it.
+    pub const CONCLUSIVE: &str = "conclusive runs";
+
+    /// Summary as sentences without the last full stop. Unless there is a violation, it begins with
+    /// what was not tested, because "no violation" would read as a pass.
+    pub(crate) fn headline(&self) -> String {
+        let tally = self.tally();
+        let gate = self.coverage.iter().find(|row| row.shared && row.passed == Some(false));
+        let gate = gate.map(|row| format!(": no run passed the gate '{}'", clean(&row.name, 200)));
+        let untested = match gate {
+            _ if tally.runs == 0 || tally.invalid > 0 => String::new(),
+            _ if self.has_tested_nothing() => {
+                format!("Nothing was tested conclusively{}. ", gate.unwrap_or_default())
+            }
+            Some(gate) => format!("Not everything was tested{gate}. "),
+            None => String::new(),
+        };
+        let missed = self.missed_thresholds().next();
+        let missed = missed.map(|(name, _)| format!("; missed {}", clean(name, 200)));
+        format!("{untested}{}{}", tally.sentence(), missed.unwrap_or_default())
+    }
+
+    /// Whether no run is conclusive.
+    pub(crate) fn has_tested_nothing(&self) -> bool {
+        let tally = self.tally();
+        let says_so = |row: &Check| row.name == Batch::CONCLUSIVE && row.passed == Some(false);
+        tally.unknown + tally.harness == tally.runs
+            || self.coverage.iter().any(says_so)
+            || !self.parts.is_empty() && self.parts.iter().all(Part::has_tested_nothing)
+    }
+
+    /// Thresholds that the batch as a whole missed, each with the measured figure.
+    pub(crate) fn missed_thresholds(&self) -> impl Iterator<Item = (&str, &str)> {
+        let failed = self.coverage.iter().filter(|row| row.passed == Some(false));
+        failed.filter_map(|row| Some((row.name.strip_prefix(Batch::THRESHOLD)?, &*row.figure)))
+    }
+
     /// The runs in order, without those that were shrunk from one of them.
     pub(crate) fn tested(&self) -> Vec<&BatchRun> {
         self.tested_and_shrunk().0

@@ -31,7 +31,7 @@ pub fn batch_markdown(batch: &Batch) -> String {
         shown_status.mark(),
         shown_status.word(),
         escaped(&clean(&batch.title, 200)),
-        escaped(&tally.sentence()),
+        escaped(&batch.headline()),
         tally.effort()
     );
     if let Some(gap) = &batch.gap {

@@ -127,7 +127,7 @@ pub fn render_batch_html(batch: &Batch) -> String {
         script: SCRIPT,
         shown_status: batch.shown_status(),
         title: clean(&batch.title, 200),
-        sentence: tally.sentence(),
+        sentence: batch.headline(),
         effort: tally.effort(),
         notes: batch.remarks().iter().map(|remark| as_sentence(remark)).collect(),
         cap: CapPicture::of(&batch.parts, &mut cuts),

@@ -30,6 +30,7 @@ pub struct Part {
     name: String,
     shown_status: ShownStatus,
     tally: Tally,
+    has_tested_nothing: bool,
     what: String,
     /// Missing runs, missed coverage and expected violations.
     remarks: String,
@@ -86,6 +87,7 @@ impl Part {
             name: clean(name, 300),
             shown_status: batch.shown_status(),
             tally: batch.tally(),
+            has_tested_nothing: batch.has_tested_nothing(),
             what: clean(&what.join("; "), 600),
             remarks: clean(&remarks.join("; "), 600),
             failures,
@@ -114,6 +116,10 @@ impl Part {
 
     pub(crate) const fn shown_status(&self) -> ShownStatus {
         self.shown_status
+    }
+
+    pub(crate) const fn has_tested_nothing(&self) -> bool {
+        self.has_tested_nothing
     }
 
     pub(crate) fn name(&self) -> &str {

@@ -39,7 +39,7 @@ pub fn batch_table(batch: &Batch, style: Style) -> String {
     let shown_status = batch.shown_status();
     let word = style.paint(shown_status.class(), shown_status.word());
     let mut out = format!("{word}  {}\n\n", style.paint("strong", &clean(&batch.title, 200)));
-    out.push_str(&format!("  {}: {}\n\n", tally.sentence(), tally.effort()));
+    out.push_str(&format!("  {}: {}\n\n", batch.headline(), tally.effort()));
     if !batch.parts.is_empty() {
         push_parts(&mut out, &batch.parts, style);
         push_remarks(&mut out, batch);

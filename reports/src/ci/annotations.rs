@@ -31,14 +31,20 @@ pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<Stri
         let text = format!("Runs are missing: {}", gap.describe());
         format!("::error title={}::{}", property(&title), message(&text))
     });
-    let most = ERRORS_MAX - usize::from(gap.is_some());
+    let missed = batch.missed_thresholds().next().map(|(_, figure)| {
+        let title = format!("THRESHOLD MISSED {}", clean(&batch.title, 200));
+        let text = format!("{}: {}", batch.headline(), clean(figure, 200));
+        format!("::error title={}::{}", property(&title), message(&text))
+    });
+    let mut lines: Vec<String> = gap.into_iter().chain(missed).collect();
+    let most = ERRORS_MAX - lines.len();
     let kinds = groups.iter().take(most).map(|group| {
         let title = format!("{} {}", group.word(), group.cell);
         let repeat = clean(&group.runs[0].line.repeat, 600);
         let text = format!("{}\n{}\nrepeat: {repeat}", group.sentence(), group.rate(SEEDS_MAX));
         format!("::error title={}::{}", property(&title), message(&text))
     });
-    let mut lines: Vec<String> = gap.into_iter().chain(kinds).collect();
+    lines.extend(kinds);
     let more = groups.len().saturating_sub(most);
     let mut rest = Vec::new();
     if more > 0 {

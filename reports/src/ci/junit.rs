@@ -2,12 +2,13 @@
 //!
 //! A violation or a missed threshold is a `failure`; any other problem that leaves a run without a
 //! verdict is an `error`.
-//! No test is `skipped`, because a test that was not meaningful enough must not look green.
+//! A problem that `--fail-on` accepts is `skipped`: the file then agrees with the exit code, and a
+//! test that proved nothing still does not look green.
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
-    Check, ExpectedViolation, Finding, Nanos, Point, Record, RunLine, Seed, Trial, Verdict,
+    Check, ExpectedViolation, Finding, Nanos, Point, Record, RunLine, Seed, Status, Trial, Verdict,
 };
 
 use crate::batches::batch::{Batch, Gap, cell, cell_of};
@@ -26,11 +27,22 @@ pub(crate) const SUITES_MAX: usize = 2_000;
 const LINES_MAX: usize = 80;
 /// Maximum length of a line that explains a failure, in characters.
 const LINE_MAX: usize = 300;
+/// Type of the failure for a missed threshold.
+const THRESHOLD_KIND: &str = "threshold";
 
 /// Renders a run as a JUnit file: a suite with a test case for each property, gate and health
 /// check. The size is bounded, the XML is well-formed whatever the system under test wrote, and the
 /// same run always gives the same file.
 pub fn junit(trial: &Trial, record: &Record) -> String {
+    file("tribunal", vec![run_suite(trial, record)])
+}
+
+/// Like [`junit`], for a run whose result `--fail-on` accepts. Only missed thresholds fail.
+pub fn accepted_junit(trial: &Trial, record: &Record) -> String {
+    file("tribunal", vec![accepted(run_suite(trial, record))])
+}
+
+fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
     let plan = &trial.plan;
     let names = [&plan.workload, &plan.nemesis, &plan.cluster, &plan.system].map(String::as_str);
     let name = suite_name(&cell_of(names, plan.bugs.names()), plan.seed, &trial.run_id);
@@ -74,24 +86,66 @@ pub fn junit(trial: &Trial, record: &Record) -> String {
         cases.push(case(&class, &point, &repeat(trial)));
     }
     add_bounded(&mut suite, cases);
-    file("tribunal", [suite])
+    suite
 }
 
 /// Renders many runs as a JUnit file: a suite for each, failed runs first. If runs are missing, the
 /// first suite reports this. The size is bounded.
 pub fn batch_junit(batch: &Batch) -> String {
+    file(&batch.title, batch_suites(batch, true, &|_| true))
+}
+
+/// Like [`batch_junit`], for a command that ends with `exit`. `counts` selects the runs that count
+/// as failed; the problems of the others are skipped. Unless `exit` is *valid*, a test case fails.
+pub fn batch_junit_for_exit(
+    batch: &Batch,
+    exit: Status,
+    counts: &dyn Fn(&RunLine) -> bool,
+) -> String {
+    let mut suites = batch_suites(batch, RunStatus::from(exit) != RunStatus::Valid, counts);
+    if exit != Status::Valid && suites.iter().all(|suite| suite.failures + suite.errors == 0) {
+        let mut suite = TestSuite::new(batch_suite_name("batch", batch));
+        let words = format!("the command ended with exit code {}; see its output", exit.code());
+        suite.add_test_case(undecided("batch", &words, &[]));
+        suites.insert(0, suite);
+    }
+    file(&batch.title, suites)
+}
+
+fn batch_suites(
+    batch: &Batch,
+    coverage_counts: bool,
+    counts: &dyn Fn(&RunLine) -> bool,
+) -> Vec<TestSuite> {
     let runs = batch.worst_first();
-    let gap = batch.gap.iter().map(|gap| gap_suite(batch, gap));
-    let together = together_suite(batch);
-    let suites =
-        gap.chain(together).chain(runs.iter().take(SUITES_MAX).map(|run| line_suite(&run.line)));
-    let mut suites: Vec<TestSuite> = suites.collect();
+    let counted = |suite, counts: bool| if counts { suite } else { accepted(suite) };
+    let mut suites: Vec<TestSuite> = batch.gap.iter().map(|gap| gap_suite(batch, gap)).collect();
+    suites.extend(together_suite(batch).map(|suite| counted(suite, coverage_counts)));
+    for run in runs.iter().take(SUITES_MAX) {
+        suites.push(counted(line_suite(&run.line), counts(&run.line)));
+    }
     make_names_unique(&mut suites);
     let rest = runs.len().saturating_sub(SUITES_MAX);
     if let (Some(last), true) = (suites.last_mut(), rest > 0) {
         last.set_system_out(format!("{rest} more runs are left out of this file"));
     }
-    file(&batch.title, suites)
+    suites
+}
+
+/// Marks the problems in a suite as skipped, except missed thresholds, which always count.
+fn accepted(mut suite: TestSuite) -> TestSuite {
+    (suite.tests, suite.failures, suite.errors) = (0, 0, 0);
+    for mut case in std::mem::take(&mut suite.test_cases) {
+        if let TestCaseStatus::NonSuccess { ty, message, description, .. } = &case.status
+            && ty.as_deref() != Some(THRESHOLD_KIND)
+        {
+            let why = format!("accepted by --fail-on: {}", message.as_deref().unwrap_or_default());
+            let (ty, description) = (ty.clone(), description.clone());
+            case.status = TestCaseStatus::Skipped { message: Some(why.into()), ty, description };
+        }
+        suite.add_test_case(case);
+    }
+    suite
 }
 
 /// Suite of the batch as a whole: its valid parts, the number of runs without a summary, and the
@@ -114,7 +168,9 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
     }
     for row in batch.coverage.iter().take(SUITES_MAX) {
         let mut point = passed_point(&row.name);
-        if row.passed == Some(false) {
+        if let Some(name) = row.name.strip_prefix(Batch::THRESHOLD) {
+            point = threshold(name, &row.figure, row.passed != Some(false));
+        } else if row.passed == Some(false) {
             point.verdict = Verdict::Unknown;
             point.kind = "gate".into();
             let words = [row.figure.as_str(), &row.remedy].into_iter().filter(|it| !it.is_empty());
@@ -248,7 +304,7 @@ fn threshold(name: &str, figure: &str, is_met: bool) -> Point {
         words: format!("missed {name}: {}", clean(figure, 200)),
         name: format!("threshold: {name}"),
         verdict: if is_met { Verdict::Valid } else { Verdict::Invalid },
-        kind: "threshold".into(),
+        kind: THRESHOLD_KIND.into(),
     }
 }
 
@@ -299,12 +355,14 @@ fn add_bounded(suite: &mut TestSuite, mut cases: Vec<TestCase>) {
     suite.add_test_cases(cases);
 }
 
-fn file(name: &str, suites: impl IntoIterator<Item = TestSuite>) -> String {
+fn file(name: &str, suites: Vec<TestSuite>) -> String {
     let mut report = Report::new(safe(&clean(name, 200)));
     report.add_test_suites(suites);
     let took = report.test_suites.iter().filter_map(|suite| suite.time).sum();
     report.set_time(took);
-    report.to_string().expect("invariant: a report is written to memory")
+    let xml = report.to_string().expect("invariant: a report is written to memory");
+    // The schema of Jenkins' xUnit plugin refuses this attribute on the root element.
+    xml.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1)
 }
 
 /// Removes the characters that XML 1.0 forbids and the writer does not strip itself.

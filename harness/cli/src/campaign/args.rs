@@ -50,7 +50,8 @@ pub(crate) struct CampaignArgs {
         hide_possible_values = true
     )]
     pub fail_on: Vec<FailOn>,
-    /// Exit with 5 unless every run meets this limit, as 'p99 < 200ms'; can be repeated
+    /// Exit with 5 unless every run meets this limit, as 'p99 < 200ms', or every combination, as
+    /// 'unknown < 20%'; can be repeated
     #[arg(long, value_name = "LIMIT")]
     pub threshold: Vec<String>,
     /// Open the page in the browser

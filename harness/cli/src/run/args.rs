@@ -102,9 +102,15 @@ pub(crate) struct RunArgs {
     )]
     pub fail_on: Vec<FailOn>,
     /// Exit with 5 unless the run meets this limit, as 'p99 < 200ms'; can be repeated. Figures:
-    /// recovery, p50, p99, ok, throughput
+    /// recovery, p50, p99, ok, throughput; for a whole batch, unknown
     #[arg(long, value_name = "LIMIT")]
     pub threshold: Vec<String>,
+    /// Remove the nodes' data from a passed run if it is larger than this [default: 16MiB]
+    #[arg(long, value_name = "SIZE|all", allow_hyphen_values = true)]
+    pub keep_data: Option<String>,
+    /// The same for every other run [default: 1GiB, or --keep-data if that is larger]
+    #[arg(long, value_name = "SIZE|all", allow_hyphen_values = true)]
+    pub keep_failed_data: Option<String>,
     /// Open the report in the browser
     #[arg(long)]
     pub open: bool,
@@ -175,6 +181,8 @@ impl RunArgs {
             verify: flags.verify,
             fail_on: flags.fail_on,
             threshold: flags.threshold,
+            keep_data: flags.keep_data,
+            keep_failed_data: flags.keep_failed_data,
             open: flags.open,
             batch: BatchSettings { runs, jobs, keep_going, keep_all, keep_failures, shrink },
             ..Settings::default()

@@ -1,5 +1,10 @@
 //! Batches: many runs with one page, one exit code and a bounded store.
 
+mod evidence;
+mod nightly;
+mod node_data;
+mod probe;
+
 use std::path::PathBuf;
 use std::process::Stdio;
 
@@ -67,7 +72,7 @@ fn a_passed_run_leaves_a_log_line_and_no_folder() {
     assert!(lines.iter().all(|line| line["exit"] == 0 && line["report"].is_null()));
     assert_eq!(entries(&tribunal, "runs"), Vec::<PathBuf>::new());
     let batch = &entries(&tribunal, "batches")[0];
-    assert_eq!(junit(batch.join("junit.xml")).test_suites.len(), 3);
+    assert_eq!(junit(batch.join("junit.xml")).test_suites.len(), 4, "three runs, and all together");
     for file in ["index.html", "summary.md", "batch.json"] {
         assert!(batch.join(file).is_file(), "{file}");
     }

@@ -5,10 +5,10 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunLog, remove_run};
-use tribunal_history::{Nanos, RunLine, Status};
-use tribunal_reports::BatchRun;
+use tribunal_history::{Check, Nanos, RunLine, Status};
 
 use super::tallies::Tallies;
+use super::thin_runs::ThinRun;
 use super::{RunningBatch, folder, kept_folders};
 use crate::failure::Failure;
 
@@ -34,6 +34,12 @@ pub(super) struct Checkpoint {
     /// Time that the batch has taken.
     took: Nanos,
     tallies: Tallies,
+    /// Evaluated runs that have no log line yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    waiting: Vec<ThinRun>,
+    /// Shared gates of the run after the evaluated ones, if it has ended.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    last_gates: Vec<Check>,
 }
 
 impl Checkpoint {
@@ -53,7 +59,8 @@ impl RunningBatch<'_> {
     /// machine. If the checkpoint cannot be written, a killed batch continues from an earlier run.
     pub(super) fn mark_evaluated(&mut self, done: u64) {
         self.done = done;
-        let is_ended_by_failure = self.failed > 0 && !self.settings.batch.keep_going;
+        let has_failed = self.failed > 0 || self.waiting.iter().any(ThinRun::is_missed);
+        let is_ended_by_failure = has_failed && !self.settings.batch.keep_going;
         self.is_over = done == self.series.count || is_ended_by_failure;
         if !self.is_continuable {
             return;
@@ -68,6 +75,8 @@ impl RunningBatch<'_> {
             next: self.next.as_ref().map(|(status, step)| (status.code(), step.clone())),
             took: self.took(),
             tallies: self.tallies.clone(),
+            waiting: self.waiting.clone(),
+            last_gates: self.last_gates.clone(),
         };
         let json = serde_json::to_vec(&checkpoint).expect("invariant: progress is plain data");
         let _ = folder::replace(&self.folder, CHECKPOINT_FILE, &json);
@@ -103,10 +112,14 @@ impl RunningBatch<'_> {
                 self.recorded.insert(number, line);
             }
         }
-        while self.recorded.keys().next().is_some_and(|number| *number < checkpoint.done)
-            && let Some((_, line)) = self.recorded.pop_first()
-        {
-            self.adopt(line);
+        (self.waiting, self.last_gates) = (checkpoint.waiting, checkpoint.last_gates);
+        self.waiting.retain(|run| run.number < self.series.count);
+        for (number, line) in std::mem::take(&mut self.recorded) {
+            if number < checkpoint.done && self.waiting.iter().all(|run| run.number != number) {
+                self.adopt(line);
+            } else {
+                self.recorded.insert(number, line);
+            }
         }
         self.lost = checkpoint.logged.saturating_sub(self.batch.runs.len() as u64);
         (self.done, self.is_over) = (checkpoint.done, checkpoint.is_over);
@@ -118,8 +131,14 @@ impl RunningBatch<'_> {
         Ok(())
     }
 
+    /// Like [`RunningBatch::adopt`], for a run that the checkpoint has not counted.
+    pub(super) fn adopt_new(&mut self, line: RunLine) -> Status {
+        self.count_if_unknown(&line);
+        self.adopt(line)
+    }
+
     /// Adds the log line of a run that an earlier process made. Returns the run's status.
-    pub(super) fn adopt(&mut self, mut line: RunLine) -> Status {
+    fn adopt(&mut self, mut line: RunLine) -> Status {
         let (store, status) = (&self.context.store, Status::of_code(line.exit));
         if line.report.is_none() && store.join("runs").join(&line.run_id).exists() {
             // The earlier process was killed before it removed the run's folder.
@@ -132,8 +151,7 @@ impl RunningBatch<'_> {
                 line.report = None;
             }
         }
-        let report = line.report.as_ref().map(|report| format!("../../{report}"));
-        self.batch.runs.push(BatchRun { line, report });
+        self.list(line);
         status
     }
 }

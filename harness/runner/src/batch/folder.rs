@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use tribunal_engine::BATCH_LOCK;
-use tribunal_history::{RunLine, Status};
-use tribunal_reports::{Batch, batch_junit, batch_markdown, render_batch_html};
+use tribunal_history::{Check, RunLine, Status};
+use tribunal_reports::{Batch, batch_markdown, render_batch_html};
 
 use crate::failure::Failure;
 
@@ -35,6 +35,8 @@ pub(crate) struct Document<'a> {
     pub missing: Option<&'a str>,
     /// Notes for the reader.
     pub notes: &'a [String],
+    /// Shared gates and thresholds of the batch as a whole.
+    pub coverage: &'a [Check],
     /// Path of the page.
     #[serde(serialize_with = "crate::store::lossy_path")]
     pub page: PathBuf,
@@ -61,6 +63,7 @@ impl<'a> Document<'a> {
             exit: status.code(),
             missing: batch.gap.as_ref().map(|gap| gap.words.as_str()),
             notes: &batch.notes,
+            coverage: &batch.coverage,
             page,
             passed: batch.passed.runs,
             runs: batch.runs.iter().map(|run| &run.line).collect(),
@@ -107,10 +110,10 @@ pub(super) fn lock(folder: &Path) -> Option<File> {
 ///
 /// # Errors
 /// If a file cannot be written.
-pub(crate) fn write(folder: &Path, batch: &Batch) -> std::io::Result<()> {
+pub(crate) fn write(folder: &Path, batch: &Batch, junit: &str) -> std::io::Result<()> {
     std::fs::create_dir_all(folder)?;
     replace(folder, "index.html", render_batch_html(batch).as_bytes())?;
-    replace(folder, "junit.xml", batch_junit(batch).as_bytes())?;
+    replace(folder, "junit.xml", junit.as_bytes())?;
     replace(folder, "summary.md", batch_markdown(batch).as_bytes())
 }
 

@@ -23,7 +23,7 @@ use crate::{environment, run};
 pub(super) struct PlannedBatch<'a> {
     context: &'a Context,
     settings: &'a Settings,
-    series: Series,
+    pub(super) series: Series,
     kept_folders: KeptFolders,
     /// Plan of the first run.
     pub(super) first: PreparedTest,
@@ -131,6 +131,8 @@ impl<'a> PlannedBatch<'a> {
             earlier_time: Nanos::default(),
             recorded: SortedMap::new(),
             lost: 0,
+            waiting: Vec::new(),
+            last_gates: Vec::new(),
         }
     }
 }

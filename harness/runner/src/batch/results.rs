@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use tribunal_history::{RunLine, Status};
-use tribunal_reports::{Batch, BatchRun, Gap};
+use tribunal_reports::{Batch, BatchRun, Gap, batch_junit_for_exit};
 
 use super::folder::Document;
 use super::{RunningBatch, Unsaved, folder};
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
-use crate::settings::after_fail_on;
+use crate::settings::{after_fail_on, counts};
 
 /// Result of a batch.
 pub struct EndedBatch {
@@ -60,10 +60,16 @@ impl RunningBatch<'_> {
     }
 
     fn write(&mut self) {
-        let document = self.document(self.status.unwrap_or(Status::NothingRan));
+        let mut status = self.status.unwrap_or(Status::NothingRan);
+        if self.unsaved == Some(Unsaved::Lines) {
+            status = status.merge(Status::Harness);
+        }
+        let junit =
+            batch_junit_for_exit(&self.batch, status, &|run| counts(run, &self.settings.fail_on));
+        let document = self.document(status);
         let json = serde_json::to_string_pretty(&document)
             .expect("invariant: what is stored is plain data");
-        let written = folder::write(&self.folder, &self.batch)
+        let written = folder::write(&self.folder, &self.batch, &junit)
             .and_then(|()| folder::replace(&self.folder, "batch.json", json.as_bytes()));
         match (written, &self.unsaved) {
             (Err(error), None | Some(Unsaved::Page(_))) => {

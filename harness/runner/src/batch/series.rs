@@ -8,7 +8,9 @@ use crate::context::Context;
 use crate::environment;
 use crate::failure::Failure;
 use crate::plan::{PreparedTest, prepare, with_absolute_paths};
+use crate::run::threshold::Threshold;
 use crate::settings::Settings;
+use crate::store::node_data::DataLimits;
 
 /// Largest number of simulations in a batch.
 const RUNS_MAX: i64 = 1_000_000;
@@ -32,6 +34,8 @@ pub(crate) struct Series {
     seeds: Seeds,
     /// Number of runs.
     pub count: u64,
+    /// Thresholds of the batch as a whole, which the settings of its runs leave out.
+    pub thresholds: Vec<Threshold>,
 }
 
 impl Series {
@@ -47,14 +51,19 @@ impl Series {
             let help = format!("give a whole number from 1 to {RUNS_MAX}");
             return Err(Failure::new(Status::Usage, message, help));
         }
-        let settings = with_absolute_paths(settings, store)?;
+        DataLimits::of(settings)?;
+        let mut settings = with_absolute_paths(settings, store)?;
+        let (thresholds, of_runs): (Vec<_>, Vec<_>) = Threshold::parse_all(&settings.threshold)?
+            .into_iter()
+            .partition(Threshold::is_of_batch);
+        settings.threshold = of_runs.iter().map(ToString::to_string).collect();
         let seeds = match (settings.seed, &settings.plan) {
             (Some(seed), _) => Seeds::From(seed),
             (None, Some(_)) => Seeds::OfPlan,
             // At most eight digits, which are easy to copy by hand.
             (None, None) => Seeds::From(environment::random_bits()? % 100_000_000),
         };
-        let series = Series { settings, seeds, count: count as u64 };
+        let series = Series { settings, seeds, count: count as u64, thresholds };
         match seeds {
             Seeds::From(first) if first.checked_add(series.count - 1).is_none() => {
                 let message = format!("--seed {first} is too large for --runs {count}");

@@ -11,7 +11,6 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tribunal_engine::RunLog;
 use tribunal_history::{RunLine, Status};
-use tribunal_reports::BatchRun;
 
 use super::RunningBatch;
 use crate::commands::replay_step;
@@ -45,8 +44,7 @@ impl RunningBatch<'_> {
             match shrink(self.context, &example.run_id, interrupt_counter) {
                 Ok(line) => {
                     next.get_or_insert_with(|| replay_step(&line.run_id, self.context));
-                    let report = line.report.as_ref().map(|report| format!("../../{report}"));
-                    self.batch.runs.push(BatchRun { line, report });
+                    self.list(line);
                 }
                 Err(reason) => {
                     self.batch

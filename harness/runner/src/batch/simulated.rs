@@ -7,22 +7,19 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Condvar, Mutex, PoisonError};
 
-use tribunal_engine::{PassedLine, RunLog};
 use tribunal_history::Status;
 use tribunal_history::sorted::SortedMap;
-use tribunal_reports::Passed;
 
+use super::RunningBatch;
 use super::series::Series;
 use super::tallies::Tallies;
-use super::{RunningBatch, Unsaved};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition};
 use crate::plan::PreparedTest;
-use crate::run::{SimSummary, attempt, sim_summary};
-use crate::settings::{BatchSettings, FailOn, Settings, after_fail_on, counted_status};
-use crate::store::run_log;
+use crate::run::{SimSummary, attempt_with, sim_summary};
+use crate::settings::{BatchSettings, FailOn, Settings, counted_status};
 
 /// Largest value of `--jobs`.
 const JOBS_MAX: i64 = 1_024;
@@ -211,25 +208,24 @@ impl RunningBatch<'_> {
         self.tallies.add(summary);
         if summary.status == Status::Valid {
             self.tallies.pass(summary);
-            self.status =
-                Some(self.status.map_or(Status::Valid, |worst| worst.merge(Status::Valid)));
+            self.merge_status(Status::Valid);
             return Ok(Status::Valid);
         }
         if let Some(line) = self.recorded.remove(&number) {
-            let status = self.adopt(line).merge(summary.status);
+            let status = self.adopt_new(line).merge(summary.status);
             let status = self.count_if_failed(status, summary.is_missed);
-            self.status = Some(self.status.map_or(status, |worst| worst.merge(status)));
+            self.merge_status(status);
             return Ok(status);
         }
         let mut prepared = self.series.prepare(number, self.context)?;
         prepared.shares_gates = summary.status == Status::Threshold;
         let position =
             BatchPosition { number: number + 1, of: self.series.count, failed: self.failed };
-        let done = attempt(prepared, Some(position))?;
+        let done = attempt_with(prepared, Some(position), self.settings)?;
         if let Some(message) = summary.contradiction(&done) {
             return Err(self.context.not_repeated(message));
         }
-        self.store_run(number, &done);
+        self.store_run(number, self.line_and_step(number, &done));
         // Merge the statuses of both simulations, because the checkers may have had less time in
         // either. Only the second includes write errors.
         let status = match done.status() {
@@ -237,53 +233,18 @@ impl RunningBatch<'_> {
             status => status.merge(summary.status),
         };
         let status = self.count_if_failed(status, summary.is_missed);
-        self.status = Some(self.status.map_or(status, |worst| worst.merge(status)));
+        self.merge_status(status);
         Ok(status)
     }
 
-    /// Adds the totals and the coverage of all runs to the batch.
+    /// Adds the totals of all runs to the batch.
     pub(super) fn conclude_simulated(&mut self) {
         let tallies: &Tallies = &self.tallies;
         self.batch.passed = tallies.passed(self.took());
-        self.batch.coverage = tallies.coverage(self.marks);
-        let is_missing = self.batch.coverage.iter().any(|row| row.passed == Some(false));
-        if let Some(status) = self.status.filter(|_| is_missing) {
-            let unknown = after_fail_on(Status::Unknown, &self.settings.fail_on);
-            self.status = Some(status.merge(unknown));
-        }
         let note = format!("digest of all traces {:016x}", tallies.digest());
         self.batch.notes.extend(tallies.convergence());
         self.batch.notes.push(note);
         self.batch.expected = tallies.expected().collect();
-        // If another process may continue the batch, log the totals only when all runs are done, so
-        // that no run is counted twice.
-        if !self.is_continuable || self.is_over {
-            self.log_passed_runs();
-        }
-    }
-}
-
-impl RunningBatch<'_> {
-    /// Stores one log line for all runs that passed, from which `tribunal index` counts them.
-    fn log_passed_runs(&mut self) {
-        let Passed { runs, operations, faults, took } = self.batch.passed;
-        let missed = self.batch.coverage.iter().filter(|row| row.passed == Some(false));
-        let line = PassedLine {
-            tribunal_passed: PassedLine::VERSION,
-            batch: self.id.clone(),
-            runs,
-            operations,
-            faults,
-            took,
-            missed: missed.cloned().collect(),
-        };
-        let log = RunLog::of(&self.context.store);
-        // An earlier process may have been killed after it stored this line.
-        let is_logged = self.is_continuable
-            && log.read_passed().is_ok_and(|lines| lines.iter().any(|it| it.batch == self.id));
-        if runs > 0 && !is_logged && !run_log::append_passed(self.context, &line) {
-            self.unsaved = Some(Unsaved::Lines);
-        }
     }
 }
 

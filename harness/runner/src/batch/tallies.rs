@@ -1,8 +1,8 @@
-//! Totals over the simulations of a batch.
+//! Totals over the runs of a batch.
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::sorted::SortedMap;
-use tribunal_history::{Check, CoverageMark, Nanos, PartitionTotals, Seed};
+use tribunal_history::{Check, CoverageMark, Nanos, PartitionTotals, Seed, Status};
 use tribunal_reports::Passed;
 
 use crate::run::SimSummary;
@@ -24,6 +24,13 @@ pub(super) struct Tallies {
     /// For each gate that a batch passes if one of its runs does: number of runs that passed the
     /// gate, number of runs that have the gate, and the gate's remedy.
     gates: SortedMap<String, (u64, u64, String)>,
+    /// Number of simulations that left gates to the batch which no earlier run had passed, by the
+    /// names of these gates, one in each line.
+    #[serde(default)]
+    lacking: SortedMap<String, u64>,
+    /// Number of runs with a log line whose verdict is *unknown*.
+    #[serde(default)]
+    pub(super) unknown: u64,
     /// For each coverage mark, the number of runs that reached it.
     marks: SortedMap<CoverageMark, u64>,
     /// For each kind of violation that the system's claim allows: number of runs, and the first
@@ -43,8 +50,41 @@ pub(super) struct Tallies {
     pub(super) partitions: PartitionTotals,
 }
 
+/// Shared gates that count for the batch, of a run with this status in its batch. An inconclusive
+/// run is no evidence, and neither is a gate that only shows a figure. A violation needs none.
+pub(super) fn counted_gates(gates: &[Check], status: Status) -> Vec<Check> {
+    let counts = |gate: &&Check| match status {
+        Status::Valid | Status::Threshold => gate.passed.is_some(),
+        Status::Invalid => gate.passed == Some(true),
+        _ => false,
+    };
+    gates.iter().filter(|gate| gate.shared).filter(counts).cloned().collect()
+}
+
 impl Tallies {
-    /// Counts a run, whether it passed or not.
+    /// Adds the [`counted_gates`] of a run.
+    pub(super) fn add_gates(&mut self, gates: &[Check]) {
+        for gate in gates {
+            let counts = self.gates.entry(gate.name.clone()).or_default();
+            counts.0 += u64::from(gate.passed == Some(true));
+            counts.1 += 1;
+            counts.2.clone_from(&gate.remedy);
+        }
+    }
+
+    /// Whether a run has passed the shared gate with this name.
+    pub(super) fn is_met(&self, gate: &str) -> bool {
+        self.gates.get(gate).is_some_and(|(met, _, _)| *met > 0)
+    }
+
+    /// Number of runs that are *unknown*, or left a gate to the batch that no run has passed.
+    pub(super) fn inconclusive(&self) -> u64 {
+        let lacking =
+            self.lacking.iter().filter(|(gates, _)| !gates.lines().all(|it| self.is_met(it)));
+        lacking.fold(self.unknown, |sum, (_, count)| sum.saturating_add(*count))
+    }
+
+    /// Counts a simulation, whether it passed or not.
     pub(super) fn add(&mut self, run: &SimSummary) {
         self.runs += 1;
         self.lasted = self.lasted.saturating_add(run.lasted.0);
@@ -53,11 +93,12 @@ impl Tallies {
             let (count, sum, longest) = self.converged;
             self.converged = (count + 1, sum + time, longest.max(time));
         }
-        for gate in &run.shared_gates {
-            let counts = self.gates.entry(gate.name.clone()).or_default();
-            counts.0 += u64::from(gate.passed != Some(false));
-            counts.1 += 1;
-            counts.2.clone_from(&gate.remedy);
+        let gates = counted_gates(&run.shared_gates, run.status);
+        self.add_gates(&gates);
+        let lacks: Vec<&str> =
+            gates.iter().map(|it| &*it.name).filter(|it| !self.is_met(it)).collect();
+        if !lacks.is_empty() {
+            *self.lacking.entry(lacks.join("\n")).or_default() += 1;
         }
         for mark in &run.marks {
             *self.marks.entry(*mark).or_default() += 1;
@@ -152,8 +193,6 @@ impl Tallies {
 mod tests {
     use std::collections::BTreeSet;
 
-    use tribunal_history::Status;
-
     use super::*;
     use crate::run::FailureKind;
 
@@ -204,6 +243,22 @@ mod tests {
         let agreed = "converged without a loss in 3 of 3 runs: 2.00 s after the load on average, 3.00 s at most";
         assert_eq!(tallies.convergence().as_deref(), Some(agreed));
         assert_eq!(tallies.passed(Nanos(9)).operations, 10);
+    }
+
+    #[test]
+    fn only_a_conclusive_run_that_passes_the_same_gate_is_evidence() {
+        let mut tallies = Tallies::default();
+        let passing = || sim_summary(2, true, &[]);
+        let (mut other, mut figure) = (passing(), passing());
+        other.shared_gates[0].name = "another gate".into();
+        figure.shared_gates[0].passed = None;
+        let unknown = SimSummary { status: Status::Unknown, ..passing() };
+        for run in [sim_summary(1, false, &[]), other, figure, unknown] {
+            tallies.add(&run);
+            assert_eq!(tallies.inconclusive(), 1);
+        }
+        tallies.add(&passing());
+        assert_eq!(tallies.inconclusive(), 0);
     }
 
     #[test]

@@ -48,6 +48,8 @@ const SETTINGS: &[&str] = &[
     "keep-going",
     "keep-all",
     "keep-failures",
+    "keep-data",
+    "keep-failed-data",
     "fail-on",
     "shrink",
 ];

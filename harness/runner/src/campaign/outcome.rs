@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
-use tribunal_reports::{Batch, Gap, Part};
+use tribunal_reports::{Batch, Gap, Part, batch_junit_for_exit};
 
 use super::combination::Combination;
 use super::record::{StoredResult, write};
 use crate::batch::{checkpoint, folder};
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::settings::counts;
 use crate::store::index::relative_path;
 
 /// Content of `campaign.json`, which `--format json` also prints.
@@ -41,6 +42,8 @@ struct Row<'a> {
     /// Operations during partitions; `None` if there was no partition.
     #[serde(skip_serializing_if = "Option::is_none")]
     partitions: Option<PartitionTotals>,
+    /// Shared gates and thresholds that the combination as a whole missed.
+    missed: &'a [Check],
     runs: &'a [RunLine],
 }
 
@@ -59,14 +62,19 @@ pub struct EndedCampaign {
     /// Suggested next command.
     pub next: Option<String>,
     /// Id and command of the runs that the `fail-on` of their combination accepts.
-    pub(super) accepted: SortedSet<(String, String)>,
+    accepted: SortedSet<(String, String)>,
 }
 
 impl EndedCampaign {
     /// Whether a run counts as failed in its combination.
     pub fn counts(&self, run: &RunLine) -> bool {
-        !self.accepted.contains(&(run.run_id.clone(), run.repeat.clone()))
+        !self.accepted.contains(&identity(run))
     }
+}
+
+/// Id and command of a run. The id alone is unique only in its combination.
+fn identity(run: &RunLine) -> (String, String) {
+    (run.run_id.clone(), run.repeat.clone())
 }
 
 /// Results of the combinations, in the order of the file.
@@ -103,7 +111,9 @@ impl Outcome<'_> {
             let message = format!("cannot write into {}: {error}", self.output.display());
             Failure::new(Status::Environment, message, "free disk space, or choose another folder")
         };
-        folder::write(&self.output, &batch).map_err(unwritable)?;
+        let accepted = self.accepted();
+        let junit = batch_junit_for_exit(&batch, status, &|run| !accepted.contains(&identity(run)));
+        folder::write(&self.output, &batch, &junit).map_err(unwritable)?;
         let page = self.output.join("index.html");
         let row = |(combination, campaign_folder, result): &'_ (
             &'_ Combination,
@@ -128,6 +138,7 @@ impl Outcome<'_> {
                         .as_ref()
                         .map(|it| it.partitions)
                         .filter(|it| it.partitions > 0),
+                    missed: result.as_ref().map_or(&[], |result| &result.missed),
                     runs: result.as_ref().map_or(&[], |result| &result.runs),
                 }
             });
@@ -145,7 +156,19 @@ impl Outcome<'_> {
         let json =
             serde_json::to_string_pretty(&document).expect("invariant: a result is plain data");
         let (repeat, next) = self.suggestions();
-        Ok(EndedCampaign { batch, status, page, json, repeat, next, accepted: SortedSet::new() })
+        Ok(EndedCampaign { batch, status, page, json, repeat, next, accepted })
+    }
+
+    /// Runs that the `fail-on` of their combination accepts.
+    fn accepted(&self) -> SortedSet<(String, String)> {
+        let mut accepted = SortedSet::new();
+        for (combination, _, result) in &self.rows {
+            // A later version may have made the shard, with settings that this one does not know.
+            let fail_on = combination.settings().map(|it| it.fail_on).unwrap_or_default();
+            let runs = result.iter().flat_map(|result| &result.runs);
+            accepted.extend(runs.filter(|run| !counts(run, &fail_on)).map(identity));
+        }
+        accepted
     }
 
     /// Suggested commands for the worst combination: the one that repeats it, and the next one.

@@ -194,7 +194,7 @@ pub(super) struct StoredResult {
     faults: u64,
     took: Nanos,
     /// Coverage that the runs together did not reach.
-    missed: Vec<Check>,
+    pub(super) missed: Vec<Check>,
     /// Reason for missing runs.
     #[serde(skip_serializing_if = "Option::is_none", default)]
     missing: Option<String>,

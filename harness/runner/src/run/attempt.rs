@@ -10,6 +10,7 @@ use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
 use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, drive_fitted};
 use tribunal_history::{Plan, RunState, Status, StoredTrace, Trial};
+use tribunal_reports::accepted_junit;
 
 use super::{FinishedRun, post_run, run_options, trial};
 use crate::context::Context;
@@ -19,7 +20,9 @@ use crate::observer::{Activity, BatchPosition, Observer};
 use crate::plan::PreparedTest;
 use crate::run::sim;
 use crate::run::watchdog::Watchdog;
+use crate::settings::{Settings, after_fail_on};
 use crate::store::bundle;
+use crate::store::node_data::DataLimits;
 use crate::{clusters, environment};
 
 /// Free disk space that the store needs at the start of a run, in bytes.
@@ -38,6 +41,19 @@ pub(crate) fn attempt(
     prepared: PreparedTest,
     position: Option<BatchPosition>,
 ) -> Result<FinishedRun, Failure> {
+    attempt_with(prepared, position, &Settings::default())
+}
+
+/// Like [`attempt`], with the settings that decide what stays in the folder: the limits of node
+/// data, and `--fail-on` for the JUnit file.
+pub(crate) fn attempt_with(
+    prepared: PreparedTest,
+    position: Option<BatchPosition>,
+    settings: &Settings,
+) -> Result<FinishedRun, Failure> {
+    // The nodes of a cluster that ran already go on running, and may use their folders.
+    let owns_nodes = prepared.system.programs().is_none_or(|it| it.existing().is_none());
+    let limits = DataLimits::of(settings)?;
     let context = prepared.context.clone();
     let store = &context.store;
     environment::require_room(store, ROOM_BYTES)?;
@@ -59,6 +75,24 @@ pub(crate) fn attempt(
         Ok(done) => done?,
         Err(panic) => post_run::panicked(&context, begun, &folder, &*panic),
     };
+    let is_batch = settings.batch.runs.is_some();
+    let status = if is_batch { done.status_in_batch() } else { done.status() };
+    let is_discarded = is_batch && !settings.batch.keep_all && done.status() == Status::Valid;
+    if owns_nodes
+        && !is_discarded
+        && let Some(row) = limits.apply(folder.path(), done.trial.plan.nodes, status)
+    {
+        context.say(format!("{}: {}; {}", row.name, row.figure, row.remedy));
+        done.trial.health.push(row);
+        if done.unsaved.is_none() {
+            done.unsaved = done.write_again(&folder).err().map(|error| error.to_string());
+        }
+    }
+    if done.unsaved.is_none() && after_fail_on(done.status(), &settings.fail_on) != done.status() {
+        let written =
+            folder.replace("junit.xml", accepted_junit(&done.trial, &done.record).as_bytes());
+        done.unsaved = written.err().map(|error| error.to_string());
+    }
     done.took = origin.elapsed().into();
     Ok(done)
 }

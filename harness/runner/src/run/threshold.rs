@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use tribunal_history::{Check, Nanos, Record, RunFigures, Setting, Trial};
+use tribunal_history::{Check, Nanos, Record, RunFigures, Setting, Trial, Verdict};
 use tribunal_reports::run_figures;
 
 use crate::failure::{Failure, usage};
@@ -15,8 +15,8 @@ const THRESHOLDS_MAX: usize = 16;
 const LIMIT_CHARS_MAX: usize = 30;
 /// Parts per million in one percent.
 const PPM_PER_PERCENT: u64 = 10_000;
-const FORM_HELP: &str =
-    "write it as 'recovery < 5s', 'p99 < 200ms', 'ok > 90%' or 'throughput > 100/s'";
+const FORM_HELP: &str = "write it as 'recovery < 5s', 'p99 < 200ms', 'ok > 90%', \
+                         'throughput > 100/s' or 'unknown < 20%'";
 
 /// Figure of a run that a threshold limits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,14 +26,17 @@ enum Figure {
     P99,
     Ok,
     Throughput,
+    /// Share of the runs of a batch whose verdict is *unknown*. A single run is a batch of one.
+    Unknown,
 }
 
-const FIGURES: [(&str, Figure); 5] = [
+const FIGURES: [(&str, Figure); 6] = [
     ("recovery", Figure::Recovery),
     ("p50", Figure::P50),
     ("p99", Figure::P99),
     ("ok", Figure::Ok),
     ("throughput", Figure::Throughput),
+    ("unknown", Figure::Unknown),
 ];
 
 /// Limit for one figure of a run.
@@ -75,6 +78,9 @@ impl Threshold {
             return Err(refused(&format!("has a limit of more than {LIMIT_CHARS_MAX} characters")));
         }
         let limit = figure.limit(written).map_err(refused)?;
+        if figure == Figure::Unknown && (sign.starts_with('>') || sign == "<" && limit == 0) {
+            return Err(refused("needs an upper limit that 0% meets"));
+        }
         Ok(Threshold { name, figure, sign, limit, written: written.to_owned() })
     }
 
@@ -108,9 +114,28 @@ impl Threshold {
         Check { name, passed: None, figure, remedy: String::new(), shared: false }
     }
 
-    /// Compares the threshold with the figures of a run. A missing figure is a miss.
+    /// Whether the threshold limits a batch as a whole, and not each of its runs.
+    pub(crate) fn is_of_batch(&self) -> bool {
+        self.figure == Figure::Unknown
+    }
+
+    /// Compares the threshold of a batch with its number of *unknown* runs.
+    pub(crate) fn check_batch(&self, unknown: u64, runs: u64) -> Check {
+        // Round so that the comparison is that of the exact share.
+        let up = if self.sign == "<" { 0 } else { runs.saturating_sub(1) };
+        let scaled = unknown.saturating_mul(100 * PPM_PER_PERCENT).saturating_add(up);
+        let check = self.compare(scaled.checked_div(runs));
+        Check { figure: format!("{} ({unknown} of {runs})", check.figure), ..check }
+    }
+
+    /// Compares the threshold with the figures of a run.
     fn check(&self, figures: &RunFigures) -> Check {
-        let Some(measured) = self.figure.of(figures) else {
+        self.compare(self.figure.of(figures))
+    }
+
+    /// A missing figure is a miss.
+    fn compare(&self, measured: Option<u64>) -> Check {
+        let Some(measured) = measured else {
             let (reason, remedy) = self.figure.absence();
             let (figure, remedy) = (format!("not measured, because {reason}"), remedy.to_owned());
             return Check { passed: Some(false), figure, remedy, ..self.pending() };
@@ -138,7 +163,7 @@ impl Figure {
             Figure::Recovery | Figure::P50 | Figure::P99 => {
                 parse_time(text).map(|time| time.0).map_err(|_| "needs a time with a unit")
             }
-            Figure::Ok => {
+            Figure::Ok | Figure::Unknown => {
                 let percent = text.strip_suffix('%').and_then(|it| it.trim().parse::<f64>().ok());
                 let percent = percent.filter(|it| (0.0..=100.0).contains(it));
                 let ppm = percent.map(|it| (it * PPM_PER_PERCENT as f64).round() as u64);
@@ -158,6 +183,7 @@ impl Figure {
             Figure::P99 => figures.p99.map(|time| time.0),
             Figure::Ok => figures.ok_ppm.map(u64::from),
             Figure::Throughput => figures.throughput,
+            Figure::Unknown => None,
         }
     }
 
@@ -165,7 +191,9 @@ impl Figure {
         match self {
             Figure::Recovery | Figure::P50 | Figure::P99 => Nanos(value).to_string(),
             // Round down, so that only a run in which every operation succeeded has 100 %.
-            Figure::Ok => format!("{}.{:02}%", value / PPM_PER_PERCENT, value / 100 % 100),
+            Figure::Ok | Figure::Unknown => {
+                format!("{}.{:02}%", value / PPM_PER_PERCENT, value / 100 % 100)
+            }
             Figure::Throughput => format!("{value}/s"),
         }
     }
@@ -178,6 +206,7 @@ impl Figure {
             Figure::P50 | Figure::P99 => ("no operation ended ok outside faults", calm),
             Figure::Ok => ("no operation ran outside faults", calm),
             Figure::Throughput => ("the run has no finished load", ""),
+            Figure::Unknown => ("no run has ended", ""),
         }
     }
 }
@@ -190,7 +219,11 @@ pub(crate) fn measure(trial: &mut Trial, record: &Record) {
     let figures = run_figures(trial, record);
     for check in &mut trial.thresholds {
         let threshold = Threshold::parse(&check.name);
-        *check = threshold.expect("invariant: a row is named by its threshold").check(&figures);
+        let threshold = threshold.expect("invariant: a row is named by its threshold");
+        *check = match threshold.is_of_batch() {
+            true => threshold.check_batch(u64::from(trial.verdict == Verdict::Unknown), 1),
+            false => threshold.check(&figures),
+        };
     }
 }
 
@@ -239,6 +272,21 @@ mod tests {
     }
 
     #[test]
+    fn the_share_of_unknown_runs_is_compared_exactly() {
+        for (text, unknown, runs, is_met) in [
+            ("unknown < 20%", 4, 20, false),
+            ("unknown <= 20%", 4, 20, true),
+            ("unknown <= 33.3333%", 1, 3, false),
+            ("unknown < 33.3334%", 1, 3, true),
+            ("unknown <= 0%", 0, 7, true),
+            ("unknown <= 100%", 0, 0, false),
+        ] {
+            let check = Threshold::parse(text).unwrap().check_batch(unknown, runs);
+            assert_eq!(check.passed, Some(is_met), "{text}");
+        }
+    }
+
+    #[test]
     fn a_figure_that_was_not_measured_is_a_miss() {
         for text in ["recovery < 1h", "p50 < 1h", "p99 > 0s", "ok >= 0%", "throughput >= 0"] {
             let (passed, figure) = checked(text, &RunFigures::default());
@@ -254,6 +302,8 @@ mod tests {
             ("p99 < 200", "needs a time with a unit"),
             ("p99 << 2s", "needs a time"),
             ("ok > 0.9", "from 0% to 100%"),
+            ("unknown > 5%", "upper limit"),
+            ("unknown < 0%", "upper limit"),
             ("ok > 101%", "from 0% to 100%"),
             ("ok > NaN%", "from 0% to 100%"),
             ("throughput > -1", "whole number"),

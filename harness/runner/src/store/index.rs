@@ -19,7 +19,7 @@ use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::store_pages::{
     Catalog, Query, Site, render_batches, render_runs, render_trends,
 };
-use tribunal_reports::{Batch, BatchRun, Gap};
+use tribunal_reports::{Batch, BatchRun, Gap, batch_junit};
 
 use crate::batch::folder;
 use crate::context::Context;
@@ -73,7 +73,7 @@ pub fn write_index(
         let message = format!("no run is recorded in {}", describe(stores));
         return Err(Failure::new(Status::NothingRan, message, "see `tribunal run --runs`"));
     };
-    folder::write(folder, &batch).map_err(unwritable)?;
+    folder::write(folder, &batch, &batch_junit(&batch)).map_err(unwritable)?;
     write_pages(folder, &catalog).map_err(unwritable)?;
     Ok(batch)
 }
