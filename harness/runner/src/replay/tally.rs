@@ -13,9 +13,9 @@ const LISTED_MAX: usize = 5;
 /// Result of one run, compared with the replayed run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
-    /// The run failed in one of the ways of the replayed run.
+    /// The run violated a promise that the replayed run violated.
     Same(FailureKind),
-    /// The run failed, but only in other ways.
+    /// The run failed, but violated only other promises.
     Other(FailureKind),
     /// The run passed.
     Passed,
@@ -32,7 +32,7 @@ impl Ending {
     pub(super) fn of(done: &FinishedRun, recorded_failures: &[FailureKind]) -> Ending {
         let found = failure_kinds(&done.trial);
         let status = done.status();
-        match (found.iter().find(|it| recorded_failures.contains(it)), status) {
+        match (same_failure(&found, recorded_failures), status) {
             (Some(same), Status::Invalid) => return Ending::Same(same.clone()),
             (None, Status::Invalid) if !found.is_empty() => return Ending::Other(found[0].clone()),
             _ => {}
@@ -56,6 +56,14 @@ impl Ending {
             Ending::Interrupted => "interrupted".into(),
         }
     }
+}
+
+/// Failure among `found` that violates the same promise as a recorded one, if possible with the
+/// same anomaly. On a live cluster, timing decides which anomaly a bug shows first.
+fn same_failure<'a>(found: &'a [FailureKind], recorded: &[FailureKind]) -> Option<&'a FailureKind> {
+    let has_same_checker =
+        |new: &&FailureKind| recorded.iter().any(|old| old.checker == new.checker);
+    found.iter().find(|it| recorded.contains(it)).or_else(|| found.iter().find(has_same_checker))
 }
 
 /// Reason why a run was inconclusive: its first failed gate.
@@ -217,6 +225,14 @@ mod tests {
         let mut tally = Tally::default();
         endings.iter().for_each(|ending| tally.add(ending, &Record::default()));
         tally
+    }
+
+    #[test]
+    fn another_anomaly_of_the_same_promise_is_the_same_failure() {
+        let crash = FailureKind { checker: "no-crash".into(), ..failing("unasked exit") };
+        let found = [crash, failing("lost write"), failing("stale read")];
+        let same = |count| same_failure(&found[..count], &[failing("stale read")]);
+        assert_eq!([same(1), same(2), same(3)], [None, Some(&found[1]), Some(&found[2])]);
     }
 
     #[test]
