@@ -56,8 +56,9 @@ impl History {
                     copy.write(position, Event { kind: EventKind::Info, ..*event });
                 }
                 Some(Amendment::Keep) => copy.write(position, *event),
-                Some(Amendment::Drop) | None => {}
+                Some(Amendment::Drop) | None => continue,
             }
+            copy.history.add_remark(self.error_text(position), self.answered_by(position));
         }
         (copy.history, copy.positions)
     }

@@ -28,6 +28,15 @@ pub struct History {
     finals: BTreeSet<u32>,
     /// Marks of consumers, by the positions of their invocations.
     consumer_marks: BTreeMap<u32, ConsumerMark>,
+    /// Remarks of clients, in the order of their completions.
+    remarks: Vec<StoredRemark>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct StoredRemark {
+    completed: u32,
+    error_text: ValueId,
+    answered_by: Option<NodeId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -192,7 +201,9 @@ impl History {
 
     /// Memory of the history in bytes.
     pub fn bytes(&self) -> usize {
-        self.events.capacity() * size_of::<Event>() + self.values.bytes()
+        self.events.capacity() * size_of::<Event>()
+            + self.remarks.capacity() * size_of::<StoredRemark>()
+            + self.values.bytes()
     }
 
     /// Records the invocation of an operation and returns the event's position.
@@ -326,6 +337,30 @@ impl History {
     /// Mark of the operation that was invoked at position `invoked`.
     pub fn consumer_mark(&self, invoked: u32) -> Option<ConsumerMark> {
         self.consumer_marks.get(&invoked).copied()
+    }
+
+    /// Adds to the last event, a completion, the client's own text of the error (interned, or nil)
+    /// and the node that answered. Both are for readers: no checker uses them.
+    pub fn add_remark(&mut self, error_text: ValueId, answered_by: Option<NodeId>) {
+        if (!error_text.is_nil() || answered_by.is_some()) && !self.is_empty() {
+            let completed = self.len() as u32 - 1;
+            self.remarks.pop_if(|last| last.completed == completed);
+            self.remarks.push(StoredRemark { completed, error_text, answered_by });
+        }
+    }
+
+    fn remark(&self, completed: u32) -> Option<&StoredRemark> {
+        self.remarks.get(self.remarks.binary_search_by_key(&completed, |it| it.completed).ok()?)
+    }
+
+    /// The client's own text of the error at position `completed`, interned; nil if it gave none.
+    pub fn error_text(&self, completed: u32) -> ValueId {
+        self.remark(completed).map_or(ValueId::NIL, |it| it.error_text)
+    }
+
+    /// Node that gave the answer at position `completed`, if the client named one.
+    pub fn answered_by(&self, completed: u32) -> Option<NodeId> {
+        self.remark(completed)?.answered_by
     }
 
     /// Renumbers all processes from `from` upwards so that they start at `to`. A reader assigns

@@ -30,6 +30,10 @@ struct WrittenLine<'a> {
     node: Option<NodeId>,
     #[serde(skip_serializing_if = "Option::is_none")]
     error: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error_text: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    answered_by: Option<NodeId>,
 }
 
 /// Appends the event at `position` of `history` to `out`, as one line including its line end.
@@ -45,6 +49,8 @@ pub fn write_event(history: &History, position: u32, out: &mut Vec<u8>) {
         value: &history.value(event.value),
         node: event.node,
         error: history.error(event),
+        error_text: history.values().text(history.error_text(position)),
+        answered_by: history.answered_by(position),
     };
     serde_json::to_writer(&mut *out, &line).expect("invariant: memory takes every line");
     out.push(b'\n');
@@ -97,6 +103,19 @@ mod tests {
         let parsed = read(&bytes[..]).unwrap();
         assert_eq!(to_bytes(&parsed.history), bytes);
         assert!(parsed.warnings.is_empty());
+    }
+
+    #[test]
+    fn both_readers_keep_the_remarks_of_clients() {
+        let remark = r#""error":"rejected","error_text":"not \"primary\"","answered_by":"n12"}"#;
+        // The direct reader leaves an entry with the field `final?` to the general one.
+        for field in ["", r#""final?":false,"#] {
+            let invocation = r#"{"process":0,"type":"invoke","f":"read"}"#;
+            let text = format!("{invocation}\n{{\"process\":0,\"type\":\"fail\",{field}{remark}\n");
+            let history = read(text.repeat(3).as_bytes()).unwrap().history;
+            let copy = history.amended(|_| crate::Amendment::Keep).0;
+            assert_eq!(String::from_utf8(to_bytes(&copy)).unwrap().matches(remark).count(), 3);
+        }
     }
 
     #[test]

@@ -59,6 +59,7 @@ pub use tribunal_history::{
     Claim, ErrorClass, FaultFamily, Function, NodeId, Object, Operation, Outcome, Promise, Role,
     Status, Value,
 };
+pub use tribunal_systems::Remark;
 pub use tribunal_workloads::{Generator, GeneratorOptions};
 pub use workload::{Draw, OwnWorkload};
 pub use {tribunal_checkers as checkers, tribunal_cluster as cluster, tribunal_history as history};

@@ -11,6 +11,7 @@ use serde_json::{Value as Json, json};
 use tribunal_cluster::{BoxFuture, RoleSource};
 use tribunal_history::{ErrorClass, Function, NodeId, Operation, Outcome, ProcessId, Role, Value};
 
+use crate::Remark;
 use crate::foreign::{Caller, Callers};
 use crate::http::Connection;
 
@@ -28,7 +29,12 @@ pub(crate) struct EtcdCallers {
 
 impl Callers for EtcdCallers {
     fn caller(&self, _process: ProcessId, _node: NodeId, endpoint: SocketAddr) -> Box<dyn Caller> {
-        Box::new(EtcdCaller { endpoint, serializable: self.serializable, connection: None })
+        Box::new(EtcdCaller {
+            endpoint,
+            serializable: self.serializable,
+            connection: None,
+            remark: Remark::default(),
+        })
     }
 }
 
@@ -36,6 +42,7 @@ struct EtcdCaller {
     endpoint: SocketAddr,
     serializable: bool,
     connection: Option<Connection>,
+    remark: Remark,
 }
 
 impl Caller for EtcdCaller {
@@ -47,11 +54,21 @@ impl Caller for EtcdCaller {
                 Some(connection) => Ok(connection),
                 None => open(self.endpoint).await,
             };
-            let Ok(mut connection) = connection else {
-                return Outcome::Fail(ErrorClass::ConnectionRefused);
+            let mut connection = match connection {
+                Ok(connection) => connection,
+                Err(error) => {
+                    return self
+                        .remark
+                        .explain(Outcome::Fail(ErrorClass::ConnectionRefused), &error);
+                }
             };
             if operation.function == Function::Txn {
-                let performed = transaction::perform(&mut connection, operation, self.serializable);
+                let performed = transaction::perform(
+                    &mut connection,
+                    operation,
+                    self.serializable,
+                    &mut self.remark,
+                );
                 return performed.await.map_or_else(std::convert::identity, |outcome| {
                     self.connection = Some(connection);
                     outcome
@@ -63,11 +80,18 @@ impl Caller for EtcdCaller {
             match connection.request("POST", path, body.to_string().as_bytes()).await {
                 Ok((status, answer)) => {
                     self.connection = Some(connection);
+                    self.remark.error_text = error_text(status, &answer);
                     outcome(operation, status, &answer)
                 }
-                Err(_) => Outcome::Info(ErrorClass::ConnectionLost),
+                Err(error) => {
+                    self.remark.explain(Outcome::Info(ErrorClass::ConnectionLost), &error)
+                }
             }
         })
+    }
+
+    fn take_remark(&mut self) -> Remark {
+        std::mem::take(&mut self.remark)
     }
 }
 
@@ -130,6 +154,17 @@ fn outcome(operation: &Operation, status: u16, answer: &[u8]) -> Outcome {
         _ => Some(operation.value.clone()),
     };
     result.map_or(Outcome::Info(ErrorClass::Protocol), Outcome::Ok)
+}
+
+/// Message of an answer that is an error.
+fn error_text(status: u16, answer: &[u8]) -> Option<String> {
+    (status != 200).then(|| {
+        let parsed: Json = serde_json::from_slice(answer).unwrap_or_default();
+        match parsed["message"].as_str() {
+            Some(message) => message.to_owned(),
+            None => format!("HTTP {status}: {}", String::from_utf8_lossy(answer)),
+        }
+    })
 }
 
 /// Outcome of a request that etcd answered with an error.
@@ -212,10 +247,21 @@ mod tests {
     }
 
     #[test]
+    fn an_error_has_the_words_of_etcd_or_of_a_proxy() {
+        let changed = br#"{"code":14,"message":"etcdserver: leader changed"}"#;
+        assert_eq!(error_text(503, changed).unwrap(), "etcdserver: leader changed");
+        assert_eq!(error_text(502, b"Bad Gateway").unwrap(), "HTTP 502: Bad Gateway");
+        assert_eq!(error_text(200, b"{}"), None);
+    }
+
+    #[test]
     fn a_lost_connection_is_certain_only_before_the_first_answer() {
         let server = crate::mock_server::MockServer::new();
         let invoke = async |endpoint| {
-            EtcdCaller { endpoint, serializable: false, connection: None }.invoke(&cas()).await
+            EtcdCallers { serializable: false }
+                .caller(ProcessId(0), NodeId(1), endpoint)
+                .invoke(&cas())
+                .await
         };
         assert_eq!(server.sends(b"", invoke), Outcome::Fail(ErrorClass::ConnectionRefused));
         let version = b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}";

@@ -13,7 +13,7 @@ use tribunal_history::{
     ProcessId, UserMix,
 };
 
-use crate::SystemTimes;
+use crate::{Remark, SystemTimes};
 
 /// System of another project. Only its nodes, its clients and its claim are required.
 pub trait Foreign: Debug + Sync {
@@ -189,4 +189,9 @@ pub trait Caller: Send {
     ///
     /// Return `fail` only if no attempt of the operation can still take effect.
     fn invoke<'a>(&'a mut self, operation: &'a Operation) -> BoxFuture<'a, Outcome>;
+
+    /// Takes the details of the operation that has just ended. Called once after each operation.
+    fn take_remark(&mut self) -> Remark {
+        Remark::default()
+    }
 }

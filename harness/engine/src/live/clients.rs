@@ -70,6 +70,7 @@ impl Driver {
             }
             Access::Callers(callers) => ClientHandle::spawn_caller(
                 callers.caller(process, node, endpoint),
+                (process, self.remarks.mailbox.clone()),
                 origin,
                 driver_events,
             ),

@@ -6,7 +6,9 @@ use std::io::Write;
 use serde::Serialize;
 use tribunal_cluster::Entry;
 use tribunal_history::sorted::SortedMap;
-use tribunal_history::{FaultId, FaultRecord, History, HistoryError, Record, jsonl};
+use tribunal_history::{
+    FaultId, FaultRecord, History, HistoryError, NodeId, Record, ValueId, jsonl,
+};
 
 use crate::store::{RunFolder, StoreError};
 
@@ -91,13 +93,23 @@ impl Recorder {
         &self.record.history
     }
 
-    pub(super) fn record(&mut self, entry: Entry) {
+    /// Adds an entry. A completion also gets the client's remark.
+    pub(super) fn record(
+        &mut self,
+        entry: Entry,
+        error_text: Option<&str>,
+        answered_by: Option<NodeId>,
+    ) {
         let added = match entry {
             Entry::Invoke { time, process, node, operation } => {
                 self.record.history.invoke(time, process, Some(node), &operation)
             }
             Entry::Complete { time, process, outcome } => {
-                self.record.history.complete(time, process, &outcome)
+                let history = &mut self.record.history;
+                history.complete(time, process, &outcome).inspect(|_| {
+                    let text = error_text.map(|text| history.values_mut().intern_text(text));
+                    history.add_remark(text.unwrap_or(ValueId::NIL), answered_by);
+                })
             }
             Entry::Fault(fault) => {
                 self.fault_lines.line(&fault);

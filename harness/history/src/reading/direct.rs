@@ -75,6 +75,8 @@ enum Field {
     Index,
     Node,
     Error,
+    ErrorText,
+    AnsweredBy,
     Ignored,
 }
 
@@ -124,6 +126,8 @@ fn read_name<const JSON: bool>(scanner: &mut Scanner<'_, JSON>) -> Option<Field>
             scanner.name()?;
             match &*scanner.text {
                 $($name => Some(Field::$field),)*
+                b"error_text" => Some(Field::ErrorText),
+                b"answered_by" => Some(Field::AnsweredBy),
                 b"final?" | b"seek-to-beginning?" | b"rebalance-log" | b"tribunal_history" => None,
                 _ => Some(Field::Ignored),
             }
@@ -184,6 +188,8 @@ fn read_field<const JSON: bool>(
                 _ => None,
             };
         }
+        (Field::AnsweredBy, Lead::String) => entry.answered_by = scanner.text()?.parse().ok(),
+        (Field::ErrorText, Lead::String) => entry.error_text = values.intern_text(scanner.text()?),
         (Field::Error, Lead::Nil) => {}
         (Field::Error, Lead::String | Lead::Keyword | Lead::Word) => {
             entry.error = values.intern_text(scanner.text()?)

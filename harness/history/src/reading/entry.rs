@@ -28,6 +28,9 @@ pub(super) struct Entry {
     pub(super) node: Option<NodeId>,
     /// Error of the operation as interned text; nil if there is none.
     pub(super) error: ValueId,
+    /// The client's own text of the error, interned; nil if there is none.
+    pub(super) error_text: ValueId,
+    pub(super) answered_by: Option<NodeId>,
     /// True if the entry has Maelstrom's `:final? true`.
     pub(super) is_final: bool,
     pub(super) consumer_mark: Option<ConsumerMark>,
@@ -51,6 +54,8 @@ impl Entry {
             index: None,
             node: None,
             error: ValueId::NIL,
+            error_text: ValueId::NIL,
+            answered_by: None,
             is_final: false,
             consumer_mark: None,
             version: None,
@@ -122,7 +127,7 @@ pub(super) fn function(name: &str, values: &mut Values) -> Function {
 }
 
 /// Names of all fields that are read.
-const FIELD_NAMES: [&str; 13] = [
+const FIELD_NAMES: [&str; 15] = [
     "process",
     "type",
     "f",
@@ -132,6 +137,8 @@ const FIELD_NAMES: [&str; 13] = [
     "index",
     "node",
     "error",
+    "error_text",
+    "answered_by",
     "final?",
     "seek-to-beginning?",
     "rebalance-log",
@@ -262,6 +269,12 @@ fn field(
             entry.consumer_mark = entry.consumer_mark.or(mark);
         }
         ("node", Token::Text(_)) => entry.node = forms.text.parse().ok(),
+        ("answered_by", Token::Text(TextKind::String)) => {
+            entry.answered_by = forms.text.parse().ok()
+        }
+        ("error_text", Token::Text(TextKind::String)) => {
+            entry.error_text = values.intern_text(&forms.text)
+        }
         ("error", Token::Nil | Token::Text(TextKind::Invalid)) => {}
         ("error", Token::Text(_)) => entry.error = values.intern_text(&forms.text),
         ("error", _) => {

@@ -10,7 +10,7 @@ use futures_util::FutureExt as _;
 use tribunal_cluster::BoxFuture;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 use tribunal_reports::clean;
-use tribunal_systems::{Caller, Callers};
+use tribunal_systems::{Caller, Callers, Remark};
 
 /// Largest number of characters of an error that a run reports.
 const ERROR_CHARS_MAX: usize = 300;
@@ -30,16 +30,28 @@ pub trait Client: Send + 'static {
         &mut self,
         operation: &Operation,
     ) -> impl Future<Output = Result<Outcome, ClientError>> + Send;
+
+    /// Takes the details of the operation that has just returned: the reason for a `fail` or
+    /// `info`, and the node that answered. The text of a returned error is recorded without this.
+    fn take_remark(&mut self) -> Remark {
+        Remark::default()
+    }
 }
 
 /// A [`Client`] as a trait object.
 pub(super) trait AnyClient: Send {
     fn invoke<'a>(&'a mut self, operation: &'a Operation) -> Attempt<'a, Outcome>;
+
+    fn take_remark(&mut self) -> Remark;
 }
 
 impl<C: Client> AnyClient for C {
     fn invoke<'a>(&'a mut self, operation: &'a Operation) -> Attempt<'a, Outcome> {
         Box::pin(Client::invoke(self, operation))
+    }
+
+    fn take_remark(&mut self) -> Remark {
+        Client::take_remark(self)
     }
 }
 
@@ -76,7 +88,7 @@ impl fmt::Debug for OwnCallers {
 
 impl Callers for OwnCallers {
     fn caller(&self, _process: ProcessId, _node: NodeId, address: SocketAddr) -> Box<dyn Caller> {
-        Box::new(OwnCaller { all: self.clone(), address, client: None })
+        Box::new(OwnCaller { all: self.clone(), address, client: None, remark: Remark::default() })
     }
 
     fn close(&self) -> BoxFuture<'_, Vec<String>> {
@@ -93,6 +105,7 @@ struct OwnCaller {
     all: OwnCallers,
     address: SocketAddr,
     client: Option<Box<dyn AnyClient>>,
+    remark: Remark,
 }
 
 impl OwnCaller {
@@ -105,6 +118,7 @@ impl OwnCaller {
                 .map_err(|error| (Outcome::Fail(ErrorClass::ConnectionRefused), error))?,
         };
         let outcome = client.invoke(operation).await;
+        self.remark = client.take_remark();
         let outcome =
             outcome.map_err(|error| (Outcome::Info(ErrorClass::ConnectionLost), error))?;
         self.client = Some(client);
@@ -128,7 +142,7 @@ impl Caller for OwnCaller {
                 }
                 Ok(Err((outcome, error))) => {
                     seen.first_error.get_or_init(|| error.to_string());
-                    outcome
+                    self.remark.explain(outcome, &*error)
                 }
                 Err(panic) => {
                     seen.first_panic.get_or_init(|| tribunal_nodes::words_of(&*panic).to_owned());
@@ -136,5 +150,9 @@ impl Caller for OwnCaller {
                 }
             }
         })
+    }
+
+    fn take_remark(&mut self) -> Remark {
+        std::mem::take(&mut self.remark)
     }
 }

@@ -48,6 +48,12 @@ impl Client for Broken {
             Broken::HasHung => panic!("it was used again"),
         }
     }
+
+    fn take_remark(&mut self) -> Remark {
+        let mut remark = Remark::default();
+        remark.answered_by = Some("n1".into());
+        remark
+    }
 }
 
 fn short(test: Test) -> Test {
@@ -73,6 +79,8 @@ fn a_client_with_only_errors_is_a_harness_error_that_names_one() {
     let run = run_with(Broken::Fails);
     assert_eq!(run.status(), Status::Harness);
     assert!(run.to_string().contains("only errors, first: wrong password"), "{run}");
+    let lines = String::from_utf8(history::jsonl::to_bytes(&run.record().history)).unwrap();
+    assert!(lines.contains(r#""error_text":"wrong password","answered_by":"n1""#), "{lines}");
 }
 
 #[test]

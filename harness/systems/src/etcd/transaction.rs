@@ -6,7 +6,8 @@ use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, Function, Object, Operation, Outcome, Value};
 use tribunal_nodes::machine::State;
 
-use super::{encoded, found_value, refusal};
+use super::{encoded, error_text, found_value, refusal};
+use crate::Remark;
 use crate::http::Connection;
 
 const PATH: &str = "/v3/kv/txn";
@@ -19,20 +20,25 @@ pub(super) async fn perform(
     connection: &mut Connection,
     operation: &Operation,
     serializable: bool,
+    remark: &mut Remark,
 ) -> Result<Outcome, Outcome> {
     let keys = keys(operation, |_| true);
     let range =
         |key| json!({ "request_range": { "key": encoded(key), "serializable": serializable } });
     let body = json!({ "success": keys.iter().map(range).collect::<Vec<_>>() });
     let answer = connection.request("POST", PATH, body.to_string().as_bytes()).await;
-    let (status, answer) = answer.map_err(|_| Outcome::Fail(ErrorClass::ConnectionLost))?;
+    let (status, answer) = answer
+        .map_err(|error| remark.explain(Outcome::Fail(ErrorClass::ConnectionLost), &error))?;
+    remark.error_text = error_text(status, &answer);
     let snapshot = serde_json::from_slice::<Json>(&answer).ok().filter(|_| status == 200);
     let Some((mut steps, commit)) = snapshot.and_then(|it| prepare(operation, &keys, &it)) else {
         return Ok(Outcome::Fail(ErrorClass::Rejected));
     };
     let Some(commit) = commit else { return Ok(Outcome::Ok(Value::List(steps.into()))) };
     let answer = connection.request("POST", PATH, commit.to_string().as_bytes()).await;
-    let (status, answer) = answer.map_err(|_| Outcome::Info(ErrorClass::ConnectionLost))?;
+    let (status, answer) = answer
+        .map_err(|error| remark.explain(Outcome::Info(ErrorClass::ConnectionLost), &error))?;
+    remark.error_text = error_text(status, &answer);
     let Ok(answer) = serde_json::from_slice::<Json>(&answer) else {
         return Ok(Outcome::Info(ErrorClass::Protocol));
     };
@@ -40,7 +46,10 @@ pub(super) async fn perform(
     Ok(match revision {
         _ if status != 200 => refusal(&answer, false),
         None => Outcome::Info(ErrorClass::Protocol),
-        Some(_) if answer["succeeded"] != true => Outcome::Fail(ErrorClass::Rejected),
+        Some(_) if answer["succeeded"] != true => {
+            remark.error_text = Some("a key changed after it was read".into());
+            Outcome::Fail(ErrorClass::Rejected)
+        }
         Some(revision) => {
             steps.push(Value::pair(Value::text("commit"), Value::Int(revision)));
             Outcome::Ok(Value::List(steps.into()))

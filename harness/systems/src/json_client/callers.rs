@@ -15,6 +15,7 @@ use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 use super::ClientProgram;
 use super::child::{Child, Exchange};
 use super::message::{Answer, AnswerKind, Options, Request};
+use crate::Remark;
 use crate::foreign::{Caller, Callers, ClientSetUp};
 
 /// Time limit for the message `setup`, including the start of the program. All clients start at
@@ -243,7 +244,13 @@ impl Callers for JsonCallers {
 
     fn caller(&self, process: ProcessId, node: NodeId, endpoint: SocketAddr) -> Box<dyn Caller> {
         let shared = Arc::clone(&self.0);
-        Box::new(JsonCaller { shared, place: (process, node), endpoint, child: None })
+        Box::new(JsonCaller {
+            shared,
+            place: (process, node),
+            endpoint,
+            child: None,
+            remark: Remark::default(),
+        })
     }
 
     fn close(&self) -> BoxFuture<'_, Vec<String>> {
@@ -266,6 +273,7 @@ struct JsonCaller {
     endpoint: SocketAddr,
     /// Child that is connected to the node; `None` before the first operation.
     child: Option<Child>,
+    remark: Remark,
 }
 
 impl JsonCaller {
@@ -274,7 +282,7 @@ impl JsonCaller {
     async fn connect(&mut self, by: Instant) -> Result<(), Outcome> {
         let child = self.shared.child().await.map_err(|error| {
             self.shared.report(&error);
-            Outcome::Fail(ErrorClass::ConnectionRefused)
+            self.remark.explain(Outcome::Fail(ErrorClass::ConnectionRefused), &error)
         })?;
         // Store the child before asking it. If this future is dropped, the drop of the client then
         // gives the child back.
@@ -292,6 +300,7 @@ impl JsonCaller {
             }
             Err(error) => {
                 self.shared.report(&error);
+                self.remark.error_text = Some(error.to_string());
                 self.child = None;
             }
         }
@@ -310,7 +319,9 @@ impl JsonCaller {
         let Operation { function, key, value } = operation;
         let timeout_ms = millis(time_to_answer(by));
         let request = |id| Request::Invoke { id, f: *function, key, value, timeout_ms };
-        match child.ask(request).await {
+        let mut answer = child.ask(request).await;
+        self.remark.answered_by = answer.as_mut().ok().and_then(|it| it.answered_by.take());
+        match answer {
             Ok(Answer { kind: AnswerKind::Ok, value: result, .. }) => {
                 Outcome::Ok(result.unwrap_or_else(|| value.clone()))
             }
@@ -325,13 +336,14 @@ impl JsonCaller {
             Err(error) => {
                 self.shared.report(&error);
                 self.child = None;
-                Outcome::Info(ErrorClass::Protocol)
+                self.remark.explain(Outcome::Info(ErrorClass::Protocol), &error)
             }
         }
     }
 
-    /// Writes the error in an answer to the log of the clients.
-    fn log(&self, operation: &str, kind: &str, error: &str) {
+    /// Notes the error in an answer, and writes all of it to the log of the clients.
+    fn log(&mut self, operation: &str, kind: &str, error: &str) {
+        self.remark.error_text = Some(error.to_owned());
         if let Some((logs, _)) = &self.shared.state().run {
             let (process, node) = self.place;
             let line = format!("process {} on {node}: {operation}: {kind}: {error}\n", process.0);
@@ -346,6 +358,10 @@ impl Caller for JsonCaller {
     fn invoke<'a>(&'a mut self, operation: &'a Operation) -> BoxFuture<'a, Outcome> {
         let by = Instant::now() + self.shared.program.operation_timeout.to_duration();
         Box::pin(self.perform(operation, by))
+    }
+
+    fn take_remark(&mut self) -> Remark {
+        std::mem::take(&mut self.remark)
     }
 }
 

@@ -49,6 +49,9 @@ pub(super) struct Answer {
     pub(super) value: Option<Value>,
     #[serde(default)]
     pub(super) error: String,
+    /// Name or address of the node that answered.
+    #[serde(default)]
+    pub(super) answered_by: Option<String>,
     #[serde(default)]
     pub(super) role: Option<Role>,
     #[serde(default)]
@@ -97,7 +100,7 @@ mod tests {
     fn values_of_mutated_answers_can_be_stored() {
         let examples = [
             r#"{"id":2,"type":"ok","value":[["r",1,[7,8]],["w",2,null]]}"#,
-            r#"{"id":3,"type":"info","error":"no answer"}"#,
+            r#"{"id":3,"type":"info","error":"no answer","answered_by":"n2"}"#,
             r#"{"id":7,"type":"ok","role":"leader","term":3}"#,
         ];
         crate::mutator::mutate(&examples, 2_000, |line| {

@@ -16,7 +16,9 @@ use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 
 use super::name_of;
+use super::request::error_text;
 use super::workload::MaelstromWorkload;
+use crate::Remark;
 use crate::foreign::{Caller, Callers};
 
 /// Maximum number of different errors in a report.
@@ -51,6 +53,7 @@ impl Callers for MaelstromCallers {
             endpoint,
             connection: None,
             follow_up: None,
+            remark: Remark::default(),
             errors: Arc::clone(&self.errors),
         })
     }
@@ -71,6 +74,7 @@ struct MaelstromCaller {
     /// Task that sends requests which belong to no operation, and returns the connection.
     follow_up: Option<JoinHandle<Option<Connection>>>,
     errors: Errors,
+    remark: Remark,
 }
 
 impl Caller for MaelstromCaller {
@@ -86,16 +90,25 @@ impl Caller for MaelstromCaller {
                 Some(connection) => Ok(connection),
                 None => Connection::open(self.endpoint, self.client.clone()).await,
             };
-            let Ok(mut connection) = connection else {
-                return Outcome::Fail(ErrorClass::ConnectionRefused);
+            let mut connection = match connection {
+                Ok(connection) => connection,
+                Err(error) => {
+                    return self
+                        .remark
+                        .explain(Outcome::Fail(ErrorClass::ConnectionRefused), &error);
+                }
             };
             let request = self.workload.request(operation);
-            let Ok(answer) = connection.ask(&self.node, request).await else {
-                return Outcome::Info(ErrorClass::ConnectionLost);
+            let answer = match connection.ask(&self.node, request).await {
+                Ok(answer) => answer,
+                Err(error) => {
+                    return self.remark.explain(Outcome::Info(ErrorClass::ConnectionLost), &error);
+                }
             };
+            self.remark.error_text = error_text(&answer);
             let outcome = self.workload.outcome(operation, &answer).unwrap_or_else(|error| {
                 report(&self.errors, &error);
-                Outcome::Info(ErrorClass::Protocol)
+                self.remark.explain(Outcome::Info(ErrorClass::Protocol), &Error::other(error))
             });
             let follow_ups = match &outcome {
                 Outcome::Ok(result) => self.workload.follow_ups(operation, result),
@@ -112,6 +125,10 @@ impl Caller for MaelstromCaller {
             }
             outcome
         })
+    }
+
+    fn take_remark(&mut self) -> Remark {
+        std::mem::take(&mut self.remark)
     }
 }
 

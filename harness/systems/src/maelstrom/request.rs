@@ -36,6 +36,13 @@ pub(super) fn error_code(answer: &Body) -> Option<u64> {
     is_error.then(|| answer.get("code").and_then(Json::as_u64).unwrap_or_default())
 }
 
+/// Code and text of an answer that is an error.
+pub(super) fn error_text(answer: &Body) -> Option<String> {
+    let code = error_code(answer)?;
+    let text = answer.get("text").and_then(Json::as_str);
+    Some(text.map_or_else(|| format!("error {code}"), |text| format!("error {code}: {text}")))
+}
+
 /// Outcome of a request that ended with an error.
 pub(super) fn error_outcome(code: u64, is_read: bool) -> Outcome {
     match (NO_EFFECT_CODES.contains(&code) || is_read, code) {

@@ -10,7 +10,8 @@ use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId};
 
 use super::resp::{Connection, Reply};
-use super::{cluster_set_up, command, outcome};
+use super::{cluster_set_up, command, outcome, remark};
+use crate::Remark;
 use crate::foreign::{Caller, Callers, ClientSetUp};
 
 /// Maximum number of nodes that a client asks for one operation. During a failover, nodes may
@@ -56,6 +57,7 @@ impl Callers for ClusterCallers {
             announced: Arc::clone(&announced),
             errors: Arc::clone(&self.errors),
             connections: SortedMap::new(),
+            remark: Remark::default(),
         })
     }
 
@@ -82,6 +84,7 @@ struct ClusterCaller {
     /// Connections whose last command was answered. Any other one is dropped, because a late reply
     /// could be taken for the reply to the next command.
     connections: SortedMap<Asked, Connection>,
+    remark: Remark,
 }
 
 impl ClusterCaller {
@@ -133,13 +136,24 @@ impl ClusterCaller {
         let mut asked = Asked { address: self.endpoint, is_local_read };
         let mut is_asking = false;
         for _ in 0..ASKED_MAX {
-            let Ok(mut connection) = self.connect(asked, is_asking).await else {
-                return Outcome::Fail(ErrorClass::ConnectionRefused);
+            // A redirect that the client follows is not the answer.
+            self.remark = Remark::default();
+            let mut connection = match self.connect(asked, is_asking).await {
+                Ok(connection) => connection,
+                Err(error) => {
+                    return self
+                        .remark
+                        .explain(Outcome::Fail(ErrorClass::ConnectionRefused), &error);
+                }
             };
-            let Ok(reply) = connection.command(&words).await else {
-                return Outcome::Info(ErrorClass::ConnectionLost);
+            let reply = match connection.command(&words).await {
+                Ok(reply) => reply,
+                Err(error) => {
+                    return self.remark.explain(Outcome::Info(ErrorClass::ConnectionLost), &error);
+                }
             };
             self.connections.insert(asked, connection);
+            self.remark = remark(&reply, asked.address, self.endpoint);
             let Some(redirect) = Redirect::of(&reply) else {
                 return outcome(self.object, operation, reply);
             };
@@ -155,6 +169,10 @@ impl ClusterCaller {
 impl Caller for ClusterCaller {
     fn invoke<'a>(&'a mut self, operation: &'a Operation) -> BoxFuture<'a, Outcome> {
         Box::pin(self.perform(operation))
+    }
+
+    fn take_remark(&mut self) -> Remark {
+        std::mem::take(&mut self.remark)
     }
 }
 

@@ -15,6 +15,7 @@ use tribunal_history::{
     ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId, Role, Value,
 };
 
+use crate::Remark;
 use crate::foreign::{Caller, Callers, ClientSetUp};
 pub(crate) use cluster::ClusterCallers;
 use primary::Nodes;
@@ -90,7 +91,14 @@ impl Callers for RedisCallers {
 
     fn caller(&self, _process: ProcessId, _node: NodeId, endpoint: SocketAddr) -> Box<dyn Caller> {
         let (object, local_reads, nodes) = (self.object, self.local_reads, self.nodes());
-        Box::new(RedisCaller { object, endpoint, local_reads, nodes, connection: None })
+        Box::new(RedisCaller {
+            object,
+            endpoint,
+            local_reads,
+            nodes,
+            connection: None,
+            remark: Remark::default(),
+        })
     }
 
     fn close(&self) -> BoxFuture<'_, Vec<String>> {
@@ -103,15 +111,17 @@ struct RedisCaller {
     endpoint: SocketAddr,
     local_reads: bool,
     nodes: Arc<Nodes>,
-    connection: Option<Connection>,
+    /// Connection, and the address of its node.
+    connection: Option<(Connection, SocketAddr)>,
+    remark: Remark,
 }
 
 impl RedisCaller {
     /// Connects to the node. If the node is a replica and clients do not read there, connects to
     /// the primary that the replica names.
-    async fn open(&self) -> std::io::Result<Connection> {
+    async fn open(&self) -> std::io::Result<(Connection, SocketAddr)> {
         match self.local_reads {
-            true => Ok(primary::open(self.endpoint).await?.0),
+            true => Ok((primary::open(self.endpoint).await?.0, self.endpoint)),
             false => self.nodes.open_primary(self.endpoint).await,
         }
     }
@@ -126,8 +136,13 @@ impl Caller for RedisCaller {
                 Some(connection) => Ok(connection),
                 None => self.open().await,
             };
-            let Ok(mut connection) = connection else {
-                return Outcome::Fail(ErrorClass::ConnectionRefused);
+            let (mut connection, address) = match connection {
+                Ok(opened) => opened,
+                Err(error) => {
+                    return self
+                        .remark
+                        .explain(Outcome::Fail(ErrorClass::ConnectionRefused), &error);
+                }
             };
             let Some(words) = command(self.object, operation) else {
                 return Outcome::Fail(ErrorClass::Rejected);
@@ -135,17 +150,24 @@ impl Caller for RedisCaller {
             let words: Vec<&str> = words.iter().map(String::as_str).collect();
             match connection.command(&words).await {
                 Ok(reply) => {
+                    self.remark = remark(&reply, address, self.endpoint);
                     let outcome = outcome(self.object, operation, reply);
                     // After an error, connect again: the node may no longer be the primary, and
                     // then it names the new one.
                     if matches!(outcome, Outcome::Ok(_)) {
-                        self.connection = Some(connection);
+                        self.connection = Some((connection, address));
                     }
                     outcome
                 }
-                Err(_) => Outcome::Info(ErrorClass::ConnectionLost),
+                Err(error) => {
+                    self.remark.explain(Outcome::Info(ErrorClass::ConnectionLost), &error)
+                }
             }
         })
+    }
+
+    fn take_remark(&mut self) -> Remark {
+        std::mem::take(&mut self.remark)
     }
 }
 
@@ -181,6 +203,12 @@ fn command(object: Object, operation: &Operation) -> Option<Vec<String>> {
         (Object::Ids, Function::Generate) => on_key("INCR"),
         _ => None,
     }
+}
+
+/// Details of a reply from `address` to a client of the node at `endpoint`.
+fn remark(reply: &Reply, address: SocketAddr, endpoint: SocketAddr) -> Remark {
+    let error_text = if let Reply::Error(error) = reply { Some(error.clone()) } else { None };
+    Remark { error_text, answered_by: (address != endpoint).then(|| address.to_string()) }
 }
 
 /// Outcome of an operation from the server's reply.

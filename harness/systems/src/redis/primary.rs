@@ -32,14 +32,17 @@ impl Nodes {
     }
 
     /// Connects to the node at `endpoint` or, if it is a replica, to its primary. Never stays on a
-    /// replica, whose reads may be stale.
-    pub(super) async fn open_primary(&self, endpoint: SocketAddr) -> Result<Connection> {
+    /// replica, whose reads may be stale. Also returns the address that it reached.
+    pub(super) async fn open_primary(
+        &self,
+        endpoint: SocketAddr,
+    ) -> Result<(Connection, SocketAddr)> {
         let mut address = endpoint;
         for _ in 0..FOLLOWED_MAX {
             let (connection, role) = open(address).await?;
             let Some((host, port)) = primary_of(&role) else {
                 self.strangers().insert(endpoint, None);
-                return Ok(connection);
+                return Ok((connection, address));
             };
             // The replica repeats its configuration, which may have a host name, or an address of
             // another network than that of the clients.

@@ -162,7 +162,9 @@ impl Assembler {
         self.notes.values_taken += u64::from(taken);
         let value = if taken { invocation.value } else { result.unwrap_or(ValueId::NIL) };
         let (process, node) = (client.current, entry.node.or(invocation.node));
-        self.push(line, Event { time, process, node, kind, function, key, value, error })
+        self.push(line, Event { time, process, node, kind, function, key, value, error })?;
+        self.history.add_remark(entry.error_text, entry.answered_by);
+        Ok(())
     }
 
     /// Returns true if the file has had no invocation so far, and needs none.

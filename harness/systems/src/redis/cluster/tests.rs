@@ -135,3 +135,14 @@ async fn only_reads_may_be_answered_by_a_replica() {
     client.invoke(&write()).await;
     assert_eq!(replica.commands(), "READONLY GET PING SET");
 }
+
+#[tokio::test]
+async fn a_client_tells_the_last_error_and_the_node_that_sent_it() {
+    let first = Server::start("-MOVED 3999 n2:6379").await;
+    let second = Server::start("-CLUSTERDOWN The cluster is down").await;
+    let mut client = client(&callers(false, &[&first, &second]), &first);
+    client.invoke(&write()).await;
+    let remark = client.take_remark();
+    assert_eq!(remark.error_text.unwrap(), "CLUSTERDOWN The cluster is down");
+    assert_eq!(remark.answered_by, Some(second.address.to_string()));
+}
