@@ -250,7 +250,7 @@ impl Account for NothingInvented {
 }
 
 fn violation(key_calls: KeyCalls<'_>, reader: usize, value: ValueId, count: u64) -> KeyViolation {
-    let proof = Proof::new(key_calls, reader, []);
+    let proof = Proof::new(key_calls, reader, []).about(value);
     let (name, value) = (proof.name(reader), key_calls.show(value));
     let argument = vec![
         format!("{name} returned {value}"),

@@ -1,10 +1,13 @@
 //! Witness of a violation: the operations that prove it, and the argument.
 
 use tribunal_history::sorted::{Sort, SortedSet};
-use tribunal_history::{Witness, WitnessOperation, WitnessRole};
+use tribunal_history::{
+    Call, Completion, Function, ValueId, Witness, WitnessOperation, WitnessRole,
+};
 
 use super::key_calls::KeyCalls;
 use super::key_result::KeyViolation;
+use crate::excerpt::{excerpt, set_excerpt};
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
 
 /// Selected calls of one key, named A, B, … in order of invocation.
@@ -15,6 +18,8 @@ pub(crate) struct Proof<'a> {
     /// Number of calls in the proof, including those that are not shown.
     conflict: u64,
     culprit: usize,
+    /// Element that the proof is about.
+    element: Option<ValueId>,
 }
 
 impl<'a> Proof<'a> {
@@ -33,7 +38,13 @@ impl<'a> Proof<'a> {
             }
         }
         shown.sort_ascending();
-        Proof { key_calls, shown, conflict: all.len() as u64, culprit }
+        Proof { key_calls, shown, conflict: all.len() as u64, culprit, element: None }
+    }
+
+    /// Makes each list show this element, and each read without it say so.
+    pub(crate) const fn about(mut self, element: ValueId) -> Proof<'a> {
+        self.element = Some(element);
+        self
     }
 
     /// Name of a shown call: `A`, `B`, … `Z`, `A1`, …
@@ -80,9 +91,28 @@ impl<'a> Proof<'a> {
         }
     }
 
+    fn label(&self, call: &Call) -> String {
+        let Some(list) = self.list_with_element(call) else { return self.key_calls.label(call) };
+        format!(
+            "{} → {list}",
+            self.key_calls.label(&Call { completion: Completion::Info, ..*call })
+        )
+    }
+
+    fn list_with_element(&self, call: &Call) -> Option<String> {
+        let (element, values) = (self.element?, self.key_calls.values());
+        let list = values.list(call.result().filter(|result| *result != element)?)?;
+        // A log's entries are pairs of offset and element.
+        let is_entry = |id| values.pair(id).is_some_and(|(_, value)| value == element);
+        match call.function {
+            Function::Read => Some(set_excerpt(list, &[element], values)),
+            _ => excerpt(list, &|at| list[at] == element || is_entry(list[at]), values),
+        }
+    }
+
     fn definition(&self, position: usize) -> String {
         let call = &self.key_calls.calls[position];
-        let (name, label) = (self.name(position), self.key_calls.label(call));
+        let (name, label) = (self.name(position), self.label(call));
         introduction(&name, &label, "", call, self.key_calls.history.clock())
     }
 
@@ -90,6 +120,6 @@ impl<'a> Proof<'a> {
         let call = &self.key_calls.calls[position];
         let is_culprit = position == self.culprit;
         let role = if is_culprit { WitnessRole::Refused } else { WitnessRole::Waiting };
-        entry(call, self.key_calls.label(call), role)
+        entry(call, self.label(call), role)
     }
 }

@@ -329,7 +329,7 @@ impl<'a> ElementTable<'a> {
     fn lost_violation(&self, number: usize, count: u64) -> KeyViolation {
         let element = self.key_calls.show(self.index.id(number));
         let add = self.elements[number].acknowledged as usize;
-        let proof = Proof::new(self.key_calls, self.read, [add]);
+        let proof = Proof::new(self.key_calls, self.read, [add]).about(self.index.id(number));
         let (a, b) = (proof.name(add), proof.name(self.read));
         let argument = vec![
             format!("{a} had added {element} and was acknowledged before {b} began"),
@@ -353,7 +353,7 @@ impl<'a> ElementTable<'a> {
         let element = self.key_calls.show(self.index.id(number));
         let failed = Some(self.elements[number].failed).filter(|add| *add != NONE);
         let add = failed.map(|add| add as usize);
-        let proof = Proof::new(self.key_calls, self.read, add);
+        let proof = Proof::new(self.key_calls, self.read, add).about(self.index.id(number));
         let b = proof.name(self.read);
         let mut argument = vec![format!("{b} shows {element}")];
         if let Some(add) = add {

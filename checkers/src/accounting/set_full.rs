@@ -374,7 +374,8 @@ impl Lifetimes<'_> {
             self.key_calls,
             absent,
             [Some(known), shown, Some(attempt)].into_iter().flatten(),
-        );
+        )
+        .about(self.index.id(number));
         let (a, z) = (proof.name(known), proof.name(absent));
         let mut argument =
             vec![format!("{a} had ended before {z} began, and from then on {name} was there")];
@@ -416,7 +417,8 @@ impl Lifetimes<'_> {
         }
         let (name, known) =
             (self.key_calls.show(self.index.id(number)), self.elements[number].known_by);
-        let proof = Proof::new(self.key_calls, last, std::iter::once(known as usize).chain(ending));
+        let proof = Proof::new(self.key_calls, last, std::iter::once(known as usize).chain(ending))
+            .about(self.index.id(number));
         let (a, z) = (proof.name(known as usize), proof.name(last));
         let argument = vec![
             format!("{a} had ended before {z} began, and from then on {name} was there"),
@@ -434,7 +436,7 @@ impl Lifetimes<'_> {
         let reader = element.unexpected as usize;
         let add = [element.attempt, element.failed].into_iter().find(|add| *add != NONE);
         let add = add.map(|add| add as usize);
-        let proof = Proof::new(self.key_calls, reader, add);
+        let proof = Proof::new(self.key_calls, reader, add).about(self.index.id(number));
         let z = proof.name(reader);
         let mut argument = vec![format!("{z} shows {name}")];
         if let Some(add) = add {
@@ -454,7 +456,8 @@ impl Lifetimes<'_> {
         let element = &self.elements[number];
         let name = self.key_calls.show(self.index.id(number));
         let reader = element.duplicated as usize;
-        let proof = Proof::new(self.key_calls, reader, [element.attempt as usize]);
+        let proof = Proof::new(self.key_calls, reader, [element.attempt as usize])
+            .about(self.index.id(number));
         let argument = vec![
             "a set holds an element once".to_owned(),
             format!("{} shows {name} more than once", proof.name(reader)),
@@ -470,7 +473,8 @@ impl Lifetimes<'_> {
         let name = self.key_calls.show(self.index.id(number));
         let absent = self.last_absent(element).unwrap_or_default();
         let known = element.known_by as usize;
-        let proof = Proof::new(self.key_calls, absent, [known, element.attempt as usize]);
+        let proof = Proof::new(self.key_calls, absent, [known, element.attempt as usize])
+            .about(self.index.id(number));
         let (a, z) = (proof.name(known), proof.name(absent));
         let argument = vec![
             format!("{a} had ended before {z} began, and from then on {name} was there"),

@@ -13,6 +13,7 @@ use super::proof::Verifier;
 use super::reads::INITIAL;
 use super::transactions::{Datatype, Ending};
 use super::violations::Violation;
+use crate::excerpt::excerpt;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
 use crate::models::text::show;
 
@@ -51,6 +52,8 @@ struct Speaker<'a> {
     shown: Vec<u32>,
     /// Transactions that the text has mentioned, in order of their first mention.
     mentioned: std::cell::RefCell<Vec<u32>>,
+    /// Elements that the text has mentioned, each after its key.
+    elements: std::cell::RefCell<Vec<(u32, ValueId)>>,
 }
 
 pub(super) fn explain(
@@ -63,7 +66,12 @@ pub(super) fn explain(
         Violation::Cycle(proof) => cycles::argument(speaker, &Verifier { analysis, level, proof }),
     };
     // Names follow the order of invocation, so a first pass collects the transactions.
-    let mut speaker = Speaker { analysis, shown: Vec::new(), mentioned: Vec::new().into() };
+    let mut speaker = Speaker {
+        analysis,
+        shown: Vec::new(),
+        mentioned: Vec::new().into(),
+        elements: Vec::new().into(),
+    };
     argue(&speaker);
     speaker.shown = speaker.mentioned.take();
     let mentioned = speaker.shown.len();
@@ -120,14 +128,28 @@ impl Speaker<'_> {
         format!("key{} {}", if keys.len() == 1 { "" } else { "s" }, names.join(", "))
     }
 
-    /// Value of a step. Of a long list, only the end.
+    /// Text of an element of the key of `step`. From now on, the lists of this key show it.
+    fn element(&self, step: u32, value: ValueId) -> String {
+        self.elements.borrow_mut().push((self.analysis.all.step(step).key, value));
+        self.show(value)
+    }
+
+    /// Value of a step. Of a long list, only the mentioned elements, or else the end.
     fn value(&self, step: u32) -> String {
         let all = &self.analysis.all;
         if all.step(step).is_write || all.datatype == Datatype::Register {
             return self.show(all.step(step).value);
         }
         let list = all.list(step);
-        let skipped = list.len().saturating_sub(ELEMENTS_MAX);
+        let mut skipped = list.len().saturating_sub(ELEMENTS_MAX);
+        let is_wanted =
+            |at: usize| self.elements.borrow().contains(&(all.step(step).key, list[at]));
+        if (0..skipped).any(is_wanted) {
+            if let Some(text) = excerpt(list, &is_wanted, all.values) {
+                return text.replace('─', "-");
+            }
+            skipped = list.len().saturating_sub(2 * ELEMENTS_MAX);
+        }
         let elements: Vec<String> = list[skipped..].iter().map(|it| self.show(*it)).collect();
         format!("[{}{}]", if skipped > 0 { "… " } else { "" }, elements.join(" "))
     }
@@ -149,7 +171,10 @@ impl Speaker<'_> {
     fn version(&self, write: u32) -> String {
         match self.analysis.all.datatype {
             _ if write == INITIAL => "the initial value".to_owned(),
-            Datatype::List => format!("{}'s append of {}", self.who(write), self.value(write)),
+            Datatype::List => {
+                let element = self.element(write, self.analysis.all.step(write).value);
+                format!("{}'s append of {element}", self.who(write))
+            }
             Datatype::Register => format!("{}'s write of {}", self.who(write), self.value(write)),
         }
     }

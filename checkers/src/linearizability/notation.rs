@@ -23,6 +23,19 @@ pub trait Notation: Model + Clone + 'static {
     /// Text of an operation, such as `write 17 ← 4207`.
     fn describe_op(&self, call: &Call, values: &Values) -> String;
 
+    /// Text of the operation at `_position` of a conflict, if [`Notation::describe_op`] would not
+    /// show the part that matters there, such as one element of a long list. `None` by default.
+    /// The conflict is sorted by the beginnings of its operations.
+    fn describe_in_conflict(
+        &self,
+        _call: &Call,
+        _position: usize,
+        _conflict: &[Interval<Self>],
+        _values: &Values,
+    ) -> Option<String> {
+        None
+    }
+
     /// Text of a state.
     fn describe_state(&self, state: &Self::State, values: &Values) -> String;
 

@@ -9,6 +9,7 @@ use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::chain::Chain;
 use super::text::{answer, bad_argument, bad_result, no_function, show, title};
+use crate::excerpt::excerpt;
 use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::list;
 use crate::linearizability::notation::Decoded;
@@ -201,6 +202,19 @@ impl Notation for AppendList {
             (Function::Read, None) => title,
             _ => format!("{title} ← {}", show(call.argument, values)),
         }
+    }
+
+    fn describe_in_conflict(
+        &self,
+        call: &Call,
+        position: usize,
+        conflict: &[Interval<Self>],
+        values: &Values,
+    ) -> Option<String> {
+        let list = values.list(answer(call)?).filter(|list| list.len() > SHOWN_MAX)?;
+        let kept = conflict[position].listed()?;
+        let list = excerpt(list, &|at| kept.contains(&list[at]), values)?;
+        Some(format!("{} → {list}", title(call, values)))
     }
 
     fn describe_state(&self, state: &Chain<ValueId>, values: &Values) -> String {

@@ -16,6 +16,7 @@ pub(crate) mod normal;
 mod reductions;
 mod text;
 
+use crate::excerpt::excerpt;
 use crate::linearizability::algorithm::{Algorithm, Attempt};
 use crate::linearizability::near_linear::container::matching;
 use crate::linearizability::normal::Applied;
@@ -347,6 +348,24 @@ impl<D: Discipline> Notation for Container<D> {
 
     fn describe_op(&self, call: &Call, values: &Values) -> String {
         text::describe_op(self, call, values)
+    }
+
+    fn describe_in_conflict(
+        &self,
+        call: &Call,
+        position: usize,
+        conflict: &[Interval<Self>],
+        values: &Values,
+    ) -> Option<String> {
+        let Some(ContainerOutput::All(all)) = &conflict[position].output else { return None };
+        let put = conflict.iter().filter_map(|other| match other.input {
+            ContainerInput::Put(element) => Some(element),
+            _ => None,
+        });
+        let extra = text::surplus(all, &put.collect::<Vec<_>>())?;
+        let list = values.list(call.result()?).filter(|list| list.len() == all.len())?;
+        let list = excerpt(list, &|at| all[at] == extra, values)?;
+        Some(format!("{} → {list}", super::text::title(call, values)))
     }
 
     fn describe_state(&self, state: &D::Contents, values: &Values) -> String {

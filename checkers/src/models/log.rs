@@ -5,10 +5,11 @@ mod text;
 
 use std::sync::Arc;
 
-use tribunal_history::{Call, Function, ValueId, Values};
+use tribunal_history::{Call, Completion, Function, ValueId, Values};
 
 use super::chain::Chain;
 use super::text::{answer, bad_argument, bad_result, no_function, number, show, title};
+use crate::excerpt::excerpt;
 use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::numbered;
 use crate::linearizability::notation::Decoded;
@@ -255,6 +256,21 @@ impl Notation for Log {
             }
             _ => asked,
         }
+    }
+
+    fn describe_in_conflict(
+        &self,
+        call: &Call,
+        position: usize,
+        conflict: &[Interval<Self>],
+        values: &Values,
+    ) -> Option<String> {
+        let Some(LogOutput::Kept(kept, _)) = &conflict[position].output else { return None };
+        let Ok((_, Some(LogOutput::Entries(all)))) = self.decode(call, values) else { return None };
+        let list = values.list(call.result()?).filter(|list| list.len() == all.len())?;
+        let list = excerpt(list, &|at| kept.contains(&all[at]), values)?;
+        let asked = self.describe_op(&Call { completion: Completion::Info, ..*call }, values);
+        Some(format!("{asked} → {list}"))
     }
 
     fn describe_state(&self, state: &Chain<Entry>, values: &Values) -> String {

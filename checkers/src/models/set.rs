@@ -12,6 +12,7 @@ use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
 use super::text::{self, answer, show, title, truth};
+use crate::excerpt::set_excerpt;
 use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::near_linear::{grow_only_set, set_elements};
 use crate::linearizability::normal::Applied;
@@ -288,6 +289,22 @@ impl Notation for Set<ValueId> {
         }
     }
 
+    fn describe_in_conflict(
+        &self,
+        call: &Call,
+        position: usize,
+        conflict: &[Interval<Self>],
+        values: &Values,
+    ) -> Option<String> {
+        let result = answer(call).filter(|_| call.function == Function::Read)?;
+        // An element that comes into play only after the read is not missing from it.
+        let begun = conflict.partition_point(|other| other.begin <= conflict[position].end);
+        let about: Vec<ValueId> =
+            kinds::elements(&conflict[..begun]).into_iter().copied().collect();
+        let list = set_excerpt(values.list(result).unwrap_or_default(), &about, values);
+        Some(format!("{} → {list}", title(call, values)))
+    }
+
     fn describe_state(&self, state: &SetState<ValueId>, values: &Values) -> String {
         let mut ids: Vec<ValueId> = state.entries().into_iter().map(|(id, ())| *id).collect();
         ids.sort_ascending();
@@ -297,6 +314,29 @@ impl Notation for Set<ValueId> {
             shown.push(format!("and {} more", ids.len() - SHOWN_MAX));
         }
         format!("{{{}}}", shown.join(", "))
+    }
+
+    fn explain(
+        &self,
+        why: WhyNot,
+        state: &SetState<ValueId>,
+        (input, output): (&SetInput<ValueId>, Option<&SetOutput<ValueId>>),
+        values: &Values,
+    ) -> String {
+        let wrong = match output {
+            Some(SetOutput::Elements(seen)) => {
+                let held = state.entries().into_iter().map(|(id, ())| id);
+                let missing = held.filter(|id| !seen.contains(id)).min().map(|id| (id, false));
+                missing.or_else(|| Some((seen.iter().find(|id| !state.contains(id))?, true)))
+            }
+            _ => saw(input, output),
+        };
+        let state = self.describe_state(state, values);
+        let Some((element, there)) = wrong else {
+            return format!("{}, the state is {state}", why.0);
+        };
+        let found = if there { "there" } else { "missing" };
+        format!("says that {} is {found}, but the state is {state}", show(*element, values))
     }
 
     fn remark(&self, call: &Call, operation: &Interval<Self>) -> &'static str {

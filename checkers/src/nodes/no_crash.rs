@@ -43,7 +43,7 @@ impl Checker for NoCrash {
             let millis = time.as_millis() % 1_000;
             let detail = match detail.as_str() {
                 "" => String::new(),
-                detail => format!(": {}", shorten(detail)),
+                detail => format!(": {}", exit_text(detail)),
             };
             lines.push(format!("{node} exited at {seconds}.{millis:03} s unexpectedly{detail}"));
         }
@@ -85,6 +85,22 @@ fn finding(checker: &str, first: Option<First>, mut lines: Vec<String>) -> Findi
         misfit: None,
         witness: None,
         cost: Cost::default(),
+    }
+}
+
+/// Status of an exit, and the line that most likely names the error: the last one that is neither
+/// an indented frame nor a runtime's closing note.
+fn exit_text(detail: &str) -> String {
+    let Some((status, lines)) = detail.split_once("; its last lines:\n") else {
+        return shorten(detail);
+    };
+    let is_error = |line: &&str| {
+        let skipped = [" ", "\t", "}", "note: ", "stack backtrace:", "Node.js v"];
+        !line.is_empty() && !skipped.iter().any(|start| line.starts_with(start))
+    };
+    match lines.lines().rfind(is_error) {
+        Some(error) => format!("{}: {}", shorten(status), shorten(error)),
+        None => shorten(status),
     }
 }
 

@@ -5,7 +5,7 @@ mod elements;
 mod tests;
 
 use tribunal_history::sorted::{SortedMap, SortedSet};
-use tribunal_history::{Call, Finding, Function, Nanos, NodeId, Object, Record, Verdict};
+use tribunal_history::{Call, Finding, Function, Nanos, NodeId, Object, Record, ValueId, Verdict};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
 use crate::accounting::key_result::{KeyResult, KeyViolation};
@@ -112,7 +112,12 @@ impl Finals {
     }
 
     fn different_copies(&self, key_calls: KeyCalls<'_>, one: usize, other: usize) -> KeyViolation {
-        let proof = Proof::new(key_calls, one.max(other), [one.min(other)]);
+        let mut proof = Proof::new(key_calls, one.max(other), [one.min(other)]);
+        if let Some((element, _)) =
+            only_in(key_calls, one, other).or_else(|| only_in(key_calls, other, one))
+        {
+            proof = proof.about(element);
+        }
         let node = |read: usize| {
             key_calls.calls[read].node.map_or("a node".to_owned(), |it| it.to_string())
         };
@@ -125,7 +130,7 @@ impl Finals {
         let difference = [(one, other), (other, one)].into_iter().find_map(|(has, lacks)| {
             let (first, more) = only_in(key_calls, has, lacks)?;
             let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-            Some(format!(" (only {} has {first}{more})", proof.name(has)))
+            Some(format!(" (only {} has {}{more})", proof.name(has), key_calls.show(first)))
         });
         let argument = vec![
             format!("nothing has changed and no fault was in force since {}", self.quiet),
@@ -142,12 +147,12 @@ impl Finals {
 
 /// First element of the list that the read `has` returned and `lacks` did not, and the number of
 /// further ones. Long lists are printed only in part, which may hide their difference.
-fn only_in(key_calls: KeyCalls<'_>, has: usize, lacks: usize) -> Option<(String, usize)> {
+fn only_in(key_calls: KeyCalls<'_>, has: usize, lacks: usize) -> Option<(ValueId, usize)> {
     let values = key_calls.values();
     let list = |read: usize| values.list(key_calls.calls[read].result()?);
     let others: SortedSet<_> = list(lacks)?.iter().collect();
     let mut own = list(has)?.iter().filter(|element| !others.contains(element));
-    Some((key_calls.show(*own.next()?), own.count()))
+    Some((*own.next()?, own.count()))
 }
 
 impl Account for Finals {

@@ -30,7 +30,8 @@ impl Flow<'_> {
         let put = element.top[Urgency::Due as usize] as usize;
         let empty = self.emptied.unwrap_or_default();
         let delivery = (element.delivery != NONE).then_some(element.delivery as usize);
-        let proof = Proof::new(self.key_calls, empty, std::iter::once(put).chain(delivery));
+        let proof = Proof::new(self.key_calls, empty, std::iter::once(put).chain(delivery))
+            .about(self.index.id(number));
         let (a, z) = (proof.name(put), proof.name(empty));
         let mut argument = vec![
             format!("{a} had put {name} in and was acknowledged before {z} began"),
@@ -67,7 +68,7 @@ impl Flow<'_> {
         let taker = element.unexpected as usize;
         let put = [element.attempt, element.failed].into_iter().find(|put| *put != NONE);
         let put = put.map(|put| put as usize);
-        let proof = Proof::new(self.key_calls, taker, put);
+        let proof = Proof::new(self.key_calls, taker, put).about(self.index.id(number));
         let z = proof.name(taker);
         let mut argument = vec![format!("{z} delivered {name}")];
         if let Some(put) = put {
@@ -90,7 +91,7 @@ impl Flow<'_> {
         let name = self.key_calls.show(self.index.id(number));
         let taker = element.duplicated as usize;
         let others = [element.attempt as usize, element.delivery as usize];
-        let proof = Proof::new(self.key_calls, taker, others);
+        let proof = Proof::new(self.key_calls, taker, others).about(self.index.id(number));
         let z = proof.name(taker);
         let most = times(u64::from(element.attempts));
         let argument = vec![

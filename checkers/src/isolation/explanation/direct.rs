@@ -36,11 +36,14 @@ fn of_one_read(say: &Speaker<'_>, anomaly: &Anomaly) -> Parts {
     let saw = |write| format!("so it saw {}", say.version(write));
     let (read, headline, lines) = match *anomaly {
         Anomaly::GarbageRead { read, value } => {
-            let line = format!("but no transaction wrote {} to this key", say.show(value));
+            let line = format!("but no transaction wrote {} to this key", say.element(read, value));
             (read, "a value was read that nobody wrote", vec![line])
         }
         Anomaly::DuplicateElements { read, value } => {
-            let line = format!("the list has {} twice, but it was appended once", say.show(value));
+            let line = format!(
+                "the list has {} twice, but it was appended once",
+                say.element(read, value)
+            );
             (read, "a list has an element twice", vec![line])
         }
         Anomaly::AbortedRead { read, write } => {
@@ -79,7 +82,7 @@ fn incompatible_order(say: &Speaker<'_>, read: u32, longest: u32) -> Parts {
     let pairs = all.list(read).iter().zip(all.list(longest));
     let common = pairs.take_while(|(one, other)| one == other).count();
     let longest = say.first_read_like(longest, common + 1);
-    let [one, other] = [read, longest].map(|read| say.show(all.list(read)[common]));
+    let [one, other] = [read, longest].map(|read| say.element(read, all.list(read)[common]));
     let difference =
         format!("element {} is {one} in one list and {other} in the other", common + 1);
     let lines =

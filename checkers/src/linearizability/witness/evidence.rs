@@ -108,7 +108,11 @@ impl<N: Notation> Replay for TypedReplay<'_, N> {
     fn label(&self, position: usize) -> (String, &'static str) {
         let Evidence { model, values, conflict, .. } = self.evidence;
         let call = self.evidence.call(position);
-        (model.describe_op(call, values), model.remark(call, &conflict[position]))
+        let label = model.describe_in_conflict(call, position, conflict, values);
+        (
+            label.unwrap_or_else(|| model.describe_op(call, values)),
+            model.remark(call, &conflict[position]),
+        )
     }
 
     fn argument(&self, shown: &[usize]) -> Option<Vec<String>> {

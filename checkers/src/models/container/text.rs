@@ -1,5 +1,6 @@
 //! Texts for containers: operations, contents, and reasons why an operation is not legal.
 
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Values};
 
 use super::{Container, ContainerInput, ContainerOutput, Discipline, NOT_EMPTY};
@@ -73,10 +74,40 @@ pub(super) fn explain<D: Discipline>(
             format!("got {}, which is not next: the {noun} is {holds}", show::<D>(*element, values))
         }
         Some(ContainerOutput::All(elements)) => {
-            format!("took {}, but the {noun} is {holds}", list::<D>(elements, values))
+            let difference = difference::<D>(elements, &contents, values).unwrap_or_default();
+            format!("took {}, but the {noun} is {holds}{difference}", list::<D>(elements, values))
         }
         _ => format!("cannot happen when the {noun} is {holds}"),
     }
+}
+
+/// Text about one difference between two lists, if one of them is too long to be shown.
+fn difference<D: Discipline>(
+    taken: &[D::Element],
+    held: &[D::Element],
+    values: &Values,
+) -> Option<String> {
+    let show = |element| show::<D>(element, values);
+    Some(match (surplus(held, taken), surplus(taken, held)) {
+        _ if taken.len().max(held.len()) <= LISTED_MAX => return None,
+        (Some(missing), _) => format!(": {} is missing", show(missing)),
+        (_, Some(extra)) => format!(": {} is one too many", show(extra)),
+        (None, None) => {
+            let (got, next) = taken.iter().zip(held).find(|(got, next)| got != next)?;
+            format!(": {} came in place of {}", show(*got), show(*next))
+        }
+    })
+}
+
+/// First element that `list` has more often than `other`. O(n log n).
+pub(super) fn surplus<E: Copy + Ord>(list: &[E], other: &[E]) -> Option<E> {
+    let mut left: SortedMap<E, i64> = SortedMap::new();
+    other.iter().for_each(|element| *left.entry(*element).or_default() += 1);
+    list.iter().copied().find(|element| {
+        let count = left.entry(*element).or_default();
+        *count -= 1;
+        *count < 0
+    })
 }
 
 fn show<D: Discipline>(element: D::Element, values: &Values) -> String {

@@ -68,7 +68,8 @@ fn found_element<V: Data>(operation: &Interval<Set<V>>, element: &V) -> Option<b
     (of == element).then_some(there)
 }
 
-fn elements<V: Data>(conflict: &[Interval<Set<V>>]) -> Vec<&V> {
+/// Elements that the operations of a conflict change or return.
+pub(super) fn elements<V: Data>(conflict: &[Interval<Set<V>>]) -> Vec<&V> {
     let mut elements: Vec<&V> = Vec::new();
     for operation in conflict {
         elements.extend(operation.input.element());

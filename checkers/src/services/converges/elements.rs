@@ -76,8 +76,10 @@ pub(super) fn wrong_element(
         })
     };
     Ok(elements.iter().find_map(wrong).map(|(element, anomaly, verb, reason, others)| {
-        let (proof, element) =
-            (Proof::new(key_calls, read, others), format!("element {}", key_calls.show(element)));
+        let (proof, element) = (
+            Proof::new(key_calls, read, others).about(element),
+            format!("element {}", key_calls.show(element)),
+        );
         let argument = vec![format!(
             "{} is a final read and {verb} {element}, but {reason}",
             proof.name(read)

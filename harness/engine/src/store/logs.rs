@@ -59,21 +59,30 @@ pub fn log_excerpts(folder: &RunFolder, nodes: u16) -> Vec<LogExcerpt> {
 }
 
 /// Lines that indicate a crash of a node: those that contain one of `texts`, or a panic or fatal
-/// error if `texts` is `None`.
+/// error if `texts` is `None`. The heading of a Python traceback is followed by its last line.
 pub fn log_matches(folder: &RunFolder, texts: Option<&[String]>) -> Vec<LogMatch> {
     let is_fatal = |line: &str| match texts {
         Some(texts) => texts.iter().any(|text| line.contains(text.as_str())),
         None => FATAL_TEXTS.iter().any(|text| line.contains(text)),
     };
     let nodes = std::fs::read_dir(folder.path().join("nodes")).map_or(0, |dir| dir.count());
-    let mut matches = Vec::new();
+    let mut matches: Vec<LogMatch> = Vec::new();
     for (node, file) in logs(nodes as u16) {
         let path = folder.path().join(&file);
         let (mut number, mut found) = (0, 0);
+        let mut is_in_traceback = false;
         each_line(&path, |line, _| {
             number += 1;
+            // The frames are indented, and the error after them is not.
+            if line.starts_with(|first: char| !first.is_whitespace())
+                && std::mem::take(&mut is_in_traceback)
+                && let Some(heading) = matches.last_mut().filter(|it| it.line + 1 < number)
+            {
+                heading.text = cut(&format!("{} … {line}", heading.text));
+            }
             if found < MATCHES_MAX && is_fatal(line) {
                 found += 1;
+                is_in_traceback = line.ends_with("(most recent call last):");
                 let file = file.clone();
                 matches.push(LogMatch { node, file, line: number, text: cut(line) });
             }
@@ -138,6 +147,18 @@ fn cut(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_heading_of_a_traceback_gets_its_error() {
+        let store = tempfile::tempdir().unwrap();
+        let folder = RunFolder::create(store.path(), "a").unwrap();
+        let node = folder.path().join("nodes/n1");
+        std::fs::create_dir_all(&node).unwrap();
+        let log = "Traceback (most recent call last):\n  File a\n    b[7]\nKeyError: 7\nready\n";
+        std::fs::write(node.join("stderr.log"), log).unwrap();
+        let found = log_matches(&folder, Some(&["Traceback".into()]));
+        assert_eq!(found[0].text, "Traceback (most recent call last): … KeyError: 7");
+    }
 
     #[test]
     fn log_lines_around_a_time_have_their_arrival_times() {
