@@ -92,6 +92,13 @@
     }
   }
 
+  // The message diagram opens at its end, unless an earlier message was lost.
+  const lost = one(".message-label.lost");
+  if (lost) {
+    const frame = lost.closest(".drawing");
+    frame.scrollTop += lost.getBoundingClientRect().top - frame.getBoundingClientRect().top - frame.clientHeight / 3;
+  }
+
   const steppers = all("section.counterexample").map(stepper);
   let current = 0;
   function go(to) {

@@ -46,5 +46,6 @@ pub use style::Style;
 pub use text::clean;
 pub use url::file_url;
 pub use violation::cause::{APPLIED_TWICE, first_violation};
+pub use violation::lost_message::LostMessageSearch;
 pub use violation::rules::rule;
 pub use violation::steps_page::{Steps, render_steps_html};

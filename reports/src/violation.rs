@@ -1,9 +1,11 @@
 //! Explanations of a violation: its cause, its counterexample and their drawings.
 
+pub(crate) mod answer;
 pub(crate) mod cause;
 pub(crate) mod counterexample;
 pub(crate) mod cycle_drawing;
 pub(crate) mod decisive_pair;
+pub(crate) mod lost_message;
 pub(crate) mod rules;
 pub(crate) mod space_time;
 pub(crate) mod steps_page;

@@ -18,8 +18,10 @@ async function timelineControls(section, panel) {
   let visible = chosen;
   let [firstOperation, firstEvent] = [0, 0];
 
+  const nodesOf = (op) => [run.node[op], run.answerer[op]].filter(Boolean).map((node) => `n${node}`).join(", answered by ");
+
   function describe(op) {
-    const via = run.node[op] ? ` via n${run.node[op]}` : "";
+    const via = nodesOf(op) ? ` via ${nodesOf(op)}` : "";
     const took = run.clock === "time" ? `, took ${duration(run, run.length[op])}` : "";
     return `${runData.label(run, op)} · client ${run.client[op]}${via} · ${runData.ending(run, op)} · ${instant(run, run.begin[op], 6)}${took}`;
   }
@@ -46,7 +48,7 @@ async function timelineControls(section, panel) {
   function listOperations(first) {
     firstOperation = bounded(first, visible.length, OPERATION_ROWS);
     const rows = Array.from(visible.subarray(firstOperation, firstOperation + OPERATION_ROWS), (op) => ({
-      cells: [instant(run, run.begin[op], 6), duration(run, run.length[op]), run.client[op], run.node[op] ? `n${run.node[op]}` : "", runData.label(run, op), runData.ending(run, op)],
+      cells: [instant(run, run.begin[op], 6), duration(run, run.length[op]), run.client[op], nodesOf(op), runData.label(run, op), runData.ending(run, op)],
       isOn: op === view.selected,
       choose: () => select(op),
     }));

@@ -1,7 +1,7 @@
 // Decodes the data of the run (see `timeline_data.rs` for the format), and selects operations.
 const runData = (() => {
   const OUTCOMES = ["ok", "fail", "info"];
-  const COLUMNS = ["begin", "length", "client", "node", "kind", "key", "argument", "result"];
+  const COLUMNS = ["begin", "length", "client", "node", "answerer", "kind", "key", "argument", "result"];
 
   async function inflate(text) {
     const coded = atob(text);
@@ -120,7 +120,10 @@ const runData = (() => {
     }
     const equal = (wanted, read) => tests.push((op) => read(op) === wanted);
     if (filter.client) equal(whole(filter.client), (op) => run.client[op]);
-    if (filter.node) equal(whole(filter.node.replace(/^n/, "")), (op) => run.node[op]);
+    if (filter.node) {
+      const node = whole(filter.node.replace(/^n/, ""));
+      tests.push((op) => run.node[op] === node || (run.answerer[op] || NaN) === node);
+    }
     if (filter.function) equal(run.functions.indexOf(filter.function), (op) => functionOf(run, op));
     if (filter.outcome) equal(OUTCOMES.indexOf(filter.outcome), (op) => outcome(run, op));
     let chosen = new Uint32Array(run.count);

@@ -1,13 +1,15 @@
 //! Selects the faults that matter for a violation.
 //!
 //! If the simulator tried the run without its faults, these results decide. Otherwise a fault
-//! matters if it was in force while the violation came about, for more than a moment.
+//! matters if it was in force while the violation came about, for more than a moment. Those during
+//! the operations of the counterexample come first.
 
 use tribunal_history::sorted::Sort;
-use tribunal_history::{FaultFamily, Finding, Nanos, NodeId, Removed, Trial};
+use tribunal_history::{FaultFamily, Finding, History, Nanos, NodeId, Removed, Trial, Witness};
 
 use crate::faults::sides;
 use crate::faults::view::FaultView;
+use crate::violation::counterexample::OPERATIONS_MAX;
 
 /// A fault that began so shortly before the violation is not its cause, unless it acts at once.
 const MOMENT: Nanos = Nanos::from_millis(10);
@@ -33,7 +35,7 @@ pub(crate) struct RelevantFaults<'a, 'b> {
 
 /// Selects the faults for a violation at the time `at` that shows on `nodes`.
 pub(crate) fn relevant_faults<'a, 'b>(
-    trial: &Trial,
+    (trial, history): (&Trial, &History),
     (finding, at): (&Finding, Option<Nanos>),
     nodes: &[NodeId],
     faults: &'a [FaultView<'b>],
@@ -45,7 +47,9 @@ pub(crate) fn relevant_faults<'a, 'b>(
         return RelevantFaults { faults: Vec::new(), evidence: Evidence::NoneNeeded };
     }
     let stays = |fault: &FaultView<'_>| stays_without(Removed::Fault(fault.record.planned.id));
-    let interval = at.map(|at| (beginning(finding, at), at));
+    let interval = at.map(|at| {
+        (hidden_beginning(finding, history).unwrap_or(at).min(beginning(finding, at)), at)
+    });
     let is_timely = |fault: &FaultView<'_>| interval.is_some_and(|it| acts_within(fault, it));
     let mut chosen: Vec<_> = faults.iter().filter(|it| stays(it) == Some(false)).collect();
     let evidence = if chosen.is_empty() { Evidence::Time } else { Evidence::Needed };
@@ -56,7 +60,9 @@ pub(crate) fn relevant_faults<'a, 'b>(
         let stance = |node| sides::stance(fault.record.resolved.as_ref()?, node, trial.plan.nodes);
         nodes.iter().any(|node| stance(*node).is_some())
     };
-    chosen.sort_on_cached(|it| std::cmp::Reverse((is_timely(it), touches(it), it.began)));
+    let is_met = |fault: &FaultView<'_>| !operations_during(fault, finding).is_empty();
+    chosen
+        .sort_on_cached(|it| std::cmp::Reverse((is_timely(it), is_met(it), touches(it), it.began)));
     RelevantFaults { faults: chosen, evidence }
 }
 
@@ -64,6 +70,24 @@ pub(crate) fn relevant_faults<'a, 'b>(
 pub(crate) fn beginning(finding: &Finding, at: Nanos) -> Nanos {
     let operations = finding.witness.iter().flat_map(|witness| &witness.operations);
     operations.map(|it| it.invoked).min().unwrap_or(at.since(LOOK_BACK)).min(at)
+}
+
+/// Time of the first operation on the key of a counterexample that does not show all of its
+/// operations. A wrong sum, for example, depends on every add.
+fn hidden_beginning(finding: &Finding, history: &History) -> Option<Nanos> {
+    let witness = finding.witness.as_ref().filter(|it| it.core > it.operations.len() as u64)?;
+    let key = history.events().get(witness.operations.first()?.index as usize)?.key;
+    history.events().iter().find(|event| event.key == key).map(|event| event.time)
+}
+
+/// Names of the counterexample's operations during which a fault was in force.
+pub(crate) fn operations_during(fault: &FaultView<'_>, finding: &Finding) -> Vec<String> {
+    let operations = finding.witness.iter().flat_map(|it| &it.operations).take(OPERATIONS_MAX);
+    operations
+        .enumerate()
+        .filter(|it| fault.acts_during(it.1))
+        .map(|it| Witness::name(it.0))
+        .collect()
 }
 
 fn acts_within(fault: &FaultView<'_>, (from, to): (Nanos, Nanos)) -> bool {

@@ -1,6 +1,8 @@
 //! A fault as text, for all outputs.
 
-use tribunal_history::{At, FaultFamily, FaultRecord, Injection, Nanos, Phase, Record, Trial};
+use tribunal_history::{
+    At, FaultFamily, FaultRecord, Injection, Nanos, Phase, Record, Trial, WitnessOperation,
+};
 
 use crate::faults::sides;
 use crate::text::{clean, interval, seconds};
@@ -70,6 +72,13 @@ impl FaultView<'_> {
         matches!(self.fate, Fate::Installed | Fate::Indeterminate)
             && self.began.is_some_and(|began| began <= time)
             && self.ended.is_none_or(|ended| time <= ended)
+    }
+
+    /// Whether the fault was in force at some time of an operation. Of one without an end, only
+    /// the invocation counts.
+    pub(crate) fn acts_during(&self, operation: &WitnessOperation) -> bool {
+        let first = self.began.unwrap_or_default().max(operation.invoked);
+        self.acts_at(first) && first <= operation.completed.unwrap_or(operation.invoked)
     }
 }
 

@@ -9,6 +9,8 @@ use crate::timeline::view::filter;
 
 /// Maximum number of functions with a row of their own, and of error classes.
 const ROWS_MAX: usize = 20;
+/// Maximum length of an error, in characters.
+const ERROR_CHARS_MAX: usize = 120;
 /// Name of the row for the functions without a row of their own.
 const OTHERS: &str = "all other functions";
 /// Highest latency that is measured: one hour, in nanoseconds. Longer latencies count as one hour.
@@ -115,33 +117,58 @@ fn functions(history: &History) -> Vec<FunctionRow> {
     rows
 }
 
-fn errors(history: &History) -> (Vec<ErrorRow>, String) {
-    let mut classes: SortedMap<(EventKind, ValueId), (u64, Nanos)> = SortedMap::new();
-    for event in history.events() {
+/// Outcome, class of the error, and the beginning of the client's text.
+type ErrorKey<'a> = (EventKind, ValueId, Option<&'a str>);
+
+/// Errors with their counts and first times, the most frequent first. The texts that `is_kept`
+/// refuses count as one empty text.
+fn error_counts<'a>(
+    history: &'a History,
+    is_kept: &dyn Fn(&ErrorKey<'a>) -> bool,
+) -> Vec<(ErrorKey<'a>, (u64, Nanos))> {
+    let mut counts: SortedMap<ErrorKey<'a>, (u64, Nanos)> = SortedMap::new();
+    for (position, event) in (0..).zip(history.events()) {
         if matches!(event.kind, EventKind::Fail | EventKind::Info) {
-            let (count, first) =
-                classes.entry((event.kind, event.error)).or_insert((0, event.time));
+            let text = history.values().text(history.error_text(position)).map(beginning);
+            let key = (event.kind, event.error, text);
+            let key = if is_kept(&key) { key } else { (key.0, key.1, text.and(Some(""))) };
+            let (count, first) = counts.entry(key).or_insert((0, event.time));
             *count += 1;
             *first = (*first).min(event.time);
         }
     }
-    let mut classes: Vec<_> = classes.into_iter().collect();
-    classes
-        .sort_on_cached(|((kind, error), (count, _))| (std::cmp::Reverse(*count), *kind, *error));
-    let left_out = classes.len().saturating_sub(ROWS_MAX) as u64;
-    let rows = classes
-        .into_iter()
-        .take(ROWS_MAX)
-        .map(|((kind, error), (count, first))| ErrorRow {
+    let mut counts: Vec<_> = counts.into_iter().collect();
+    counts.sort_on_cached(|(key, (count, _))| (std::cmp::Reverse(*count), *key));
+    counts
+}
+
+fn beginning(text: &str) -> &str {
+    text.char_indices().nth(ERROR_CHARS_MAX).map_or(text, |(end, _)| &text[..end])
+}
+
+fn errors(history: &History) -> (Vec<ErrorRow>, String) {
+    let mut counts = error_counts(history, &|_| true);
+    if counts.len() > ROWS_MAX {
+        // Texts with ids or times are all different, and must not hide how many there are.
+        counts = error_counts(history, &|key| counts[..ROWS_MAX / 2].iter().any(|it| it.0 == *key));
+    }
+    let left_out = counts.len().saturating_sub(ROWS_MAX) as u64;
+    let rows = counts.into_iter().take(ROWS_MAX).map(|((kind, class, text), (count, first))| {
+        let class = history.values().text(class);
+        let searched = clean(beginning(text.or(class).unwrap_or_default()), ERROR_CHARS_MAX);
+        let class = clean(class.unwrap_or("no reason given"), ERROR_CHARS_MAX);
+        ErrorRow {
             outcome: kind.as_str(),
-            view: format!(
-                "outcome={kind}&{}",
-                filter("value", &clean(history.values().text(error).unwrap_or_default(), 120))
-            ),
-            text: clean(history.values().text(error).unwrap_or("no reason given"), 120),
+            view: format!("outcome={kind}&{}", filter("value", &searched)),
+            text: match text {
+                None => class,
+                Some("") => format!("{class}, with rarer texts"),
+                Some(cut) if cut.chars().count() == ERROR_CHARS_MAX => searched + "…",
+                Some(_) => searched,
+            },
             count: thousands(count),
             first: seconds(first),
-        })
-        .collect();
-    (rows, if left_out == 0 { String::new() } else { thousands(left_out) })
+        }
+    });
+    (rows.collect(), if left_out == 0 { String::new() } else { thousands(left_out) })
 }

@@ -1,7 +1,7 @@
 //! Logs of the nodes, cut to a bounded size.
 
 use tribunal_history::sorted::Sort;
-use tribunal_history::{LogExcerpt, LogMatch, Trial};
+use tribunal_history::{LogExcerpt, LogMatch, NodeEvent, NodeState, Record, Trial};
 
 use crate::text::{clean, counted, seconds, thousands};
 
@@ -17,6 +17,8 @@ const FILE_BYTES_MAX: usize = 128 << 10;
 const BYTES_MAX: usize = 1 << 20;
 /// Maximum number of forbidden log lines, and of process exits.
 const ROWS_MAX: usize = 20;
+/// Maximum number of lines that the summary has of a crashed program.
+const LAST_LINES_MAX: usize = 10;
 
 /// Last lines of a log file.
 pub(crate) struct LogView {
@@ -109,6 +111,23 @@ pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
             status: clean(&exit.status, 120),
         })
         .collect()
+}
+
+/// Heading and last lines of the first node that crashed, or of a harness error that quotes a
+/// program. A sentence has no room for them, and a traceback names its error at the end.
+pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
+    let crash = record.node_events.iter().find_map(|event| match event {
+        NodeEvent::State { node, state: NodeState::Down, asked: false, detail, .. } => {
+            Some((format!("Last lines of {node}:"), detail.split_once('\n')?.1))
+        }
+        _ => None,
+    });
+    let error = || {
+        Some(("The error ends with:".to_owned(), trial.harness_error.as_ref()?.split_once('\n')?.1))
+    };
+    let Some((heading, text)) = crash.or_else(error) else { return Vec::new() };
+    let lines = text.lines().skip(text.lines().count().saturating_sub(LAST_LINES_MAX));
+    std::iter::once(heading).chain(lines.map(|line| format!("  {}", clean(line, 200)))).collect()
 }
 
 fn note_cut(count: usize, what: &str, cuts: &mut Vec<String>) {

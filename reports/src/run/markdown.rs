@@ -37,6 +37,10 @@ pub fn summary_markdown(trial: &Trial, record: &Record) -> String {
     if !summary.paragraph.is_empty() {
         out.push('\n');
     }
+    if !summary.last_lines.is_empty() {
+        out.push_str(&fenced(&summary.last_lines.join("\n")));
+        out.push('\n');
+    }
     push_explanation(&mut out, trial);
     push_rows(&mut out, "Property", &summary.properties);
     push_rows(&mut out, "Threshold", &summary.thresholds);

@@ -8,6 +8,7 @@ use tribunal_history::{
 
 use crate::faults::view::{Fate, FaultView};
 use crate::figures::partitions::Partitions;
+use crate::run::logs::last_lines;
 use crate::run::status::RunStatus;
 use crate::text::{capitalised, clean, counted, listed, thousands};
 use crate::violation::cause::Cause;
@@ -56,6 +57,8 @@ pub(crate) struct Summary {
     pub(crate) decisive_pair: Option<DecisivePair>,
     /// The counterexample of a violation, if there is one.
     pub(crate) text_counterexample: Option<TextCounterexample>,
+    /// Last lines of a program that crashed.
+    pub(crate) last_lines: Vec<String>,
     pub(crate) properties: Vec<Row>,
     pub(crate) coverage: Vec<Row>,
     pub(crate) health: Vec<Row>,
@@ -76,9 +79,10 @@ impl Summary {
             _ => expected_in_sentence(trial, run_status).map(|it| &it.finding),
         };
         let witness = shown.and_then(|finding| finding.witness.as_ref());
-        let decisive_pair = witness.and_then(|witness| decisive_pair(trial, faults, witness));
+        let run = (trial, &record.history);
+        let decisive_pair = witness.and_then(|witness| decisive_pair(run, faults, witness));
         let text_counterexample = witness
-            .map(|witness| TextCounterexample::new(trial, faults, witness, decisive_pair.as_ref()));
+            .map(|witness| TextCounterexample::new(run, faults, witness, decisive_pair.as_ref()));
         let cause = shown.map(|finding| {
             let at = finding.at.or(decisive_pair.as_ref().map(|it| it.at));
             Cause::new((trial, record), faults, finding, at)
@@ -101,6 +105,7 @@ impl Summary {
             thresholds: bounded_rows(trial.thresholds.iter().map(gate), "thresholds", &mut cuts),
             partitions: Partitions::of(trial, record, faults),
             cause,
+            last_lines: last_lines(trial, record),
             operations,
             decisive_pair,
             text_counterexample,
@@ -368,9 +373,9 @@ fn pair_lines(decisive_pair: &DecisivePair) -> Vec<String> {
     let stance = |text: &str| if text.is_empty() { String::new() } else { format!(", {text}") };
     let via = |text: &str| if text.is_empty() { String::new() } else { format!(" via {text}") };
     let line = |witness_row: &WitnessRow| {
-        let WitnessRow { letter, client, label, outcome, when, .. } = witness_row;
+        let WitnessRow { letter, client, label, outcome, when, error, .. } = witness_row;
         let (via, stance) = (via(&witness_row.via), stance(&witness_row.stance));
-        format!("{letter}: {client} {label}{via} ({outcome}, {when}{stance}).")
+        format!("{letter}: {client} {label}{via} ({outcome}{error}, {when}{stance}).")
     };
     let witness_rows = decisive_pair.a.iter().chain(std::iter::once(&decisive_pair.b));
     witness_rows.map(line).chain(std::iter::once(decisive_pair.explanation.clone())).collect()

@@ -77,6 +77,7 @@ fn verdict_and_cause(summary: &Summary, style: Style) -> String {
         (None, _) => 0,
     };
     push_paragraph(&mut out, &summary.paragraph[skipped..]);
+    push_paragraph(&mut out, &summary.last_lines);
     out.push('\n');
     for (name, text) in summary.cause.iter().flat_map(|cause| &cause.lines) {
         out.push_str(&format!("  {name:<width$}{text}\n", width = INDENT - 2));
@@ -94,6 +95,7 @@ fn counterexample_lines(text_counterexample: &TextCounterexample, style: Style) 
     let cells = |row: &WitnessRow| {
         let via = if row.via.is_empty() { String::new() } else { format!("via {}", row.via) };
         let remarks = if row.stance.is_empty() { via } else { format!("{via}  ({})", row.stance) };
+        let remarks = remarks + &row.error;
         let outcome = format!("{:4}", row.outcome);
         [&row.letter, &row.client, &row.label, &outcome, &row.when, &remarks]
             .map(String::clone)

@@ -4,10 +4,14 @@ use tribunal_history::{
     FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness, leaderships,
 };
 
-use crate::faults::relevance::{Evidence, RelevantFaults, beginning, relevant_faults};
+use crate::faults::relevance::{
+    Evidence, RelevantFaults, beginning, operations_during, relevant_faults,
+};
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView};
 use crate::text::{clean, counted, listed, seconds};
+use crate::violation::answer::Answer;
+use crate::violation::lost_message::LostMessage;
 use crate::violation::rules::rule;
 
 /// Beginning of the line in a finding's details that says which operation was repeated.
@@ -51,9 +55,9 @@ impl Cause {
         finding: &Finding,
         at: Option<Nanos>,
     ) -> Cause {
-        let nodes = nodes(trial, finding);
+        let nodes = nodes((trial, record), finding);
         let ids: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect();
-        let relevant = relevant_faults(trial, (finding, at), &ids, faults);
+        let relevant = relevant_faults((trial, &record.history), (finding, at), &ids, faults);
         let mut lines = vec![("rule", rule_text(finding))];
         if !nodes.is_empty() {
             let text = |node| node_text((trial, record), node, at, &relevant);
@@ -64,15 +68,16 @@ impl Cause {
         }
         // The faults during a history from a file are unknown.
         if trial.plan.cluster != "none" || !faults.is_empty() {
-            lines.push(("fault", fault_text(&relevant, at, faults)));
+            lines.push(("fault", fault_text(&relevant, (finding, at), faults)));
         }
         lines.extend(message_text(trial, record).map(|text| ("message", text)));
+        lines.extend(LostMessage::of(trial, record).map(|lost| ("message", lost.text)));
         let repetition = finding.details.iter().find_map(|line| line.strip_prefix(APPLIED_TWICE));
         lines.extend(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
         Cause {
             lines,
             faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect(),
-            circumstances: circumstances(&relevant, at),
+            circumstances: circumstances(&relevant, finding, at),
             is_repetition: repetition.is_some(),
             interval: at.map(|at| (beginning(finding, at), at)),
         }
@@ -88,7 +93,7 @@ fn rule_text(finding: &Finding) -> String {
 }
 
 /// Nodes on which the violation shows, each with the names of the operations that it answered.
-fn nodes(trial: &Trial, finding: &Finding) -> Vec<(NodeId, Vec<String>)> {
+fn nodes((trial, record): (&Trial, &Record), finding: &Finding) -> Vec<(NodeId, Vec<String>)> {
     let mut nodes: Vec<(NodeId, Vec<String>)> = Vec::new();
     let mut add = |node: NodeId, name: Option<String>| {
         let known = nodes.iter().position(|it| it.0 == node).unwrap_or(nodes.len());
@@ -105,7 +110,8 @@ fn nodes(trial: &Trial, finding: &Finding) -> Vec<(NodeId, Vec<String>)> {
         let refused = witness.refused.first().map(|(position, _)| usize::from(*position));
         for (position, operation) in witness.operations.iter().enumerate().rev().take(NAMED_MAX * 4)
         {
-            if let Some(node) = operation.node.filter(|_| refused.is_none_or(|it| it == position)) {
+            let node = Answer::of(operation, &record.history).node;
+            if let Some(node) = node.filter(|_| refused.is_none_or(|it| it == position)) {
                 add(node, Some(Witness::name(position)));
             }
         }
@@ -144,7 +150,7 @@ fn node_text(
 
 fn fault_text(
     relevant: &RelevantFaults<'_, '_>,
-    at: Option<Nanos>,
+    (finding, at): (&Finding, Option<Nanos>),
     all: &[FaultView<'_>],
 ) -> String {
     let describe = |it: &&FaultView<'_>| {
@@ -153,7 +159,12 @@ fn fault_text(
         } else {
             format!(" ({})", it.what)
         };
-        format!("{}{what} on {}, {}", it.name, it.resolved, it.actual)
+        let during = match &operations_during(it, finding)[..] {
+            [] => String::new(),
+            many if many.len() > NAMED_MAX => format!(", during {} of the operations", many.len()),
+            few => format!(", during {}", listed(few)),
+        };
+        format!("{}{what} on {}, {}{during}", it.name, it.resolved, it.actual)
     };
     let mut named: Vec<String> = relevant.faults.iter().take(NAMED_MAX).map(describe).collect();
     let count = relevant.faults.len();
@@ -208,10 +219,20 @@ fn message_text(trial: &Trial, record: &Record) -> Option<String> {
     ))
 }
 
-fn circumstances(relevant: &RelevantFaults<'_, '_>, at: Option<Nanos>) -> String {
+fn circumstances(
+    relevant: &RelevantFaults<'_, '_>,
+    finding: &Finding,
+    at: Option<Nanos>,
+) -> String {
     let Some(first) = relevant.faults.first() else { return String::new() };
     let is_over = |fault: &FaultView<'_>| at.is_some_and(|at| !fault.acts_at(at));
-    let alike = relevant.faults.iter().filter(|it| is_over(it) == is_over(first));
+    let is_likely = |fault| {
+        relevant.evidence == Evidence::Needed || !operations_during(fault, finding).is_empty()
+    };
+    let alike = relevant
+        .faults
+        .iter()
+        .filter(|it| is_over(it) == is_over(first) && is_likely(it) == is_likely(first));
     let names: Vec<String> = alike.take(2).map(|it| it.name.clone()).collect();
     format!("{} {}", if is_over(first) { ", after" } else { " under" }, listed(&names))
 }

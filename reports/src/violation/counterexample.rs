@@ -7,6 +7,7 @@ use crate::faults::view::FaultView;
 use crate::text::{clean, thousands, with_clients};
 use crate::timeline::data::value_text;
 use crate::timeline::view as timeline_view;
+use crate::violation::answer::Answer;
 use crate::violation::cycle_drawing;
 use crate::violation::decisive_pair::{outcome_word, span};
 use crate::violation::swimlanes;
@@ -140,7 +141,7 @@ fn counterexample(
         svg: swimlanes::draw(number, &clean(&finding.summary, 240), witness, faults),
         cycle: cycle_drawing::draw(number, &witness.cycle()),
         initial: witness.initial.clone(),
-        rows: rows(witness),
+        rows: rows(witness, history),
         words: witness.words.join("\n"),
         heading,
         view: view(witness, history),
@@ -167,7 +168,7 @@ fn view(witness: &Witness, history: &History) -> String {
 
 /// Rows for the legal order, then for refused operations, then for all others. Some witnesses have
 /// neither an order nor a refused operation.
-fn rows(witness: &Witness) -> Vec<StepRow> {
+fn rows(witness: &Witness, history: &History) -> Vec<StepRow> {
     let mut has_row = vec![false; witness.operations.len()];
     let mut rows = Vec::new();
     let mut before = &witness.initial;
@@ -178,13 +179,13 @@ fn rows(witness: &Witness) -> Vec<StepRow> {
         } else {
             format!("{before} → {}", step.state)
         };
-        rows.push(row(witness, bar, (position + 1).to_string(), state));
+        rows.push(row((witness, history), bar, (position + 1).to_string(), state));
         (has_row[bar], before) = (true, &step.state);
     }
     for (bar, reason) in &witness.refused {
         let bar = usize::from(*bar);
         if !has_row[bar] {
-            rows.push(row(witness, bar, "✗".into(), reason.clone()));
+            rows.push(row((witness, history), bar, "✗".into(), reason.clone()));
             has_row[bar] = true;
         }
     }
@@ -193,14 +194,20 @@ fn rows(witness: &Witness) -> Vec<StepRow> {
         false => "the order ends before it",
     };
     for bar in (0..has_row.len()).filter(|bar| !has_row[*bar]) {
-        rows.push(row(witness, bar, "·".into(), rest.into()));
+        rows.push(row((witness, history), bar, "·".into(), rest.into()));
     }
     rows
 }
 
-fn row(witness: &Witness, bar: usize, step: String, state: String) -> StepRow {
+fn row(
+    (witness, history): (&Witness, &History),
+    bar: usize,
+    step: String,
+    state: String,
+) -> StepRow {
     let operation = &witness.operations[bar];
-    let via = operation.node.map_or(String::new(), |node| format!(" via {node}"));
+    let Answer { via, error, .. } = Answer::of(operation, history);
+    let via = if via.is_empty() { via } else { format!(" via {via}") };
     StepRow {
         class: match (step.as_str(), operation.role) {
             ("✗", _) => "refused",
@@ -209,7 +216,7 @@ fn row(witness: &Witness, bar: usize, step: String, state: String) -> StepRow {
         },
         step,
         client: format!("client {}{via}", operation.process),
-        label: format!("{}: {}", Witness::name(bar), operation.label),
+        label: format!("{}: {}{error}", Witness::name(bar), operation.label),
         when: format!("{} {}", outcome_word(operation.outcome), span(witness, operation)),
         state,
         bar: bar.to_string(),

@@ -1,10 +1,11 @@
 //! The two operations that decide a counterexample, found in its witness.
 
-use tribunal_history::{EventKindName, Nanos, TimeBase, Trial, Witness, WitnessOperation};
+use tribunal_history::{EventKindName, History, Nanos, TimeBase, Trial, Witness, WitnessOperation};
 
 use crate::faults::sides;
 use crate::faults::view::FaultView;
 use crate::text::{clean, seconds};
+use crate::violation::answer::Answer;
 
 /// One operation of a counterexample, as text.
 pub(crate) struct WitnessRow {
@@ -15,8 +16,10 @@ pub(crate) struct WitnessRow {
     pub(crate) outcome: &'static str,
     pub(crate) when: String,
     pub(crate) via: String,
-    /// Position of the node in a fault, such as `minority side of partition #2`; empty if no fault
-    /// affected the node.
+    /// See [`Answer::error`].
+    pub(crate) error: String,
+    /// Position of the node in a fault, such as `minority side of partition #2`, or else a fault
+    /// elsewhere; empty if none was in force.
     pub(crate) stance: String,
 }
 
@@ -33,7 +36,7 @@ pub(crate) struct DecisivePair {
 
 /// Decisive pair of a witness; `None` if the witness has no refused operation.
 pub(crate) fn decisive_pair(
-    trial: &Trial,
+    run: (&Trial, &History),
     faults: &[FaultView<'_>],
     witness: &Witness,
 ) -> Option<DecisivePair> {
@@ -41,7 +44,7 @@ pub(crate) fn decisive_pair(
     let index = usize::from(*position);
     let b = witness.operations.get(index)?;
     let reason = clean(reason, 200);
-    let witness_row = |index: usize| witness_row(trial, faults, witness, index);
+    let witness_row = |index: usize| witness_row(run, faults, witness, index);
     let (later, a) = (witness_row(index)?, last_change_before(witness, b));
     let explanation =
         match a.and_then(|a| Some((witness_row(a)?, witness.operations[a].completed?))) {
@@ -73,30 +76,28 @@ fn last_change_before(witness: &Witness, b: &WitnessOperation) -> Option<usize> 
 
 /// Text of the operation at this index; `None` if there is none.
 pub(crate) fn witness_row(
-    trial: &Trial,
+    (trial, history): (&Trial, &History),
     faults: &[FaultView<'_>],
     witness: &Witness,
     index: usize,
 ) -> Option<WitnessRow> {
     let operation = witness.operations.get(index)?;
-    let end = operation.completed.unwrap_or(operation.invoked);
-    let stance = operation.node.and_then(|node| {
-        faults
-            .iter()
-            .filter(|fault| fault.acts_at(operation.invoked) || fault.acts_at(end))
-            .find_map(|fault| {
-                let resolved = fault.record.resolved.as_ref()?;
-                let stance = sides::stance(resolved, node, trial.plan.nodes)?;
-                Some(format!("{stance} {}", fault.name))
-            })
+    let Answer { node, via, error } = Answer::of(operation, history);
+    let during = || faults.iter().filter(|fault| fault.acts_during(operation));
+    let stance = during().find_map(|fault| {
+        let stance = sides::stance(fault.record.resolved.as_ref()?, node?, trial.plan.nodes)?;
+        Some(format!("{stance} {}", fault.name))
     });
+    let elsewhere = during().find(|fault| fault.record.effective != Some(false));
+    let stance = stance.or_else(|| Some(format!("during {}", elsewhere?.name)));
     Some(WitnessRow {
         letter: Witness::name(index),
         client: format!("client {}", operation.process),
         label: clean(&operation.label, 120),
         outcome: outcome_word(operation.outcome),
         when: span(witness, operation),
-        via: operation.node.map_or(String::new(), |node| node.to_string()),
+        via,
+        error,
         stance: stance.unwrap_or_default(),
     })
 }

@@ -11,6 +11,7 @@ use tribunal_history::{
 use crate::drawing::svg::{Anchor, Svg, line_to, move_to};
 use crate::text::{clean, counted, seconds, shortened};
 use crate::timeline::node_lanes::{NODES_MAX, NodeLane, node_lanes};
+use crate::violation::lost_message::LostMessage;
 
 /// Maximum number of messages that are drawn. Earlier ones are left out.
 pub(crate) const MESSAGES_MAX: usize = 240;
@@ -83,6 +84,7 @@ pub(crate) struct Scene<'a> {
     pub(crate) violation: Option<(Nanos, String)>,
     /// Positions of the recorded messages that the violation needs.
     pub(crate) needed: Vec<usize>,
+    pub(crate) lost: Option<LostMessage>,
 }
 
 /// The message diagram with its texts.
@@ -136,7 +138,11 @@ pub(crate) fn draw(trial: &Trial, record: &Record) -> Option<SpaceTime> {
         _ => None,
     });
     let (clock, needed) = (AxisUnit::Seconds, needed.collect());
-    scene(recorded, Scene { clock, lanes, changes, omitted_changes, operations, violation, needed })
+    let lost = LostMessage::of(trial, record);
+    scene(
+        recorded,
+        Scene { clock, lanes, changes, omitted_changes, operations, violation, needed, lost },
+    )
 }
 
 /// First violation whose time is known, with a short description.
@@ -149,13 +155,14 @@ fn violation(trial: &Trial) -> Option<(Nanos, String)> {
 }
 
 /// The messages that are drawn: the last ones.
-fn shown(recorded: &Messages) -> &[Message] {
+pub(crate) fn shown(recorded: &Messages) -> &[Message] {
     &recorded.messages[recorded.messages.len().saturating_sub(MESSAGES_MAX)..]
 }
 
 /// Draws messages together with the other parts; `None` if there are no messages.
 pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> {
-    let Scene { clock, lanes, changes, omitted_changes, operations, violation, needed } = scene;
+    let Scene { clock, lanes, changes, omitted_changes, operations, violation, needed, lost } =
+        scene;
     let messages = shown(recorded);
     let (from, until) = (messages.first()?.sent, recorded.until);
     let mut timeline = timeline(messages, &changes, &operations);
@@ -169,7 +176,7 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     let (heights, height) = heights(&timeline, messages);
     let texts = LEFT + lanes.len() as f64 * COLUMN_WIDTH + TEXT_MARGIN;
     let width = texts + text_width(&changes, violation.as_ref().map(|(_, what)| what.as_str()));
-    let mut words = describe(recorded, clock);
+    let mut words = describe(recorded, clock, lost.as_ref());
     if omitted_changes > 0 {
         let changes = counted(omitted_changes as u64, "earlier change", "earlier changes");
         words.push(format!("Not shown: {changes} of nodes."));
@@ -184,7 +191,8 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     }
     for (number, message) in messages.iter().enumerate() {
         let position = recorded.messages.len() - messages.len() + number;
-        drawing.message(number, message, needed.contains(&position));
+        let is_lost = lost.as_ref().is_some_and(|it| it.positions.contains(&number));
+        drawing.message(number, message, needed.contains(&position), is_lost);
     }
     for (number, (name, operation)) in operations.iter().enumerate() {
         drawing.operation(number, name, operation);
@@ -198,7 +206,7 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     Some(SpaceTime { svg: drawing.svg.finish(), names, words, rows })
 }
 
-fn describe(recorded: &Messages, clock: AxisUnit) -> Vec<String> {
+fn describe(recorded: &Messages, clock: AxisUnit, lost: Option<&LostMessage>) -> Vec<String> {
     let messages = shown(recorded);
     let from = messages.first().map_or(recorded.until, |first| first.sent);
     let mut words = vec![format!(
@@ -208,7 +216,12 @@ fn describe(recorded: &Messages, clock: AxisUnit) -> Vec<String> {
         clock.describe(recorded.until)
     )];
     let left = recorded.left_out + (recorded.messages.len() - messages.len()) as u64;
-    if left > 0 {
+    words.extend(lost.map(|lost| format!("In red: {}.", lost.text)));
+    // A selection around a lost message fills the diagram exactly. Any other record has no gaps.
+    if left > 0 && lost.is_some() && recorded.messages.len() == MESSAGES_MAX {
+        let others = counted(left, "message", "messages");
+        words.push(format!("Not shown: {others} far from both the first loss and the violation."));
+    } else if left > 0 {
         words.push(format!("Not shown: {}.", counted(left, "earlier message", "earlier messages")));
     }
     words
@@ -413,7 +426,7 @@ impl Drawing<'_> {
         self.label((x, y), "finding-label", &words);
     }
 
-    fn message(&mut self, number: usize, message: &Message, is_needed: bool) {
+    fn message(&mut self, number: usize, message: &Message, is_needed: bool, is_lost: bool) {
         let from = (column(message.from), self.y(TimelinePoint::Sent(number)));
         let (right, full) = (column(message.to), message.ended.is_some());
         let ends = match full {
@@ -455,7 +468,11 @@ impl Drawing<'_> {
         }
         let term = message.term.map(|term| format!(" t{term}")).unwrap_or_default();
         let label = shortened(&clean(&message.label, 60), LABEL_CHARS_MAX);
-        let class = if is_needed { "message-label needed" } else { "message-label" };
+        let class = match (is_needed, is_lost) {
+            (true, _) => "message-label needed",
+            (_, true) => "message-label lost",
+            _ => "message-label",
+        };
         self.label(from, class, &format!("{}: {label}{term}", entry.path));
     }
 

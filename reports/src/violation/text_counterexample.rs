@@ -1,6 +1,6 @@
 //! A counterexample as lines of text: its operations and the argument.
 
-use tribunal_history::{Trial, Witness};
+use tribunal_history::{History, Trial, Witness};
 
 use crate::faults::view::FaultView;
 use crate::text::{clean, counted, with_clients};
@@ -24,7 +24,7 @@ pub(crate) struct TextCounterexample {
 
 impl TextCounterexample {
     pub(crate) fn new(
-        trial: &Trial,
+        run: (&Trial, &History),
         faults: &[FaultView<'_>],
         witness: &Witness,
         decisive_pair: Option<&DecisivePair>,
@@ -46,7 +46,7 @@ impl TextCounterexample {
         }
         TextCounterexample {
             witness_rows: shown
-                .filter_map(|index| witness_row(trial, faults, witness, index))
+                .filter_map(|index| witness_row(run, faults, witness, index))
                 .collect(),
             argument,
             size: witness.size(),

@@ -70,3 +70,27 @@ fn a_second_violation_is_stated_below_the_first() {
     let text = brief_terminal(&trial, &record, Style::PLAIN);
     assert!(text.contains("    Also: n3 committed a transaction, and n4 aborted it.\n"), "{text}");
 }
+
+#[test]
+fn a_fault_during_an_operation_precedes_later_ones() {
+    let mut run = with_second_fault(|fault, _| {
+        (fault.installed, fault.healed) = (Some(Nanos(2)), Some(Nanos(3)));
+    });
+    let witness = run.0.findings.iter_mut().find_map(|it| it.witness.as_mut()).unwrap();
+    witness.operations.truncate(1);
+    (witness.operations[0].invoked, witness.operations[0].completed) = (Nanos(1), Some(Nanos(4)));
+    let line = fault_line(&run);
+    let (first, _) = line.split_once("; ").expect(&line);
+    assert!(first.contains("#99") && first.ends_with("during A"), "{line}");
+}
+
+#[test]
+fn a_fault_during_operations_that_are_not_shown_is_named() {
+    let mut run = with_second_fault(|fault, at| {
+        (fault.installed, fault.healed) = (Some(Nanos(1)), Some(at.since(Nanos::from_secs(1))));
+    });
+    assert!(!fault_line(&run).contains("#99"));
+    let witness = run.0.findings.iter_mut().find_map(|it| it.witness.as_mut()).unwrap();
+    (witness.core, witness.operations[0].index) = (500, 0);
+    assert!(fault_line(&run).contains("#99"), "{}", fault_line(&run));
+}

@@ -15,7 +15,7 @@ const FATES: [MessageFate; 7] = [
     MessageFate::Repeated,
 ];
 
-fn messages(count: u64) -> Messages {
+pub(crate) fn messages(count: u64) -> Messages {
     let message = |number: u64| Message {
         from: (!number.is_multiple_of(9)).then_some(NodeId(1 + (number % 5) as u16)),
         to: Some(NodeId(1 + ((number + 2) % 5) as u16)),

@@ -3,7 +3,10 @@
 //! Without a browser the tests print SKIPPED, or fail if `TRIBUNAL_REQUIRE_BROWSER=1`.
 
 use serde_json::json;
-use tribunal_history::{Call, Completion, Function, Nanos, NodeId, Value, with_thousands};
+use tribunal_history::{
+    Call, Completion, ErrorClass, Function, Nanos, NodeId, Operation, Outcome, ProcessId, Value,
+    with_thousands,
+};
 use tribunal_reports::{first_violation, render_html_with_logs};
 
 use crate::chromium::Browser;
@@ -143,4 +146,33 @@ fn speed_with_a_million_operations() {
         );
         println!("milliseconds: {times}");
     }
+}
+
+#[test]
+fn the_page_shows_remarks_and_opens_at_a_lost_message() {
+    let Some(mut browser) = Browser::start_or_skip() else { return };
+    let (trial, mut record) = synthetic::invalid(20, 200);
+    record.messages = Some(crate::messages::messages(200));
+    let (history, client) = (&mut record.history, ProcessId(9_000));
+    let (time, read) = (Nanos::from_secs(20), Operation::new(Function::Read, 1, Value::Nil));
+    let rare = (0..50).map(|id| format!("request {id} failed"));
+    for text in rare.chain(vec!["<b>leader changed".to_owned(); 3]) {
+        history.invoke(time, client, Some(NodeId(1)), &read).unwrap();
+        history.complete(time, client, &Outcome::Fail(ErrorClass::Rejected)).unwrap();
+        let text = history.values_mut().intern_text(&text);
+        history.add_remark(text, Some(NodeId(7)));
+    }
+    let file = browser.folder().join("page.html");
+    std::fs::write(&file, render_html_with_logs(&trial, &record, &[])).unwrap();
+    browser.open(&file, 1_280, "light");
+    browser.evaluate(READER);
+    let browser = &mut browser;
+    let place = "{ const [lost, frame] = ['.lost', '.tall'].map((it) =>
+        document.querySelector(it).getBoundingClientRect());
+        String(lost.top > frame.top && lost.bottom < frame.bottom) }";
+    sees(browser, place, "true");
+    sees(browser, "text('#statistics')", "rejected, with rarer texts");
+    sees(browser, "'|' + set('node', 'n7')", "|53 of");
+    sees(browser, "'|' + click('#statistics [data-view*=changed]')", "|3 of");
+    sees(browser, "press('ArrowRight')", "via n1, answered by n7 · fail: <b>leader changed");
 }

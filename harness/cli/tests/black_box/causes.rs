@@ -1,5 +1,8 @@
 //! Causes of violations, as the terminal and the page state them.
 
+mod elements;
+mod own_programs;
+
 use crate::support::{Ended, Tribunal};
 
 fn simulate(tribunal: &Tribunal, flags: &str) -> Ended {

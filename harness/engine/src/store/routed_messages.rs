@@ -1,5 +1,6 @@
 //! Messages that a live run logged, for the diagram of its report.
 
+use std::cmp::Reverse;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 
@@ -9,31 +10,82 @@ use tribunal_history::{Message, MessageFate, Messages, Nanos};
 
 use super::RunFolder;
 
+/// Time of sending, and line in the log. The lines are in the order in which the messages ended.
+type Place = (Nanos, u64);
+type Kept = SortedMap<Place, Message>;
+
 impl RunFolder {
     /// The last `max_count` messages that were sent until `until`. `None` if the nodes of the run
     /// exchanged no messages through the harness. Unreadable lines are left out.
     pub fn routed_messages(&self, until: Nanos, max_count: usize) -> Option<Messages> {
-        let file = File::open(self.path().join(MESSAGE_FILE)).ok()?;
-        // The lines are in the order in which the messages ended, so sort them by the time of
-        // sending.
-        let mut latest: SortedMap<(Nanos, u64), Message> = SortedMap::new();
-        let mut count = 0;
-        for line in BufReader::new(file).split(b'\n').map_while(Result::ok) {
-            let Ok(mut message) = serde_json::from_slice::<Message>(&line) else { continue };
-            if message.sent > until {
-                continue;
+        self.filled_with_latest(until, max_count, Kept::new())
+    }
+
+    /// As [`RunFolder::routed_messages`], but up to half of the messages are about the first one
+    /// with the highest `rank`: its neighbours and its repetitions. `None` if no message has a
+    /// rank. Reads the log three times.
+    pub fn routed_messages_around(
+        &self,
+        until: Nanos,
+        max_count: usize,
+        rank: &dyn Fn(&Message) -> Option<u8>,
+    ) -> Option<Messages> {
+        let ranked = self.logged(until)?.filter_map(|(place, it)| Some((rank(&it)?, place, it)));
+        let (_, middle, chosen) = ranked.min_by_key(|it| (Reverse(it.0), it.1))?;
+        let [mut kept, mut after, mut repeated] = [(); 3].map(|()| Kept::new());
+        for (place, message) in self.logged(until)? {
+            let is_same = (message.from, message.to, &message.label)
+                == (chosen.from, chosen.to, &chosen.label);
+            let part = match place < middle {
+                true => &mut kept,
+                false if is_same => &mut repeated,
+                false => &mut after,
+            };
+            part.insert(place, message);
+            if part.len() > max_count / 6 {
+                let farthest =
+                    if place < middle { part.keys().next() } else { part.keys().next_back() };
+                let farthest = *farthest?;
+                part.remove(&farthest);
             }
-            if message.ended.is_some_and(|ended| ended > until) {
-                (message.ended, message.fate) = (None, MessageFate::UnderWay);
-            }
-            latest.insert((message.sent, count), message);
+        }
+        kept.extend(after.into_iter().chain(repeated));
+        self.filled_with_latest(until, max_count, kept)
+    }
+
+    /// The messages in `kept`, and as many of the last ones as fit into `max_count`.
+    fn filled_with_latest(
+        &self,
+        until: Nanos,
+        max_count: usize,
+        mut kept: Kept,
+    ) -> Option<Messages> {
+        let (mut latest, mut count) = (Kept::new(), 0);
+        for (place, message) in self.logged(until)? {
             count += 1;
-            if latest.len() > max_count {
+            if !kept.contains_key(&place) {
+                latest.insert(place, message);
+            }
+            if kept.len() + latest.len() > max_count {
                 latest.pop_first();
             }
         }
-        let left_out = count - latest.len() as u64;
-        (count > 0).then(|| Messages { until, left_out, messages: latest.into_values().collect() })
+        kept.extend(latest);
+        let left_out = count - kept.len() as u64;
+        (count > 0).then(|| Messages { until, left_out, messages: kept.into_values().collect() })
+    }
+
+    /// Messages that were sent until `until`, as they were at that time.
+    fn logged(&self, until: Nanos) -> Option<impl Iterator<Item = (Place, Message)>> {
+        let file = File::open(self.path().join(MESSAGE_FILE)).ok()?;
+        let lines = BufReader::new(file).split(b'\n').map_while(Result::ok);
+        Some(lines.zip(0..).filter_map(move |(line, number)| {
+            let mut message: Message = serde_json::from_slice(&line).ok()?;
+            if message.ended.is_some_and(|ended| ended > until) {
+                (message.ended, message.fate) = (None, MessageFate::UnderWay);
+            }
+            (message.sent <= until).then_some(((message.sent, number), message))
+        }))
     }
 }
 

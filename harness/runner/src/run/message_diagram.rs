@@ -2,6 +2,7 @@
 
 use tribunal_engine::RunFolder;
 use tribunal_history::{Messages, Nanos, Record, Trial};
+use tribunal_reports::LostMessageSearch;
 
 use crate::context::Context;
 
@@ -14,13 +15,18 @@ pub(crate) fn end_of_diagram(trial: &Trial, record: &Record) -> Nanos {
     trial.violations().filter_map(|it| it.at).min().unwrap_or(last)
 }
 
-/// Stores and returns the last messages of a live run, if the harness carried them.
+/// Stores and returns the messages for the diagram of a live run, if the harness carried them.
 pub(super) fn routed_messages(
     context: &Context,
     folder: &RunFolder,
     (trial, record): (&Trial, &Record),
 ) -> Option<Messages> {
-    let messages = folder.routed_messages(end_of_diagram(trial, record), MESSAGES_MAX)?;
+    let until = end_of_diagram(trial, record);
+    let search = LostMessageSearch::new(trial, &record.history);
+    let around = search.and_then(|search| {
+        folder.routed_messages_around(until, LostMessageSearch::DRAWN_MAX, &|it| search.rank(it))
+    });
+    let messages = around.or_else(|| folder.routed_messages(until, MESSAGES_MAX))?;
     if let Err(error) = folder.replace_json("messages.json", &messages) {
         context.say(format!("warning: {error}"));
     }

@@ -5,22 +5,27 @@
 //! | begin | difference to the previous one, with the sign in the lowest bit |
 //! | length, client | the value |
 //! | node | 0 for none |
+//! | answerer | the node that answered; 0 unless it is another one |
 //! | kind | 3 · position in `functions` + outcome (ok, fail, info) |
 //! | key, argument, result | 0 for nil; odd: difference to the previous integer; even: difference to the previous position in `texts` |
 //!
-//! The result of an operation that did not end `ok` is its error.
+//! The result of an operation that did not end `ok` is its error, if possible in the client's words.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use tribunal_history::sorted::Sort;
-use tribunal_history::{Call, Completion, EventKind, History, Nanos, Value, ValueId, Values};
+use tribunal_history::{
+    Call, Completion, EventKind, History, Nanos, NodeId, Value, ValueId, Values,
+};
 
 use crate::text::{clean, shortened};
 use crate::timeline::view::tick;
 
 /// Maximum length of a value, in characters.
 const VALUE_CHARS_MAX: usize = 160;
+/// Maximum length of an error, in characters.
+const ERROR_CHARS_MAX: usize = 300;
 /// Maximum size of all distinct values that are no small integers, in bytes.
 const TEXT_BYTES_MAX: usize = 48 << 20;
 
@@ -51,6 +56,12 @@ impl Columns {
             nodes.extend(call.node);
             call.node.map_or(0, |node| node.0.into())
         });
+        let endings = endings(history);
+        column(&mut |call| {
+            let node = endings.get(&call.invoked).and_then(|it| it.1);
+            nodes.extend(node);
+            node.map_or(0, |node| node.0.into())
+        });
         let mut functions = BTreeMap::new();
         column(&mut |call| {
             let next = functions.len() as u64;
@@ -61,8 +72,7 @@ impl Columns {
             };
             3 * *functions.entry(call.function).or_insert(next) + outcome
         });
-        let errors = errors(history);
-        let error = |call: &Call| errors.get(&call.invoked).copied().unwrap_or(ValueId::NIL);
+        let error = |call: &Call| endings.get(&call.invoked).map_or(ValueId::NIL, |it| it.0);
         let mut texts = Texts {
             values: history.values(),
             positions: BTreeMap::new(),
@@ -87,19 +97,22 @@ impl Columns {
     }
 }
 
-/// Error of each operation that has one, by the position of its invocation.
-fn errors(history: &History) -> BTreeMap<u32, ValueId> {
-    let (mut invoked, mut errors) = (BTreeMap::new(), BTreeMap::new());
+/// Error and answering node of each operation that has either, by the position of its invocation.
+fn endings(history: &History) -> BTreeMap<u32, (ValueId, Option<NodeId>)> {
+    let (mut invoked, mut endings) = (BTreeMap::new(), BTreeMap::new());
     for (position, event) in (0..).zip(history.events()) {
-        match event.kind {
-            EventKind::Invoke => drop(invoked.insert(event.process, position)),
-            EventKind::Ok => {}
-            EventKind::Fail | EventKind::Info => {
-                errors.extend(invoked.remove(&event.process).map(|at| (at, event.error)));
-            }
+        if event.kind == EventKind::Invoke {
+            invoked.insert(event.process, position);
+            continue;
+        }
+        let node = history.answered_by(position).filter(|node| Some(*node) != event.node);
+        if event.kind != EventKind::Ok || node.is_some() {
+            let text = history.error_text(position);
+            let error = if text.is_nil() { event.error } else { text };
+            endings.extend(invoked.remove(&event.process).map(|at| (at, (error, node))));
         }
     }
-    errors
+    endings
 }
 
 /// Distinct values that are no small integers.
@@ -123,7 +136,7 @@ impl Texts<'_> {
         }
         let position = *self.positions.entry((id, is_error)).or_insert_with(|| {
             let text = match self.values.text(id).filter(|_| is_error) {
-                Some(error) => clean(error, 120),
+                Some(error) => clean(error, ERROR_CHARS_MAX),
                 None => value_text(self.values, id),
             };
             self.bytes += text.len();
