@@ -26,8 +26,8 @@ const WAIT_MIN: Nanos = Nanos::from_secs(10);
 const CHANGES_WAIT: Nanos = Nanos::from_secs(3);
 /// Shortest gap in service that counts as a failover if no roles show one.
 const GAP_MIN: Nanos = Nanos::from_secs(1);
-/// Shortest time of ordinary service between two faults.
-const REST: Nanos = Nanos::from_millis(500);
+/// Longest time of ordinary service that a run waits for after a fault.
+const REST_MAX: Nanos = Nanos::from_secs(5);
 
 /// State of the pacer.
 #[derive(Default)]
@@ -170,7 +170,9 @@ impl Run {
             return true;
         }
         let stated = healed + live.fitting.times.recovery.unwrap_or_default();
-        now < stated.max(outage.recovered.unwrap_or(healed) + REST)
+        // Long faults use up the planned pauses, and their damage shows only in later operations.
+        let rest = Nanos(self.faults.entries[outage.index].lasted().0 / 4).min(REST_MAX);
+        now < stated.max(outage.recovered.unwrap_or(healed) + rest)
     }
 
     /// Whether the system has ever served, and no crash has decided the run.

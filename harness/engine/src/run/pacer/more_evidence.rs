@@ -33,7 +33,7 @@ impl Run {
         live.pacer.waits_for.get_or_insert_with(|| match (lacking, live.pacer.added.last()) {
             (Some(function), _) => format!("a {function} that succeeds"),
             (None, Some(family)) => format!("a {family} fault that tests something"),
-            (None, None) => "the remaining faults".into(),
+            (None, None) => "the last fault and the operations after it".into(),
         });
     }
 

@@ -1,7 +1,7 @@
 //! Gates of a live run that depend on what its system does under faults.
 
 use tribunal_cluster::quantity;
-use tribunal_history::{Check, FaultFamily, Nanos};
+use tribunal_history::{Check, FaultFamily, Nanos, with_thousands};
 use tribunal_systems::Failover;
 
 use super::{RAISE_TIME_LIMIT, family, fault_gates, health_row};
@@ -150,9 +150,9 @@ impl Run {
             0 => String::new(),
             count => quantity(count, "failover") + ", ",
         };
-        let (operations, lasted) = (quantity(self.faults.invoked, "operation"), longest.lasted());
+        let (operations, lasted) = (with_thousands(self.faults.invoked), longest.lasted());
         let figure = format!(
-            "{failovers}{operations} under faults, longest fault {lasted} ({})",
+            "{failovers}{operations} operations under faults, longest fault {lasted} ({})",
             family(longest)
         );
         let pacer = &live.pacer;
