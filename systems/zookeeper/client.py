@@ -8,6 +8,7 @@ import json
 import socket
 import struct
 import sys
+import threading
 import time
 from typing import Any
 
@@ -17,6 +18,9 @@ CREATE, GET_DATA, SET_DATA, SYNC = 1, 4, 5, 9
 NO_NODE, BAD_VERSION, NODE_EXISTS = -101, -103, -110
 # Milliseconds after which the server ends a silent session.
 SESSION_TIMEOUT = 6000
+# Seconds between two pings, which keep the session of an idle client.
+PING_INTERVAL = 2
+PING = struct.pack(">ii", -2, 11)
 # Everybody may do everything.
 OPEN_ACL = struct.pack(">ii", 1, 31)
 
@@ -47,8 +51,27 @@ class Session:
         self.last = 0
         self.deadline = time.monotonic() + timeout
         hello = struct.pack(">iqiq", 0, 0, SESSION_TIMEOUT, 0) + buffer(bytes(16)) + b"\0"
-        self.socket.sendall(buffer(hello))
+        self.sending = threading.Lock()
+        self.send(hello)
         self.receive()
+        threading.Thread(target=self.keep_alive, daemon=True).start()
+
+    def send(self, packet: bytes) -> None:
+        with self.sending:
+            self.socket.sendall(buffer(packet))
+
+    def close(self) -> None:
+        with self.sending:
+            self.socket.close()
+
+    def keep_alive(self) -> None:
+        """Pings until the connection ends. The next request skips the answers."""
+        while True:
+            time.sleep(PING_INTERVAL)
+            try:
+                self.send(PING)
+            except OSError:
+                return
 
     def receive(self) -> bytes:
         (length,) = struct.unpack(">i", self.exactly(4))
@@ -66,7 +89,7 @@ class Session:
 
     def request(self, kind: int, body: bytes) -> bytes:
         self.last += 1
-        self.socket.sendall(buffer(struct.pack(">ii", self.last, kind) + body))
+        self.send(struct.pack(">ii", self.last, kind) + body)
         while True:
             reply = self.receive()
             number, _, error = struct.unpack(">iqi", reply[:16])
@@ -151,7 +174,7 @@ class Client:
             return role(message["endpoint"], timeout)
         if message["type"] == "open":
             if self.session:
-                self.session.socket.close()
+                self.session.close()
                 self.session = None
             self.sync = message["options"]["sync"] != "0"
             self.session = Session(message["endpoint"], timeout)

@@ -10,11 +10,11 @@ use bytes::Bytes;
 use futures_util::FutureExt;
 use futures_util::future::Fuse;
 use http_body_util::{BodyExt, Full};
-use hyper::Request;
-use hyper::body::Body;
+use hyper::body::{Body, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
-use hyper::header::{CONTENT_LENGTH, CONTENT_TYPE, HOST};
+use hyper::header::{CONNECTION, CONTENT_LENGTH, CONTENT_TYPE, HOST};
 use hyper::rt::{Read, ReadBufCursor, Write};
+use hyper::{Request, Response, Version};
 use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use tokio::net::TcpStream;
@@ -26,13 +26,16 @@ const BODY_BYTES_MAX: u64 = 4 << 20;
 /// Characters that a user may write in a URL, but that a request must encode.
 const ENCODED: &AsciiSet = &CONTROLS.add(b' ').add(b'"').add(b'<').add(b'>').add(b'`');
 
-/// Connection to a server. A broken connection is not opened again, and no request is sent twice.
+/// Connection to a server. It is opened again only if an answer has announced its end, not if it
+/// breaks. No request is sent twice.
 pub(crate) struct Connection {
     sender: SendRequest<Full<Bytes>>,
     /// Future that owns the socket. Requests poll it instead of a task, so nothing is sent after
     /// the connection is dropped. `Fuse` drops it at its end, which fails a waiting request.
     transport: Box<Fuse<Transport>>,
-    host: String,
+    address: SocketAddr,
+    /// Whether the latest answer has announced the end of the connection.
+    is_closing: bool,
 }
 
 type Transport = http1::Connection<Socket, Full<Bytes>>;
@@ -53,7 +56,7 @@ impl Connection {
             .handshake(Socket { stream: TokioIo::new(stream), has_written: false })
             .await
             .map_err(Error::other)?;
-        Ok(Connection { sender, transport: Box::new(transport.fuse()), host: address.to_string() })
+        Ok(Connection { sender, transport: Box::new(transport.fuse()), address, is_closing: false })
     }
 
     /// Sends a request and returns status and body of the answer.
@@ -70,31 +73,45 @@ impl Connection {
         let request = Request::builder()
             .method(method)
             .uri(utf8_percent_encode(path, ENCODED).to_string())
-            .header(HOST, self.host.as_str())
+            .header(HOST, self.address.to_string().as_str())
             .header(CONTENT_TYPE, "application/json")
             .header(CONTENT_LENGTH, body.len().to_string().as_str())
             .body(Full::new(Bytes::copy_from_slice(body)))
             .map_err(Error::other)?;
+        if self.is_closing {
+            *self = Connection::open(self.address).await?;
+        }
         let mut answer = pin!(exchange(&mut self.sender, request));
-        poll_fn(|context| {
+        let (head, body) = poll_fn(|context| {
             // An error of the transport also ends the exchange.
             let _ = self.transport.poll_unpin(context);
             answer.poll_unpin(context)
         })
-        .await
+        .await?;
+        self.is_closing = announces_end(&head);
+        Ok((head.status().as_u16(), body))
     }
+}
+
+/// Whether the server closes the connection after this answer.
+fn announces_end(answer: &Response<Incoming>) -> bool {
+    let has = |option: &str| {
+        let lists = answer.headers().get_all(CONNECTION).iter().filter_map(|it| it.to_str().ok());
+        lists.flat_map(|list| list.split(',')).any(|it| it.trim().eq_ignore_ascii_case(option))
+    };
+    has("close") || answer.version() == Version::HTTP_10 && !has("keep-alive")
 }
 
 async fn exchange(
     sender: &mut SendRequest<Full<Bytes>>,
     request: Request<Full<Bytes>>,
-) -> std::io::Result<(u16, Vec<u8>)> {
+) -> std::io::Result<(Response<Incoming>, Vec<u8>)> {
     sender.ready().await.map_err(Error::other)?;
     let mut answer = sender.send_request(request).await.map_err(Error::other)?;
     let mut body = Vec::new();
     // The announced rest counts too, so that a long body is refused before it arrives.
     while answer.size_hint().lower().saturating_add(body.len() as u64) <= BODY_BYTES_MAX {
-        let Some(frame) = answer.frame().await else { return Ok((answer.status().as_u16(), body)) };
+        let Some(frame) = answer.frame().await else { return Ok((answer, body)) };
         if let Some(data) = frame.map_err(Error::other)?.data_ref() {
             body.extend_from_slice(data);
         }
@@ -235,6 +252,24 @@ mod tests {
         }
         drop(connection);
         assert_eq!(stream.read(&mut request).await.unwrap(), 0);
+    }
+
+    #[tokio::test]
+    async fn a_connection_is_opened_again_only_if_announced() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut connection = Connection::open(listener.local_addr().unwrap()).await.unwrap();
+        let closing = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 1\r\n\r\na";
+        let answers = [closing, "HTTP/1.0 200 OK\r\n\r\na", closing, "", closing];
+        tokio::spawn(async move {
+            for answer in answers {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                assert_ne!(stream.read(&mut [0; 1024]).await.unwrap(), 0);
+                stream.write_all(answer.as_bytes()).await.unwrap();
+            }
+        });
+        for is_answered in [true, true, true, false, false] {
+            assert_eq!(connection.request("GET", "/", b"").await.is_ok(), is_answered);
+        }
     }
 
     #[test]
