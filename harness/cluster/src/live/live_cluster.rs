@@ -258,18 +258,15 @@ impl<H: Host> LiveCluster<H> {
 
     fn observe(&self, by: Nanos) {
         let Some(running) = &self.running else { return };
-        let status = running
-            .supervisors
-            .iter()
-            .map(|(node, supervisor)| {
-                let status =
-                    supervisor.status.lock().unwrap_or_else(PoisonError::into_inner).clone();
-                (*node, status)
-            })
-            .collect();
+        let nodes = running.supervisors.iter().map(|(node, supervisor)| observe::Observed {
+            node: *node,
+            status: Arc::clone(&supervisor.status),
+            faults: Arc::clone(&self.active_faults),
+        });
+        let nodes = nodes.collect();
         let (by, driver_events) = (self.before(by, REPORT_MARGIN), running.driver_events.clone());
         tasks::spawn(async move {
-            let _ = driver_events.send(DriverEvent::Roles(observe::roles(status, by).await));
+            let _ = driver_events.send(DriverEvent::Roles(observe::roles(nodes, by).await));
         });
     }
 
