@@ -130,6 +130,14 @@ struct Agent {
 }
 
 impl DockerHost {
+    /// As [`Host::supports`], before there is a host, for an engine whose kernel lacks nothing.
+    ///
+    /// # Errors
+    /// Returns the reason if no engine can install the fault.
+    pub fn can_install(fault: &Fault) -> Result<(), Unsupported> {
+        supported::check(fault, &Abilities::default())
+    }
+
     async fn create_setup(&mut self, nodes: u16) -> Result<HostSetup, ClusterError> {
         if nodes == 0 || nodes > NODES_MAX {
             return Err(ClusterError::Environment {

@@ -96,12 +96,7 @@ impl ContainerLauncher {
         let attach = attach.stdout(true).stderr(true).stream(true).build();
         let attached = docker.attach_container(&id, Some(attach)).await;
         let attached = attached.map_err(|error| refused("its output cannot be read", &error))?;
-        let awaited = match &spec.ready {
-            Probe::Line(line) => Some(line.clone()),
-            Probe::ClientPort | Probe::Question(_) => None,
-        };
-        let stdout = self.logs.stdout(awaited).without_secrets(&spec.secrets);
-        let stderr = self.logs.stderr().without_secrets(&spec.secrets);
+        let [stdout, stderr] = self.logs.captures(&spec.ready, &spec.secrets);
         let capturing = tasks::spawn(capture(attached, stdout.clone(), stderr.clone()));
         if let Err(error) = containers::start(&self.engine, &id).await {
             capturing.abort();

@@ -38,6 +38,7 @@ pub(crate) fn command(cli: &Cli) -> Result<Exit, Failure> {
     let mut findings = vec![
         loopback(),
         proc_file_system(),
+        pidfds(),
         other_users(),
         open_files(&cli.store)?,
         threads(),
@@ -116,6 +117,18 @@ fn proc_file_system() -> Finding {
         found: if ok { format!("Linux {}", kernel.trim()) } else { "not mounted".into() },
         cost: "`tribunal clean` could not identify the nodes of a killed run",
         remedy: "mount it: mount -t proc proc /proc",
+    }
+}
+
+fn pidfds() -> Finding {
+    let lack = tribunal_cluster::probe_pidfds().err();
+    Finding {
+        name: "pidfds",
+        ok: lack.is_none(),
+        required: true,
+        found: lack.map_or_else(|| "available".into(), |error| format!("pidfd_open: {error}")),
+        cost: "no process cluster: it watches its nodes through pidfds",
+        remedy: "use Linux 5.3 or newer; in a container, allow pidfd_open and pidfd_send_signal",
     }
 }
 

@@ -43,7 +43,7 @@ pub use interpreter::Interpreter;
 pub use ledger::{LEDGER_FILE, Ledger, LedgerContent, LedgerEntry};
 pub use live::{
     DISK_IS_FULL, End, Host, HostSetup, Launcher, Links, LiveCluster, LiveOptions, LogCapture,
-    Logs, NodePlacement, NodeProcess, Secrets, named_links, quantity, room,
+    Logs, NodePlacement, NodeProcess, Secrets, live_clusters_support, named_links, quantity, room,
 };
 pub use message_network::{
     Body, MESSAGE_FILE, MessageNetwork, MessageService, PROTOCOL_ERROR, json_text, parse_json,
@@ -53,6 +53,7 @@ pub use node_spec::{
     NodeContext, NodeSpec, PortAddress, Probe, ReadyQuestion, RoleFn, RoleSource, SystemImage,
     SystemPorts,
 };
+pub use pidfd::probe_pidfds;
 pub use process::{ProcessCluster, ProcessHost, ProcessOptions, ProxiedLinks};
 pub use process_limit::{ProcessLimit, process_limit};
 pub use procfs::Identity;

@@ -191,12 +191,24 @@ impl fmt::Debug for RoleSource {
 /// Sign by which the cluster recognises that a node is ready.
 #[derive(Clone, Debug)]
 pub enum Probe {
-    /// The node prints a line that begins with this text on standard output.
+    /// The node prints a line that begins with this text on standard output. See also
+    /// [`Probe::printed`].
     Line(String),
     /// The client port accepts connections.
     ClientPort,
     /// A question to the node, which the cluster repeats until the answer is yes.
     Question(ReadyQuestion),
+}
+
+impl Probe {
+    /// First character of a [`Probe::Line`] whose text may stand anywhere. No line begins with it,
+    /// and the enum cannot get another variant, because users match it.
+    pub(crate) const ANYWHERE: char = '\n';
+
+    /// The node prints this text anywhere on standard output or error.
+    pub fn printed(text: &str) -> Probe {
+        Probe::Line(format!("{}{text}", Probe::ANYWHERE))
+    }
 }
 
 /// Asks a node whether it is ready.

@@ -12,6 +12,14 @@ use nix::sys::signal::Signal;
 #[derive(Debug)]
 pub(crate) struct PidFd(OwnedFd);
 
+/// Checks that this process may use pidfds, through which the process cluster watches its nodes.
+///
+/// # Errors
+/// If the kernel is older than Linux 5.3, or a filter of system calls forbids them.
+pub fn probe_pidfds() -> io::Result<()> {
+    PidFd::open(std::process::id()).map(drop)
+}
+
 #[cfg(target_os = "linux")]
 impl PidFd {
     /// Opens the process that has this id now.

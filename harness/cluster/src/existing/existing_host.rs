@@ -53,6 +53,25 @@ pub struct ExistingHost {
 }
 
 impl ExistingHost {
+    /// As [`Host::supports`], before there is a host.
+    ///
+    /// # Errors
+    /// Returns the reason if the commands of these nodes cannot install the fault.
+    pub fn can_install(fault: &Fault, nodes: &ExistingNodes) -> Result<(), Unsupported> {
+        let has = |needed: fn(&NodeCommands) -> bool| {
+            let mut nodes = fault.nodes.iter().filter_map(|node| nodes.get(node.slot()));
+            nodes.all(|(_, commands)| needed(commands))
+        };
+        let refuse = |reason: &str| Err(Unsupported(reason.to_owned()));
+        match fault.kind {
+            FaultKind::Kill if has(|it| it.kill.is_some() && it.start.is_some()) => Ok(()),
+            FaultKind::Kill => refuse("system.toml has no commands `kill` and `start`"),
+            FaultKind::Pause if has(|it| it.pause.is_some() && it.resume.is_some()) => Ok(()),
+            FaultKind::Pause => refuse("system.toml has no commands `pause` and `resume`"),
+            _ => refuse("somebody else started these nodes, so only commands can harm them"),
+        }
+    }
+
     fn place(
         &self,
         node: NodeId,
@@ -94,18 +113,7 @@ impl Host for ExistingHost {
     }
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
-        let has = |needed: fn(&NodeCommands) -> bool| {
-            let mut nodes = fault.nodes.iter().filter_map(|node| self.nodes.get(node.slot()));
-            nodes.all(|(_, commands)| needed(commands))
-        };
-        let refuse = |reason: &str| Err(Unsupported(reason.to_owned()));
-        match fault.kind {
-            FaultKind::Kill if has(|it| it.kill.is_some() && it.start.is_some()) => Ok(()),
-            FaultKind::Kill => refuse("system.toml has no commands `kill` and `start`"),
-            FaultKind::Pause if has(|it| it.pause.is_some() && it.resume.is_some()) => Ok(()),
-            FaultKind::Pause => refuse("system.toml has no commands `pause` and `resume`"),
-            _ => refuse("somebody else started these nodes, so only commands can harm them"),
-        }
+        ExistingHost::can_install(fault, &self.nodes)
     }
 
     fn sweep(&mut self) -> BoxFuture<'_, Vec<String>> {

@@ -8,6 +8,7 @@ use tribunal_history::Nanos;
 
 use super::admin::Admin;
 use super::host::{End, NodeProcess};
+use super::start_hints::StartHints;
 use crate::{BoxFuture, Control, NodeSpec};
 
 /// One incarnation of a node.
@@ -19,6 +20,7 @@ pub(super) struct Incarnation {
     admin: Option<(Admin, JoinHandle<()>)>,
     /// Control interface of the node.
     pub(super) control: Control,
+    pub(super) hints: StartHints,
     /// Exit statuses that report a failure of the host, not of the node.
     host_exits: Vec<i32>,
     /// Whether a command requested the end of the process.
@@ -37,6 +39,7 @@ pub(super) enum IncarnationEvent {
 impl Incarnation {
     pub(super) fn new(process: Box<dyn NodeProcess>, spec: NodeSpec) -> Incarnation {
         let pending = Some(process.ready());
+        let hints = StartHints::of(&spec);
         let (control, host_exits) = (spec.control, spec.host_exits);
         let (is_end_requested, is_stopped) = (false, Some(false));
         Incarnation {
@@ -44,6 +47,7 @@ impl Incarnation {
             pending,
             admin: None,
             control,
+            hints,
             host_exits,
             is_end_requested,
             is_stopped,

@@ -7,9 +7,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+use super::awaited_text::AwaitedText;
 use super::bounded_log::BoundedLog;
 use super::secrets::{SecretFilter, Secrets};
-use crate::ClusterError;
+use crate::{ClusterError, Probe};
 
 /// Maximum number of bytes stored for one output stream of a node, over all its starts.
 const LOG_BYTES_MAX: usize = 16 * 1024 * 1024;
@@ -23,24 +24,23 @@ const TAIL_LINES_MAX: usize = 10;
 /// dropped.
 const LINE_CHARS_MAX: usize = 500;
 
-/// Last lines of a stream, and whether a line began with the awaited text.
+/// Last lines of a stream, and whether the awaited text has arrived.
 struct LastLines {
     current: String,
     tail: VecDeque<String>,
-    awaited: Option<String>,
-    seen: watch::Sender<bool>,
+    awaited: Option<AwaitedText>,
 }
 
 impl LastLines {
     /// Creates an empty list. `awaited` is the beginning of the line to wait for.
     fn new(awaited: Option<String>) -> LastLines {
         let (current, tail) = (String::new(), VecDeque::new());
-        LastLines { current, tail, awaited, seen: watch::Sender::new(false) }
+        LastLines { current, tail, awaited: awaited.as_deref().map(AwaitedText::new) }
     }
 
     /// Becomes true when the awaited line has arrived.
     fn seen(&self) -> watch::Receiver<bool> {
-        self.seen.subscribe()
+        self.awaited.as_ref().map_or_else(|| watch::channel(false).1, |it| it.seen.subscribe())
     }
 
     /// Last lines, including an unfinished one.
@@ -51,8 +51,11 @@ impl LastLines {
     }
 
     fn take_in(&mut self, mut bytes: &[u8]) {
+        if let Some(awaited) = &mut self.awaited {
+            awaited.take_bytes(bytes);
+        }
         // A node waits while its output is read, so skip the lines that nobody needs.
-        if self.awaited.is_none() || *self.seen.borrow() {
+        if !self.awaited.as_ref().is_some_and(AwaitedText::needs_lines) {
             let mut line_ends = (0..bytes.len()).rev().filter(|at| bytes[*at] == b'\n');
             if let Some(end) = line_ends.nth(TAIL_LINES_MAX) {
                 self.current.clear();
@@ -71,8 +74,8 @@ impl LastLines {
 
     fn finish_line(&mut self) {
         let line = std::mem::take(&mut self.current);
-        if self.awaited.as_ref().is_some_and(|awaited| line.starts_with(awaited)) {
-            self.seen.send_replace(true);
+        if let Some(awaited) = &self.awaited {
+            awaited.take_line(&line);
         }
         if self.tail.len() == TAIL_LINES_MAX {
             self.tail.pop_front();
@@ -145,7 +148,8 @@ impl LogCapture {
         {
             let mut stream = lock(&self.0);
             let kept = stream.log.iter().flat_map(|log| lock(log).kept_texts.clone());
-            let searched: Vec<String> = kept.chain(stream.lines.awaited.clone()).collect();
+            let awaited = stream.lines.awaited.as_ref().map(|it| it.text.clone());
+            let searched: Vec<String> = kept.chain(awaited).collect();
             stream.filter = SecretFilter::new(Secrets::new(secrets).except(searched.iter()));
         }
         self
@@ -230,6 +234,16 @@ impl Logs {
         removed.into_iter().filter(|(_, bytes)| *bytes > 0)
     }
 
+    /// Captures for the standard output and error of one process, without these secrets.
+    /// [`LogCapture::awaited`] of the first completes when the text of `ready` has arrived.
+    pub fn captures(&self, ready: &Probe, secrets: &[String]) -> [LogCapture; 2] {
+        let line = if let Probe::Line(line) = ready { Some(line.clone()) } else { None };
+        let (stdout, stderr) = (self.stdout(line), self.stderr());
+        let awaited = lock(&stdout.0).lines.awaited.clone();
+        lock(&stderr.0).lines.awaited = awaited.filter(|it| it.is_anywhere);
+        [stdout, stderr].map(|capture| capture.without_secrets(secrets))
+    }
+
     /// Capture for the standard output of one incarnation. It waits for a line that begins with
     /// `awaited`.
     pub fn stdout(&self, awaited: Option<String>) -> LogCapture {
@@ -257,6 +271,23 @@ mod tests {
         drop(server);
         let text = std::fs::read_to_string(folder.path().join("stderr.log")).unwrap();
         assert_eq!(text, "up\nother\nPANIC\nlast words");
+    }
+
+    #[test]
+    fn a_printed_text_is_found_anywhere_in_both_streams() {
+        let folder = tempfile::tempdir().unwrap();
+        let logs = Logs::create(folder.path()).unwrap();
+        for (probe, is_found) in [(Probe::printed("up"), true), (Probe::Line("up".into()), false)] {
+            for stream in 0..2 {
+                let captures = logs.captures(&probe, &[]);
+                let seen = lock(&captures[0].0).lines.seen();
+                captures[stream].take_in(format!("{} u", "x".repeat(9_000)).as_bytes());
+                captures[1 - stream].take_in(b"p\n");
+                assert!(!*seen.borrow());
+                captures[stream].take_in(format!("p{}", "\n".repeat(50)).as_bytes());
+                assert_eq!(*seen.borrow(), is_found);
+            }
+        }
     }
 
     #[test]

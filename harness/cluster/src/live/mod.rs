@@ -6,6 +6,7 @@
 //! nodes.
 
 mod admin;
+mod awaited_text;
 mod bounded_log;
 mod clocks;
 mod full_disk;
@@ -19,6 +20,7 @@ mod node_supervisor;
 mod observe;
 mod running;
 mod secrets;
+mod start_hints;
 mod supported;
 mod text;
 
@@ -27,6 +29,7 @@ pub use host::{End, Host, HostSetup, Launcher, Links, NodePlacement, NodeProcess
 pub use live_cluster::{LiveCluster, LiveOptions};
 pub use logs::{LogCapture, Logs};
 pub use secrets::Secrets;
+pub use supported::check as live_clusters_support;
 pub use text::{named_links, quantity};
 
 #[cfg(test)]

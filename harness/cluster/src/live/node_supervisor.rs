@@ -187,9 +187,10 @@ impl NodeSupervisor {
                 Start::Ended(cause, text)
             }
             None => {
-                let lines = current.process.lines_so_far();
+                let lines = quoted(&current.process.lines_so_far());
+                let hint = current.hints.not_ready;
                 self.publish_status();
-                Start::NotReady(format!("{name} was not ready within {took}{}", quoted(&lines)))
+                Start::NotReady(format!("{name} was not ready within {took}{hint}{lines}"))
             }
         }
     }
@@ -297,7 +298,9 @@ impl NodeSupervisor {
             let is_full = full_disk::is_full(&self.options.folder, &last_lines);
             blames_host |= is_full;
             let why = if is_full { format!(", and {DISK_IS_FULL}") } else { String::new() };
-            detail = format!("{detail}{when}{why}{}", quoted(&last_lines));
+            let is_clean = end.as_ref().is_ok_and(|end| end.code == Some(0));
+            let hint = if is_clean { current.hints.clean_exit } else { "" };
+            detail = format!("{detail}{when}{why}{hint}{}", quoted(&last_lines));
         }
         drop(current);
         self.publish_status();

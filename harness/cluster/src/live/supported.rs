@@ -5,8 +5,11 @@ use tribunal_history::{ClockKind, Fault, FaultKind, Link, LinkEnd, LinkFault};
 use crate::Unsupported;
 
 /// Rejects faults with invalid targets, and faults that no live cluster can install. `nodes` is the
-/// number of nodes; `None` before set-up.
-pub(super) fn check(fault: &Fault, nodes: Option<u16>, lossy: bool) -> Result<(), Unsupported> {
+/// number of nodes; `None` before set-up. `lossy` says that disks lose unsynced bytes at a kill.
+///
+/// # Errors
+/// Returns the reason.
+pub fn check(fault: &Fault, nodes: Option<u16>, lossy: bool) -> Result<(), Unsupported> {
     let refuse = |reason: &str| Err(Unsupported(reason.to_owned()));
     match fault.kind {
         FaultKind::Link(kind) => check_links(fault, kind)?,

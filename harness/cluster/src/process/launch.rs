@@ -72,7 +72,7 @@ impl ProcessLauncher {
         }
         let cannot = |error: io::Error| ClusterError::Start {
             node,
-            reason: format!("its process cannot be watched: {error}"),
+            reason: format!("its process cannot be watched: {error}; see `tribunal doctor`"),
         };
         let kills = MemoryKills::read();
         let started = self.spawner.spawn(command, node, context.incarnation).await?;
@@ -81,12 +81,7 @@ impl ProcessLauncher {
         let stderr = child.stderr.take();
         // From here on, dropping `child` ends the process if a later step fails.
         let child = ChildProcess::new((child, identity)).map_err(cannot)?;
-        let awaited = match process.ready {
-            Probe::Line(line) => Some(line.clone()),
-            Probe::ClientPort | Probe::Question(_) => None,
-        };
-        let stdout_capture = self.logs.stdout(awaited).without_secrets(process.secrets);
-        let stderr_capture = self.logs.stderr().without_secrets(process.secrets);
+        let [stdout_capture, stderr_capture] = self.logs.captures(process.ready, process.secrets);
         let mut captures = JoinSet::new();
         if let (Some(out), Some(err)) = (stdout, stderr) {
             let out = Receiver::from_owned_fd(out.into()).map_err(cannot)?;

@@ -109,6 +109,24 @@ pub struct ProcessHost {
 }
 
 impl ProcessHost {
+    /// As [`Host::supports`], before there is a host. `has_messages` says that the nodes exchange
+    /// messages on standard input and output.
+    ///
+    /// # Errors
+    /// Returns the reason if no such host can install the fault.
+    pub fn can_install(fault: &Fault, has_messages: bool) -> Result<(), Unsupported> {
+        if !has_messages {
+            return check_stream(fault.kind);
+        }
+        let FaultKind::Link(LinkFault::Packet(packet)) = fault.kind else { return Ok(()) };
+        let repeats = packet.duplicate_ppm > 0;
+        // The node would perform one operation twice.
+        match repeats && fault.links.iter().any(|link| link.from == LinkEnd::Harness) {
+            true => Err(Unsupported("requests of clients cannot be duplicated".into())),
+            false => Ok(()),
+        }
+    }
+
     /// Counters of a link; `None` if the link or the cluster does not exist.
     #[cfg(test)]
     pub(super) fn link_counters(
@@ -282,16 +300,10 @@ impl Host for ProcessHost {
     }
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
+        ProcessHost::can_install(fault, self.messages.is_some())?;
         if self.messages.is_some() {
-            let FaultKind::Link(LinkFault::Packet(packet)) = fault.kind else { return Ok(()) };
-            let repeats = packet.duplicate_ppm > 0;
-            // The node would perform one operation twice.
-            return match repeats && fault.links.iter().any(|link| link.from == LinkEnd::Harness) {
-                true => Err(Unsupported("requests of clients cannot be duplicated".into())),
-                false => Ok(()),
-            };
+            return Ok(());
         }
-        check_stream(fault.kind)?;
         match fault.links.iter().find(|link| !self.proxied.contains(**link)) {
             Some(link) => Err(Unsupported(format!("the link {link} has no proxy in this run"))),
             None => Ok(()),

@@ -67,6 +67,8 @@ pub(super) enum Ready {
     /// The port for clients accepts connections.
     ClientPort,
     Line(String),
+    /// The process prints this text anywhere on standard output or error.
+    Printed(String),
     Tcp(Template),
     Ask {
         address: Template,

@@ -52,7 +52,7 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
         let ready = match &process.ready {
             Ready::Tcp(address) | Ready::Ask { address, .. } => Some(address),
             Ready::Http { url, .. } => Some(url),
-            Ready::ClientPort | Ready::Line(_) => None,
+            Ready::ClientPort | Ready::Line(_) | Ready::Printed(_) => None,
         };
         let texts = env.chain(&process.args).chain([&process.program]).chain(ready);
         texts.cloned().collect::<Vec<_>>()

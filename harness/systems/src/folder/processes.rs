@@ -41,6 +41,7 @@ impl Reader<'_> {
         let contains = contains.clone().unwrap_or_default();
         match (line, tcp, ask, http) {
             (Some(line), None, None, None) if contains.is_empty() => Ok(Ready::Line(line.clone())),
+            (None, None, None, None) if !contains.is_empty() => Ok(Ready::Printed(contains)),
             (None, Some(address), None, None) if contains.is_empty() => {
                 Ok(Ready::Tcp(self.template(address, Place::Node)?))
             }
@@ -53,7 +54,7 @@ impl Reader<'_> {
             }
             _ => {
                 let message = "this does not say when the process is ready";
-                let help = "give one of: line = \"…\"; tcp = \"{listen.PORT}\"; \
+                let help = "give one of: contains = \"…\"; line = \"…\"; tcp = \"{listen.PORT}\"; \
                             tcp with ask and contains; or http = \"http://…\"";
                 Err(self.error(ready.span(), message, help))
             }

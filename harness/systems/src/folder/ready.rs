@@ -24,6 +24,7 @@ pub(super) fn probe(ready: &Ready, values: &Values<'_>) -> Probe {
     match ready {
         Ready::ClientPort => Probe::ClientPort,
         Ready::Line(line) => Probe::Line(line.clone()),
+        Ready::Printed(text) => Probe::printed(text),
         Ready::Tcp(address) => {
             let address = address.fill(values);
             question(move || Box::pin(accepts(address.clone())))
@@ -51,17 +52,22 @@ async fn accepts(address: String) -> bool {
     TcpStream::connect(address).await.is_ok()
 }
 
-/// Sends a line and returns whether the answer contains a text. Reads until the server closes the
-/// connection, as servers with such commands do.
+/// Sends a line and returns whether the answer contains a text. Reads only until the text has
+/// arrived, because the server may keep the connection open.
 async fn answers(address: String, line: String, contains: String) -> bool {
     let exchange = async {
         let mut stream = TcpStream::connect(address).await?;
         stream.write_all(format!("{line}\n").as_bytes()).await?;
-        let mut answer = Vec::new();
-        stream.take(ANSWER_BYTES_MAX).read_to_end(&mut answer).await?;
-        Ok::<_, std::io::Error>(answer)
+        let (mut stream, mut answer) = (stream.take(ANSWER_BYTES_MAX), Vec::new());
+        loop {
+            let count = stream.read_buf(&mut answer).await?;
+            let is_found = String::from_utf8_lossy(&answer).contains(&contains);
+            if is_found || count == 0 {
+                return Ok::<_, std::io::Error>(is_found);
+            }
+        }
     };
-    exchange.await.is_ok_and(|answer| String::from_utf8_lossy(&answer).contains(&contains))
+    exchange.await.unwrap_or(false)
 }
 
 /// Whether a URL answers with status 200 and a body that contains a text.
