@@ -14,14 +14,18 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     let load = Obligations::load(&prepared.claim(), &prepared.workload);
     options.has_one_key = load.has_one_key;
     options.has_stale_polls = load.has_stale_polls;
+    let mut generator = match prepared.own_workload() {
+        Some(own) => own.generator(&options),
+        None => (prepared.workload.generator)(&options),
+    };
+    if prepared.system.programs().is_some() {
+        generator.expect_waiting();
+    }
     RunOptions {
         plan: plan.clone(),
         object: prepared.workload.object,
         must_agree: must_agree(prepared, load),
-        generator: match prepared.own_workload() {
-            Some(own) => own.generator(&options),
-            None => (prepared.workload.generator)(&options),
-        },
+        generator,
         start_nodes,
         set_up: match prepared.system.programs() {
             Some(programs) => SetUp {
