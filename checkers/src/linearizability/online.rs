@@ -5,7 +5,7 @@ pub(crate) mod blocks;
 pub(crate) mod keys;
 mod recheck;
 
-use tribunal_history::{History, ValueId};
+use tribunal_history::{FaultRecord, History, NodeEvent, ValueId};
 
 /// Follows a history as it grows, and reports when the history has no legal order any more.
 ///
@@ -18,6 +18,17 @@ pub trait Monitor: Send {
 
     /// Reads the events added since the last call. Returns the first alarm once, and none after it.
     fn follow(&mut self, history: &History) -> Option<Alarm>;
+
+    /// Reads the new state of a fault.
+    fn follow_fault(&mut self, _fault: &FaultRecord) {}
+
+    /// Reads an event of a node.
+    fn follow_node(&mut self, _event: &NodeEvent) {}
+
+    /// Checkers whose violations the monitor cannot see, because they need the end of the run.
+    fn left_to_the_end(&self) -> &[&'static str] {
+        &[]
+    }
 
     /// Memory that the monitor uses now, and the keys it has stopped watching.
     fn state(&self) -> Watching;

@@ -324,6 +324,7 @@ impl<'a> World<'a> {
     }
 
     fn record_entry(&mut self, entry: Entry) {
+        self.watch.note(&entry);
         let history = &mut self.record.history;
         let added = match entry {
             Entry::Invoke { time, process, node, operation } => {

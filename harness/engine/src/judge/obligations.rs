@@ -1,5 +1,11 @@
 //! Checks and load that a claim requires of a run.
 
+mod lasting;
+mod prefix_judge;
+mod prefix_monitor;
+#[cfg(test)]
+mod prefix_tests;
+
 use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel, Monitor};
 use tribunal_history::{
     Check, Claim, ClaimLevel, ExpectedViolation, FaultProfile, Finding, Nanos, Object, Promise,
@@ -9,6 +15,8 @@ use tribunal_workloads::Workload;
 
 use super::allowance::{Allowance, allowed_by};
 use super::gates::claim_gate;
+use prefix_judge::PrefixJudge;
+use prefix_monitor::PrefixMonitor;
 
 /// Checks that a claim requires of a workload under some faults. Everything that depends on the
 /// levels of a claim asks here: checkers, monitors, expected violations and the shape of the load.
@@ -104,6 +112,16 @@ impl Obligations {
     pub fn monitors(&self) -> Vec<Box<dyn Monitor>> {
         let binding = self.checkers.iter().filter(|(promise, it)| self.is_binding(*promise, &**it));
         binding.filter_map(|(_, checker)| checker.monitor()).collect()
+    }
+
+    /// Monitor that runs the checkers on the record so far, at growing intervals. It reports only
+    /// violations that the claim forbids and that no later event can explain.
+    ///
+    /// `has_unique_values` says that the workload writes no value twice. With `is_live`, a thread
+    /// of its own judges, so an alarm comes some events later. Otherwise the caller's thread
+    /// judges, and equal records give equal alarms.
+    pub fn into_prefix_monitor(self, has_unique_values: bool, is_live: bool) -> Box<dyn Monitor> {
+        Box::new(PrefixMonitor::new(PrefixJudge::new(self, has_unique_values), is_live))
     }
 
     fn is_binding(&self, promise: Option<Promise>, checker: &dyn Checker) -> bool {

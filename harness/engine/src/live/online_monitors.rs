@@ -1,6 +1,7 @@
 //! Monitors that check the history during a run and report violations before its end.
 
 use tribunal_checkers::{Alarm, Monitor, Watching};
+use tribunal_cluster::Entry;
 use tribunal_history::{Check, History, Nanos};
 
 /// Monitors of a run and their first violation.
@@ -44,6 +45,17 @@ impl OnlineMonitors {
         OnlineMonitors { monitors, ends_load, violation: None, most_items: 0, looked: 0 }
     }
 
+    /// Passes an entry about a fault or a node to the monitors, and ignores other entries.
+    pub fn note(&mut self, entry: &Entry) {
+        for monitor in &mut self.monitors {
+            match entry {
+                Entry::Fault(fault) => monitor.follow_fault(fault),
+                Entry::Node(event) => monitor.follow_node(event),
+                _ => {}
+            }
+        }
+    }
+
     /// Passes new events of the history to the monitors. Returns true if the load should end now.
     pub fn look(&mut self, now: Nanos, history: &History) -> bool {
         let had_violation = self.violation.is_some();
@@ -69,16 +81,19 @@ impl OnlineMonitors {
         self.violation.as_ref()
     }
 
-    /// Extent to which the monitors have followed the run; `None` without monitors.
+    /// Extent to which the monitors have followed the run; `None` without a monitor that follows
+    /// all its checkers.
     pub fn watched(&self) -> Option<Watched> {
-        let given_up = self.monitors.iter().map(|monitor| monitor.state().given_up);
+        let whole = self.monitors.iter().filter(|monitor| monitor.left_to_the_end().is_empty());
+        let given_up = whole.map(|monitor| monitor.state().given_up);
         given_up.reduce(|a, b| a + b).map(|keys_given_up| Watched { keys_given_up })
     }
 
     /// Row of the health table; `None` without monitors.
     pub fn row(&self) -> Option<Check> {
         let states: Vec<Watching> = self.monitors.iter().map(|monitor| monitor.state()).collect();
-        let figure = match (&self.violation, states.iter().find_map(|state| state.why.as_ref())) {
+        let mut figure = match (&self.violation, states.iter().find_map(|state| state.why.as_ref()))
+        {
             _ if states.is_empty() => return None,
             (Some(violation), _) => format!("violation at {}: {}", violation.time, violation.words),
             (None, Some(why)) => {
@@ -87,6 +102,10 @@ impl OnlineMonitors {
             }
             (None, None) => format!("no violation; at most {} values in memory", self.most_items),
         };
+        let left = self.monitors.iter().map(|it| it.left_to_the_end()).find(|it| !it.is_empty());
+        if let (None, Some(left)) = (&self.violation, left) {
+            figure += &format!("; judged only after the run: {}", left.join(", "));
+        }
         let (name, remedy) = ("watched as it ran".to_owned(), String::new());
         Some(Check { name, passed: None, figure, remedy, shared: false })
     }

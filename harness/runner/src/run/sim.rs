@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Instant;
 
 use tribunal_checkers::Monitor;
-use tribunal_cluster::DriverEvent;
+use tribunal_cluster::{DriverEvent, Entry};
 use tribunal_engine::{OnlineMonitors, Run, RunFolder, RunOptions, RunOutput, RunSummary};
 use tribunal_history::{
     CoverageMark, Digest, History, Message, Messages, Nanos, NodeId, Plan, Record, RunState,
@@ -287,5 +287,9 @@ impl Watch for Watcher<'_> {
             return Some(DriverEvent::Interrupted);
         }
         self.monitors.look(now, history).then_some(DriverEvent::Enough)
+    }
+
+    fn note(&mut self, entry: &Entry) {
+        self.monitors.note(entry);
     }
 }

@@ -1,0 +1,65 @@
+//! Table of the violations that *last*: if a prefix of a record has one, the same checker finds a
+//! violation in the whole record. docs/checkers/online.md gives the reasons.
+
+use tribunal_checkers::Checker;
+
+/// Anomalies of a checker that last. A checker that the table lacks has none.
+pub(super) fn lasting_anomalies(
+    checker: &dyn Checker,
+    has_unique_values: bool,
+) -> Vec<&'static str> {
+    let passing: &[&str] = match checker.name() {
+        "linearizable" | "regular" | "bounded-staleness" | "agreement" | "validity" => &[],
+        "all-or-nothing" | "bank" | "counter" | "echo" | "log" | "nothing-invented" => &[],
+        "unique-ids" | "catalog" | "exclusive" | "fenced" | "non-blocking" | "dead-workers" => &[],
+        "no-crash" | "one-leader" | "one-at-a-time" | "ends-within" => &[],
+        // Without real time, a later write can explain a read.
+        "isolation" => &["garbage-read"],
+        "sequential-consistency"
+        | "sequential-per-key"
+        | "causal-consistency"
+        | "causal-convergence"
+        | "pram"
+        | "session-guarantees"
+            if has_unique_values =>
+        {
+            &["value from nowhere"]
+        }
+        // The element may still arrive.
+        "total-queue" | "set-full" => &["lost element"],
+        // A later fault gives the job more time.
+        "word-count" => &["job never ends"],
+        // These are shares of the whole run.
+        "failure-detector" => &["wrong suspicions"],
+        "listings" => &["living instance removed", "black hole"],
+        _ => return Vec::new(),
+    };
+    let mut anomalies = checker.anomalies();
+    anomalies.retain(|anomaly| !passing.contains(anomaly));
+    anomalies
+}
+
+/// Whether the checker reports this anomaly in the whole record under the same name, whatever else
+/// it finds. Another anomaly may end up hidden behind one that the claim allows.
+pub(super) fn keeps_its_name(checker: &str, anomaly: &str) -> bool {
+    matches!(
+        (checker, anomaly),
+        ("listings", "dead instance listed")
+            | ("fenced", "token went back")
+            | ("no-crash", "unasked exit")
+            | ("isolation", "G1a" | "duplicate-elements" | "internal")
+    )
+}
+
+/// Whether the checker measures spans of time. It takes the end of a prefix for the end of every
+/// open span, so its violations last only when those around them have really ended.
+pub(super) fn measures_time(checker: &str) -> bool {
+    ["ends-within", "one-at-a-time", "failure-detector", "listings", "dead-workers", "exclusive"]
+        .contains(&checker)
+}
+
+/// Whether the checker judges the nodes. Other checkers without a promise are the caller's own,
+/// whatever their names.
+pub(super) fn is_of_nodes(checker: &str) -> bool {
+    ["no-crash", "one-leader", "failure-detector"].contains(&checker)
+}
