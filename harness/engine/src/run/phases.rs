@@ -94,7 +94,7 @@ impl Phases {
         if matches!(self.current, Phase::Recovery | Phase::FinalReads) {
             self.recovered.entry(node).or_insert(now);
             if rest.as_ref() == Some(operation) {
-                return self.read_failed(now, operation);
+                return self.read_failed(now, operation, operation.clone());
             }
             if self.take_reading(operation) {
                 match rest {
@@ -110,10 +110,10 @@ impl Phases {
         }
     }
 
-    /// Schedules a final read again after it did not end `ok`.
-    pub(super) fn read_failed(&mut self, now: Nanos, operation: &Operation) {
+    /// Schedules the read `again` after a final read did not end `ok`.
+    pub(super) fn read_failed(&mut self, now: Nanos, operation: &Operation, again: Operation) {
         if self.take_reading(operation) {
-            self.unread.push_back(operation.clone());
+            self.unread.push_back(again);
             self.probe_at = now + PROBE_INTERVAL;
         }
     }
