@@ -1,6 +1,7 @@
 //! Kinds of clusters: the built-in ones, and those that a caller brings.
 
 mod live;
+mod skipped_faults;
 
 pub use live::LiveParts;
 pub(crate) use live::{cluster_and_access, require_program};

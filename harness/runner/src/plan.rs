@@ -129,6 +129,7 @@ pub(crate) fn prepare_with(
         cluster,
         context: context.clone(),
         stop_on_violation,
+        judges_prefixes: true,
         verify,
         leaders,
         thresholds,

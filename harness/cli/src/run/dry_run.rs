@@ -18,6 +18,16 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
         })?,
         None => prepare_run(&cli.context(), settings)?.0,
     };
+    let (skipped, planned) = (prepared.skipped_faults(), prepared.plan.schedule.faults.len());
+    if let Some(reason) = skipped.values().next() {
+        let share = match skipped.len() {
+            count if count == planned => "none of the faults can".to_owned(),
+            count => format!("{count} of {planned} faults cannot"),
+        };
+        output::progress(format!(
+            "warning: {share} be installed here: {reason}; choose another --nemesis or --cluster"
+        ));
+    }
     if cli.format == Format::Json {
         output::json(&prepared.plan);
         return Ok(());
@@ -25,9 +35,12 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
     for setting in &prepared.settings {
         output::line(format!("{:18} {:20} ({})", setting.name, setting.value, setting.origin));
     }
-    output::line(format!("\nschedule, {} faults", prepared.plan.schedule.faults.len()));
+    output::line(format!("\nschedule, {planned} faults"));
     for fault in &prepared.plan.schedule.faults {
         output::line(format!("  {}", planned_words(fault)));
+        if let Some(reason) = skipped.get(&fault.id) {
+            output::line(format!("      will be skipped: {reason}"));
+        }
     }
     let commands = prepared.commands();
     if !commands.is_empty() {

@@ -57,13 +57,17 @@ pub fn judge_run(
 }
 
 /// Defect of a checker: its monitor reported a violation during the run, but the checker finds none
-/// afterwards. Only the same checker can confirm the violation.
+/// afterwards. Only the same checker can confirm the violation, unless it has not run: under fewer
+/// faults than planned, the checker of a stronger promise may take its place.
 fn checker_defect<'a>(
     findings: impl IntoIterator<Item = &'a Finding>,
     online_violation: Option<&OnlineViolation>,
 ) -> Option<Finding> {
     let OnlineViolation { checker, event, words, time } = online_violation?;
-    let confirms = |one: &Finding| one.checker == *checker && one.verdict != Verdict::Valid;
+    let findings: Vec<_> = findings.into_iter().collect();
+    let has_run = findings.iter().any(|one| one.checker == *checker);
+    let confirms =
+        |one: &Finding| (one.checker == *checker || !has_run) && one.verdict != Verdict::Valid;
     let confirmed = findings.into_iter().any(confirms);
     (!confirmed).then(|| Finding {
         checker: "monitor".to_owned(),
@@ -113,6 +117,10 @@ mod tests {
             let defect = checker_defect(&findings, Some(&online_violation));
             assert_eq!(defect.is_none(), confirmed, "{defect:?}");
             assert!(defect.is_none_or(|defect| defect.is_defect()));
+        }
+        for (stronger, confirmed) in [(Verdict::Valid, false), (Verdict::Invalid, true)] {
+            let defect = checker_defect(&[finding("stronger", stronger)], Some(&online_violation));
+            assert_eq!(defect.is_none(), confirmed);
         }
         assert_eq!(checker_defect(&[crash], None), None);
     }

@@ -50,14 +50,7 @@ fn unsupported(
 ) -> Result<BTreeMap<FaultId, String>, ClusterError> {
     let faults = &plan.schedule.faults;
     let mut reasons = unsupported_by_system.clone();
-    for planned in faults {
-        let mut answers = NodeId::all(plan.nodes).map(|node| supports(cluster, planned, node));
-        if let Some(Err(lack)) = answers.next()
-            && answers.all(|answer| answer.is_err())
-        {
-            reasons.insert(planned.id, lack.to_string());
-        }
-    }
+    reasons.extend(refused_faults(plan, &|fault| cluster.supports(fault)));
     match reasons.first_key_value() {
         Some((_, reason)) if reasons.len() == faults.len() => Err(ClusterError::Environment {
             what: format!("none of the faults can be installed here: {reason}"),
@@ -67,25 +60,39 @@ fn unsupported(
     }
 }
 
+/// Faults of a plan that `supports` accepts on no node, with the reasons.
+pub fn refused_faults(
+    plan: &Plan,
+    supports: &dyn Fn(&Fault) -> Result<(), Unsupported>,
+) -> BTreeMap<FaultId, String> {
+    let mut reasons = BTreeMap::new();
+    for planned in &plan.schedule.faults {
+        let mut answers = NodeId::all(plan.nodes).map(|node| supports(&aimed_at(planned, node)));
+        if let Some(Err(lack)) = answers.next()
+            && answers.all(|answer| answer.is_err())
+        {
+            reasons.insert(planned.id, lack.to_string());
+        }
+    }
+    reasons
+}
+
 /// For each fault, the nodes on which the cluster cannot install it.
 pub(super) fn spared_nodes(
     plan: &Plan,
     cluster: &dyn Cluster,
 ) -> BTreeMap<FaultId, BTreeSet<NodeId>> {
     let spared = |planned: &PlannedFault| {
-        let nodes = NodeId::all(plan.nodes).filter(|it| supports(cluster, planned, *it).is_err());
+        let nodes =
+            NodeId::all(plan.nodes).filter(|it| cluster.supports(&aimed_at(planned, *it)).is_err());
         (planned.id, nodes.collect())
     };
     plan.schedule.faults.iter().map(spared).collect()
 }
 
-/// Asks the cluster for a fault whose target is `node`. All links of one kind support the same
-/// faults, so any link will do.
-fn supports(
-    cluster: &dyn Cluster,
-    planned: &PlannedFault,
-    node: NodeId,
-) -> Result<(), Unsupported> {
+/// Fault whose target is `node`. All links of one kind support the same faults, so any link will
+/// do.
+fn aimed_at(planned: &PlannedFault, node: NodeId) -> Fault {
     let (links, nodes) = match planned.kind {
         PlannedKind::Partition { .. } | PlannedKind::Packet { .. } => {
             (vec![Link::between(NodeId(1), NodeId(2))], vec![])
@@ -96,5 +103,5 @@ fn supports(
         PlannedKind::LoseReply => (vec![Link::replies(node)], vec![]),
         _ => (vec![], vec![node]),
     };
-    cluster.supports(&Fault { id: planned.id, kind: planned.kind.installed(), links, nodes })
+    Fault { id: planned.id, kind: planned.kind.installed(), links, nodes }
 }

@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use tribunal_checkers::Monitor;
 use tribunal_engine::Obligations;
-use tribunal_history::{Claim, FaultProfile, History, Nanos, NodeId, Plan, Setting};
+use tribunal_history::{
+    Claim, FaultProfile, Function, History, Nanos, NodeId, Plan, Setting, UserMix,
+};
 use tribunal_nodes::Config;
 use tribunal_workloads::Workload;
 
-use crate::clusters::ClusterKind;
+use crate::clusters::{ClusterKind, SIM};
 use crate::context::Context;
 use crate::run::claims::obligations;
 use crate::run::run_options;
@@ -34,6 +36,9 @@ pub struct PreparedTest {
     pub(crate) fitting: tribunal_engine::Fitting,
     /// Whether the load ends at the first violation.
     pub stop_on_violation: bool,
+    /// Whether `stop_on_violation` also judges the record so far. False only in the replay of a run
+    /// that was made without that.
+    pub(crate) judges_prefixes: bool,
     /// Whether to simulate the plan again and compare the runs.
     pub verify: bool,
     /// Leaders of the recorded run, each with the start of its leadership since the load began.
@@ -61,7 +66,20 @@ impl PreparedTest {
     /// Monitors that check the history during the run.
     pub(crate) fn monitors(&self) -> Vec<Box<dyn Monitor>> {
         let planned = FaultProfile::planned(&self.plan.schedule.faults);
-        self.obligations(planned).monitors()
+        let obligations = self.obligations(planned);
+        let mut monitors = obligations.monitors();
+        if self.stop_on_violation && self.judges_prefixes {
+            let is_live = self.plan.cluster != SIM;
+            monitors.push(obligations.into_prefix_monitor(self.has_unique_values(), is_live));
+        }
+        monitors
+    }
+
+    /// Whether the workload certainly writes no value twice. Every delete writes nil.
+    fn has_unique_values(&self) -> bool {
+        let repeats =
+            |mix: &UserMix| mix.values.is_some() || mix.functions.contains_key(&Function::Delete);
+        self.own_workload().is_none() && !self.plan.mix.as_ref().is_some_and(repeats)
     }
 
     /// Checks that a run with these faults must pass.

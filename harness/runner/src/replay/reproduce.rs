@@ -68,6 +68,7 @@ pub(super) fn reproduce(context: &Context, stored: &StoredRun) -> Result<Replaye
     let settings = Settings { stop_on_violation: bundle.stop_on_violation, ..Settings::default() };
     let mut prepared = prepare_with(&settings, Some(plan.clone()), context)?;
     prepared.plan = plan;
+    prepared.judges_prefixes = bundle.formats.iter().any(|(name, _)| name == bundle::PREFIXES);
     let now = repeat_simulation(&prepared, &AtomicU32::new(0));
     let comparison = compare(stored, &bundle, trace, &now);
     let (status, failure) = conclusion(context, &comparison);

@@ -21,6 +21,8 @@ pub(crate) const BUNDLE_FILE: &str = "bundle.json";
 const DIGESTED_FILES: [&str; 4] = ["plan.json", "history.jsonl", "faults.jsonl", "nodes.jsonl"];
 /// Number of bytes at the start of an executable that are searched for the linker's build id.
 const BUILD_ID_SEARCH_BYTES: u64 = 64 << 10;
+/// Entry among the formats of a run whose prefixes were judged, which decides where its load ends.
+pub(crate) const PREFIXES: &str = "prefixes";
 /// Longest build id in bytes.
 const BUILD_ID_MAX: usize = 64;
 
@@ -37,10 +39,12 @@ pub(crate) fn write(
     for name in DIGESTED_FILES.iter().filter(|name| folder.path().join(name).exists()) {
         files.push(StoredFile::of(name, &folder.read_bytes(name)?));
     }
+    let mut formats = formats();
+    formats.extend(stop_on_violation.then(|| (PREFIXES.to_owned(), 1)));
     let bundle = Bundle {
         tribunal_bundle: Bundle::VERSION,
         program: program(),
-        formats: formats(),
+        formats,
         stop_on_violation,
         files,
         trace,

@@ -1,0 +1,34 @@
+//! Faults that a run will skip, as far as that is known without a cluster.
+
+use std::collections::BTreeMap;
+
+use tribunal_cluster::{ExistingHost, ProcessHost, live_clusters_support};
+use tribunal_docker::DockerHost;
+use tribunal_engine::refused_faults;
+use tribunal_history::{Fault, FaultId};
+use tribunal_systems::Foreign;
+
+use super::Driver;
+use crate::plan::PreparedTest;
+
+impl PreparedTest {
+    /// Planned faults that the system or the kind of cluster cannot take, with the reasons.
+    pub fn skipped_faults(&self) -> BTreeMap<FaultId, String> {
+        let programs = self.system.programs();
+        let existing = programs.and_then(Foreign::existing);
+        let has_messages = programs.and_then(Foreign::messages).is_some();
+        let supports = |fault: &Fault| {
+            let on_host = match (&self.cluster.driver, &existing) {
+                (Driver::Simulator | Driver::Own(_), _) => return Ok(()),
+                (Driver::Containers, _) => DockerHost::can_install(fault),
+                (Driver::Processes, Some(nodes)) => ExistingHost::can_install(fault, nodes),
+                (Driver::Processes, None) => ProcessHost::can_install(fault, has_messages),
+            };
+            // A plan with power faults always gets lossy disks.
+            live_clusters_support(fault, Some(self.plan.nodes), true).and(on_host)
+        };
+        let mut reasons = self.system.refused(&self.plan);
+        reasons.extend(refused_faults(&self.plan, &supports));
+        reasons
+    }
+}
