@@ -1,6 +1,8 @@
 //! Systems that a folder describes, from `tribunal new` to the verdict. The clients and servers are
 //! Python programs, so these tests skip on a machine without Python.
 
+mod first_tries;
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;

@@ -1,5 +1,7 @@
 //! Simulated cluster: whole runs in virtual time.
 
+mod early_end;
+
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Stdio;
