@@ -7,6 +7,8 @@ use super::Run;
 
 /// Time limit for a program of another project to tell its role.
 const ANSWER_TIMEOUT: Nanos = Nanos::from_secs(1);
+/// Largest age of the role in a sample.
+const ANSWER_AGE_MAX: Nanos = Nanos::from_secs(2);
 /// Pause between two samples.
 const SAMPLE_PAUSE: Nanos = Nanos::from_millis(400);
 /// Limit of recorded changes of roles.
@@ -76,7 +78,7 @@ impl RoleWatch {
                 watched.answered = None;
                 has_failed_over |= role == Role::Leader && before.is_some_and(|it| it.0 != role);
             }
-            self.followers_serve |= watched.answered.is_some_and(|at| now > at + ANSWER_TIMEOUT);
+            self.followers_serve |= watched.answered.is_some_and(|at| now > at + ANSWER_AGE_MAX);
             if self.sample_at.is_some() && !watched.is_recorded && self.changes.len() < CHANGES_MAX
             {
                 watched.is_recorded = true;
