@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tribunal_history::sorted::Sort;
 
-use crate::ledger::{LedgerContent, LedgerLock, file_error};
+use crate::ledger::{LedgerContent, LedgerEntry, LedgerLock, file_error};
 use crate::pidfd::PidFd;
 use crate::procfs::{self, Stat, Variable};
 use crate::{ClusterError, Identity, LEDGER_FILE, Ledger, Liveness, RUN_VARIABLE, RunOwner};
@@ -211,7 +211,8 @@ pub(crate) fn sweep_own(ledger: &Ledger) -> Vec<String> {
 
 /// Ends the processes of a run whose controller has just died, including those that nodes started.
 /// A process belongs to the run if its environment names the run, or if it is in the process group
-/// of a node and works in the run's folder. [`clean`] reports the processes that remain.
+/// of a node and works in the run's folder. If the controller died before it could enter a node,
+/// any group whose leader has ended may be that node's. [`clean`] reports what remains.
 ///
 /// # Errors
 /// If the ledger cannot be read.
@@ -219,13 +220,24 @@ pub fn end_orphans(ledger: &Path) -> Result<(), ClusterError> {
     let content = Ledger::read(ledger)?;
     let LedgerContent { mark, .. } = &content;
     let groups: Vec<u32> = content.processes().into_iter().map(|(_, node)| node.pid).collect();
+    let unentered_starts: i64 = (content.entries.iter())
+        .map(|entry| match entry {
+            LedgerEntry::Starting { .. } => 1,
+            LedgerEntry::Process { .. } => -1,
+            _ => 0,
+        })
+        .sum();
+    let is_of_node = |group: u32| {
+        groups.contains(&group)
+            || (unentered_starts > 0 && !Identity::of(group).is_some_and(|it| it.is_running()))
+    };
     // A process may start another one during a pass.
     for _ in 0..PASSES_MAX {
         let mut report = CleanReport::default();
         sweep_marked(mark, &mut report);
         for pid in procfs::every_pid() {
             let Some(Stat { group, start_time, .. }) = Stat::read(pid) else { continue };
-            if groups.contains(&group) && works_inside(pid, &mark.ledger) {
+            if works_inside(pid, &mark.ledger) && is_of_node(group) {
                 report.add(format!("pid {pid}"), end(Identity { pid, start_time }, mark));
             }
         }

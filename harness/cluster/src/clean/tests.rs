@@ -4,7 +4,6 @@ use std::time::Instant;
 use tribunal_history::NodeId;
 
 use super::*;
-use crate::LedgerEntry;
 
 /// A store of runs in a temporary folder.
 struct Store {
@@ -191,4 +190,25 @@ fn a_run_with_an_empty_ledger_left_no_processes() {
     assert_eq!(store.clean(&[]), CleanReport::default());
     std::fs::write(folder.join(LEDGER_FILE), "something else\n").unwrap();
     assert_eq!(store.clean(&[]).left.len(), 1, "a damaged ledger is reported");
+}
+
+#[test]
+fn an_orphan_ends_although_its_node_was_not_entered_yet() {
+    use std::os::unix::process::CommandExt;
+    let store = Store::new();
+    let ledger = store.run("killed");
+    let start = |group: u32| {
+        let mut command = Command::new("sleep");
+        command.arg("1000").current_dir(ledger.path().parent().unwrap());
+        let child = command.process_group(group as i32).spawn().unwrap();
+        Process { identity: Identity::of(child.id()).unwrap(), child }
+    };
+    let (node, shell_of_user) = (start(0), start(0));
+    let orphan = start(node.identity.pid);
+    drop(node);
+    end_orphans(ledger.path()).unwrap();
+    assert!(orphan.is_running(), "no node was being started");
+    ledger.enter(&LedgerEntry::Starting { node: NodeId(1), incarnation: 0 }).unwrap();
+    end_orphans(ledger.path()).unwrap();
+    assert!(!orphan.is_running() && shell_of_user.is_running());
 }
