@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use tokio::time::Instant;
 use tribunal_history::{Check, Fault, Link, Nanos, NodeId};
 
+use super::equipment::Equipment;
 use super::logs::Logs;
 use crate::{Addresses, BoxFuture, ClusterError, LinkState, NodeContext, NodeSpec, Unsupported};
 
@@ -82,6 +83,23 @@ pub trait Launcher: Send {
         spec: &'a NodeSpec,
         context: &'a NodeContext,
     ) -> BoxFuture<'a, Result<Box<dyn NodeProcess>, ClusterError>>;
+
+    /// As [`Launcher::launch`], with the node's own clocks and disk. The default suits hosts that
+    /// share the controller's files, and mounts no disk.
+    fn launch_equipped<'a>(
+        &'a mut self,
+        spec: &'a NodeSpec,
+        context: &'a NodeContext,
+        equipment: &'a Equipment,
+    ) -> BoxFuture<'a, Result<Box<dyn NodeProcess>, ClusterError>> {
+        Box::pin(async move {
+            if equipment.has_disk {
+                let reason = "its host cannot mount a disk".into();
+                return Err(ClusterError::Start { node: context.node, reason });
+            }
+            self.launch(&equipment.traced(spec), context).await
+        })
+    }
 
     /// Logs that store the output of the node's processes.
     fn logs(&self) -> Option<&Logs> {

@@ -9,6 +9,7 @@ mod admin;
 mod awaited_text;
 mod bounded_log;
 mod clocks;
+mod equipment;
 mod full_disk;
 mod host;
 mod incarnation;
@@ -24,6 +25,7 @@ mod start_hints;
 mod supported;
 mod text;
 
+pub use equipment::Equipment;
 pub use full_disk::{DISK_IS_FULL, room};
 pub use host::{End, Host, HostSetup, Launcher, Links, NodePlacement, NodeProcess};
 pub use live_cluster::{LiveCluster, LiveOptions};

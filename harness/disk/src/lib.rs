@@ -1,0 +1,1 @@
+//! File system that loses unsynced data and returns errors.

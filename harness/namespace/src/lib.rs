@@ -1,0 +1,1 @@
+//! Nodes in Linux namespaces, without root.

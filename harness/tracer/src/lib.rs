@@ -1,0 +1,1 @@
+//! Tracer that gives unmodified programs their own clocks.
