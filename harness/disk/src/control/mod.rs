@@ -1,0 +1,65 @@
+//! State that the controller and the server share: holds, faults and evidence. Nobody does I/O
+//! while it is locked, so the controller never waits for the host's disk.
+
+mod faults;
+mod holds;
+
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use nix::errno::Errno;
+
+use self::faults::Faults;
+use self::holds::Holds;
+use crate::failure::Failure;
+use crate::{Gap, Totals};
+
+/// Largest number of different gaps that are named, for fatal ones and for others.
+const GAPS_MAX: usize = 16;
+
+/// Holds, faults and evidence of a disk.
+#[derive(Default)]
+pub(crate) struct Control {
+    pub(crate) holds: Holds,
+    pub(crate) faults: Faults,
+    pub(crate) totals: Totals,
+    pub(crate) gaps: Vec<Gap>,
+    pub(crate) is_closed: bool,
+}
+
+impl Control {
+    pub(crate) fn note_gap(&mut self, mut what: String, is_fatal: bool) {
+        let is_full = self.gaps.iter().filter(|gap| gap.is_fatal == is_fatal).count() >= GAPS_MAX;
+        if is_full && !self.gaps.iter().any(|gap| gap.what == what) {
+            what = "other calls in the data directory failed".to_owned();
+        }
+        match self.gaps.iter_mut().find(|gap| gap.what == what && gap.is_fatal == is_fatal) {
+            Some(gap) => gap.count += 1,
+            None => self.gaps.push(Gap { what, count: 1, is_fatal }),
+        }
+    }
+
+    /// Notes a failure if it is a gap, and returns the error for the node.
+    pub(crate) fn note_failure(&mut self, failure: Failure) -> Errno {
+        match failure {
+            Failure::Ordinary(errno) => errno,
+            Failure::Unsupported(errno, what) => {
+                self.note_gap(format!("the data directory does not support {what}"), false);
+                errno
+            }
+            Failure::Limit(what) => {
+                self.note_gap(what, true);
+                Errno::ENOSPC
+            }
+            Failure::Backing(error) => {
+                self.note_gap(format!("the data directory failed on the host: {error}"), true);
+                // Other errors could mislead: after `ENOSYS` the kernel reports success.
+                if error.raw_os_error() == Some(libc::ENOSPC) { Errno::ENOSPC } else { Errno::EIO }
+            }
+        }
+    }
+}
+
+/// Locks a mutex, also after a panic of the server, which is a fatal gap.
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

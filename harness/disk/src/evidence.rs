@@ -1,0 +1,38 @@
+//! Records of what a disk did.
+
+use std::time::Duration;
+
+/// Counts of successful calls, over all starts of a node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Totals {
+    /// Number of writes. The kernel splits large ones, and some that cross a page.
+    pub writes: u64,
+    /// Sum of their lengths.
+    pub bytes_written: u64,
+    /// Number of syncs of files, directories or everything.
+    pub syncs: u64,
+}
+
+/// Kind of call that the disk refused or could not follow, although no fault asked for that.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Gap {
+    /// Description for the report.
+    pub what: String,
+    /// Number of such calls.
+    pub count: u64,
+    /// True if it could explain a crash or a violation.
+    pub is_fatal: bool,
+}
+
+/// Loss of one file or directory in a power cut.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Discarded {
+    /// Path in the data directory, as the node last knew it.
+    pub file: String,
+    /// Number of written bytes that were lost.
+    pub bytes: u64,
+    /// Earliest undone change other than a write, such as `creation` or `rename from x`.
+    pub change: Option<String>,
+    /// Time from the file's last sync to the cut; `None` if it had none in this start.
+    pub last_sync: Option<Duration>,
+}

@@ -1,0 +1,107 @@
+//! Requests that read or change the content of files, with their injected errors.
+
+use nix::errno::Errno;
+use tribunal_history::CrashPoint;
+
+use super::session::Session;
+use super::wire::{DATA_BYTES_MAX, Reply, Request};
+use crate::control::lock;
+use crate::failure::{Failure, Result, refuse};
+
+const OPEN_KEEP_CACHE: u32 = 1 << 1;
+/// Flag of a write of mapped pages.
+const WRITE_CACHE: u32 = 1 << 0;
+const WRITE_KILL_SUIDGID: u32 = 1 << 2;
+
+impl Session {
+    /// Appends `fuse_open_out`.
+    pub(super) fn opened(&self, reply: Reply) -> Reply {
+        // A read from the cache could not fail.
+        let flags = if lock(&self.control).faults.has_read_error() { 0 } else { OPEN_KEEP_CACHE };
+        reply.u64s(&[0]).u32s(&[flags, 0])
+    }
+
+    pub(super) fn close(&mut self, request: &mut Request) -> Result<()> {
+        let (_handle, flags) = (request.u64(), request.u32());
+        match flags as i32 & libc::O_ACCMODE {
+            libc::O_RDONLY => Ok(()),
+            _ => self.volume.close(request.ino),
+        }
+    }
+
+    pub(super) fn read(&mut self, request: &mut Request) -> Result<Reply> {
+        let (_handle, offset, size) = (request.u64(), request.u64(), request.u32());
+        if lock(&self.control).faults.fail_read() {
+            return refuse(Errno::EIO);
+        }
+        self.volume.read(request.ino, offset, size.min(DATA_BYTES_MAX).into()).map(Reply)
+    }
+
+    /// Writes. Returns `None` if the reply is held.
+    pub(super) fn write(&mut self, request: &mut Request) -> Result<Option<Reply>> {
+        let (_handle, offset, size) = (request.u64(), request.u64(), request.u32());
+        let (flags, _lock_owner) = (request.u32(), request.u64());
+        let (open_flags, _padding) = (request.u32(), request.u32());
+        let (ino, mut data) = (request.ino, request.bytes(size as usize));
+        let is_direct = open_flags as i32 & libc::O_DIRECT != 0;
+        // An error in a write of mapped pages could lose them without notice to the program.
+        if flags & WRITE_CACHE == 0 {
+            let inside = self.volume.inode(ino)?.size.saturating_sub(offset).min(data.len() as u64);
+            let faults = &mut lock(&self.control).faults;
+            if faults.fail_write() {
+                return refuse(Errno::EIO);
+            }
+            let fitting = inside + faults.take_room(data.len() as u64 - inside, !is_direct);
+            if fitting < data.len() as u64 && (fitting == 0 || is_direct) {
+                return refuse(Errno::ENOSPC);
+            }
+            data = &data[..fitting as usize];
+        }
+        self.volume.write(ino, offset, data)?;
+        if is_direct {
+            // The data is in the device's cache, which a sync of any file empties.
+            self.volume.order(ino);
+        }
+        if flags & WRITE_KILL_SUIDGID != 0 {
+            self.drop_privileges(ino)?;
+        }
+        let reply = Reply::default().u32s(&[data.len() as u32, 0]);
+        let mut control = lock(&self.control);
+        control.totals.writes += 1;
+        control.totals.bytes_written += data.len() as u64;
+        if !control.holds.strikes(CrashPoint::Write, &|| self.volume.describe(ino)) {
+            return Ok(Some(reply));
+        }
+        drop(control);
+        self.hold_write(request.id, reply);
+        Ok(None)
+    }
+
+    /// Carries out `fallocate`. It reserves no space on the host.
+    pub(super) fn allocate(&mut self, request: &mut Request) -> Result<()> {
+        let (_handle, offset, length) = (request.u64(), request.u64(), request.u64());
+        let (ino, mode, end) = (request.ino, request.u32() as i32, offset + length);
+        let zeroes = match mode & !libc::FALLOC_FL_KEEP_SIZE {
+            0 => false,
+            libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => true,
+            _ => {
+                let what = format!("mode {mode:#x} of fallocate");
+                return Err(Failure::Unsupported(Errno::EOPNOTSUPP, what));
+            }
+        };
+        let growth = match mode & libc::FALLOC_FL_KEEP_SIZE {
+            0 => end.saturating_sub(self.volume.inode(ino)?.size),
+            _ => 0,
+        };
+        if lock(&self.control).faults.take_room(growth, false) < growth {
+            return refuse(Errno::ENOSPC);
+        }
+        if zeroes {
+            self.volume.punch_hole(ino, offset..end)?;
+        }
+        if growth > 0 {
+            self.volume.resize(ino, end)?;
+        }
+        Ok(())
+    }
+}

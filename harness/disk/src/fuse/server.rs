@@ -1,0 +1,218 @@
+//! The loop that accepts a node's mounts, one after the other, and serves them.
+
+use std::os::fd::{AsFd, BorrowedFd};
+use std::os::unix::net::{UnixListener, UnixStream};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::time::Instant;
+use std::{fs, io};
+
+use nix::errno::Errno;
+use nix::poll::{PollFd, PollFlags, ppoll};
+use nix::sys::eventfd::{EfdFlags, EventFd};
+use tribunal_history::Seed;
+
+use super::handover;
+use super::session::Session;
+use crate::control::{Control, lock};
+use crate::volume::Stored;
+use crate::{Damage, Discarded, DiskOptions};
+
+/// Largest number of queued requests or offers that the end of a session handles.
+const DRAINED_MAX: usize = 4096;
+
+/// Server of one disk. `state` is locked before `control`.
+pub(crate) struct Server {
+    pub(crate) control: Arc<Mutex<Control>>,
+    state: Mutex<State>,
+    listener: UnixListener,
+    socket: PathBuf,
+    wakeup: EventFd,
+    options: DiskOptions,
+    seed: Seed,
+}
+
+struct State {
+    stored: Stored,
+    session: Option<Session>,
+    /// Connection of a process that is about to offer a mount.
+    caller: Option<Arc<UnixStream>>,
+    cuts: u64,
+    damages: u64,
+}
+
+impl State {
+    /// Takes the session, after the writes of mapped pages that ended processes left in its queue.
+    fn take_session(&mut self) -> Option<Session> {
+        let mut session = self.session.take()?;
+        for _ in 0..DRAINED_MAX {
+            if !session.serve_one() {
+                break;
+            }
+        }
+        session.device = None;
+        Some(session)
+    }
+
+    /// Returns the files of a node that is down. A mount that was not settled keeps everything.
+    fn unmounted(&mut self) -> io::Result<&mut Stored> {
+        if self.session.as_ref().is_some_and(|session| session.device.is_some()) {
+            return Err(io::Error::other("the data directory is mounted; stop the node first"));
+        }
+        if let Some(session) = self.session.take() {
+            self.stored.store(session.volume);
+        }
+        Ok(&mut self.stored)
+    }
+}
+
+impl Server {
+    pub(crate) fn new(
+        backing: &Path,
+        folder: &Path,
+        options: DiskOptions,
+        seed: Seed,
+    ) -> io::Result<Server> {
+        fs::create_dir_all(backing)?;
+        fs::create_dir_all(folder)?;
+        let stored = Stored::new(backing);
+        Ok(Server {
+            control: Arc::default(),
+            state: Mutex::new(State { stored, session: None, caller: None, cuts: 0, damages: 0 }),
+            wakeup: EventFd::from_flags(EfdFlags::EFD_CLOEXEC | EfdFlags::EFD_NONBLOCK)?,
+            listener: handover::listen(folder)?,
+            socket: folder.join(handover::SOCKET_NAME),
+            options,
+            seed,
+        })
+    }
+
+    /// Makes the loop look at its state again.
+    pub(crate) fn wake(&self) {
+        // A full counter wakes it too.
+        let _ = self.wakeup.write(1);
+    }
+
+    /// Serves until the disk is closed. After a failure, calls and mounts fail instead of waiting.
+    pub(crate) fn run(&self) {
+        // The default slack would double a short delay of a sync.
+        let _ = nix::sys::prctl::set_timerslack(1000);
+        let outcome = catch_unwind(AssertUnwindSafe(|| self.serve()));
+        if let Err(error) = outcome.unwrap_or_else(|_| Err(io::Error::other("it panicked"))) {
+            let what = format!("the server of the data directory failed: {error}");
+            lock(&self.control).note_gap(what, true);
+        }
+        let _ = fs::remove_file(&self.socket);
+        let mut state = lock(&self.state);
+        state.session = None;
+        self.dismiss_callers(&mut state);
+    }
+
+    fn serve(&self) -> io::Result<()> {
+        let mut is_readable = false;
+        while !lock(&self.control).is_closed {
+            let mut state = lock(&self.state);
+            if is_readable {
+                match &mut state.session {
+                    Some(session) if session.device.is_some() => drop(session.serve_one()),
+                    _ => self.accept(&mut state)?,
+                }
+            }
+            let due = state.session.as_mut().and_then(Session::answer_due);
+            let device = state.session.as_ref().and_then(|session| session.device.clone());
+            let caller = state.caller.clone();
+            drop(state);
+            let source = device.as_ref().map(AsFd::as_fd).or(caller.as_ref().map(AsFd::as_fd));
+            is_readable = self.wait(source.unwrap_or(self.listener.as_fd()), due)?;
+        }
+        Ok(())
+    }
+
+    /// Waits for `source`, a wakeup or `due`. Returns true if `source` is ready.
+    fn wait(&self, source: BorrowedFd, due: Option<Instant>) -> io::Result<bool> {
+        let mut polled = [source, self.wakeup.as_fd()].map(|fd| PollFd::new(fd, PollFlags::POLLIN));
+        let timeout = due.map(|due| due.saturating_duration_since(Instant::now()).into());
+        match ppoll(&mut polled, timeout, None) {
+            Ok(_) | Err(Errno::EINTR) => {}
+            Err(errno) => return Err(errno.into()),
+        }
+        if polled[1].any() == Some(true) {
+            self.wakeup.read()?;
+        }
+        Ok(polled[0].any() != Some(false))
+    }
+
+    /// Takes the next step towards a session, without waiting.
+    fn accept(&self, state: &mut State) -> io::Result<()> {
+        let Some(caller) = state.caller.take() else {
+            match self.listener.accept() {
+                Ok((caller, _)) => state.caller = Some(Arc::new(caller)),
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                Err(error) => return Err(error),
+            }
+            return Ok(());
+        };
+        let (device, mount_point) = match handover::receive(&caller) {
+            Ok(offer) => offer,
+            Err(Errno::EPIPE | Errno::ECONNRESET) => return Ok(()),
+            Err(errno) => return Err(errno.into()),
+        };
+        let mut control = lock(&self.control);
+        control.faults.forget_files();
+        // The kill of an earlier start must not fail the calls of this one.
+        if control.holds.released_at.take().is_some() {
+            (control.holds.cut_at, control.holds.held) = (None, None);
+        }
+        drop(control);
+        match state.unmounted()?.load(self.options, mount_point) {
+            Ok(volume) => {
+                let (control, delay) = (self.control.clone(), self.options.sync_delay);
+                state.session = Some(Session::new(device, volume, control, delay));
+                handover::answer(&caller, "");
+            }
+            Err(failure) => {
+                let what = format!("cannot read the data directory: {}", io::Error::from(failure));
+                lock(&self.control).note_gap(what.clone(), true);
+                handover::answer(&caller, &what);
+            }
+        }
+        Ok(())
+    }
+
+    fn dismiss_callers(&self, state: &mut State) {
+        state.caller = None;
+        self.listener.incoming().take(DRAINED_MAX).map_while(Result::ok).for_each(drop);
+    }
+
+    pub(crate) fn settle(&self, is_power_cut: bool) -> io::Result<Vec<Discarded>> {
+        let mut state = lock(&self.state);
+        self.dismiss_callers(&mut state);
+        let session = state.take_session();
+        let holds = std::mem::take(&mut lock(&self.control).holds);
+        self.wake();
+        state.cuts += u64::from(is_power_cut);
+        let Some(Session { mut volume, mounted_at, .. }) = session else { return Ok(Vec::new()) };
+        let mut discarded = Ok(Vec::new());
+        if is_power_cut {
+            let at = holds.cut_at.or(holds.released_at).unwrap_or_else(Instant::now);
+            let mut random = self.seed.child_at("cut", state.cuts).random();
+            discarded = volume.cut(at.saturating_duration_since(mounted_at), &mut random);
+        }
+        state.stored.store(volume);
+        discarded.map_err(io::Error::from).inspect_err(|error| {
+            lock(&self.control).note_gap(format!("a power cut failed halfway: {error}"), true);
+        })
+    }
+
+    pub(crate) fn damage(&self, damage: Damage) -> io::Result<Vec<String>> {
+        let mut state = lock(&self.state);
+        state.damages += 1;
+        let mut random = self.seed.child_at("damage", state.damages).random();
+        state.unmounted()?.damage(damage, &mut random)
+    }
+
+    pub(crate) fn repair(&self) -> io::Result<bool> {
+        lock(&self.state).unmounted()?.repair()
+    }
+}

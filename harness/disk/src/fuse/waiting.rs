@@ -1,0 +1,105 @@
+//! Calls whose reply waits: delayed syncs, and held syncs and writes.
+
+use std::time::{Duration, Instant};
+
+use nix::errno::Errno;
+use tribunal_history::CrashPoint;
+
+use super::session::Session;
+use super::wire::Reply;
+use crate::control::lock;
+use crate::failure::{Result, refuse};
+use crate::volume::{Ino, ROOT};
+
+/// Time after a kill at which a call fails although its caller has had no signal. SIGKILL reaches
+/// a node's processes one after the other, and a living one must not see the error.
+const SIGNAL_TIMEOUT: Duration = Duration::from_millis(500);
+const SYNC_DELAY_MAX: Duration = Duration::from_secs(86_400);
+
+enum Call {
+    /// A sync of one inode or of all, which takes effect at its reply.
+    Sync { ino: Option<Ino>, due: Instant },
+    /// A write that has taken effect.
+    Write(Reply),
+}
+
+/// Call without a reply. Each blocks a thread of the node, which bounds their number.
+pub(super) struct Waiting {
+    id: u64,
+    call: Call,
+    is_signalled: bool,
+}
+
+impl Session {
+    pub(super) fn begin_sync(&mut self, id: u64, ino: Option<Ino>) {
+        let mut control = lock(&self.control);
+        control.holds.strikes(CrashPoint::Sync, &|| self.volume.describe(ino.unwrap_or(ROOT)));
+        let delay = self.sync_delay.saturating_add(control.faults.delay_sync());
+        let call = Call::Sync { ino, due: Instant::now() + delay.min(SYNC_DELAY_MAX) };
+        self.waiting.push(Waiting { id, call, is_signalled: false });
+    }
+
+    pub(super) fn hold_write(&mut self, id: u64, reply: Reply) {
+        self.waiting.push(Waiting { id, call: Call::Write(reply), is_signalled: false });
+    }
+
+    /// Notes that a caller got a signal. As on a disk, that does not end the call.
+    pub(super) fn interrupt(&mut self, id: u64) {
+        if let Some(waiting) = self.waiting.iter_mut().find(|it| it.id == id) {
+            waiting.is_signalled = true;
+        }
+    }
+
+    /// Makes everything durable and returns true, unless syncs are held.
+    pub(super) fn try_sync_all(&mut self) -> bool {
+        self.owes_sync_all = lock(&self.control).holds.holds_syncs();
+        !self.owes_sync_all && self.finish_sync(None).is_ok()
+    }
+
+    /// Answers the calls that are due. Returns the time at which the next one is.
+    pub(super) fn answer_due(&mut self) -> Option<Instant> {
+        if self.owes_sync_all {
+            self.try_sync_all();
+        }
+        let mut next: Option<Instant> = None;
+        for waiting in std::mem::take(&mut self.waiting) {
+            let (now, control) = (Instant::now(), lock(&self.control));
+            let killed = control.holds.released_at;
+            let due = match (killed, &waiting.call) {
+                (Some(_), _) if waiting.is_signalled => Some(now),
+                (Some(at), _) => Some(at + SIGNAL_TIMEOUT),
+                (None, Call::Sync { due, .. }) => (!control.holds.holds_syncs()).then_some(*due),
+                (None, Call::Write(_)) => (!control.holds.holds_write()).then_some(now),
+            };
+            drop(control);
+            if due.is_none_or(|due| due > now) {
+                next = next.into_iter().chain(due).min();
+                self.waiting.push(waiting);
+                continue;
+            }
+            let result = match waiting.call {
+                _ if killed.is_some() => refuse(Errno::EIO),
+                Call::Sync { ino, .. } => self.finish_sync(ino),
+                Call::Write(reply) => Ok(reply),
+            };
+            self.send(waiting.id, result);
+        }
+        next
+    }
+
+    fn finish_sync(&mut self, ino: Option<Ino>) -> Result<Reply> {
+        self.volume.advance(self.mounted_at.elapsed());
+        if let Some(ino) = ino {
+            let failure = lock(&self.control).faults.fail_sync(ino);
+            if let Some(file_system) = failure {
+                self.volume.fail_sync(ino, file_system)?;
+                return refuse(Errno::EIO);
+            }
+            self.volume.sync(ino)?;
+        } else {
+            self.volume.sync_all();
+        }
+        lock(&self.control).totals.syncs += 1;
+        Ok(Reply::default())
+    }
+}

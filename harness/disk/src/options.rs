@@ -1,0 +1,71 @@
+//! Settings of a disk.
+
+use std::fmt;
+use std::str::FromStr;
+use std::time::Duration;
+
+/// Rules for the unsynced changes that a power cut may lose.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CrashModel {
+    /// Each file keeps a prefix of its writes, and any sync makes all changes of names durable.
+    #[default]
+    Ext4,
+    /// As `Ext4`, but any sector of that prefix may have its old content.
+    Scatter,
+    /// As `Scatter`, but a sync covers only its own file or directory.
+    Posix,
+}
+
+impl CrashModel {
+    const fn as_str(self) -> &'static str {
+        match self {
+            CrashModel::Ext4 => "ext4",
+            CrashModel::Scatter => "scatter",
+            CrashModel::Posix => "posix",
+        }
+    }
+
+    /// Whether names and sizes become durable together and in order, as by ext4's journal.
+    pub(crate) fn is_journaled(self) -> bool {
+        self != CrashModel::Posix
+    }
+}
+
+impl fmt::Display for CrashModel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+impl FromStr for CrashModel {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        [CrashModel::Ext4, CrashModel::Scatter, CrashModel::Posix]
+            .into_iter()
+            .find(|model| model.as_str() == name)
+            .ok_or_else(|| format!("{name:?} is no crash model; give ext4, scatter or posix"))
+    }
+}
+
+/// Settings of a [`Disk`](crate::Disk).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DiskOptions {
+    /// Rules of power cuts.
+    pub model: CrashModel,
+    /// Duration of a sync. No sync reaches a device, and an instant one would hide races.
+    pub sync_delay: Duration,
+    /// Largest amount of data that the node may store. Holes and preallocated space are free.
+    pub bytes_max: u64,
+}
+
+impl Default for DiskOptions {
+    fn default() -> Self {
+        DiskOptions {
+            model: CrashModel::default(),
+            sync_delay: Duration::from_micros(50),
+            bytes_max: 2 << 30,
+        }
+    }
+}

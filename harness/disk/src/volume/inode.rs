@@ -1,0 +1,84 @@
+//! State of one file or directory.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::ffi::OsString;
+
+use super::damage::Repair;
+use super::data::Undo;
+use super::failed_sync::Unwritten;
+use super::pages::Pages;
+use super::{Ino, Stamp};
+
+/// Name in a directory.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Entry {
+    pub(crate) directory: Ino,
+    pub(crate) name: OsString,
+}
+
+/// Type, permissions and owner as the node sees them.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Access {
+    pub(crate) mode: u32,
+    pub(crate) uid: u32,
+    pub(crate) gid: u32,
+}
+
+impl Access {
+    pub(crate) fn kind(self) -> u32 {
+        self.mode & libc::S_IFMT
+    }
+
+    pub(crate) fn is_directory(self) -> bool {
+        self.kind() == libc::S_IFDIR
+    }
+
+    /// Permissions of the backing file, which the controller must be able to use.
+    pub(super) fn on_host(self) -> nix::sys::stat::Mode {
+        let own = if self.is_directory() { 0o700 } else { 0o600 };
+        nix::sys::stat::Mode::from_bits_truncate(self.mode & 0o777 | own)
+    }
+}
+
+/// Facts about an inode that outlive a mount, and that its backing file does not hold.
+#[derive(Clone, Default)]
+pub(crate) struct Metadata {
+    pub(crate) access: Access,
+    /// Extended attributes, as names and values.
+    pub(crate) xattrs: Vec<(OsString, Vec<u8>)>,
+    /// Pages that the node wrote.
+    pub(super) written: Pages,
+    pub(super) was_synced: bool,
+    /// Damage that the node has not overwritten, oldest first.
+    pub(super) repairs: Vec<Repair>,
+}
+
+/// File, directory, symbolic link, FIFO or socket.
+#[derive(Default)]
+pub(crate) struct Inode {
+    pub(crate) metadata: Metadata,
+    pub(crate) size: u64,
+    /// Name that the inode got last.
+    pub(crate) entry: Entry,
+    pub(crate) children: BTreeMap<OsString, Ino>,
+    pub(super) subdirectories: u32,
+    pub(super) links: u32,
+    /// Number of references of the kernel and of the journal.
+    pub(crate) references: u64,
+    /// Unsynced changes of the content, oldest first.
+    pub(super) undo: VecDeque<Undo>,
+    pub(super) unwritten: Unwritten,
+    pub(super) last_sync: Option<Stamp>,
+    /// True from a truncation to zero until a writer closes the file.
+    pub(super) is_rewritten: bool,
+}
+
+impl Inode {
+    pub(crate) fn is_directory(&self) -> bool {
+        self.metadata.access.is_directory()
+    }
+
+    pub(crate) fn link_count(&self) -> u32 {
+        if self.is_directory() && self.links > 0 { 2 + self.subdirectories } else { self.links }
+    }
+}

@@ -1,0 +1,153 @@
+//! Files of one mount, and the crash models. Nothing here knows FUSE or reads a clock.
+//!
+//! Every change goes to the backing directory at once. Until it is durable, an undo log for each
+//! file keeps the content that it replaced, and one journal keeps the changes of names.
+
+mod attributes;
+mod backing;
+mod cut;
+mod damage;
+mod data;
+mod durability;
+mod failed_sync;
+mod inode;
+mod names;
+mod pages;
+mod stored;
+
+use std::collections::{BTreeMap, VecDeque};
+use std::fs::File;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use nix::errno::Errno;
+use nix::fcntl::OFlag;
+
+use self::backing::Backing;
+pub use self::damage::Damage;
+use self::inode::Inode;
+pub(crate) use self::inode::{Access, Entry};
+use self::names::Change;
+pub(crate) use self::stored::Stored;
+use crate::DiskOptions;
+use crate::failure::{Failure, Result};
+
+/// Number of an inode. No number is used twice in a mount.
+pub(crate) type Ino = u64;
+
+/// Nanoseconds since the mount. Each change has a larger stamp than the one before.
+type Stamp = u64;
+
+pub(crate) const ROOT: Ino = 1;
+
+/// Files of one mount.
+pub(crate) struct Volume {
+    options: DiskOptions,
+    backing: Backing,
+    inodes: BTreeMap<Ino, Box<Inode>>,
+    last_ino: Ino,
+    /// Changes that are not durable, oldest first.
+    journal: VecDeque<(Stamp, Change)>,
+    now: Stamp,
+    /// Memory of all undo logs.
+    undo_bytes: u64,
+    written_pages: u64,
+    names: usize,
+}
+
+impl Volume {
+    fn new(backing: Backing, options: DiskOptions) -> Volume {
+        Volume {
+            options,
+            backing,
+            inodes: BTreeMap::new(),
+            last_ino: 0,
+            journal: VecDeque::new(),
+            now: 0,
+            undo_bytes: 0,
+            written_pages: 0,
+            names: 0,
+        }
+    }
+
+    /// Sets the time since the mount.
+    pub(crate) fn advance(&mut self, elapsed: Duration) {
+        self.now = self.now.max(elapsed.as_nanos() as Stamp);
+    }
+
+    fn stamp(&mut self) -> Stamp {
+        self.now += 1;
+        self.now
+    }
+
+    pub(crate) fn inode(&mut self, ino: Ino) -> Result<&mut Inode> {
+        self.inodes.get_mut(&ino).map(|it| &mut **it).ok_or(Failure::Ordinary(Errno::ESTALE))
+    }
+
+    fn add_inode(&mut self, inode: Inode) -> Ino {
+        self.last_ino += 1;
+        self.written_pages += inode.metadata.written.count();
+        self.inodes.insert(self.last_ino, Box::new(inode));
+        self.last_ino
+    }
+
+    /// Drops `count` references, and frees the inode if it has neither references nor names.
+    pub(crate) fn forget(&mut self, ino: Ino, count: u64) {
+        let Ok(inode) = self.inode(ino) else { return };
+        inode.references = inode.references.saturating_sub(count);
+        if inode.references == 0 && inode.links == 0 {
+            self.written_pages -= inode.metadata.written.count();
+            self.flush(ino, Stamp::MAX);
+            self.inodes.remove(&ino);
+            self.backing.free(ino);
+        }
+    }
+
+    /// Path of the name that an inode got last; empty for the root.
+    fn path(&self, mut ino: Ino) -> PathBuf {
+        let mut names = Vec::new();
+        while let Some(inode) = self.inodes.get(&ino).filter(|_| ino != ROOT) {
+            names.push(&inode.entry.name);
+            ino = inode.entry.directory;
+        }
+        names.into_iter().rev().collect()
+    }
+
+    /// Path of an inode for reports.
+    pub(crate) fn describe(&self, ino: Ino) -> String {
+        match self.path(ino).display().to_string() {
+            _ if ino == ROOT => "the data directory".to_owned(),
+            path if path.is_empty() => "a file without a name".to_owned(),
+            path => path,
+        }
+    }
+
+    fn open_directory(&self, ino: Ino) -> Result<File> {
+        Ok(backing::open_below(&self.backing.root, &self.path(ino), OFlag::O_DIRECTORY)?)
+    }
+
+    /// Lists all names below `top`, parents first.
+    fn walk(&self, top: Ino) -> Vec<(Entry, Ino)> {
+        let mut found: Vec<(Entry, Ino)> = Vec::new();
+        let (mut next, mut visited) = (Some(top), 0);
+        while let Some(directory) = next {
+            for (name, ino) in self.inodes.get(&directory).into_iter().flat_map(|it| &it.children) {
+                found.push((Entry { directory, name: name.clone() }, *ino));
+            }
+            next = found.get(visited).map(|(_, ino)| *ino);
+            visited += 1;
+        }
+        found
+    }
+
+    /// Finds the first path of each inode that has a name.
+    fn paths(&self) -> BTreeMap<Ino, PathBuf> {
+        let mut paths = BTreeMap::new();
+        paths.insert(ROOT, PathBuf::new());
+        for (entry, ino) in self.walk(ROOT) {
+            let path = paths[&entry.directory].join(entry.name);
+            paths.entry(ino).or_insert(path);
+        }
+        paths
+    }
+}
