@@ -14,6 +14,8 @@ mod inode;
 mod names;
 mod pages;
 mod stored;
+#[cfg(test)]
+mod tests;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
