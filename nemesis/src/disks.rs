@@ -13,6 +13,7 @@ pub(crate) enum DiskForm {
     NoSpace,
     Slow,
     BitRot,
+    Truncation,
     LyingSync,
     LostWrite,
     MisdirectedWrite,
@@ -67,6 +68,7 @@ impl DiskForm {
                 DiskFault::Slow { by: Nanos::from_millis(random.between(low, 2 * low)) }
             }
             DiskForm::BitRot => DiskFault::BitRot { bits: random.between(1, 20) as u32 },
+            DiskForm::Truncation => DiskFault::TRUNCATION,
             DiskForm::LyingSync => DiskFault::LyingSync,
             DiskForm::LostWrite => DiskFault::LostWrite { skip: skip() },
             DiskForm::MisdirectedWrite => DiskFault::MisdirectedWrite { skip: skip() },
@@ -88,6 +90,7 @@ impl DiskForm {
             DiskForm::Slow => Targets::All,
             DiskForm::Swap => return Targets::Minority,
             DiskForm::BitRot
+            | DiskForm::Truncation
             | DiskForm::LyingSync
             | DiskForm::LostWrite
             | DiskForm::MisdirectedWrite

@@ -133,6 +133,8 @@ impl FaultTemplate {
     /// Clusters that support the template.
     pub(crate) const fn reach(self) -> SupportedOn {
         match self {
+            // It depends on the system, not on the cluster.
+            FaultTemplate::Disk(Some(DiskForm::Truncation)) => SupportedOn::Every,
             FaultTemplate::Disk(_)
             | FaultTemplate::Packet(Some(
                 Impairment::Burst | Impairment::Corrupt | Impairment::Replay,

@@ -41,11 +41,15 @@ pub struct FaultTimes {
 }
 
 impl GenerateOptions {
-    fn pace(&self, template: FaultTemplate) -> Pace {
-        match template {
+    fn pace(&self, template: FaultTemplate, has_programs: bool) -> Pace {
+        let mut pace = match template {
             FaultTemplate::Membership(_) if self.members.is_some() => CHANGES_OF_MEMBERS,
             other => other.pace(),
+        };
+        if has_programs {
+            pace.period = pace.period.min(template.period_for_programs());
         }
+        pace
     }
 }
 
@@ -75,8 +79,31 @@ pub fn generate_with(
     options: &GenerateOptions,
     times: FaultTimes,
 ) -> (Schedule, Vec<&'static NemesisInfo>) {
+    plan(spec, seed, load, options, times, false)
+}
+
+/// As [`generate_with`], for unmodified programs. They get more faults of clocks, power and disks,
+/// larger jumps, and changes of [both clocks](crate::is_of_both_clocks).
+pub fn generate_for_programs(
+    spec: &Spec,
+    seed: Seed,
+    load: Nanos,
+    options: &GenerateOptions,
+    times: FaultTimes,
+) -> (Schedule, Vec<&'static NemesisInfo>) {
+    plan(spec, seed, load, options, times, true)
+}
+
+fn plan(
+    spec: &Spec,
+    seed: Seed,
+    load: Nanos,
+    options: &GenerateOptions,
+    times: FaultTimes,
+    has_programs: bool,
+) -> (Schedule, Vec<&'static NemesisInfo>) {
     let options = &GenerateOptions { interval: times.interval.or(options.interval), ..*options };
-    let interval = interval(spec, load, options);
+    let interval = interval(spec, load, options, has_programs);
     if spec.is_none() || interval == Nanos::ZERO {
         return Default::default();
     }
@@ -88,6 +115,7 @@ pub fn generate_with(
         planned: Vec::new(),
         nemeses: Vec::new(),
         times,
+        has_programs,
     };
     for slot in 0..load.0 / interval.0 {
         planner.plan_slot(spec, slot, options.overlap);
@@ -95,9 +123,10 @@ pub fn generate_with(
     planner.into_schedule()
 }
 
-fn interval(spec: &Spec, load: Nanos, options: &GenerateOptions) -> Nanos {
+fn interval(spec: &Spec, load: Nanos, options: &GenerateOptions, has_programs: bool) -> Nanos {
     let count = spec.items().len() as u64;
-    let period = spec.items().iter().map(|item| options.pace(item.template).period).max();
+    let period =
+        spec.items().iter().map(|item| options.pace(item.template, has_programs).period).max();
     // With overlap every nemesis acts in every slot, so two slots are enough.
     let (least, most) =
         if options.overlap { (2, SLOTS_MAX / count.max(1)) } else { (count + 1, SLOTS_MAX) };
@@ -115,6 +144,7 @@ struct Planner {
     /// Nemesis of each planned fault.
     nemeses: Vec<&'static NemesisInfo>,
     times: FaultTimes,
+    has_programs: bool,
 }
 
 impl Planner {
@@ -134,7 +164,8 @@ impl Planner {
     fn fill_slot(&mut self, spec: &Spec, index: usize, slot: u64) {
         let item = spec.items()[index];
         let times = if item.has_fitted_length() { self.times } else { FaultTimes::default() };
-        let (pace, medium) = (self.options.pace(item.template), self.options.medium);
+        let (pace, medium) =
+            (self.options.pace(item.template, self.has_programs), self.options.medium);
         let begins = self.interval.times(slot);
         let most = if item.template.is_swizzle() { REPEATS_MAX / MEMBERS_MAX } else { REPEATS_MAX };
         let repeats = (self.interval.0 / 2 / pace.period.0.max(1)).clamp(1, most);
@@ -163,9 +194,12 @@ impl Planner {
                     self.planned.push(of_fixed_members(turn, time(&mut random)));
                 }
                 (template, _) => {
-                    let drawn = template.draw(turn, medium, &mut random);
+                    let drawn = match self.has_programs {
+                        true => template.draw_for_programs((self.seed, turn), medium, &mut random),
+                        false => vec![template.draw(turn, medium, &mut random)],
+                    };
                     let (at, lasts) = time(&mut random);
-                    self.planned.push((at, Some(lasts), drawn));
+                    self.planned.extend(drawn.into_iter().map(|it| (at, Some(lasts), it)));
                 }
             }
         }

@@ -307,6 +307,12 @@ pub const NEMESES: &[NemesisInfo] = &[
         FaultTemplate::Disk(Some(DiskForm::BitRot)),
     ),
     info(
+        "disk:truncate",
+        "restarts one node with a file that has lost its end; confirmed changes may be lost",
+        FaultFamily::DiskLoss,
+        FaultTemplate::Disk(Some(DiskForm::Truncation)),
+    ),
+    info(
         "disk:lying-sync",
         "makes syncs of one node write nothing, until it loses power; confirmed changes may be lost",
         FaultFamily::DiskLoss,

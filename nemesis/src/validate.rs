@@ -264,6 +264,7 @@ fn check_links(fault: &PlannedFault, links: &[Link], nodes: u16) -> Result<(), S
 /// Returns the error in a disk fault; `None` if it is valid.
 fn disk_flaw(fault: DiskFault) -> Option<&'static str> {
     match fault {
+        DiskFault::TRUNCATION => None,
         DiskFault::BitRot { bits: 0 } => Some("bits must be at least 1"),
         DiskFault::BitRot { bits } if bits > ROT_BITS_MAX => Some("bits must be at most 10000"),
         DiskFault::Slow { by: Nanos::ZERO } => Some("by must be above 0"),

@@ -7,7 +7,7 @@ use std::pin::Pin;
 use tokio::sync::mpsc;
 use tribunal_history::{Check, Fault, Nanos, NodeId};
 
-use crate::{ClusterError, Command, DriverEvent, NodeContext, NodeSpec};
+use crate::{ClusterError, Command, DriverEvent, MachineOptions, NodeContext, NodeSpec};
 
 /// Boxed future, which methods of trait objects can return.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
@@ -41,6 +41,12 @@ pub trait Cluster: Send {
     /// Call it before [`Cluster::set_up`].
     fn keep_log_lines_with(&mut self, texts: Vec<String>) {
         let _ = texts;
+    }
+
+    /// Gives unmodified programs clocks and disks of their own. Call it before
+    /// [`Cluster::set_up`].
+    fn equip(&mut self, options: MachineOptions) {
+        let _ = options;
     }
 
     /// Creates everything except the nodes' processes, which [`Command::StartNode`] starts.

@@ -43,8 +43,8 @@ pub use interpreter::Interpreter;
 pub use ledger::{LEDGER_FILE, Ledger, LedgerContent, LedgerEntry};
 pub use live::{
     DISK_IS_FULL, End, Equipment, Host, HostSetup, Launcher, Links, LiveCluster, LiveOptions,
-    LogCapture, Logs, NodePlacement, NodeProcess, Secrets, live_clusters_support, named_links,
-    quantity, room,
+    LogCapture, Logs, MachineOptions, NodePlacement, NodeProcess, Secrets, live_clusters_support,
+    named_links, quantity, room,
 };
 pub use message_network::{
     Body, MESSAGE_FILE, MessageNetwork, MessageService, PROTOCOL_ERROR, json_text, parse_json,

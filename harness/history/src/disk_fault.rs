@@ -108,10 +108,15 @@ pub enum DiskFault {
 }
 
 impl DiskFault {
+    /// A file loses its end while the node is down. It is a special [`DiskFault::BitRot`], because
+    /// users match the variants.
+    pub const TRUNCATION: DiskFault = DiskFault::BitRot { bits: u32::MAX };
+
     /// Family of the fault: [`FaultFamily::Disk`] if all durable data is present after the fault,
     /// [`FaultFamily::DiskLoss`] if a node may continue without some of the data and not notice.
     pub const fn family(self) -> FaultFamily {
         match self {
+            DiskFault::TRUNCATION => FaultFamily::DiskLoss,
             DiskFault::SyncError { .. }
             | DiskFault::WriteError { .. }
             | DiskFault::ReadError
@@ -160,6 +165,7 @@ impl fmt::Display for DiskFault {
             DiskFault::ReadError => f.write_str("reads fail"),
             DiskFault::NoSpace { room } => write!(f, "disk full after {room} bytes"),
             DiskFault::Slow { by } => write!(f, "syncs {by} slower"),
+            &DiskFault::TRUNCATION => f.write_str("file truncated"),
             DiskFault::BitRot { bits: 1 } => f.write_str("1 bit flipped"),
             DiskFault::BitRot { bits } => write!(f, "{bits} bits flipped"),
             DiskFault::LyingSync => f.write_str("syncs write nothing"),

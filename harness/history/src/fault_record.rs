@@ -62,6 +62,18 @@ impl FaultRecord {
         self.is_installed() && self.effective != Some(false)
     }
 
+    /// Returns true if the fault may have given the node a disk error or damaged data. The node
+    /// may then stop.
+    pub fn harms_disk_of(&self, node: NodeId) -> bool {
+        let harms = |fault: &Fault| {
+            matches!(fault.kind, crate::FaultKind::Disk(it) if it.stops_nodes())
+                && fault.nodes.contains(&node)
+        };
+        self.installed.is_some()
+            && self.effective != Some(false)
+            && self.resolved.as_ref().is_some_and(harms)
+    }
+
     /// Returns true if the fault was certainly in force.
     pub fn is_installed(&self) -> bool {
         self.injection.as_ref().is_some_and(Injection::is_installed)

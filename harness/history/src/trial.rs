@@ -170,6 +170,9 @@ impl Check {
     pub const OPERATIONS_UNDER: &str = "operations under ";
     /// Name of the health row that says what the faults of a live run exercised.
     pub const EXERCISED: &str = "exercised";
+    /// Name of the check that fails if a node made a call that its clocks or its disk could not
+    /// follow. A violation then proves nothing.
+    pub const CALLS_FOLLOWED: &str = "calls of the nodes followed";
 }
 
 /// Exit of a node's process.

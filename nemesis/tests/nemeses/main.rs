@@ -3,5 +3,6 @@
 mod catalogue;
 mod members;
 mod packets;
+mod programs;
 mod resolution;
 mod schedules;

@@ -171,13 +171,18 @@ fn actual_words(record: &FaultRecord, began: Option<Nanos>) -> String {
 }
 
 fn evidence(record: &FaultRecord) -> String {
+    // Faults of disks list the files of several nodes.
+    let most = match record.planned.family {
+        FaultFamily::Power | FaultFamily::Disk | FaultFamily::DiskLoss => 4_000,
+        _ => 200,
+    };
     let mut parts = Vec::new();
     if let Some(injection) = &record.injection {
-        parts.push(clean(injection.text(), 200));
+        parts.push(clean(injection.text(), most));
     }
     match &record.healing {
-        Some(Injection::Installed(text)) => parts.push(format!("healed: {}", clean(text, 200))),
-        Some(other) => parts.push(format!("heal {}: {}", other.word(), clean(other.text(), 200))),
+        Some(Injection::Installed(text)) => parts.push(format!("healed: {}", clean(text, most))),
+        Some(other) => parts.push(format!("heal {}: {}", other.word(), clean(other.text(), most))),
         None => {}
     }
     for reading in record.readings.iter().take(9) {

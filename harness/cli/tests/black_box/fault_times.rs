@@ -82,3 +82,13 @@ fn a_cut_lasts_until_etcd_has_a_new_leader() {
     assert!(stored(&tribunal, "roles.jsonl").matches("leader").count() >= 2);
     assert!(!stored(&tribunal, "nodes.jsonl").contains("leader"), "checkers would judge samples");
 }
+
+#[test]
+fn clients_of_a_primary_need_no_service_while_cut() {
+    if !has_program("redis-sentinel") {
+        return;
+    }
+    let flags = "run --system redis --nemesis lose-reply --time-limit 6s --seed 1 -v";
+    let ended = Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>());
+    ended.exits(0).prints("clients use only the leader");
+}

@@ -115,7 +115,7 @@ fn limited(reason: &str) -> String {
     reason.chars().take(200).collect()
 }
 
-fn describe(clock: ClockKind, reading: NodeReading, rest: &str) -> String {
+pub(super) fn describe(clock: ClockKind, reading: NodeReading, rest: &str) -> String {
     let NodeReading { node, before_ns, after_ns } = reading;
     format!("{node} {clock} clock off by {before_ns:+} ns before, {after_ns:+} ns after{rest}")
 }

@@ -1,5 +1,5 @@
-//! Tells whether a node ended because a disk of the machine is full. No live cluster has such a
-//! fault, so this end says nothing about the system.
+//! Tells whether a node ended because a disk of the machine is full. Unless a fault asked for
+//! that, this end says nothing about the system.
 
 use std::path::Path;
 

@@ -1,6 +1,7 @@
 //! One incarnation of a node: a process from its start to its end.
 
 use std::io;
+use std::sync::Arc;
 
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
@@ -8,6 +9,7 @@ use tribunal_history::Nanos;
 
 use super::admin::Admin;
 use super::host::{End, NodeProcess};
+use super::machine::Machine;
 use super::start_hints::StartHints;
 use crate::{BoxFuture, Control, NodeSpec};
 
@@ -21,6 +23,7 @@ pub(super) struct Incarnation {
     /// Control interface of the node.
     pub(super) control: Control,
     pub(super) hints: StartHints,
+    machine: Option<Arc<Machine>>,
     /// Exit statuses that report a failure of the host, not of the node.
     host_exits: Vec<i32>,
     /// Whether a command requested the end of the process.
@@ -37,10 +40,15 @@ pub(super) enum IncarnationEvent {
 }
 
 impl Incarnation {
-    pub(super) fn new(process: Box<dyn NodeProcess>, spec: NodeSpec) -> Incarnation {
+    pub(super) fn new(
+        process: Box<dyn NodeProcess>,
+        spec: NodeSpec,
+        machine: Option<Arc<Machine>>,
+    ) -> Incarnation {
         let pending = Some(process.ready());
         let hints = StartHints::of(&spec);
-        let (control, host_exits) = (spec.control, spec.host_exits);
+        let (control, mut host_exits) = (spec.control, spec.host_exits);
+        host_exits.extend(machine.as_ref().map(|_| tribunal_tracer::FAILURE_EXIT));
         let (is_end_requested, is_stopped) = (false, Some(false));
         Incarnation {
             process,
@@ -48,6 +56,7 @@ impl Incarnation {
             admin: None,
             control,
             hints,
+            machine,
             host_exits,
             is_end_requested,
             is_stopped,
@@ -106,6 +115,7 @@ impl Incarnation {
         self.is_end_requested = true;
         let Ok(done) = timeout_at(by, self.process.kill()).await else { return Ok(None) };
         let done = done?;
+        self.machine.iter().for_each(|machine| machine.release());
         match timeout_at(by, self.process.ended()).await {
             Ok(end) => {
                 Ok(Some((end?, format!("{done}, exited in {}", Nanos::from(began.elapsed())))))

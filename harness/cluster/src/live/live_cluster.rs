@@ -16,6 +16,7 @@ use tribunal_history::{Check, Fault, FaultId, FaultKind, Injection, Nanos, NodeI
 use super::host::{Host, NodePlacement};
 use super::link_supervisor::LinkSupervisor;
 use super::logs::Logs;
+use super::machine::{Machine, MachineOptions, unfollowed_calls};
 use super::node_request::{NodeOutcome, RequestKind, merge};
 use super::node_supervisor::{NodeStatus, NodeSupervisor, NodeSupervisorOptions};
 use super::running::{Pending, Running, SupervisorHandle, collect, forget};
@@ -68,6 +69,9 @@ pub struct LiveCluster<H> {
     /// Texts whose lines stay in a log that is cut.
     kept_texts: Vec<String>,
     logs: Vec<(NodeId, Logs)>,
+    machine_options: Option<MachineOptions>,
+    /// Machine of each node, in order; empty without `machine_options`.
+    machines: Vec<Arc<Machine>>,
 }
 
 impl<H: Host> LiveCluster<H> {
@@ -81,6 +85,8 @@ impl<H: Host> LiveCluster<H> {
             running: None,
             kept_texts: Vec::new(),
             logs: Vec::new(),
+            machine_options: None,
+            machines: Vec::new(),
         }
     }
 
@@ -106,6 +112,10 @@ impl<H: Host> LiveCluster<H> {
         spec: Arc<SpecFn>,
         driver_events: DriverEvents,
     ) -> Result<Running, ClusterError> {
+        if let Some(options) = &self.machine_options {
+            let open = |node| Machine::open(options, &self.options.folder, node).map(Arc::new);
+            self.machines = NodeId::all(nodes).map(open).collect::<Result<_, _>>()?;
+        }
         let setup = self.host.open(nodes).await?;
         for (node, place) in &setup.places {
             let Some(logs) = place.launcher.logs() else { continue };
@@ -127,6 +137,7 @@ impl<H: Host> LiveCluster<H> {
                 run_id: self.options.run_id.clone(),
                 folder: self.options.folder.clone(),
                 place,
+                machine: self.machines.get(node.slot()).cloned(),
                 token: self.options.token.clone(),
                 lossy: self.options.lossy,
                 all_notes: self.options.all_notes,
@@ -144,7 +155,8 @@ impl<H: Host> LiveCluster<H> {
             )
         };
         let supervisors = setup.places.into_iter().map(supervise).collect();
-        Ok(Running { nodes, driver_events, links, endpoints, supervisors, ending })
+        let has_machines = !self.machines.is_empty();
+        Ok(Running { nodes, has_machines, driver_events, links, endpoints, supervisors, ending })
     }
 
     fn install(&mut self, fault: Fault, by: Nanos) {
@@ -218,11 +230,11 @@ impl<H: Host> LiveCluster<H> {
         }
         let requests = running.request_heal(&fault, &transitions, &self.active_faults(), at_latest);
         let collected = collect(requests, deadline);
+        let is_known_now = fault.kind == FaultKind::Leave || running.is_of_machines(fault.kind);
         tasks::spawn(async move {
             let parts = collected.await;
-            // Only at the heal do the nodes report whether the cluster had removed them.
             let has_effect = || !parts.iter().all(NodeOutcome::has_no_effect);
-            let effective = (fault.kind == FaultKind::Leave).then(has_effect);
+            let effective = is_known_now.then(has_effect);
             let (injection, _) = merge(parts);
             let _ = driver_events.send(DriverEvent::Healed { id, injection, effective });
         });
@@ -310,7 +322,10 @@ impl<H: Host> LiveCluster<H> {
             let by = Instant::now() + TEAR_DOWN_TIMEOUT;
             join!(end_supervisors(running.supervisors, by), running.links.close(by));
         }
+        // A process that waits for its disk would outlast the sweep.
+        self.machines.drain(..).for_each(|machine| machine.release());
         let left = self.host.sweep().await;
+        Machine::remove_all(&self.options.folder);
         if left.is_empty() { Ok(()) } else { Err(ClusterError::LeftBehind(left)) }
     }
 }
@@ -346,6 +361,12 @@ impl<H: Host> Cluster for LiveCluster<H> {
         self.kept_texts = texts;
     }
 
+    fn equip(&mut self, options: MachineOptions) {
+        // Only Tribunal's own nodes can keep their unsynced data in memory.
+        self.options.lossy = false;
+        self.machine_options = Some(options);
+    }
+
     fn set_up<'a>(
         &'a mut self,
         nodes: u16,
@@ -361,7 +382,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
         let nodes = self.running.as_ref().map(|running| running.nodes);
-        supported::check(fault, nodes, self.options.lossy)?;
+        supported::check_with(fault, nodes, self.options.lossy, self.machine_options.as_ref())?;
         self.host.supports(fault)
     }
 
@@ -395,6 +416,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
 
     fn facts(&self) -> Vec<(String, String)> {
         let mut facts = self.host.facts();
+        facts.extend(self.machines.iter().flat_map(|machine| machine.facts()));
         for (node, logs) in &self.logs {
             facts.extend(logs.cuts().map(|(file, bytes)| {
                 let cut = format!("cut: {} MiB of its middle are left out", bytes >> 20);
@@ -405,7 +427,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn obstacles(&self) -> Vec<Check> {
-        self.host.obstacles()
+        self.host.obstacles().into_iter().chain(unfollowed_calls(&self.machines)).collect()
     }
 
     fn has_idle_links(&self) -> bool {

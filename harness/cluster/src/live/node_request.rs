@@ -2,7 +2,7 @@
 
 use tokio::sync::oneshot;
 use tokio::time::Instant;
-use tribunal_history::{FaultKind, Injection, NodeReading, NodeState};
+use tribunal_history::{FaultId, FaultKind, Injection, NodeReading, NodeState};
 
 use crate::{Cause, ClockOffset, NodeOutage};
 
@@ -28,6 +28,10 @@ pub(super) enum RequestKind {
     ClockFault(FaultKind, Vec<ClockOffset>),
     /// Heal a clock fault. The list contains the clock errors still in force.
     ClockHeal(Vec<ClockOffset>),
+    /// Install a fault of the node's machine.
+    MachineFault(FaultId, FaultKind),
+    /// Heal a fault of the node's machine.
+    MachineHeal(FaultId),
     /// Tell the node to join the cluster's members (true) or to leave them (false).
     Member(bool),
     /// Tell the node to pass the leadership to another member.
@@ -75,6 +79,11 @@ impl NodeOutcome {
     /// skipped.
     pub(super) fn has_no_effect(&self) -> bool {
         self.is_unchanged || matches!(self.injection, Injection::Skipped(_))
+    }
+
+    /// Result of this step and the next one together.
+    pub(super) fn and(self, next: NodeOutcome) -> NodeOutcome {
+        NodeOutcome::of(merge(vec![self, next]).0)
     }
 
     fn of(injection: Injection) -> NodeOutcome {

@@ -14,6 +14,7 @@ use super::admin::{Admin, AdminOptions};
 use super::full_disk::{self, DISK_IS_FULL};
 use super::host::{End, NodePlacement, NodeProcess};
 use super::incarnation::{Incarnation, IncarnationEvent};
+use super::machine::Machine;
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
 use crate::{
     Cause, ClockOffset, Control, DriverEvent, DriverEvents, NodeContext, NodeOutage, NodeSpec,
@@ -21,8 +22,15 @@ use crate::{
 };
 
 mod clock_faults;
+mod disk_faults;
+mod machine_faults;
 mod membership;
 mod outages;
+mod power_cuts;
+
+use disk_faults::Files;
+use machine_faults::MachineFault;
+use power_cuts::{Power, cut_is_due};
 
 /// Time limit for correcting the clocks of a node that became ready late.
 const CLOCK_TIMEOUT: Duration = Duration::from_secs(1);
@@ -35,6 +43,8 @@ pub(super) struct NodeSupervisorOptions {
     /// Folder of the run.
     pub(super) folder: PathBuf,
     pub(super) place: NodePlacement,
+    /// `None` unless the run gives clocks or a disk to an unmodified program.
+    pub(super) machine: Option<Arc<Machine>>,
     pub(super) token: String,
     pub(super) lossy: bool,
     pub(super) all_notes: bool,
@@ -66,6 +76,9 @@ pub(super) struct NodeSupervisor {
     are_clocks_unsure: bool,
     /// Whether a fault in force removes the node from the cluster's members.
     leaves: bool,
+    machine_faults: Vec<MachineFault>,
+    power: Power,
+    files: Files,
 }
 
 /// Result of a start.
@@ -86,6 +99,9 @@ impl NodeSupervisor {
             clocks: Vec::new(),
             are_clocks_unsure: false,
             leaves: false,
+            machine_faults: Vec::new(),
+            power: Power::default(),
+            files: Files::Intact,
         }
     }
 
@@ -102,6 +118,9 @@ impl NodeSupervisor {
                     None => return,
                 },
                 event = next_event(&mut self.current) => self.handle_event(event).await,
+                () = cut_is_due(&mut self.power.aim, self.options.machine.as_deref()) => {
+                    self.strike().await;
+                }
             }
         }
     }
@@ -113,6 +132,8 @@ impl NodeSupervisor {
             RequestKind::Outage(to) => self.change_outage(to, by).await,
             RequestKind::ClockFault(kind, wanted) => self.install_clock(kind, wanted, by).await,
             RequestKind::ClockHeal(still) => self.heal_clocks(still, by).await,
+            RequestKind::MachineFault(id, kind) => self.install_on_machine((id, kind), by).await,
+            RequestKind::MachineHeal(id) => self.heal_on_machine(id, by).await,
             RequestKind::Member(joins) => self.change_membership(joins, by).await,
             RequestKind::HandOver => self.hand_over(by).await,
             RequestKind::Release => self.release(by).await,
@@ -124,7 +145,9 @@ impl NodeSupervisor {
         match event {
             IncarnationEvent::Ready => {
                 self.set_ready();
-                self.report(NodeState::Running, Cause::Asked, "ready after the deadline");
+                let is_planned = !self.machine_faults.is_empty();
+                let detail = if is_planned { "ready" } else { "ready after the deadline" };
+                self.report(NodeState::Running, Cause::Asked, detail);
                 if self.are_clocks_unsure {
                     self.heal_clocks(self.clocks.clone(), Instant::now() + CLOCK_TIMEOUT).await;
                 }
@@ -158,18 +181,25 @@ impl NodeSupervisor {
         }
     }
 
-    async fn start(&mut self, by: Instant) -> Start {
-        let (began, context) = (Instant::now(), self.context());
+    /// Starts the node's processes, and returns their name without waiting until they are ready.
+    async fn spawn(&mut self, by: Instant) -> Result<String, String> {
+        let context = self.context();
         self.incarnation += 1;
         self.are_clocks_unsure = false;
         let spec = (self.options.spec)(&context);
-        let process = match self.launch(&spec, &context, by).await {
-            Ok(process) => process,
+        let process = self.launch(&spec, &context, by).await?;
+        let name = process.name();
+        self.current = Some(Incarnation::new(process, spec, self.options.machine.clone()));
+        self.publish_status();
+        Ok(name)
+    }
+
+    async fn start(&mut self, by: Instant) -> Start {
+        let began = Instant::now();
+        let name = match self.spawn(by).await {
+            Ok(name) => name,
             Err(reason) => return Start::Failed(reason),
         };
-        let name = process.name();
-        self.current = Some(Incarnation::new(process, spec));
-        self.publish_status();
         let current = self.current.as_mut().expect("invariant: it was just put there");
         let mut ending = self.options.ending.clone();
         let event = tokio::select! {
@@ -204,7 +234,11 @@ impl NodeSupervisor {
         by: Instant,
     ) -> Result<Box<dyn NodeProcess>, String> {
         let mut ending = self.options.ending.clone();
-        let launched = self.options.place.launcher.launch(spec, context);
+        let launcher = &mut self.options.place.launcher;
+        let launched = match &self.options.machine {
+            Some(machine) => launcher.launch_equipped(spec, context, &machine.equipment),
+            None => launcher.launch(spec, context),
+        };
         tokio::select! {
             biased;
             launched = timeout_at(by, launched) => match launched {
@@ -293,7 +327,13 @@ impl NodeSupervisor {
         let mut detail = format!("{name} ended with {how}");
         // Also after a kill: the log is complete only when the remaining output has been read.
         let last_lines = current.process.last_lines().await;
-        if !is_end_requested {
+        let settled = self.settle_disk().await;
+        let is_excused = self.is_harmed() && !blames_host;
+        if !is_end_requested && is_excused {
+            let discarded = &self.power.discarded;
+            detail =
+                format!("{detail} after a fault of its disk{discarded}{}", quoted(&last_lines));
+        } else if !is_end_requested {
             let when = if current.is_ready() { "" } else { " before it was ready" };
             let is_full = full_disk::is_full(&self.options.folder, &last_lines);
             blames_host |= is_full;
@@ -304,7 +344,10 @@ impl NodeSupervisor {
         }
         drop(current);
         self.publish_status();
-        let cause = match (is_end_requested, blames_host) {
+        if let Err(text) = settled {
+            return (Cause::Harness, text);
+        }
+        let cause = match (is_end_requested || is_excused, blames_host) {
             (true, _) => Cause::Asked,
             (false, true) => Cause::Harness,
             (false, false) => Cause::Unasked,

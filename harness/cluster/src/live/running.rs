@@ -17,6 +17,8 @@ use crate::{ActiveFaults, DriverEvents, NodeOutage, Transition};
 /// State of a cluster that is set up.
 pub(super) struct Running {
     pub(super) nodes: u16,
+    /// Whether the nodes are unmodified programs with clocks or disks of their own.
+    pub(super) has_machines: bool,
     pub(super) driver_events: DriverEvents,
     pub(super) links: LinkSupervisor,
     pub(super) endpoints: SortedMap<NodeId, SocketAddr>,
@@ -43,6 +45,13 @@ impl SupervisorHandle {
 }
 
 impl Running {
+    /// Whether the nodes' machines make this fault, and tell its effect at the heal.
+    pub(super) const fn is_of_machines(&self, kind: FaultKind) -> bool {
+        self.has_machines
+            && (kind.clock().is_some()
+                || matches!(kind, FaultKind::CrashAt { .. } | FaultKind::Disk(_)))
+    }
+
     pub(super) fn request_install(
         &self,
         fault: &Fault,
@@ -53,6 +62,7 @@ impl Running {
         let request = |node| match fault.kind {
             FaultKind::Leave => RequestKind::Member(active_faults.is_member(node)),
             FaultKind::HandOver => RequestKind::HandOver,
+            kind if self.is_of_machines(kind) => RequestKind::MachineFault(fault.id, kind),
             kind => RequestKind::ClockFault(kind, active_faults.clocks(node)),
         };
         self.request_each(fault, transitions, by, ("is already stopped by another fault", &request))
@@ -70,14 +80,15 @@ impl Running {
         }
         let request = |node| match fault.kind {
             FaultKind::Leave => RequestKind::Member(active_faults.is_member(node)),
+            kind if self.is_of_machines(kind) => RequestKind::MachineHeal(fault.id),
             _ => RequestKind::ClockHeal(active_faults.clocks(node)),
         };
         self.request_each(fault, transitions, by, ("is still stopped by another fault", &request))
     }
 
-    /// Sends each node of a fault its request. Faults of clocks and members use `request`, because
-    /// the nodes themselves carry them out. All others change the node's outage; a node whose
-    /// outage does not change gets no request, because its result is known.
+    /// Sends each node of a fault its request. Faults of clocks, disks and members use `request`.
+    /// All others change the node's outage; a node whose outage does not change gets no request,
+    /// because its result is known.
     fn request_each(
         &self,
         fault: &Fault,
@@ -87,8 +98,9 @@ impl Running {
     ) -> Vec<Pending> {
         let send =
             |node: NodeId, kind| Pending::Requested(node, self.supervisors[&node].send(kind, by));
-        let is_told =
-            is_clock(fault.kind) || matches!(fault.kind, FaultKind::Leave | FaultKind::HandOver);
+        let is_told = is_clock(fault.kind)
+            || self.is_of_machines(fault.kind)
+            || matches!(fault.kind, FaultKind::Leave | FaultKind::HandOver);
         let each = fault.nodes.iter().map(|node| match outage_of(*node, transitions) {
             _ if is_told => send(*node, request(*node)),
             Some(to) => send(*node, RequestKind::Outage(to)),

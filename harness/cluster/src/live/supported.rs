@@ -2,7 +2,7 @@
 
 use tribunal_history::{ClockKind, Fault, FaultKind, Link, LinkEnd, LinkFault};
 
-use crate::Unsupported;
+use crate::{MachineOptions, Unsupported};
 
 /// Rejects faults with invalid targets, and faults that no live cluster can install. `nodes` is the
 /// number of nodes; `None` before set-up. `lossy` says that disks lose unsynced bytes at a kill.
@@ -10,6 +10,16 @@ use crate::Unsupported;
 /// # Errors
 /// Returns the reason.
 pub fn check(fault: &Fault, nodes: Option<u16>, lossy: bool) -> Result<(), Unsupported> {
+    check_with(fault, nodes, lossy, None)
+}
+
+/// As [`check`], for nodes that may have a tracer and a disk.
+pub(super) fn check_with(
+    fault: &Fault,
+    nodes: Option<u16>,
+    lossy: bool,
+    machines: Option<&MachineOptions>,
+) -> Result<(), Unsupported> {
     let refuse = |reason: &str| Err(Unsupported(reason.to_owned()));
     match fault.kind {
         FaultKind::Link(kind) => check_links(fault, kind)?,
@@ -21,6 +31,7 @@ pub fn check(fault: &Fault, nodes: Option<u16>, lossy: bool) -> Result<(), Unsup
         FaultKind::ClockDrift { ppm, .. } if ppm <= -1_000_000 => {
             return refuse("a clock never stands still or runs backwards");
         }
+        kind if machines.is_some_and(|it| it.covers(kind)) => {}
         FaultKind::Power if !lossy => {
             return refuse(
                 "the run's disks keep unsynced bytes: it was not set up for power faults",

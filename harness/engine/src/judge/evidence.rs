@@ -52,6 +52,11 @@ pub fn judge_run(
         let defect = checker_defect(trial.findings.iter().chain(expected), evidence.alarm.as_ref());
         trial.findings.extend(defect);
     }
+    // Such a call can cause a violation, but it hides none from the clients.
+    if trial.findings.iter().any(|finding| finding.verdict == Verdict::Invalid) {
+        let rows = trial.health.extract_if(.., |row| GateKind::of(row) == GateKind::Followed);
+        trial.gates.extend(rows);
+    }
     trial.findings.extend(of_rights);
     give_verdict(trial, Verdict::Valid);
 }

@@ -11,6 +11,8 @@ const CLAIM_GATE: &str = "faults inside the claim";
 pub(super) enum GateKind {
     /// The claim covers the faults. Otherwise a violation proves nothing.
     Claim,
+    /// Clocks and disks followed all calls. Otherwise a violation proves nothing either.
+    Followed,
     /// The nodes served their clients.
     Service,
     Other,
@@ -20,6 +22,7 @@ impl GateKind {
     pub(super) fn of(gate: &Check) -> GateKind {
         match gate.name.as_str() {
             CLAIM_GATE => GateKind::Claim,
+            Check::CALLS_FOLLOWED => GateKind::Followed,
             Check::RECOVERY | Check::FINAL_READS => GateKind::Service,
             name if name.starts_with(Check::OPERATIONS_UNDER) => GateKind::Service,
             _ => GateKind::Other,

@@ -51,7 +51,9 @@ impl Grounds<'_> {
     /// a finding, a gate nor the harness leaves a doubt. Otherwise *unknown*.
     pub(super) fn verdict(&self) -> Verdict {
         let mut failed = self.gates.iter().filter(|gate| gate.passed == Some(false));
-        let is_outside = failed.clone().any(|gate| GateKind::of(gate) == GateKind::Claim);
+        let is_outside = failed
+            .clone()
+            .any(|gate| matches!(GateKind::of(gate), GateKind::Claim | GateKind::Followed));
         // A missing right is a violation whatever the faults, and so is what a planted bug does.
         let counts = |it: &Finding| !is_outside || self.is_planted || it.checker == RIGHTS;
         let is_judged = self.has_expected || self.findings.iter().any(|it| it.checker != RIGHTS);

@@ -48,6 +48,10 @@ pub(super) struct FaultTracker {
     pub(super) roles_timeout: Nanos,
     /// Number of operations that were invoked under any fault.
     pub(super) invoked: u64,
+    /// Whether the nodes are unmodified programs in a live cluster.
+    pub(super) has_programs: bool,
+    /// Such nodes that have stopped after a fault of their disk, which they may.
+    pub(super) disk_victims: BTreeSet<NodeId>,
 }
 
 /// Result of installing a fault.
@@ -132,6 +136,8 @@ impl FaultTracker {
             has_commands: false,
             roles_timeout: ROLES_TIMEOUT,
             invoked: 0,
+            has_programs: false,
+            disk_victims: BTreeSet::new(),
         }
     }
 

@@ -61,6 +61,7 @@ pub(super) struct Live {
 impl Run {
     /// Makes this a live run.
     pub(crate) fn fitted(mut self, fitting: Fitting) -> Run {
+        self.faults.has_programs = !fitting.is_own_system;
         let roles = RoleWatch::new(self.plan.nodes);
         self.live =
             Some(Box::new(Live { fitting, pacer: Pacer::default(), roles, has_idle_links: false }));

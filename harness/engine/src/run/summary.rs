@@ -227,11 +227,15 @@ impl Run {
     fn recovery_gate(&self) -> Check {
         let recovered = &self.phases.recovered;
         let missing: Vec<_> = self.silent_nodes().map(|node| node.to_string()).collect();
+        let victims: Vec<_> = self.faults.disk_victims.iter().map(NodeId::to_string).collect();
         let healed = self.phases.healed_at;
         let slowest = recovered.values().max().zip(healed).map(|(last, healed)| *last - healed);
         let figure = match (missing.is_empty(), slowest) {
             (true, Some(slowest)) if NodeId::all(self.gates.nodes).any(|it| self.refuses(it)) => {
                 format!("{slowest}; followers refuse")
+            }
+            (true, Some(slowest)) if !victims.is_empty() => {
+                format!("{slowest}; down after a disk fault: {}", victims.join(", "))
             }
             (true, Some(slowest)) => format!("{slowest}"),
             _ if healed.is_none() => "never healed".into(),
@@ -249,8 +253,15 @@ impl Run {
             name: Check::RECOVERY.into(),
             passed: Some(missing.is_empty() && healed.is_some()),
             figure,
-            remedy: format!("{RAISE_RECOVERY_LIMIT}{or_roles}"),
+            remedy: self.recovery_remedy(or_roles),
             shared: false,
+        }
+    }
+
+    fn recovery_remedy(&self, more: &str) -> String {
+        match self.faults.disk_victims.first() {
+            Some(node) => format!("{node} refuses its disk, which it may; raise --nodes"),
+            None => format!("{RAISE_RECOVERY_LIMIT}{more}"),
         }
     }
 
@@ -266,7 +277,7 @@ impl Run {
             name: Check::FINAL_READS.into(),
             passed: Some(left == 0 && self.phases.healed_at.is_some()),
             figure: format!("{read} / {}", read + left as u64),
-            remedy: format!("{RAISE_RECOVERY_LIMIT}{or_lost}"),
+            remedy: self.recovery_remedy(or_lost),
             shared: false,
         }
     }

@@ -252,10 +252,13 @@ fn check(words: &[String]) -> Result<PreparedTest, Failure> {
             SupportedOn::Packets => {
                 plan.cluster == clusters::SIM || medium == tribunal_nemesis::Medium::Packets
             }
-            SupportedOn::Simulated => plan.cluster == clusters::SIM,
+            SupportedOn::Simulated => {
+                plan.cluster == clusters::SIM
+                    || prepared.system.programs().is_some() && nemesis.is_also_for_programs()
+            }
         };
         if !is_supported {
-            return refuse(format!("nemesis '{}' needs {}", nemesis.name, nemesis.reach()));
+            return refuse(format!("nemesis '{}' needs {}", nemesis.name, nemesis.remark()));
         }
         if plan.nodes == 1 && matches!(nemesis.family, FaultFamily::Partition | FaultFamily::Packet)
         {
@@ -271,7 +274,7 @@ fn check(words: &[String]) -> Result<PreparedTest, Failure> {
     if let Some(program) = programs.and_then(|programs| programs.missing_program(plan)) {
         return refuse(format!("system '{}' needs the program '{program}'", plan.system));
     }
-    match prepared.system.refused(plan).into_values().next() {
+    match prepared.refused().into_values().next() {
         Some(reason) => refuse(reason),
         None => Ok(prepared),
     }

@@ -77,7 +77,7 @@ pub(super) fn numbers(
     })
 }
 
-pub(super) fn whole_number(flag: &str, text: &str, low: i64, high: i64) -> Result<i64, Failure> {
+pub(crate) fn whole_number(flag: &str, text: &str, low: i64, high: i64) -> Result<i64, Failure> {
     match text.parse() {
         Ok(number) if (low..=high).contains(&number) => Ok(number),
         _ => Err(usage(

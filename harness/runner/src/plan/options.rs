@@ -10,7 +10,7 @@ use tribunal_workloads::GeneratorOptions;
 
 use super::SettingSources;
 use super::numbers::whole_number;
-use crate::clusters::{CLUSTERS, Options, SIM};
+use crate::clusters::{CLUSTERS, DISK_OPTIONS, Options, SIM};
 use crate::failure::{Failure, usage};
 use crate::suggest;
 use crate::system::SystemUnderTest;
@@ -81,6 +81,7 @@ fn known(system: &dyn SystemUnderTest) -> Vec<&str> {
     let workloads = GeneratorOptions::NAMES.iter().copied();
     let mut known: Vec<&str> = nodes.chain(workloads).chain(clusters).collect();
     known.extend(own);
+    known.extend(system.programs().iter().flat_map(|_| DISK_OPTIONS));
     known.sort_with(Ord::cmp);
     known.dedup();
     known

@@ -3,7 +3,8 @@
 use tribunal_engine::Fitting;
 use tribunal_history::{At, Plan, Schedule};
 use tribunal_nemesis::{
-    ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, generate_with, validate,
+    ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, generate_for_programs,
+    generate_with, validate,
 };
 use tribunal_systems::usual_nemesis;
 
@@ -60,8 +61,9 @@ pub(super) fn schedule(
             interval: sources.drawn.as_ref().and_then(|drawn| drawn.interval),
             members: changing_members(plan, system, &spec)?,
         };
+        let generate = if fitting.is_own_system { generate_with } else { generate_for_programs };
         (plan.schedule, fitting.nemeses) =
-            generate_with(&spec, plan.seed, plan.time_limit, &options, times);
+            generate(&spec, plan.seed, plan.time_limit, &options, times);
     }
     if system.is_in_process() && (!plan.schedule.faults.is_empty() || plan.nemesis != "none") {
         return Err(usage(

@@ -7,7 +7,7 @@ use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Claim, FaultFamily, Nanos, Random, Seed};
 use tribunal_nemesis::{NEMESES, NemesisInfo, SupportedOn};
 
-use crate::clusters::SIM;
+use crate::clusters::{NAMESPACE, SIM};
 use crate::system::SystemUnderTest;
 
 /// Settings and options of one run, in the form of flags.
@@ -40,7 +40,13 @@ impl DrawnSettings {
         drawn.settings.insert("concurrency", of("concurrency").between(2, 12).to_string());
         drawn.settings.insert("rate", pick(&mut of("rate"), &[25, 50, 100, 200, 500]));
         let claim = system.claim_about(workload);
-        drawn.settings.insert("nemesis", nemesis(&mut of("nemesis"), &claim, max > 1));
+        let is_possible = |it: &NemesisInfo| match it.family {
+            FaultFamily::Partition | FaultFamily::Packet if max <= 1 => false,
+            _ if system.programs().is_none() => true,
+            FaultFamily::Power | FaultFamily::Disk if cluster != NAMESPACE => false,
+            _ => it.reach() != SupportedOn::Simulated || it.is_also_for_programs(),
+        };
+        drawn.settings.insert("nemesis", nemesis(&mut of("nemesis"), &claim, &is_possible));
         drawn.overlap = of("overlap").chance(1, 2);
         let millis = of("interval").pick(&[0, 500, 1_000, 2_000, 4_000]).copied();
         drawn.interval = millis.filter(|millis| *millis > 0).map(Nanos::from_millis);
@@ -87,13 +93,16 @@ impl DrawnSettings {
 }
 
 /// Draws one to five nemeses that the system claims to survive.
-fn nemesis(random: &mut Random, claim: &Claim, has_links: bool) -> String {
+fn nemesis(
+    random: &mut Random,
+    claim: &Claim,
+    is_possible: &dyn Fn(&NemesisInfo) -> bool,
+) -> String {
     let claimed = |family: FaultFamily| claim.rungs.iter().any(|it| it.faults.contains(&family));
-    let of_links = |family| matches!(family, FaultFamily::Partition | FaultFamily::Packet);
     let mut names: Vec<&str> = NEMESES
         .iter()
         .filter(|nemesis| is_drawn(nemesis) && claimed(nemesis.family))
-        .filter(|nemesis| has_links || !of_links(nemesis.family))
+        .filter(|nemesis| is_possible(nemesis))
         .map(|nemesis| nemesis.name)
         .collect();
     random.shuffle(&mut names);

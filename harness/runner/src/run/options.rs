@@ -36,7 +36,7 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
             None => SetUp::default(),
         },
         required: prepared.workload.required.to_vec(),
-        unsupported: prepared.system.refused(plan),
+        unsupported: prepared.refused(),
         leaders: prepared.leaders.clone(),
     }
 }

@@ -13,7 +13,9 @@ const USUAL_FAULTS: &[FaultFamily] = &[
     FaultFamily::Kill,
     FaultFamily::Pause,
     FaultFamily::Clock,
+    FaultFamily::Power,
     FaultFamily::Packet,
+    FaultFamily::Disk,
 ];
 
 /// Level of the claim: a promise, and the faults under which the system keeps it.

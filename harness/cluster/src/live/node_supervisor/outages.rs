@@ -73,10 +73,17 @@ impl NodeSupervisor {
         } else {
             ""
         };
-        match self.start(by).await {
+        match self.start_or_repair(by).await {
             Start::Ready(text) => {
                 self.report(NodeState::Running, Cause::Asked, &text);
                 NodeOutcome::done(format!("{node} {text}{image}"))
+            }
+            Start::NotReady(text) if self.is_harmed() => {
+                NodeOutcome::done(format!("{node} does not start on its disk: {text}"))
+            }
+            Start::Ended(Cause::Asked, text) if self.is_harmed() => {
+                self.report(NodeState::Down, Cause::Asked, &text);
+                NodeOutcome::done(format!("{node} refuses its disk: {text}"))
             }
             Start::NotReady(text) => NodeOutcome::unsure(format!("{node}: {text}")),
             Start::Ended(cause, text) => {
@@ -92,7 +99,7 @@ impl NodeSupervisor {
         }
     }
 
-    async fn kill(&mut self, to: NodeOutage, by: Instant) -> NodeOutcome {
+    pub(super) async fn kill(&mut self, to: NodeOutage, by: Instant) -> NodeOutcome {
         let node = self.options.node;
         let disk = self.prepare_disk(to, by).await;
         let Some(current) = &mut self.current else {
@@ -108,6 +115,7 @@ impl NodeSupervisor {
             // Do not kill the process, because it would be unknown whether it had ended by itself
             // before.
             Err(why) => {
+                self.cancel_cut();
                 let why = format!("its host did not report whether it runs: {why}");
                 return NodeOutcome::unsure(format!("{node} was not killed: {why}"));
             }
@@ -118,7 +126,10 @@ impl NodeSupervisor {
                 let text = if cause == Cause::Asked { &evidence } else { &detail };
                 self.report(NodeState::Down, cause, text);
                 match cause {
-                    Cause::Asked => NodeOutcome::done(format!("{node}: {evidence}{disk}")),
+                    Cause::Asked => NodeOutcome::done(format!(
+                        "{node}: {evidence}{disk}{}",
+                        self.power.discarded
+                    )),
                     Cause::Unasked | Cause::Harness => {
                         NodeOutcome::unsure(format!("{node} ended by itself: {detail}"))
                     }
@@ -132,6 +143,9 @@ impl NodeSupervisor {
     /// Before a power cut, asks the node for the number of its unsynced bytes; before a kill, tells
     /// its lossy disk to write them. Returns the answer as text for the evidence.
     async fn prepare_disk(&mut self, to: NodeOutage, by: Instant) -> String {
+        if self.disk().is_some() && to == NodeOutage::PowerCut && self.current.is_some() {
+            return self.begin_cut().await;
+        }
         if !self.options.lossy {
             return String::new();
         }
@@ -182,6 +196,7 @@ impl NodeSupervisor {
     }
 
     pub(super) async fn release(&mut self, by: Instant) -> NodeOutcome {
+        self.release_machine();
         let had_clocks = !self.clocks.is_empty() || self.are_clocks_unsure;
         self.clocks = Vec::new();
         if self.leaves {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{NodeId, Roles};
+use tribunal_history::{NodeId, NodeState, Roles};
 use tribunal_nemesis::{Resolved, resolve};
 
 use super::{FaultEntry, FaultTracker, Stage};
@@ -41,9 +41,23 @@ impl FaultTracker {
         nodes(self.entries().iter().filter(|entry| entry.is_absent()))
     }
 
-    /// Nodes that have left permanently.
+    /// Takes the new state of a node.
+    pub(in crate::run) fn node_changed(&mut self, node: NodeId, state: NodeState) {
+        let is_harmed = || self.entries.iter().any(|entry| entry.record.harms_disk_of(node));
+        if state == NodeState::Running {
+            self.disk_victims.remove(&node);
+        } else if state == NodeState::Down && self.has_programs && is_harmed() {
+            self.disk_victims.insert(node);
+        }
+    }
+
+    /// Nodes that have left permanently, and a minority that refuses its disks.
     pub(in crate::run) fn departed(&self) -> BTreeSet<NodeId> {
-        nodes(self.entries().iter().filter(|entry| entry.has_left()))
+        let mut all = nodes(self.entries().iter().filter(|entry| entry.has_left()));
+        if self.disk_victims.len() * 2 < usize::from(self.nodes) {
+            all.extend(&self.disk_victims);
+        }
+        all
     }
 }
 

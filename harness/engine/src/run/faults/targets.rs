@@ -6,7 +6,7 @@ use tribunal_cluster::Command;
 use tribunal_history::{
     Fault, FaultId, Link, LinkEnd, Nanos, NodeId, PartitionShape, PlannedKind, Role, Roles, Targets,
 };
-use tribunal_nemesis::{Resolved, resolve, survivable};
+use tribunal_nemesis::{Resolved, is_of_both_clocks, resolve, survivable};
 
 use super::{FaultEntry, FaultTracker, RoleContext, Stage};
 use crate::run::Run;
@@ -28,6 +28,8 @@ impl FaultEntry {
             PlannedKind::Partition {
                 shape: PartitionShape::One | PartitionShape::Halves, ..
             } => NodeId::all(nodes).filter(is_cut_off).collect(),
+            // The node may go on, so nobody need take over.
+            PlannedKind::Disk(_) => Vec::new(),
             _ if fault.kind.stops_nodes() => fault.nodes.clone(),
             _ => Vec::new(),
         }
@@ -64,6 +66,7 @@ impl FaultTracker {
     ) {
         let (roles, node_mapping) = known;
         let down = self.stopped_nodes();
+        self.follow_other_clock(index);
         let entry = &mut self.entries[index];
         if let Some(fault) = entry.record.resolved.clone() {
             entry.change(Stage::Installing, out);
@@ -98,6 +101,18 @@ impl FaultTracker {
         }
     }
 
+    /// Gives the second half of a fault of both clocks the nodes and the length of the first.
+    fn follow_other_clock(&mut self, index: usize) {
+        let [.., first, second] = &mut self.entries[..=index] else { return };
+        let (first, second) = (&first.record, &mut second.record);
+        if self.has_programs && is_of_both_clocks(&first.planned, &second.planned) {
+            let (id, kind) = (second.planned.id, second.planned.kind.installed());
+            second.resolved = first.resolved.clone().map(|fault| Fault { id, kind, ..fault });
+            (second.observed, second.survivable) = (first.observed.clone(), first.survivable);
+            second.planned.lasts = first.planned.lasts;
+        }
+    }
+
     /// Marks the faults in force as not survivable if they leave no majority together, even if each
     /// fault alone leaves one. The gates then require no successful operation under these faults.
     fn update_survivable(&mut self) {
@@ -122,6 +137,7 @@ impl FaultTracker {
             entry.is_in_force() && entry.record.resolved.as_ref().is_some_and(stops)
         });
         held.flat_map(|entry| entry.record.resolved.iter().flat_map(|fault| fault.nodes.clone()))
+            .chain(self.disk_victims.iter().copied())
             .collect()
     }
 

@@ -1,7 +1,7 @@
 //! Gates of a live run that depend on what its system does under faults.
 
 use tribunal_cluster::quantity;
-use tribunal_history::{Check, FaultFamily, Nanos, with_thousands};
+use tribunal_history::{Check, FaultFamily, Nanos, Roles, with_thousands};
 use tribunal_systems::Failover;
 
 use super::{RAISE_TIME_LIMIT, family, fault_gates, health_row};
@@ -54,7 +54,7 @@ impl Run {
         let entries = self.faults.entries();
         let mut gates = fault_gates::family_gates(wanted, entries, self.faults.has_commands);
         let Some(live) = live.filter(|_| !self.threads.is_scripted()) else { return gates };
-        let installed =
+        let mut installed =
             entries.iter().filter(|it| family(it) == wanted && it.record.is_installed());
         let is_of_links = matches!(wanted, FaultFamily::Partition | FaultFamily::Packet);
         match &mut gates[..] {
@@ -79,8 +79,22 @@ impl Run {
                 effect.remedy = effect.remedy.replace(RAISE_TIME_LIMIT, live.longer_faults())
             }
             [_, operations] => {
-                let met = installed.filter(|it| it.record.is_effective());
-                self.judge_operations(live, met.clone().map(|it| it.invoked).sum(), operations);
+                let met = installed.clone().filter(|it| it.record.is_effective());
+                let invoked = met.clone().map(|it| it.invoked).sum();
+                self.judge_operations(live, invoked, operations);
+                // Clients that follow the leader have nobody else, and no node notices their cut.
+                let cuts_leader = |it: &FaultEntry| {
+                    let mut links = it.record.resolved.iter().flat_map(|fault| &fault.links);
+                    let leader = it.record.observed.as_ref().and_then(Roles::leader);
+                    leader.is_some_and(|leader| links.any(|link| link.touches(leader)))
+                };
+                let has_only_leader = wanted == FaultFamily::Client
+                    && met.clone().all(|it| cuts_leader(it) && it.ok == 0)
+                    && installed.any(|it| !cuts_leader(it) && it.ok > 0);
+                if has_only_leader && invoked >= OPERATIONS_MIN {
+                    operations.passed = Some(true);
+                    operations.figure.push_str("; clients use only the leader");
+                }
                 // No fault asked for service, so this run is no evidence for others of its batch.
                 if !met.clone().any(|it| it.record.survivable) {
                     operations.passed = operations.passed.filter(|passed| !passed);

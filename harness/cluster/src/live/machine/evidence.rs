@@ -1,0 +1,88 @@
+//! Texts about what tracer and disk did, and about the calls that they could not follow.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use tribunal_disk::{Discarded, Disk};
+use tribunal_history::{Check, Nanos};
+use tribunal_tracer::Clock;
+
+use super::Machine;
+use crate::live::quantity;
+
+/// Number of files that the evidence of a power cut names for each node.
+const FILES_MAX: usize = 10;
+
+impl Machine {
+    /// Counters and unfollowed calls for the report; empty before the node starts.
+    pub(in crate::live) fn facts(&self) -> Vec<(String, String)> {
+        let (node, tracer, mut facts) = (self.node, &self.tracer, Vec::new());
+        let read = tracer.readings(Clock::Wall).saturating_add(tracer.readings(Clock::Monotonic));
+        if read > 0 {
+            let deadlines = quantity(tracer.translated(), "deadline");
+            let text = format!("{} served, {deadlines} translated", quantity(read, "reading"));
+            facts.push((format!("clocks of {node}"), text));
+        }
+        if let Some(totals) = self.disk.as_ref().map(Disk::totals).filter(|it| it.writes > 0) {
+            let counts =
+                [(totals.writes, "write"), (totals.bytes_written, "byte"), (totals.syncs, "sync")];
+            let text = counts.map(|(count, noun)| quantity(count, noun)).join(", ");
+            facts.push((format!("disk of {node}"), text));
+        }
+        let gaps: Vec<String> = self.gaps().into_iter().map(|(text, _)| text).collect();
+        if !gaps.is_empty() {
+            facts.push((format!("calls of {node} that were not followed"), gaps.join("; ")));
+        }
+        facts
+    }
+
+    /// Calls that were not followed, each with whether it could explain a violation.
+    fn gaps(&self) -> Vec<(String, bool)> {
+        let text = |what: &str, count| format!("{what} ({})", quantity(count, "time"));
+        let was_skewed = self.had_clock_fault.load(Ordering::Relaxed);
+        let of_tracer = self.tracer.gaps().into_iter().map(|gap| {
+            let matters =
+                gap.concerns_clocks && was_skewed || gap.concerns_syncs && self.disk.is_some();
+            (text(&gap.what, gap.count), matters)
+        });
+        let of_disk = self.disk.iter().flat_map(Disk::gaps);
+        of_tracer.chain(of_disk.map(|gap| (text(&gap.what, gap.count), gap.is_fatal))).collect()
+    }
+}
+
+/// Failed check if a call that was not followed could explain a violation.
+pub(in crate::live) fn unfollowed_calls(machines: &[Arc<Machine>]) -> Option<Check> {
+    let mut calls = Vec::new();
+    for machine in machines {
+        let gaps = machine.gaps().into_iter().filter(|(_, matters)| *matters);
+        calls.extend(gaps.map(|(text, _)| format!("{}: {text}", machine.node)));
+    }
+    (!calls.is_empty()).then(|| Check {
+        name: Check::CALLS_FOLLOWED.into(),
+        passed: Some(false),
+        figure: calls.join("; "),
+        remedy: "configure the program without these calls, or for a full disk raise --option \
+                 disk-mb; see docs/clocks.md and docs/disks.md"
+            .into(),
+        shared: false,
+    })
+}
+
+/// Evidence of a power cut.
+pub(in crate::live) fn discarded_text(all: &[Discarded]) -> String {
+    if all.is_empty() {
+        return "nothing discarded".into();
+    }
+    let line = |it: &Discarded| {
+        let change = it.change.as_ref().map(|it| format!(", {it} undone")).unwrap_or_default();
+        let synced = it.last_sync.map_or_else(
+            || "not synced since the start".into(),
+            |before| format!("last synced {} before", Nanos::from(before)),
+        );
+        format!("{} ({}{change}, {synced})", it.file, quantity(it.bytes, "byte"))
+    };
+    let mut lines: Vec<String> = all.iter().take(FILES_MAX).map(line).collect();
+    lines.extend((all.len() > FILES_MAX).then(|| format!("{} more", all.len() - FILES_MAX)));
+    let bytes = quantity(all.iter().map(|it| it.bytes).sum(), "byte");
+    format!("{bytes} discarded: {}", lines.join(", "))
+}

@@ -1,0 +1,167 @@
+//! Errors and damage of a node's disk. After either, the node may stop or refuse to start.
+
+use tokio::time::{Instant, timeout_at};
+use tribunal_disk::{Damage, Disk};
+use tribunal_history::{DiskFault, FaultId, FaultKind, NodeState};
+
+use super::{NodeSupervisor, Start, next_event};
+use crate::live::node_request::NodeOutcome;
+use crate::live::quantity;
+use crate::{Cause, NodeOutage};
+
+/// State of the files of a node.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Files {
+    Intact,
+    Damaged,
+    /// The damage was undone, except where the node had changed the files since.
+    Repaired,
+}
+
+impl NodeSupervisor {
+    /// Whether the disk has given the node a reason to stop, at any time of the run.
+    pub(super) fn is_harmed(&self) -> bool {
+        self.files != Files::Intact || self.disk().is_some_and(|disk| disk.errors() > 0)
+    }
+
+    /// Whether the cache may show data that the device lacks. Only a power cut ends that state.
+    pub(super) fn has_failed_sync(&self) -> bool {
+        self.disk_faults().iter().any(|(id, fault)| {
+            matches!(fault, DiskFault::SyncError { .. }) && self.delivered(*id) > 0
+        })
+    }
+
+    fn delivered(&self, id: FaultId) -> u64 {
+        self.disk().map_or(0, |disk| disk.delivered(id))
+    }
+
+    fn disk_faults(&self) -> Vec<(FaultId, DiskFault)> {
+        let all = self.machine_faults.iter().filter_map(|it| match it.kind {
+            FaultKind::Disk(fault) => Some((it.id, fault)),
+            _ => None,
+        });
+        all.collect()
+    }
+
+    fn update_disk(&self) {
+        self.disk().iter().for_each(|disk| disk.set_faults(&self.disk_faults()));
+    }
+
+    pub(super) async fn install_disk_fault(
+        &mut self,
+        fault: DiskFault,
+        by: Instant,
+    ) -> NodeOutcome {
+        let node = self.options.node;
+        if !matches!(fault, DiskFault::ReadError | DiskFault::BitRot { .. }) {
+            self.update_disk();
+            return NodeOutcome::done(format!("{node}: {fault}"));
+        }
+        // A running node reads from its memory and from the kernel's cache, so restart it.
+        if self.outage != NodeOutage::Free {
+            return NodeOutcome::skipped(format!("{node} is stopped by another fault"));
+        }
+        let killed = self.kill(NodeOutage::Killed, by).await;
+        if !killed.injection.is_installed() {
+            return killed;
+        }
+        self.update_disk();
+        let part = match fault {
+            DiskFault::TRUNCATION => self.damage(Damage::Truncate).await,
+            DiskFault::BitRot { bits } => self.damage(Damage::Flip { bits }).await,
+            _ => NodeOutcome::done(format!("{node} restarts, and {fault}")),
+        };
+        match self.spawn(by).await {
+            Ok(name) => self.report(NodeState::Starting, Cause::Asked, &name),
+            Err(text) => self.report(NodeState::Down, Cause::Harness, &text),
+        }
+        part
+    }
+
+    async fn damage(&mut self, damage: Damage) -> NodeOutcome {
+        let node = self.options.node;
+        match self.on_disk(move |disk| disk.damage(damage)).await {
+            Ok(lines) if lines.is_empty() => {
+                NodeOutcome::unchanged(format!("{node} has written no data to damage"))
+            }
+            Ok(lines) => {
+                self.files = Files::Damaged;
+                NodeOutcome::done(format!("{node} restarts: {}", lines.join(", ")))
+            }
+            Err(text) => {
+                self.report(NodeState::Down, Cause::Harness, &text);
+                NodeOutcome::unsure(text)
+            }
+        }
+    }
+
+    /// Ends a fault. A node that got an error is restarted, as its operator would do.
+    pub(super) async fn heal_disk_fault(
+        &mut self,
+        (id, fault): (FaultId, DiskFault),
+        by: Instant,
+    ) -> NodeOutcome {
+        let (node, count) = (self.options.node, self.delivered(id));
+        self.update_disk();
+        let (text, end) = match fault {
+            DiskFault::BitRot { .. } if self.becomes_ready(halfway(by)).await => {
+                return NodeOutcome::done(format!("{node} runs on the damaged data"));
+            }
+            DiskFault::BitRot { .. } => ("refused the damaged data".into(), NodeOutage::Killed),
+            _ if count == 0 => return NodeOutcome::unchanged(format!("{node} made no such call")),
+            DiskFault::Slow { .. } => {
+                return NodeOutcome::done(format!("{node}: {} delayed", quantity(count, "sync")));
+            }
+            _ => {
+                let is_of_sync = matches!(fault, DiskFault::SyncError { .. });
+                let then = if self.current.is_some() { "went on" } else { "stopped" };
+                let end = if is_of_sync { NodeOutage::PowerCut } else { NodeOutage::Killed };
+                (format!("got {} and {then}", quantity(count, "error")), end)
+            }
+        };
+        let mut part = NodeOutcome::done(format!("{node} {text}"));
+        if self.current.is_some() {
+            part = part.and(self.kill(end, by).await);
+        }
+        self.repair().await;
+        part.and(self.start_if_free(by).await)
+    }
+
+    /// Whether the node is ready at `by` at the latest.
+    async fn becomes_ready(&mut self, by: Instant) -> bool {
+        if self.state() == NodeState::Starting
+            && let Ok(event) = timeout_at(by, next_event(&mut self.current)).await
+        {
+            self.handle_event(event).await;
+        }
+        self.current.as_ref().is_some_and(|current| current.is_ready())
+    }
+
+    /// Starts the node. If it refuses files that it has accepted before, repairs them.
+    pub(super) async fn start_or_repair(&mut self, by: Instant) -> Start {
+        let start = self.start(by).await;
+        let Start::Ended(Cause::Asked, text) = &start else { return start };
+        if !self.repair().await {
+            return start;
+        }
+        self.report(NodeState::Down, Cause::Asked, text);
+        self.start(by).await
+    }
+
+    /// Undoes the damage of a node that is down. Returns false if there is nothing to do.
+    async fn repair(&mut self) -> bool {
+        if self.files != Files::Damaged || self.current.is_some() {
+            return false;
+        }
+        self.files = Files::Repaired;
+        if let Err(text) = self.on_disk(Disk::repair).await {
+            self.report(NodeState::Down, Cause::Harness, &text);
+        }
+        true
+    }
+}
+
+fn halfway(by: Instant) -> Instant {
+    let now = Instant::now();
+    now + by.saturating_duration_since(now) / 2
+}

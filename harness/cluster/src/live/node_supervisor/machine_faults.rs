@@ -1,0 +1,81 @@
+//! Faults of the [`Machine`] of a node that are in force.
+
+use std::sync::Arc;
+
+use tokio::time::Instant;
+use tribunal_history::{ClockKind, FaultId, FaultKind};
+
+use super::NodeSupervisor;
+use crate::live::machine::Machine;
+use crate::live::node_request::NodeOutcome;
+use crate::live::{clocks, quantity};
+
+/// Fault of the clocks or the disk that is in force.
+pub(super) struct MachineFault {
+    pub(super) id: FaultId,
+    pub(super) kind: FaultKind,
+    /// Number of readings of its clock before the fault.
+    readings: u64,
+}
+
+impl NodeSupervisor {
+    pub(super) fn machine(&self) -> Arc<Machine> {
+        self.options.machine.clone().expect("invariant: only nodes with a machine get its faults")
+    }
+
+    fn kinds_in_force(&self) -> Vec<FaultKind> {
+        self.machine_faults.iter().map(|fault| fault.kind).collect()
+    }
+
+    pub(super) async fn install_on_machine(
+        &mut self,
+        (id, kind): (FaultId, FaultKind),
+        by: Instant,
+    ) -> NodeOutcome {
+        let machine = self.machine();
+        self.machine_faults.push(MachineFault { id, kind, readings: machine.readings(kind) });
+        let part = match kind {
+            FaultKind::CrashAt { point, count } => self.aim_cut(id, point, count),
+            FaultKind::Disk(fault) => self.install_disk_fault(fault, by).await,
+            _ => {
+                let reading = machine.skew(kind, &self.kinds_in_force());
+                let text = clocks::describe(kind.clock().unwrap_or(ClockKind::Wall), reading, "");
+                NodeOutcome { readings: vec![reading], ..NodeOutcome::done(text) }
+            }
+        };
+        if part.has_no_effect() {
+            self.machine_faults.pop();
+        }
+        part
+    }
+
+    pub(super) async fn heal_on_machine(&mut self, id: FaultId, by: Instant) -> NodeOutcome {
+        let (node, machine) = (self.options.node, self.machine());
+        let Some(index) = self.machine_faults.iter().position(|fault| fault.id == id) else {
+            return NodeOutcome::unchanged(format!("{node} did not have the fault"));
+        };
+        let MachineFault { kind, readings, .. } = self.machine_faults.remove(index);
+        match kind {
+            FaultKind::CrashAt { .. } => self.heal_aimed_cut(id, by).await,
+            FaultKind::Disk(fault) => self.heal_disk_fault((id, fault), by).await,
+            _ => {
+                let total = machine.readings(kind);
+                let served = total.saturating_sub(readings);
+                machine.correct(kind, &self.kinds_in_force());
+                // The offset of a monotonic clock stays, so the next reading shows it too.
+                let shows_later = kind.clock() == Some(ClockKind::Monotonic) && total > 0;
+                let text = format!("{node}: {} served", quantity(served, "clock reading"));
+                NodeOutcome { is_unchanged: served == 0 && !shows_later, ..NodeOutcome::done(text) }
+            }
+        }
+    }
+
+    /// Ends all faults of the machine, and starts no node.
+    pub(super) fn release_machine(&mut self) {
+        let Some(machine) = &self.options.machine else { return };
+        self.machine_faults.drain(..).for_each(|fault| machine.correct(fault.kind, &[]));
+        machine.disk.iter().for_each(|disk| disk.set_faults(&[]));
+        machine.disarm();
+        self.power.aim = None;
+    }
+}

@@ -1,0 +1,115 @@
+//! Clocks and disks for unmodified programs: the runs that get them, and their options.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tribunal_cluster::{ClusterError, MachineOptions};
+use tribunal_disk::DiskOptions;
+use tribunal_history::{DiskFault, FaultFamily, FaultId, FaultKind, PlannedFault};
+use tribunal_systems::Foreign;
+
+use super::Driver;
+use crate::environment::program_command;
+use crate::failure::{Failure, usage};
+use crate::plan::{PreparedTest, whole_number};
+
+/// Options of the disks of unmodified programs.
+pub(crate) const DISK_OPTIONS: &[&str] = &["crash-model", "disk-faults", "disk-mb", "sync-delay-ms"];
+
+impl PreparedTest {
+    /// Planned faults that the system cannot take in this kind of cluster, with the reasons.
+    pub(crate) fn refused(&self) -> BTreeMap<FaultId, String> {
+        use FaultFamily::{Clock, Disk, DiskLoss, Power};
+        let mut reasons = self.system.refused(&self.plan);
+        for fault in &self.plan.schedule.faults {
+            let kind = fault.kind.installed();
+            let reason = match self.system.programs() {
+                Some(programs) if matches!(fault.family, Clock | Power | Disk | DiskLoss) => {
+                    reasons.remove(&fault.id);
+                    self.lack(programs, kind)
+                }
+                None if kind == FaultKind::Disk(DiskFault::TRUNCATION) => {
+                    Some("only the files of unmodified programs can be truncated")
+                }
+                _ => None,
+            };
+            reasons.extend(reason.map(|reason| (fault.id, reason.to_owned())));
+        }
+        reasons
+    }
+
+    /// Reason why these programs cannot get a fault of clocks, power or disks.
+    fn lack(&self, programs: &dyn Foreign, kind: FaultKind) -> Option<&'static str> {
+        let is_of_disk = MachineOptions::is_of_disk(kind);
+        Some(match self.cluster.driver {
+            _ if !is_of_disk && !MachineOptions::is_of_clocks(kind) => {
+                "only simulated nodes can have this fault"
+            }
+            _ if programs.existing().is_some() => "Tribunal does not start these nodes",
+            Driver::Own(_) => "only built-in clusters give clocks and disks to programs",
+            _ if !is_of_disk => return None,
+            _ if programs.messages().is_some() => "programs for Maelstrom get no disk of their own",
+            Driver::Namespaces => return None,
+            Driver::Containers if self.disk_option("disk-faults") == Some("on") => return None,
+            Driver::Containers => {
+                "power cuts and disk faults need --cluster namespace, or --option disk-faults=on, \
+                 which gives the containers privileges"
+            }
+            _ => "power cuts and disk faults of unmodified programs need --cluster namespace",
+        })
+    }
+
+    /// Value from the plan, or the default in `system.toml`, on which a claim may depend.
+    fn disk_option(&self, name: &str) -> Option<&str> {
+        // Privileges are for the user to give, not for a folder.
+        let programs = self.system.programs().filter(|_| name != "disk-faults");
+        let stated = programs.and_then(|it| it.options().iter().find(|(it, _)| it == name));
+        self.plan.options.get(name).or(stated.map(|(_, value)| value)).map(String::as_str)
+    }
+
+    fn disk_options(&self) -> Result<DiskOptions, Failure> {
+        let mut options = DiskOptions::default();
+        if let Some(name) = self.disk_option("crash-model") {
+            let refuse = |reason| usage(format!("--option crash-model: {reason}"), "see docs/disks.md");
+            options.model = name.parse().map_err(refuse)?;
+        }
+        if let Some(text) = self.disk_option("disk-mb") {
+            options.bytes_max = whole_number("--option disk-mb=", text, 1, 1 << 20)? << 20;
+        }
+        if let Some(text) = self.disk_option("sync-delay-ms") {
+            let millis = whole_number("--option sync-delay-ms=", text, 0, 10_000)?;
+            options.sync_delay = Duration::from_millis(millis);
+        }
+        Ok(options)
+    }
+
+    /// Tracer and disk of the nodes; `None` if no fault of the run needs them.
+    ///
+    /// # Errors
+    /// If the run has disks, and one of their options is invalid.
+    pub(crate) fn machines(&self) -> Result<Option<MachineOptions>, Failure> {
+        if self.system.programs().is_none() {
+            return Ok(None);
+        }
+        let refused = self.refused();
+        let kind = |it: &PlannedFault| (!refused.contains_key(&it.id)).then(|| it.kind.installed());
+        let kinds: Vec<FaultKind> = self.plan.schedule.faults.iter().filter_map(kind).collect();
+        // In other runs, a folder may use the names of these options for its own ends.
+        let has_disk = kinds.iter().copied().any(MachineOptions::is_of_disk);
+        let disk = if has_disk { self.disk_options()? } else { DiskOptions::default() };
+        let program = self.context.program.clone().unwrap_or_default();
+        let program = std::path::absolute(&program).unwrap_or(program);
+        Ok(MachineOptions::for_faults(&kinds, program, self.plan.seed.child("machines"), disk))
+    }
+
+    /// Checks that this machine allows what the nodes need. Containers have rules of their own.
+    pub(super) fn probe(&self, machines: &MachineOptions) -> Result<(), ClusterError> {
+        let is_local = self.cluster.starts_processes;
+        let Some(program) = self.context.program.as_ref().filter(|_| is_local) else { return Ok(()) };
+        let refusal = |what, remedy| ClusterError::Environment { what, remedy };
+        if machines.has_disk() {
+            tribunal_disk::probe_device().map_err(|it| refusal(it.what, it.remedy))?;
+        }
+        tribunal_tracer::probe(program_command(program)).map_err(|it| refusal(it.what, it.remedy))
+    }
+}
