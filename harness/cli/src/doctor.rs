@@ -2,6 +2,7 @@
 //! missing one.
 
 mod docker;
+mod unmodified;
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
@@ -50,16 +51,17 @@ pub(crate) fn command(cli: &Cli) -> Result<Exit, Failure> {
     ];
     let is_unusable = findings.iter().any(|finding| finding.required && !finding.ok);
     let (of_docker, docker) = docker::findings();
-    findings.extend(of_docker);
+    let (of_unmodified, unmodified) = unmodified::findings();
+    findings.extend(of_unmodified.into_iter().chain(of_docker));
     if cli.format == Format::Json {
         output::json(&findings);
     } else {
-        print(&findings, is_unusable, &docker);
+        print(&findings, is_unusable, &format!("{unmodified}\n{docker}"));
     }
     Ok(if is_unusable { Exit::Environment } else { Exit::Valid })
 }
 
-fn print(findings: &[Finding], is_unusable: bool, docker: &str) {
+fn print(findings: &[Finding], is_unusable: bool, other_clusters: &str) {
     for finding in findings {
         let mark = match (finding.ok, finding.required) {
             (true, _) => "✓",
@@ -79,7 +81,7 @@ fn print(findings: &[Finding], is_unusable: bool, docker: &str) {
         "the process cluster can run here: partition, client, kill, pause, clock, power, packet \
          (delay and bandwidth)"
     });
-    output::line(docker);
+    output::line(other_clusters);
     output::line(format!("--cluster sim can run here: all of these, and also {}", simulated()));
 }
 

@@ -29,7 +29,7 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
                 ok: false,
                 required: false,
                 found: error.to_string(),
-                cost: "no --cluster docker, so no lost, duplicated or reordered packets",
+                cost: "no --cluster docker",
                 remedy: "see the error above, or use --cluster process",
             };
             (vec![none], "the Docker cluster cannot run here".into())

@@ -1,0 +1,48 @@
+//! Features that the namespace cluster needs, and the clocks and disks of unmodified programs.
+
+use tribunal_cluster::{ClusterError, THIS_PROGRAM, this_program};
+
+use super::Finding;
+
+/// Findings about these features, and sentences that sum them up.
+pub(super) fn findings() -> (Vec<Finding>, String) {
+    let probed = tribunal_namespace::probe(THIS_PROGRAM.as_ref()).map_err(|error| match error {
+        ClusterError::Environment { what, remedy } => (what, remedy),
+        other => (other.to_string(), "see docs/namespaces.md".into()),
+    });
+    let namespaces = finding(
+        "namespaces",
+        "no --cluster namespace, so power cuts and disk faults of unmodified programs need Docker",
+        probed.clone().err(),
+    );
+    let tracer = finding(
+        "tracing",
+        "no clock faults, power cuts or disk faults for unmodified programs",
+        tribunal_tracer::probe(this_program()).err().map(|it| (it.what, it.remedy)),
+    );
+    let fuse = finding(
+        "/dev/fuse",
+        "power cuts and disk faults of unmodified programs need Docker",
+        tribunal_disk::probe_device().err().map(|it| (it.what, it.remedy)),
+    );
+    let can = if namespaces.ok { "can" } else { "cannot" };
+    let faults = match (tracer.ok, namespaces.ok && fuse.ok) {
+        (true, true) => "clock faults, and in namespaces power cuts and disk faults",
+        (true, false) => "clock faults, but no power cuts or disk faults",
+        (false, _) => "no clock faults, power cuts or disk faults",
+    };
+    let summary = format!("the namespace cluster {can} run here\nunmodified programs get {faults}");
+    let links = probed.ok().map(|it| {
+        let lack = it.no_cuts.or(it.no_packets).or(it.no_breaks);
+        let lack = lack.map(|what| (what, "see docs/namespaces.md".into()));
+        finding("links in namespaces", "--cluster namespace skips these faults of links", lack)
+    });
+    ([namespaces].into_iter().chain(links).chain([tracer, fuse]).collect(), summary)
+}
+
+/// `lack` is the cause and the remedy, if the feature is missing.
+fn finding(name: &'static str, cost: &'static str, lack: Option<(String, String)>) -> Finding {
+    let ok = lack.is_none();
+    let (found, remedy) = lack.unwrap_or(("available".into(), String::new()));
+    Finding { name, ok, required: false, found, cost, remedy: remedy.leak() }
+}
