@@ -1,1 +1,30 @@
-//! Tracer that gives unmodified programs their own clocks.
+//! Tracer that gives unmodified programs their own clocks, reports their `sync` calls to the file
+//! system, and holds their sends. `docs/clocks.md` describes it for users.
+//!
+//! The controller has a [`Control`] for each node. Each process of the node starts through
+//! [`launch`], which attaches a tracer and executes the program. They share one file and nothing
+//! else, so they may be in different namespaces or containers.
+
+#![deny(unsafe_code)]
+// Other processors have only the controller's side.
+#![cfg_attr(not(target_arch = "x86_64"), allow(dead_code))]
+
+mod control;
+mod gap;
+mod launch;
+mod probe;
+mod refusal;
+mod shared;
+#[cfg(target_arch = "x86_64")]
+mod stub;
+#[allow(unsafe_code)]
+mod sys;
+#[cfg(target_arch = "x86_64")]
+mod tracer;
+
+pub use control::{Control, Needs};
+pub use gap::Gap;
+pub use launch::{FAILURE_EXIT, TRACER_NAME, launch};
+pub use probe::probe;
+pub use refusal::Refusal;
+pub use shared::clock::Clock;

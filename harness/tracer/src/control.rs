@@ -1,0 +1,173 @@
+//! Controller's side of the shared file.
+
+use std::fs::{self, File, Permissions};
+use std::io;
+use std::os::unix::fs::{FileExt, PermissionsExt};
+use std::path::Path;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use crate::gap::{Gap, GapKind};
+use crate::shared::clock::{Clock, SECOND, TRUE_RATE, host_now};
+use crate::shared::{self, Settings};
+use crate::sys::{Mapping, PAGE};
+
+/// Largest offset and strobe: 100 years. Their sum with the date fits in 64 bits.
+const OFFSET_MAX: i64 = 36_525 * 86_400 * SECOND;
+
+/// Kinds of calls that tracers intercept in a run. With none, programs are not traced.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Needs {
+    /// Clock readings and deadlines.
+    pub clocks: bool,
+    /// `sync` and `syncfs`, which the kernel does not pass to a FUSE file system.
+    pub syncs: bool,
+    /// Sends, for [`Control::hold_send`].
+    pub sends: bool,
+}
+
+/// Clocks and counters of one node, for all its processes and restarts.
+///
+/// No method waits for the node. A node that overwrites or truncates the shared file can falsify
+/// its own clocks and counters, and nothing else.
+#[derive(Debug)]
+pub struct Control {
+    file: File,
+    /// Used only as a futex, because an access to a truncated file raises SIGBUS.
+    mapping: Mapping,
+    settings: Mutex<Settings>,
+}
+
+impl Control {
+    /// Creates `folder` if needed, and replaces the shared file in it. The clocks start true.
+    /// Every user may write the file, so a parent of `folder` should be private.
+    ///
+    /// # Errors
+    /// If the file cannot be created, written or mapped.
+    pub fn create(folder: &Path, needs: Needs) -> io::Result<Self> {
+        fs::create_dir_all(folder)?;
+        let path = folder.join(shared::FILE_NAME);
+        let _ = fs::remove_file(&path);
+        let file = File::create_new(path)?;
+        file.set_permissions(Permissions::from_mode(0o666))?;
+        let mut words = [0; PAGE / 8];
+        words[shared::FORMAT] = shared::FORMAT_ID as i64;
+        let needs = [needs.clocks, needs.syncs, needs.sends].map(i64::from);
+        words[shared::NEEDS..][..3].copy_from_slice(&needs);
+        words[shared::SHIFTS + libc::CLOCK_TAI as usize] = shift(libc::CLOCK_TAI, Clock::Wall);
+        for id in [libc::CLOCK_MONOTONIC_RAW, libc::CLOCK_BOOTTIME, libc::CLOCK_BOOTTIME_ALARM] {
+            words[shared::SHIFTS + id as usize] = shift(id, Clock::Monotonic);
+        }
+        let control = Self { mapping: Mapping::new(&file)?, file, settings: Mutex::default() };
+        control.write(0, &words)?;
+        Ok(control)
+    }
+
+    /// Node's clock minus the host's, now, without the strobe.
+    pub fn offset_ns(&self, clock: Clock) -> i64 {
+        self.settings().skews[clock as usize].offset_at(clock.host_now())
+    }
+
+    /// Moves a clock, to at most 100 years from the host's. The monotonic clock ignores a negative
+    /// jump, and the wall clock shows no time before 1970.
+    pub fn jump(&self, clock: Clock, by_ns: i64) {
+        let by_ns = if clock == Clock::Monotonic { by_ns.max(0) } else { by_ns };
+        self.change(&|settings| {
+            let offset = &mut settings.skews[clock as usize].offset;
+            *offset = offset.saturating_add(by_ns).clamp(-OFFSET_MAX, OFFSET_MAX);
+        });
+    }
+
+    /// Makes a clock gain `ppm` millionths from now on; at least -999,999. Its offset stays.
+    pub fn set_rate(&self, clock: Clock, ppm: i32) {
+        self.change(&|settings| {
+            let (skew, now) = (&mut settings.skews[clock as usize], clock.host_now());
+            let drift = (i128::from(ppm.max(-999_999)) * TRUE_RATE / 1_000_000) as i64;
+            if drift != skew.drift {
+                (skew.base, skew.offset, skew.drift) = (now, skew.offset_at(now), drift);
+            }
+        });
+    }
+
+    /// Adds nanoseconds to the wall clock in every second period, first after one period. `None`
+    /// or an empty period ends the strobe.
+    pub fn set_strobe(&self, strobe: Option<(i64, Duration)>) {
+        let (by_ns, period) = strobe.filter(|it| !it.1.is_zero()).unwrap_or_default();
+        self.change(&|settings| {
+            let skew = &mut settings.skews[Clock::Wall as usize];
+            skew.strobe_by = by_ns.clamp(-OFFSET_MAX, OFFSET_MAX);
+            skew.strobe_period = period.as_nanos().try_into().unwrap_or(i64::MAX);
+            skew.strobe_start = if period.is_zero() { 0 } else { Clock::Wall.host_now() };
+        });
+    }
+
+    /// Number of readings of a clock so far.
+    pub fn readings(&self, clock: Clock) -> u64 {
+        self.read(shared::READINGS + clock as usize)
+    }
+
+    /// Number of deadlines translated so far. A wait counts again after each change of its clock.
+    pub fn translated(&self) -> u64 {
+        self.read(shared::TRANSLATED)
+    }
+
+    /// Everything that tracers could not translate or follow so far, in a fixed order.
+    pub fn gaps(&self) -> Vec<Gap> {
+        let gap = |kind: &GapKind| kind.with_count(self.read(shared::GAPS + *kind as usize));
+        GapKind::ALL.iter().map(gap).filter(|it| it.count > 0).collect()
+    }
+
+    /// Holds the thread that completes the `count`-th send on a TCP or UDP socket; 0 counts as 1.
+    /// Counting begins when the tracers have woken up. Replaces an earlier hold, and does nothing
+    /// without [`Needs::sends`].
+    pub fn hold_send(&self, count: u32) {
+        self.change(&|it| (it.hold, it.send) = (it.hold.wrapping_add(1), count.max(1)));
+    }
+
+    /// Whether the current hold has caught a thread.
+    pub fn is_send_held(&self) -> bool {
+        let settings = *self.settings();
+        settings.send != 0 && self.read(shared::HELD) == u64::from(settings.hold)
+    }
+
+    /// Ends the hold, and lets its thread continue.
+    pub fn release_send(&self) {
+        self.change(&|it| (it.hold, it.send) = (it.hold.wrapping_add(1), 0));
+    }
+
+    fn settings(&self) -> MutexGuard<'_, Settings> {
+        self.settings.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Publishes a change. If the write fails, the settings stay as the node sees them.
+    fn change(&self, change: &dyn Fn(&mut Settings)) {
+        let mut settings = self.settings();
+        let next = (self.read(shared::GENERATION) as u32).wrapping_add(1);
+        let mut changed = *settings;
+        change(&mut changed);
+        if self.write(shared::slot(next), &changed.words()).is_ok() {
+            self.mapping.increment_and_wake();
+            *settings = changed;
+        }
+    }
+
+    fn read(&self, at: usize) -> u64 {
+        let mut bytes = [0; 8];
+        self.file.read_exact_at(&mut bytes, 8 * at as u64).map_or(0, |()| u64::from_le_bytes(bytes))
+    }
+
+    fn write(&self, at: usize, words: &[i64]) -> io::Result<()> {
+        let bytes: Vec<_> = words.iter().map(|it| it.to_le_bytes()).collect();
+        self.file.write_all_at(bytes.as_flattened(), 8 * at as u64)
+    }
+}
+
+/// Distance of the host's clock `id` from `clock`: the best of five estimates. None is too low, so
+/// no wait ends early.
+fn shift(id: i32, clock: Clock) -> i64 {
+    let estimate = |_| {
+        let before = clock.host_now();
+        Some(host_now(id)? - before)
+    };
+    (0..5).filter_map(estimate).min().unwrap_or(0)
+}

@@ -1,0 +1,73 @@
+//! Calls and programs that a tracer cannot translate or follow.
+
+/// One kind of call or program that tracers could not translate or follow.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Gap {
+    /// Name for reports, such as "a 32-bit program".
+    pub what: String,
+    /// Number of occurrences.
+    pub count: u64,
+    /// Whether it could explain a violation under clock faults.
+    pub concerns_clocks: bool,
+    /// Whether it could explain a violation under power cuts.
+    pub concerns_syncs: bool,
+}
+
+#[derive(Clone, Copy)]
+pub(crate) enum GapKind {
+    Bits32,
+    Setuid,
+    Ptrace,
+    NoStub,
+    Unreachable,
+    Limit,
+    IoUring,
+    PosixTimer,
+    Timerfd,
+    Adjtimex,
+    SetClock,
+    PacketTimes,
+    UnknownSend,
+}
+
+impl GapKind {
+    pub(crate) const ALL: [Self; 13] = [
+        Self::Bits32,
+        Self::Setuid,
+        Self::Ptrace,
+        Self::NoStub,
+        Self::Unreachable,
+        Self::Limit,
+        Self::IoUring,
+        Self::PosixTimer,
+        Self::Timerfd,
+        Self::Adjtimex,
+        Self::SetClock,
+        Self::PacketTimes,
+        Self::UnknownSend,
+    ];
+
+    pub(crate) fn with_count(self, count: u64) -> Gap {
+        let what = match self {
+            Self::Bits32 => "a 32-bit program",
+            Self::Setuid => "a setuid or setgid program, which ran without its privilege",
+            Self::Ptrace => "ptrace, which fails in a traced node",
+            Self::NoStub => "a program that kept the host's clocks",
+            Self::Unreachable => "a clock call of a process that is not dumpable or has no stub",
+            Self::Limit => "a deadline beyond the limit of threads or timers",
+            Self::IoUring => "io_uring",
+            Self::PosixTimer => "a deadline of timer_settime that did not follow the clock",
+            Self::Timerfd => "a deadline of a timerfd that did not follow the clock",
+            Self::Adjtimex => "adjtimex, which shows the host's clock",
+            Self::SetClock => "a refused attempt to set the clock",
+            Self::PacketTimes => "timestamps of packets, which show the host's clock",
+            Self::UnknownSend => "a possible send of a process that is not dumpable",
+        };
+        Gap {
+            what: what.to_owned(),
+            count,
+            concerns_clocks: !matches!(self, Self::UnknownSend),
+            concerns_syncs: matches!(self, Self::Bits32 | Self::Setuid | Self::Ptrace),
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! Work at the entry and the exit of each intercepted call.
+
+use std::os::unix::fs::MetadataExt;
+
+use nix::unistd::Pid;
+
+use super::buffers::{Buffers, Translation};
+use super::injection::{Injection, vdso_pointer};
+use super::syncs::Syncs;
+use super::timers::{Timer, Timers};
+use super::tracee::{Tracee, timespec};
+use super::waits::{Sleep, Wait};
+use super::{Hold, Thread, filter, sends};
+use crate::gap::GapKind;
+use crate::shared::page::Page;
+use crate::stub::{self, vdso::Vdso};
+
+/// Call whose exit the tracer awaits.
+pub(super) enum Call {
+    Exec(Box<Injection>),
+    Wait(Wait),
+    Sleep(Sleep),
+    CreateTimer,
+    SetTimer(Timer),
+    GetAuxiliaryVector,
+    Sync,
+    /// Call that is a gap if it succeeds.
+    Gap(GapKind),
+}
+
+/// State that the calls of all threads share.
+pub(super) struct Calls {
+    pub(super) page: &'static Page,
+    pub(super) vdso: Vdso,
+    pub(super) buffers: Buffers,
+    pub(super) timers: Timers,
+    pub(super) syncs: Option<Syncs>,
+}
+
+impl Calls {
+    /// Handles the start of a new program.
+    pub(super) fn exec(&self, tracee: &Tracee) -> Option<Call> {
+        if let Ok(file) = std::fs::metadata(format!("/proc/{}/exe", tracee.id)) {
+            let lacks =
+                |bit, name, owner| file.mode() & bit != 0 && tracee.status(name, 1) != Some(owner);
+            if lacks(libc::S_ISUID, "Uid:", file.uid()) || lacks(libc::S_ISGID, "Gid:", file.gid())
+            {
+                tracee.count_gap(self.page, GapKind::Setuid);
+            }
+        }
+        if !tracee.is_64_bit() {
+            self.page.count_gap(GapKind::Bits32);
+        } else if self.page.needs.clocks {
+            match Injection::new(tracee) {
+                Some(injection) => return Some(Call::Exec(Box::new(injection))),
+                None => tracee.count_gap(self.page, GapKind::NoStub),
+            }
+        }
+        None
+    }
+
+    /// Handles a stop by the filter.
+    pub(super) fn enter(&mut self, tracee: &mut Tracee, thread: &mut Thread) {
+        if let Some((call, translation)) = self.begin(tracee, thread) {
+            thread.call = Some(call);
+            thread.redirection =
+                translation.and_then(|it| self.buffers.redirect(tracee, self.page, it));
+        }
+    }
+
+    /// `None` if nothing remains to do.
+    fn begin(
+        &mut self,
+        tracee: &mut Tracee,
+        thread: &mut Thread,
+    ) -> Option<(Call, Option<Translation>)> {
+        let (page, [first, second, ..]) = (self.page, tracee.arguments());
+        let call = match tracee.call() {
+            libc::SYS_sync | libc::SYS_syncfs => Call::Sync,
+            libc::SYS_io_uring_setup => Call::Gap(GapKind::IoUring),
+            libc::SYS_adjtimex | libc::SYS_clock_adjtime => Call::Gap(GapKind::Adjtimex),
+            libc::SYS_setsockopt => Call::Gap(GapKind::PacketTimes),
+            libc::SYS_prctl if first as u32 == filter::PR_GET_AUXV => Call::GetAuxiliaryVector,
+            libc::SYS_timer_create => Call::CreateTimer,
+            libc::SYS_ptrace => {
+                page.count_gap(GapKind::Ptrace);
+                return None;
+            }
+            libc::SYS_settimeofday | libc::SYS_clock_settime => {
+                // A node that runs as root must not copy its false time to the host.
+                page.count_gap(GapKind::SetClock);
+                tracee.answer(-i64::from(libc::EPERM));
+                return None;
+            }
+            libc::SYS_clock_gettime | libc::SYS_gettimeofday | libc::SYS_time => {
+                tracee.answer(self.read_clock(tracee)?);
+                return None;
+            }
+            libc::SYS_timerfd_settime | libc::SYS_timer_settime | libc::SYS_timer_delete => {
+                let (timer, translation) =
+                    self.timers.enter(tracee, process(tracee, thread), page)?;
+                return Some((Call::SetTimer(timer), translation));
+            }
+            libc::SYS_clock_nanosleep if second as i32 & libc::TIMER_ABSTIME == 0 => {
+                let (sleep, translation) = Sleep::enter(tracee, page)?;
+                return Some((Call::Sleep(sleep), Some(translation)));
+            }
+            _ => return Wait::enter(tracee, page).map(|(wait, it)| (Call::Wait(wait), it)),
+        };
+        Some((call, None))
+    }
+
+    /// Serves a reading that bypassed the vDSO. `None` leaves the call to the kernel.
+    fn read_clock(&self, tracee: &Tracee) -> Option<i64> {
+        tracee.require_stub(self.page)?;
+        // With some clock sources the kernel's vDSO makes a call to get the stub the host's time.
+        if tracee.registers.rip.wrapping_sub(tracee.read(stub::REAL_VDSO)?) < self.vdso.size {
+            return None;
+        }
+        let [first, second, ..] = tracee.arguments();
+        let now = |id| Some(timespec(self.page.serve(self.page.source(id)?)));
+        if tracee.call() == libc::SYS_clock_gettime {
+            return tracee.write(second, &now(first as i32)?).map(|()| 0);
+        }
+        let [seconds, fraction] = now(libc::CLOCK_REALTIME)?;
+        let write = |at, words: &[u64]| if at == 0 { Some(()) } else { tracee.write(at, words) };
+        if tracee.call() == libc::SYS_time {
+            return write(first, &[seconds]).map(|()| seconds as i64);
+        }
+        write(first, &[seconds, fraction / 1000]).and(write(second, &[0])).map(|()| 0)
+    }
+
+    /// Handles the exit of the thread's call, or any entry or exit while sends are counted.
+    pub(super) fn step(&mut self, tracee: &mut Tracee, thread: &mut Thread) {
+        let page = self.page;
+        if let Some(redirection) = thread.redirection.take() {
+            self.buffers.restore(tracee, redirection);
+        }
+        match thread.call.take() {
+            Some(Call::Exec(mut injection)) => {
+                let goes_on = injection.advance(tracee, page, &self.vdso);
+                thread.call = goes_on.then_some(Call::Exec(injection));
+            }
+            Some(Call::Wait(wait)) => wait.exit(tracee, page),
+            Some(Call::Sleep(sleep)) => sleep.exit(tracee),
+            _ if tracee.result() < 0 => {}
+            Some(Call::CreateTimer) => self.timers.created(tracee, process(tracee, thread)),
+            Some(Call::SetTimer(timer)) => self.timers.add(timer, page),
+            Some(Call::Sync) => {
+                thread.hold = self.syncs.as_ref().map(|it| Hold::Sync(it.request()))
+            }
+            Some(Call::Gap(kind)) => page.count_gap(kind),
+            Some(Call::GetAuxiliaryVector) => {
+                // The kernel's copy of the vector still names its own vDSO.
+                let [_, vector, size, ..] = tracee.arguments();
+                if let Some(at) = tracee.require_stub(page).and(vdso_pointer(tracee, vector, size))
+                {
+                    tracee.write(at, &[stub::START]);
+                }
+            }
+            None => {
+                let settings = page.settings();
+                if page.awaits_send(&settings)
+                    && sends::has_sent(tracee, page)
+                    && page.count_send(&settings)
+                {
+                    thread.hold = Some(Hold::Send(settings.hold));
+                }
+            }
+        }
+    }
+}
+
+fn process(tracee: &Tracee, thread: &mut Thread) -> Pid {
+    let find = || tracee.status("Tgid:", 0).map_or(tracee.id, |it| Pid::from_raw(it as i32));
+    *thread.process.get_or_insert_with(find)
+}

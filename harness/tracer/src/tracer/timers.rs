@@ -1,0 +1,201 @@
+//! Timerfds and POSIX timers with absolute deadlines.
+
+use std::io::ErrorKind;
+
+use nix::errno::Errno;
+use nix::unistd::Pid;
+
+use super::buffers::Translation;
+use super::tracee::{Tracee, nanoseconds, timespec};
+use crate::gap::GapKind;
+use crate::refusal::field;
+use crate::shared::clock::{Clock, Skew};
+use crate::shared::page::{Page, Source};
+use crate::sys;
+
+/// Largest number of armed timers, and of POSIX timers, that a tracer follows.
+const TIMERS_MAX: usize = 4096;
+/// Allowed error in nanoseconds when a timer is recognised by its expiry.
+const TOLERANCE: i64 = 100_000;
+
+#[derive(Clone, Copy, PartialEq)]
+struct TimerId {
+    process: Pid,
+    /// Descriptor of a timerfd, or id of a POSIX timer.
+    number: i32,
+    is_posix: bool,
+}
+
+impl TimerId {
+    fn gap(self) -> GapKind {
+        if self.is_posix { GapKind::PosixTimer } else { GapKind::Timerfd }
+    }
+}
+
+pub(super) struct Timer {
+    id: TimerId,
+    source: Source,
+    deadline: i64,
+    interval: i64,
+    /// Whether the program asked to be notified of jumps, which only the kernel can do.
+    reports_jumps: bool,
+    skew: Skew,
+    host_deadline: i64,
+}
+
+#[derive(Default)]
+pub(super) struct Timers {
+    armed: Vec<Timer>,
+    /// Clock id of each POSIX timer.
+    clocks: Vec<(TimerId, i32)>,
+}
+
+impl Timers {
+    /// Records the clock of a timer at the exit of `timer_create`.
+    pub(super) fn created(&mut self, tracee: &Tracee, process: Pid) {
+        let [clock, _, address, ..] = tracee.arguments();
+        // An aligned word does not reach into the next page.
+        let number = tracee.read(address & !7).map(|word| (word >> (address % 8 * 8)) as i32);
+        if let Some(number) = number.filter(|_| self.clocks.len() < TIMERS_MAX) {
+            self.clocks.push((TimerId { process, number, is_posix: true }, clock as i32));
+        }
+    }
+
+    /// Handles the entry of a call that sets or deletes a timer. `None` unless it has a deadline.
+    pub(super) fn enter(
+        &mut self,
+        tracee: &Tracee,
+        process: Pid,
+        page: &Page,
+    ) -> Option<(Timer, Option<Translation>)> {
+        let [number, flags, address, ..] = tracee.arguments();
+        let is_posix = tracee.call() != libc::SYS_timerfd_settime;
+        let (id, flags) = (TimerId { process, number: number as i32, is_posix }, flags as i32);
+        self.armed.retain(|it| it.id != id);
+        if tracee.call() == libc::SYS_timer_delete {
+            self.clocks.retain(|it| it.0 != id);
+            return None;
+        }
+        if flags & libc::TIMER_ABSTIME == 0 {
+            return None;
+        }
+        tracee.require_stub(page)?;
+        let interval = tracee.read_time(address)?;
+        let deadline = tracee.read_time(address + 16).filter(|it| *it != 0)?;
+        let clock = if is_posix {
+            self.clocks.iter().find(|it| it.0 == id).map(|it| it.1)
+        } else {
+            fdinfo(tracee.id, id.number).ok().and_then(|it| field(&it, "clockid:")?.parse().ok())
+        };
+        if clock.is_none() {
+            tracee.count_gap(page, id.gap());
+        }
+        let source = page.source(clock?)?;
+        let skew = page.skew(source.clock);
+        let host_deadline = source.host_deadline(&skew, deadline);
+        let reports_jumps =
+            source.clock == Clock::Wall && flags & libc::TFD_TIMER_CANCEL_ON_SET != 0;
+        let timer = Timer { id, source, deadline, interval, reports_jumps, skew, host_deadline };
+        let differs = host_deadline != deadline || skew.drift != 0;
+        let translation =
+            differs.then(|| Translation { argument: 2, words: timer.itimerspec().into() });
+        Some((timer, translation))
+    }
+
+    /// Follows a timer that the kernel has accepted.
+    pub(super) fn add(&mut self, mut timer: Timer, page: &Page) {
+        self.armed.retain(|it| it.id != timer.id && it.is_pending());
+        if self.armed.len() == TIMERS_MAX {
+            page.count_gap(GapKind::Limit);
+        } else if timer.follow(page) {
+            self.armed.push(timer);
+        }
+    }
+
+    /// Moves all timers after a change of a clock.
+    pub(super) fn follow(&mut self, page: &Page) {
+        self.armed.retain_mut(|it| it.follow(page));
+    }
+
+    /// Forgets the timers that end with an exit or an `exec` of `process`.
+    pub(super) fn forget(&mut self, process: Pid, is_exec: bool) {
+        self.armed.retain(|it| it.id.process != process || is_exec && !it.id.is_posix);
+        self.clocks.retain(|it| it.0.process != process);
+    }
+}
+
+impl Timer {
+    fn itimerspec(&self) -> [u64; 4] {
+        let interval = timespec(self.skew.host_duration(self.interval));
+        let value = timespec(self.host_deadline);
+        [interval[0], interval[1], value[0], value[1]]
+    }
+
+    fn is_pending(&self) -> bool {
+        self.interval != 0 || self.host_deadline > self.source.host_now()
+    }
+
+    /// Moves the timer if its clock has changed. Returns whether to keep following it.
+    fn follow(&mut self, page: &Page) -> bool {
+        let skew = page.skew(self.source.clock);
+        if skew.strobe_period != 0 && self.interval != 0 {
+            // No fixed interval matches a strobe.
+            page.count_gap(self.id.gap());
+        }
+        self.is_pending()
+            && (skew == self.skew
+                || self.rearm(skew, page).unwrap_or_else(|| {
+                    page.count_gap(self.id.gap());
+                    false
+                }))
+    }
+
+    /// Returns whether the timer still existed, or `None` if it could not be moved exactly.
+    fn rearm(&mut self, skew: Skew, page: &Page) -> Option<bool> {
+        if self.id.is_posix {
+            return None;
+        }
+        // Copy first: a descriptor that is reused later is not armed, and so is left alone.
+        let copy = sys::copy_descriptor(self.id.process, self.id.number);
+        if matches!(copy, Err(Errno::ESRCH | Errno::EBADF)) {
+            return Some(false);
+        }
+        let before = self.source.host_now();
+        let info = match fdinfo(self.id.process, self.id.number) {
+            Ok(info) => info,
+            Err(error) => return (error.kind() == ErrorKind::NotFound).then_some(false),
+        };
+        let after = self.source.host_now();
+        if field(&info, "settime flags:").is_none_or(|it| it == "00") {
+            return Some(false);
+        }
+        let Some(left) = remaining(&info).filter(|it| *it != 0) else {
+            return (self.interval == 0).then_some(false);
+        };
+        let step = self.skew.host_duration(self.interval);
+        let late = after.saturating_add(left).saturating_sub(self.host_deadline);
+        let expiries = late.checked_div(step).unwrap_or(0);
+        let expiry = self.host_deadline.saturating_add(expiries * step);
+        // A duplicate of the descriptor may have set another time. Arming discards unread ticks.
+        let is_ours =
+            (before - TOLERANCE..after + TOLERANCE).contains(&expiry.saturating_sub(left));
+        if !is_ours || self.reports_jumps || field(&info, "ticks:") != Some("0") {
+            return None;
+        }
+        self.deadline = self.deadline.saturating_add(expiries.saturating_mul(self.interval));
+        (self.skew, self.host_deadline) = (skew, self.source.host_deadline(&skew, self.deadline));
+        sys::arm_timer(&copy.ok()?, self.itimerspec()).ok()?;
+        page.count_translation();
+        // If it expired meanwhile, it may now expire twice.
+        (self.source.host_now() < expiry).then_some(true)
+    }
+}
+
+fn fdinfo(thread: Pid, fd: i32) -> std::io::Result<String> {
+    std::fs::read_to_string(format!("/proc/{thread}/fdinfo/{fd}"))
+}
+
+fn remaining(fdinfo: &str) -> Option<i64> {
+    let (seconds, fraction) = field(fdinfo, "it_value: (")?.strip_suffix(')')?.split_once(", ")?;
+    nanoseconds([seconds.parse().ok()?, fraction.parse().ok()?])
+}
