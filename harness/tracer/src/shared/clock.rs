@@ -120,7 +120,8 @@ mod tests {
                     strobe_period,
                     strobe_start: 95,
                 };
-                for (now, deadline) in (100..140).flat_map(|now| (40..200).step_by(13).map(move |it| (now, it)))
+                for (now, deadline) in
+                    (100..140).flat_map(|now| (40..200).step_by(13).map(move |it| (now, it)))
                 {
                     let first = (now..9_999).find(|host| skew.node_time(*host) >= deadline);
                     assert_eq!(Some(skew.host_deadline(deadline, now).max(now)), first, "{skew:?}");
