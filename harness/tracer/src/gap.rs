@@ -28,10 +28,11 @@ pub(crate) enum GapKind {
     SetClock,
     PacketTimes,
     UnknownSend,
+    MappedFile,
 }
 
 impl GapKind {
-    pub(crate) const ALL: [Self; 13] = [
+    pub(crate) const ALL: [Self; 14] = [
         Self::Bits32,
         Self::Setuid,
         Self::Ptrace,
@@ -45,6 +46,7 @@ impl GapKind {
         Self::SetClock,
         Self::PacketTimes,
         Self::UnknownSend,
+        Self::MappedFile,
     ];
 
     pub(crate) fn with_count(self, count: u64) -> Gap {
@@ -61,13 +63,17 @@ impl GapKind {
             Self::Adjtimex => "adjtimex, which shows the host's clock",
             Self::SetClock => "a refused attempt to set the clock",
             Self::PacketTimes => "timestamps of packets, which show the host's clock",
+            Self::MappedFile => "a sync that may have missed stores to a mapped file",
             Self::UnknownSend => "a possible send of a process that is not dumpable",
         };
         Gap {
             what: what.to_owned(),
             count,
-            concerns_clocks: !matches!(self, Self::UnknownSend),
-            concerns_syncs: matches!(self, Self::Bits32 | Self::Setuid | Self::Ptrace),
+            concerns_clocks: !matches!(self, Self::UnknownSend | Self::MappedFile),
+            concerns_syncs: matches!(
+                self,
+                Self::Bits32 | Self::Setuid | Self::Ptrace | Self::MappedFile
+            ),
         }
     }
 }

@@ -138,6 +138,15 @@ pub(crate) fn arm_timer(timer: &OwnedFd, new: [u64; 4]) -> Result<()> {
     Errno::result(result).map(drop)
 }
 
+/// Writes the dirty pages of a file to its file system, and waits for them. This is no sync.
+pub(crate) fn write_back(file: &File) -> Result<()> {
+    let flags = libc::SYNC_FILE_RANGE_WAIT_BEFORE
+        | libc::SYNC_FILE_RANGE_WRITE
+        | libc::SYNC_FILE_RANGE_WAIT_AFTER;
+    // SAFETY: the arguments are numbers.
+    Errno::result(unsafe { libc::sync_file_range(file.as_raw_fd(), 0, 0, flags) }).map(drop)
+}
+
 /// Reads the name of the protocol of the socket at `path`, padded with zeros.
 pub(crate) fn socket_protocol(path: &CStr) -> Result<[u8; 32]> {
     let (mut name, key) = ([0_u8; 32], c"system.sockprotoname");

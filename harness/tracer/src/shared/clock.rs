@@ -73,8 +73,8 @@ impl Skew {
         ((number & 1) * self.strobe_by, narrow(end + i128::from(self.strobe_start)))
     }
 
-    /// Time of the host at which a wait for `deadline` ends if it begins at `now`. It is in the past
-    /// if the deadline has passed.
+    /// Time of the host at which a wait for `deadline` ends if it begins at `now`. It is in the
+    /// past if the deadline has passed.
     pub(crate) fn host_deadline(&self, deadline: i64, now: i64) -> i64 {
         let reached = |strobe: i64| {
             let steady = deadline.saturating_sub(strobe).saturating_sub(self.offset);

@@ -87,7 +87,7 @@ impl Tracer {
                 page.wait(generation);
             }
         }))?;
-        let syncs = page.needs.syncs.then(Syncs::start).transpose()?;
+        let syncs = page.needs.syncs.then(|| Syncs::start(page)).transpose()?;
         let calls =
             Calls { page, vdso, buffers: Buffers::default(), timers: Timers::default(), syncs };
         Ok(Self { threads: BTreeMap::new(), calls, settings: page.settings() })
