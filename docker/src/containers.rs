@@ -18,6 +18,7 @@ use tribunal_cluster::{ClusterError, Ledger, LedgerEntry, NodeSpec};
 use tribunal_history::NodeId;
 
 use crate::engine::{Engine, error_text, status};
+use crate::equipment::ContainerEquipment;
 use crate::image::{DATA, NOBODY, PROGRAM};
 use crate::labels;
 use crate::limits::Limits;
@@ -112,6 +113,7 @@ impl ContainerMaker<'_> {
         node: NodeId,
         spec: &NodeSpec,
         limits: Limits,
+        equipment: Option<&ContainerEquipment>,
     ) -> Result<String, bollard::errors::Error> {
         let agent = format!("container:{}", labels::agent_name(self.ledger.mark(), node));
         let program = match self.has_own_paths {
@@ -124,7 +126,7 @@ impl ContainerMaker<'_> {
             // In most images, the home directory of the node's user does not exist.
             env.push(format!("HOME={DATA}"));
         }
-        let body = ContainerCreateBody {
+        let mut body = ContainerCreateBody {
             image: Some(self.image.to_owned()),
             user: Some(format!("{NOBODY}:{NOBODY}")),
             working_dir: Some(DATA.into()),
@@ -151,6 +153,7 @@ impl ContainerMaker<'_> {
             }),
             ..Default::default()
         };
+        equipment.iter().for_each(|it| it.add_to(&mut body));
         self.create(&labels::node_name(self.ledger.mark(), node), body).await
     }
 

@@ -19,13 +19,16 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tribunal_cluster::tasks;
+use tribunal_cluster::launching::write_files;
 use tribunal_cluster::{
-    BoxFuture, ClusterError, End, Launcher, Ledger, LogCapture, Logs, NodeContext, NodeProcess,
+    BoxFuture, ClusterError, End, Equipment, Launcher, Ledger, LogCapture, Logs, NodeContext, NodeProcess,
     NodeSpec, Probe, ReadyQuestion,
 };
 use tribunal_history::{Nanos, NodeId};
 
 use crate::containers::{self, ContainerMaker};
+use crate::disk_keeper::{KILL_REQUEST, KILLED};
+use crate::equipment::ContainerEquipment;
 use crate::engine::{Engine, error_text, status};
 use crate::image::{DATA, NodeImages, UserImage, pack_data};
 use crate::labels;
@@ -74,13 +77,14 @@ impl ContainerLauncher {
         &mut self,
         spec: &NodeSpec,
         node: NodeId,
+equipment: Option<&Equipment>,
     ) -> Result<ContainerProcess, ClusterError> {
         let failed = |reason: String| ClusterError::Start { node, reason };
         let refused = |what: &str, error: &Error| failed(format!("{what}: {}", error_text(error)));
         if !spec.companions.is_empty() {
             return Err(failed("a container runs only one process of a node".into()));
         }
-        let id = self.container(spec, node).await?;
+        let id = self.container(spec, node, equipment).await?;
         let stopped = stop_abandoned(&self.engine, &id).await;
         stopped.map_err(|reason| failed(format!("its container: {reason}")))?;
         // An image that the system names has no data directory for the node's user, so the
@@ -91,6 +95,8 @@ impl ContainerLauncher {
         let uploaded =
             upload(&self.engine, &id, if has_no_data { "/" } else { DATA }, files.into());
         uploaded.await.map_err(|error| refused("its files cannot be written", &error))?;
+        let disk = equipment.filter(|it| it.has_disk);
+        disk.map(|disk| write_files(spec, &disk.files, node)).transpose()?;
         let docker = self.engine.docker();
         let attach = AttachContainerOptionsBuilder::default();
         let attach = attach.stdout(true).stderr(true).stream(true).build();
@@ -120,6 +126,7 @@ impl ContainerLauncher {
             watching,
             end,
             is_kill_requested,
+has_keeper: disk.is_some(),
             probe: spec.ready.clone(),
             client: self.client,
         })
@@ -127,7 +134,7 @@ impl ContainerLauncher {
 
     /// Returns the id of the node's container. The first call creates the container, which keeps
     /// the node's data until the end of the run.
-    async fn container(&mut self, spec: &NodeSpec, node: NodeId) -> Result<String, ClusterError> {
+    async fn container(&mut self, spec: &NodeSpec, node: NodeId, equipment: Option<&Equipment>) -> Result<String, ClusterError> {
         let failed = |reason: String| ClusterError::Start { node, reason };
         if let Some((id, made_for)) = &self.container {
             if made_for.args != spec.args || made_for.env != spec.env {
@@ -145,13 +152,17 @@ impl ContainerLauncher {
         let (engine, ledger, client_port) = (&self.engine, &self.ledger, self.client_port);
         let has_own_paths = self.user_image.is_some();
         let maker = ContainerMaker { engine, ledger, image: &image, client_port, has_own_paths };
-        let mut made = maker.node(node, spec, self.limits).await;
+        let added = match equipment {
+            Some(equipment) => Some(ContainerEquipment::pack(equipment).await.map_err(failed)?),
+            None => None,
+        };
+        let mut made = maker.node(node, spec, self.limits, added.as_ref()).await;
         if made.as_ref().is_err_and(|error| status(error) == Some(409)) {
             // An earlier request created the container after its caller had stopped waiting.
             // Replace this container.
             let name = labels::node_name(self.ledger.mark(), node);
             containers::remove(&self.engine, &name).await.map_err(failed)?;
-            made = maker.node(node, spec, self.limits).await;
+            made = maker.node(node, spec, self.limits, added.as_ref()).await;
         }
         let id = made.map_err(|error| {
             failed(format!("its container cannot be made: {}", error_text(&error)))
@@ -161,6 +172,10 @@ impl ContainerLauncher {
             uploaded.map_err(|error| {
                 failed(format!("the system's folder cannot be copied: {}", error_text(&error)))
             })?;
+        }
+        if let Some(added) = added {
+            let uploaded = upload(&self.engine, &id, "/", added.files).await;
+            uploaded.map_err(|it| failed(format!("cannot copy its tracer: {}", error_text(&it))))?;
         }
         self.container = Some((id.clone(), spec.clone()));
         Ok(id)
@@ -194,7 +209,19 @@ impl Launcher for ContainerLauncher {
         context: &'a NodeContext,
     ) -> BoxFuture<'a, Result<Box<dyn NodeProcess>, ClusterError>> {
         Box::pin(async move {
-            let process = self.start(spec, context.node).await?;
+            let process = self.start(spec, context.node, None).await?;
+            Ok(Box::new(process) as Box<dyn NodeProcess>)
+        })
+    }
+
+    fn launch_equipped<'a>(
+        &'a mut self,
+        spec: &'a NodeSpec,
+        context: &'a NodeContext,
+        equipment: &'a Equipment,
+    ) -> BoxFuture<'a, Result<Box<dyn NodeProcess>, ClusterError>> {
+        Box::pin(async move {
+            let process = self.start(spec, context.node, Some(equipment)).await?;
             Ok(Box::new(process) as Box<dyn NodeProcess>)
         })
     }
@@ -215,13 +242,18 @@ struct ContainerProcess {
     end: watch::Receiver<Option<Ended>>,
     /// Whether Tribunal has asked the engine to kill the container.
     is_kill_requested: Arc<AtomicBool>,
+    /// Whether the first process is a [keeper](crate::disk_keeper), which kills the others.
+    has_keeper: bool,
     probe: Probe,
     client: SocketAddr,
 }
 
 impl ContainerProcess {
     fn known_end(&self) -> Option<io::Result<End>> {
-        self.end.borrow().as_ref().map(describe)
+        // The request ends a keeper that has only just started.
+        let early = (self.has_keeper).then_some(128 + KILL_REQUEST as i32);
+        let marked = |end: End| End { is_killed: end.is_killed || early.is_some() && end.code == early, ..end };
+        self.end.borrow().as_ref().map(|ended| describe(ended).map(marked))
     }
 
     async fn wait_end(&mut self) -> io::Result<End> {
@@ -252,7 +284,8 @@ impl ContainerProcess {
 
     async fn send_kill(&self) -> io::Result<String> {
         self.is_kill_requested.store(true, Ordering::Release);
-        let options = KillContainerOptionsBuilder::default().signal("SIGKILL").build();
+        let signal = if self.has_keeper { KILL_REQUEST.as_str() } else { "SIGKILL" };
+        let options = KillContainerOptionsBuilder::default().signal(signal).build();
         match self.engine.docker().kill_container(&self.id, Some(options)).await {
             Ok(()) => {}
             // The container has already ended.
@@ -261,6 +294,13 @@ impl ContainerProcess {
                 // If the engine rejected the request, a later end has another cause.
                 self.is_kill_requested.store(status(&error).is_none(), Ordering::Release);
                 return Err(io::Error::other(error_text(&error)));
+            }
+        }
+        if self.has_keeper {
+            // A paused keeper cannot act. The request fails if the container is not paused.
+            let _ = self.engine.docker().unpause_container(&self.id).await;
+            while !self.stderr.tail().contains(KILLED) && self.known_end().is_none() {
+                sleep(PROBE_INTERVAL).await;
             }
         }
         Ok(format!("SIGKILL to {}", self.name()))

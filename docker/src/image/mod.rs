@@ -120,6 +120,17 @@ fn pack(program: &Path) -> Result<(String, Vec<u8>), ClusterError> {
     Ok((tag, content))
 }
 
+/// Packs a program and its shared objects into the folder `root` of any image. Returns the command
+/// that starts it there, and the tar file.
+pub(crate) fn pack_below(program: &Path, root: &str) -> std::io::Result<(Vec<String>, Vec<u8>)> {
+    let mut files = objects::gather(program).map_err(std::io::Error::other)?;
+    let below = |path: &str| format!("{root}{path}");
+    let loader = files.iter().find(|file| file.path == PROGRAM).and_then(objects::loader);
+    let loader = loader.map(|it| [below(&it), "--library-path".into(), below(objects::LIBRARIES)]);
+    files.iter_mut().for_each(|file| file.path = below(&file.path));
+    Ok((loader.into_iter().flatten().chain([below(PROGRAM)]).collect(), archive::pack(&files)?))
+}
+
 async fn import(engine: &Engine, tag: &str, content: Vec<u8>) -> Result<(), ClusterError> {
     let options = CreateImageOptionsBuilder::default()
         .from_src("-")

@@ -86,6 +86,11 @@ pub(super) fn gather(program: &Path) -> Result<Vec<ImageFile>, ObjectsError> {
     Ok(files)
 }
 
+/// Path of the loader of a program; `None` for a static one.
+pub(super) fn loader(program: &ImageFile) -> Option<String> {
+    parse(&program.content).ok()?.loader
+}
+
 fn read(path: &Path) -> Result<Vec<u8>, ObjectsError> {
     let failed = |source| ObjectsError::Read { path: path.to_owned(), source };
     if std::fs::metadata(path).map_err(failed)?.len() > BYTES_MAX {

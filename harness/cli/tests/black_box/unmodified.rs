@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tribunal_history::{FaultRecord, Injection};
 
-use crate::prerequisites::{has_namespaces, is_met};
+use crate::prerequisites::{has_docker, has_namespaces, is_met};
 use crate::support::{Ended, Tribunal, has_program, nodes_of};
 
 const REDIS: &str = include_str!("../../../../systems/redis-single/system.toml");
@@ -132,6 +132,19 @@ fn a_clock_jump_ends_a_long_timeout() {
     assert_evidence(&tribunal, &["clock readings served", "SIGSTOP"]);
     let log = std::fs::read_to_string(tribunal.store().join("latest/nodes/n1/stdout.log")).unwrap();
     assert!(log.contains("1 changes in 3600 seconds"), "{log}");
+}
+
+#[tokio::test]
+async fn containers_get_clocks_and_disks() {
+    let device = std::fs::metadata("/dev/fuse").map_err(|error| format!("/dev/fuse: {error}"));
+    if !has_docker().await || !has_tracer() || !is_met("TRIBUNAL_REQUIRE_FUSE", device) {
+        return;
+    }
+    let jump = json!({ "clock-jump": { "clock": "wall", "by_ns": -1_000_000_000 } });
+    let cut = json!({ "crash-at": { "point": "sync", "count": 1 } });
+    let (tribunal, flags) = (Tribunal::new(), "--cluster docker --option disk-faults=on");
+    run(&tribunal, REDIS, &[("clock", jump), ("power", cut)], flags).exits(0);
+    assert_evidence(&tribunal, &["clock readings served", "bytes discarded: appendonly"]);
 }
 
 #[test]

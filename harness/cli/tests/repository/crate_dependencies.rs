@@ -16,7 +16,7 @@ const ALLOWED: &[(&str, &[&str])] = &[
     ("disk", &["history"]),
     ("cluster", &["history", "tracer", "disk"]),
     ("namespace", &["history", "cluster", "disk", "docker"]),
-    ("docker", &["history", "cluster"]),
+    ("docker", &["history", "cluster", "disk"]),
     ("nemesis", &["history", "cluster"]),
     ("nodes", &["history"]),
     ("systems", &["history", "cluster", "nodes"]),

@@ -14,6 +14,8 @@ pub struct Equipment {
     pub folder: PathBuf,
     /// Whether the host must mount the node's disk on its data directory.
     pub has_disk: bool,
+    /// Folder with the files of that disk, which the host may change before the mount.
+    pub files: PathBuf,
 }
 
 impl Equipment {

@@ -58,7 +58,7 @@ impl Machine {
         let (program, has_disk) = (options.program.clone(), disk.is_some());
         Ok(Machine {
             node,
-            equipment: Equipment { program, folder, has_disk },
+            equipment: Equipment { program, folder, has_disk, files: data },
             seed: options.seed,
             tracer,
             disk,

@@ -22,6 +22,10 @@ impl NodeSupervisor {
         {
             return NodeOutcome::unsure(text);
         }
+        if to == NodeOutage::Paused {
+            // A thread in a held call would not stop.
+            self.end_aim().await;
+        }
         let lives = self.current.is_some();
         let part = match to {
             NodeOutage::Free if lives => self.set_stopped(false, by).await,

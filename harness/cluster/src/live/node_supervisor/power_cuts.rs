@@ -80,14 +80,18 @@ impl NodeSupervisor {
         self.power.struck.push((id, part));
     }
 
+    /// Cuts the power now if the call of the aim is held, and otherwise gives the aim up.
+    pub(super) async fn end_aim(&mut self) {
+        if self.power.aim.is_some() && self.machine().held().is_some() {
+            self.strike().await;
+        } else if self.power.aim.take().is_some() {
+            self.machine().disarm();
+        }
+    }
+
     pub(super) async fn heal_aimed_cut(&mut self, id: FaultId, by: Instant) -> NodeOutcome {
         if self.power.aim.as_ref().is_some_and(|aim| aim.id == id) {
-            if self.machine().held().is_some() {
-                self.strike().await;
-            } else {
-                self.machine().disarm();
-                self.power.aim = None;
-            }
+self.end_aim().await;
         }
         let Some(index) = self.power.struck.iter().position(|(struck, _)| *struck == id) else {
             return NodeOutcome::unchanged(format!("{} did not reach the call", self.options.node));

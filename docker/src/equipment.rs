@@ -1,0 +1,66 @@
+//! Tracer and disk of an unmodified program in its container.
+
+use std::path::PathBuf;
+
+use bollard::models::{ContainerCreateBody, DeviceMapping, Mount, MountType};
+use bytes::Bytes;
+use tribunal_cluster::Equipment;
+
+use crate::disk_keeper::DISK_KEEPER_COMMAND;
+use crate::image::pack_below;
+
+/// Folder in the container with `tribunal` and its shared objects.
+const ROOT: &str = "/.tribunal";
+/// Path of [`Equipment::folder`] in the container.
+pub(crate) const SHARED_FOLDER: &str = "/.tribunal-machine";
+const FUSE: &str = "/dev/fuse";
+
+/// Additions to the container of a node.
+pub(crate) struct ContainerEquipment {
+    /// Tar file that is unpacked at the container's root.
+    pub(crate) files: Bytes,
+    /// Command that starts `tribunal`, whatever the C library of the image.
+    command: Vec<String>,
+    folder: PathBuf,
+    has_disk: bool,
+}
+
+impl ContainerEquipment {
+    pub(crate) async fn pack(equipment: &Equipment) -> Result<ContainerEquipment, String> {
+        let Equipment { program, folder, has_disk, .. } = equipment.clone();
+        let packed = tokio::task::spawn_blocking(move || pack_below(&program, ROOT)).await;
+        let packed = packed.unwrap_or_else(|error| Err(error.into()));
+        let (command, files) = packed.map_err(|error| format!("cannot pack its tracer: {error}"))?;
+        Ok(ContainerEquipment { files: files.into(), command, folder, has_disk })
+    }
+
+    /// Changes the settings of a node's container. Only a disk needs privileges.
+    pub(crate) fn add_to(&self, body: &mut ContainerCreateBody) {
+        let (host, entry) =
+            (body.host_config.get_or_insert_default(), body.entrypoint.get_or_insert_default());
+        let mut prepend = |words: &[&str]| {
+            let words = words.iter().map(|word| (*word).to_owned());
+            entry.splice(..0, self.command.iter().cloned().chain(words));
+        };
+        prepend(&["launch", SHARED_FOLDER, "--"]);
+        host.mounts = Some(vec![Mount {
+            typ: Some(MountType::BIND),
+            source: Some(self.folder.display().to_string()),
+            target: Some(SHARED_FOLDER.into()),
+            ..Default::default()
+        }]);
+        if !self.has_disk {
+            return;
+        }
+        prepend(&[DISK_KEEPER_COMMAND]);
+        (body.user, body.working_dir) = (Some("0".into()), Some("/".into()));
+        host.cap_add = Some(["SYS_ADMIN", "SETUID", "SETGID"].map(String::from).into());
+        // Docker's profile forbids mounts.
+        host.security_opt.get_or_insert_default().push("apparmor=unconfined".into());
+        host.devices = Some(vec![DeviceMapping {
+            path_on_host: Some(FUSE.into()),
+            path_in_container: Some(FUSE.into()),
+            cgroup_permissions: Some("rw".into()),
+        }]);
+    }
+}
