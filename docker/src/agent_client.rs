@@ -9,6 +9,7 @@ use tokio::net::TcpStream;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 use tokio_util::codec::{Framed, LinesCodec};
+use tribunal_cluster::private_network::{self, Dialler};
 
 use crate::protocol::{
     Abilities, Ask, LINE_BYTES_MAX, LinkFigures, Path, Reply, Request, Response, VERSION, Wanted,
@@ -170,7 +171,9 @@ async fn reach(
 }
 
 async fn send_hello(address: SocketAddr, token: &str) -> Result<(Connection, Reply), String> {
-    let stream = TcpStream::connect(address).await.map_err(|error| error.to_string())?;
+    let stream = private_network::connect(Dialler::Controller, address)
+        .await
+        .map_err(|error| error.to_string())?;
     stream.set_nodelay(true).map_err(|error| error.to_string())?;
     let lines = Framed::new(stream, LinesCodec::new_with_max_length(LINE_BYTES_MAX));
     let mut connection = Connection { lines, number: 0 };

@@ -1,7 +1,7 @@
 //! Host that runs nodes in containers.
 
 use std::collections::BTreeMap;
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,24 +9,22 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 use tribunal_cluster::{
-    Addresses, BoxFuture, ClusterError, Host, HostSetup, Ledger, LedgerEntry, LinkGate,
-    LiveCluster, LiveOptions, Logs, NamedPort, NodePlacement, PortAddress, Proxy, ProxyOptions,
-    SystemImage, SystemPorts, Unsupported,
+    BoxFuture, ClusterError, Host, HostSetup, Ledger, LedgerEntry, LiveCluster, LiveOptions, Logs,
+    NodePlacement, SystemImage, SystemPorts, Unsupported,
 };
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, Nanos, NodeId, Seed};
 
+use crate::addresses::{addresses, link_ports};
 use crate::agent_client::AgentClient;
-use crate::containers::{
-    self, ADMIN_PORT, AGENT_PORT, CLIENT_PORT, ContainerMaker, PEER_PORT, Published,
-};
+use crate::client_proxy::ClientProxy;
+use crate::containers::{self, ADMIN_PORT, AGENT_PORT, ContainerMaker, Published};
 use crate::engine::{Engine, cannot, error_text, status};
 use crate::image::{DATA, Image, NodeImages, UserImage};
 use crate::limits::Limits;
-use crate::links::{AgentKeepAlive, ClientProxy, DockerLinks, LinkPorts};
+use crate::links::AgentLinks;
 use crate::network::{NODES_MAX, Network};
 use crate::process::ContainerLauncher;
-use crate::protocol::{Abilities, Path};
+use crate::protocol::Abilities;
 use crate::{supported, sweep};
 
 /// Time limit for an agent to answer after its start.
@@ -34,9 +32,6 @@ const AGENT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Time for the engine to finish pending requests after a failed set-up.
 const PENDING_REQUESTS_TIME: Duration = Duration::from_secs(2);
-
-/// Maximum number of simultaneous client connections to one node.
-const CONNECTIONS_MAX: usize = 1_024;
 
 /// Options of a Docker cluster.
 #[derive(Clone, Debug)]
@@ -66,20 +61,6 @@ pub struct DockerOptions {
     /// Image that the system names for its nodes; `None` if images are made from the nodes'
     /// programs.
     pub image: Option<SystemImage>,
-}
-
-impl DockerOptions {
-    /// Ports at which links end.
-    fn link_ports(&self) -> LinkPorts {
-        let named = self
-            .ports
-            .iter()
-            .flat_map(|ports| ports.numbers.iter().find(|(name, _)| *name == ports.client));
-        match named.map(|(_, number)| *number).next() {
-            Some(client) => LinkPorts { peer: Path::ALL_PORTS, client },
-            None => LinkPorts { peer: PEER_PORT, client: CLIENT_PORT },
-        }
-    }
 }
 
 /// Cluster of nodes in containers of a Docker engine.
@@ -127,6 +108,7 @@ struct Agent {
     client: AgentClient,
     abilities: Abilities,
     client_proxy: ClientProxy,
+    endpoint: SocketAddr,
 }
 
 impl DockerHost {
@@ -174,25 +156,15 @@ impl DockerHost {
         let agents: Vec<_> = join_all(agents).await;
         let agents: Vec<Agent> = agents.into_iter().collect::<Result<_, _>>()?;
         self.record_step("start the agents", began);
-        self.abilities = merge(agents.iter().map(|agent| &agent.abilities));
-        let mut links = DockerLinks {
-            agents: SortedMap::new(),
-            client_proxies: SortedMap::new(),
-            subnet: network.subnet,
-            ports: self.options.link_ports(),
-            seed: self.options.seed.child("packets"),
-            states: SortedMap::new(),
-            breaks: Vec::new(),
-            latest_figures: SortedMap::new(),
-            before: SortedMap::new(),
-        };
+        self.abilities = supported::common_abilities(agents.iter().map(|agent| &agent.abilities));
+        let ports = link_ports(self.options.ports.as_ref());
+        let mut links = AgentLinks::new(network.subnet, ports, self.options.seed);
         let images = Arc::new(NodeImages::with(self.options.program.clone(), &image));
         let mut places = BTreeMap::new();
         for agent in agents {
             let place = self.place(&engine, &images, &network, (&agent, nodes))?;
             places.insert(agent.node, place);
-            links.agents.insert(agent.node, AgentKeepAlive::new(agent.client));
-            links.client_proxies.insert(agent.node, agent.client_proxy);
+            links.add(agent.node, agent.client, agent.client_proxy);
         }
         self.is_open = true;
         Ok(HostSetup { places, links: Box::new(links) })
@@ -213,7 +185,7 @@ impl DockerHost {
     ) -> Result<Agent, ClusterError> {
         let token = &self.options.agent_token;
         let failed = |reason: String| ClusterError::Start { node, reason };
-        let client_port = self.options.link_ports().client;
+        let client_port = link_ports(self.options.ports.as_ref()).client;
         let ledger = &self.options.ledger;
         let (image_name, has_own_paths) = (&image.name, false);
         let maker =
@@ -245,9 +217,9 @@ impl DockerHost {
                 return Err(failed(format!("its agent: {error}{lines}")));
             }
         };
-        let seed = self.options.seed.child("links").child(&node.to_string());
-        let client_proxy = open_client_proxy(published.client, seed).await?;
-        Ok(Agent { node, published, client, abilities, client_proxy })
+        let mut client_proxy = ClientProxy::new(self.options.seed, node);
+        let endpoint = client_proxy.forward_loopback(published.client).await?;
+        Ok(Agent { node, published, client, abilities, client_proxy, endpoint })
     }
 
     fn place(
@@ -264,8 +236,6 @@ impl DockerHost {
             path: folder.clone(),
             source,
         })?;
-        let at = |node, port| SocketAddr::from((network.subnet.node(node), port));
-        let peers = NodeId::all(nodes).filter(|peer| *peer != node);
         let launcher = ContainerLauncher {
             engine: engine.clone(),
             ledger: Arc::clone(&self.options.ledger),
@@ -274,65 +244,18 @@ impl DockerHost {
             limits: self.options.limits,
             logs: Logs::with_times(&folder, self.options.origin)?,
             client: agent.published.client,
-            client_port: self.options.link_ports().client,
+            client_port: link_ports(self.options.ports.as_ref()).client,
             container: None,
         };
         Ok(NodePlacement {
             data: DATA.into(),
-            addresses: Addresses {
-                peer: at(node, PEER_PORT),
-                client: at(node, self.options.link_ports().client),
-                admin: at(node, ADMIN_PORT),
-                peers: peers.map(|peer| (peer, at(peer, PEER_PORT))).collect(),
-                ports: self.named_ports(network, nodes),
-            },
+            addresses: addresses(network.subnet, (node, nodes), self.options.ports.as_ref()),
             admin: agent.published.admin,
-            endpoint: agent.client_proxy.proxy.address(),
+            endpoint: agent.endpoint,
             parent: None,
             launcher: Box::new(launcher),
         })
     }
-}
-
-impl DockerHost {
-    /// Addresses of the ports that the system names. In containers, nodes bind the address that
-    /// others dial.
-    fn named_ports(&self, network: &Network, nodes: u16) -> Vec<NamedPort> {
-        let numbers = self.options.ports.iter().flat_map(|ports| &ports.numbers);
-        let named = numbers.map(|(name, number)| {
-            let address = |node| SocketAddr::from((network.subnet.node(node), *number));
-            let both = |node| PortAddress { listen: address(node), address: address(node) };
-            NamedPort { name: name.clone(), nodes: NodeId::all(nodes).map(both).collect() }
-        });
-        named.collect()
-    }
-}
-
-async fn open_client_proxy(upstream: SocketAddr, seed: Seed) -> Result<ClientProxy, ClusterError> {
-    let gate = |way| Arc::new(LinkGate::new(seed.child(way)));
-    let (requests, replies) = (gate("requests"), gate("replies"));
-    let listen = IpAddr::V4(Ipv4Addr::LOCALHOST);
-    let proxy = Proxy::open(ProxyOptions {
-        listen,
-        upstream,
-        ahead: Arc::clone(&requests),
-        back: Arc::clone(&replies),
-        connections_max: CONNECTIONS_MAX,
-    });
-    let proxy = proxy.await.map_err(|source| ClusterError::Address {
-        address: format!("{listen} for clients"),
-        source,
-    })?;
-    Ok(ClientProxy { proxy, requests, replies })
-}
-
-/// Abilities that all agents have. For each missing ability, keeps the first reason.
-fn merge<'a>(all: impl Iterator<Item = &'a Abilities>) -> Abilities {
-    all.fold(Abilities::default(), |sum, one| Abilities {
-        no_cuts: sum.no_cuts.or_else(|| one.no_cuts.clone()),
-        no_packets: sum.no_packets.or_else(|| one.no_packets.clone()),
-        no_breaks: sum.no_breaks.or_else(|| one.no_breaks.clone()),
-    })
 }
 
 impl Host for DockerHost {

@@ -4,8 +4,10 @@
 //! agent cuts links and applies packet faults inside the namespace, and they stay in force when the
 //! node is killed and started again. Controller and agent communicate over [`protocol`].
 
+mod addresses;
 pub mod agent;
 pub mod agent_client;
+mod client_proxy;
 mod containers;
 mod docker_host;
 mod engine;
@@ -17,6 +19,8 @@ mod links;
 mod network;
 mod process;
 pub mod protocol;
+#[doc(hidden)]
+pub mod shared;
 mod supported;
 mod survey;
 mod sweep;

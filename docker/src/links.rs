@@ -1,4 +1,4 @@
-//! Links of a Docker cluster. Agents apply faults between containers, and proxies apply faults to
+//! Links of nodes that have agents. Agents apply faults between nodes, and proxies apply faults to
 //! client connections.
 
 use std::sync::Arc;
@@ -7,11 +7,12 @@ use futures_util::future::join_all;
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, Instant, MissedTickBehavior, interval};
 use tribunal_cluster::tasks;
-use tribunal_cluster::{BoxFuture, LinkGate, LinkState, Links, Proxy};
+use tribunal_cluster::{BoxFuture, LinkGate, LinkState, Links};
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Fault, FaultId, Link, LinkEnd, LinkHeal, NodeId, Seed};
 
 use crate::agent_client::AgentClient;
+use crate::client_proxy::ClientProxy;
 use crate::evidence::{self, EffectCounters};
 use crate::network::Subnet;
 use crate::protocol::{Cut, CutFate, LinkFigures, LinkImpairment, Path, Wanted, Way};
@@ -20,23 +21,15 @@ use crate::protocol::{Cut, CutFate, LinkFigures, LinkImpairment, Path, Wanted, W
 /// agent without a controller ends.
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(3);
 
-/// Proxy in front of a node's published client port. It applies faults that packet rules cannot
-/// express, such as losing a reply after the node has received the request.
-pub(crate) struct ClientProxy {
-    pub(crate) proxy: Proxy,
-    pub(crate) requests: Arc<LinkGate>,
-    pub(crate) replies: Arc<LinkGate>,
-}
-
 /// Agent of one node, with a task that sends it requests regularly: a lost connection is detected
 /// only when it is used, and an agent without a connection ends.
-pub(crate) struct AgentKeepAlive {
+struct AgentKeepAlive {
     client: Arc<AgentClient>,
     task: JoinHandle<()>,
 }
 
 impl AgentKeepAlive {
-    pub(crate) fn new(client: AgentClient) -> AgentKeepAlive {
+    fn new(client: AgentClient) -> AgentKeepAlive {
         let client = Arc::new(client);
         let task_client = Arc::clone(&client);
         let task = tasks::spawn(async move {
@@ -60,29 +53,29 @@ impl Drop for AgentKeepAlive {
 
 /// Ports of every node at which links end.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct LinkPorts {
+pub struct LinkPorts {
     /// Port for peers, or [`Path::ALL_PORTS`].
-    pub(crate) peer: u16,
+    pub peer: u16,
     /// Port for clients.
-    pub(crate) client: u16,
+    pub client: u16,
 }
 
 /// All links of a cluster.
-pub(crate) struct DockerLinks {
-    pub(crate) agents: SortedMap<NodeId, AgentKeepAlive>,
-    pub(crate) client_proxies: SortedMap<NodeId, ClientProxy>,
-    pub(crate) subnet: Subnet,
-    pub(crate) ports: LinkPorts,
-    pub(crate) seed: Seed,
+pub struct AgentLinks {
+    agents: SortedMap<NodeId, AgentKeepAlive>,
+    client_proxies: SortedMap<NodeId, ClientProxy>,
+    subnet: Subnet,
+    ports: LinkPorts,
+    seed: Seed,
     /// Faults in force. Links without faults have no entry.
-    pub(crate) states: SortedMap<Link, LinkState>,
+    states: SortedMap<Link, LinkState>,
     /// Paths whose connections must be broken. A path is removed when its agent has confirmed the
     /// break.
-    pub(crate) breaks: Vec<Path>,
+    breaks: Vec<Path>,
     /// Latest counters from each agent.
-    pub(crate) latest_figures: SortedMap<NodeId, Vec<LinkFigures>>,
+    latest_figures: SortedMap<NodeId, Vec<LinkFigures>>,
     /// Counters of each active fault's links when the fault was installed.
-    pub(crate) before: SortedMap<FaultId, EffectCounters>,
+    before: SortedMap<FaultId, EffectCounters>,
 }
 
 /// Counters that agents returned after a change.
@@ -100,7 +93,28 @@ struct AgentRequest {
     breaks: Vec<Path>,
 }
 
-impl DockerLinks {
+impl AgentLinks {
+    /// Links without nodes yet. `seed` is that of the cluster.
+    pub fn new(subnet: Subnet, ports: LinkPorts, seed: Seed) -> AgentLinks {
+        AgentLinks {
+            agents: SortedMap::new(),
+            client_proxies: SortedMap::new(),
+            subnet,
+            ports,
+            seed: seed.child("packets"),
+            states: SortedMap::new(),
+            breaks: Vec::new(),
+            latest_figures: SortedMap::new(),
+            before: SortedMap::new(),
+        }
+    }
+
+    /// Adds the links of a node.
+    pub fn add(&mut self, node: NodeId, agent: AgentClient, proxy: ClientProxy) {
+        self.agents.insert(node, AgentKeepAlive::new(agent));
+        self.client_proxies.insert(node, proxy);
+    }
+
     /// Sets links to the states in `changes`. Returns the current counters from the agents at both
     /// ends of these links and of the links in `also`.
     async fn change(
@@ -239,7 +253,7 @@ impl DockerLinks {
     }
 }
 
-impl Links for DockerLinks {
+impl Links for AgentLinks {
     fn install<'a>(
         &'a mut self,
         fault: &'a Fault,
@@ -283,8 +297,8 @@ impl Links for DockerLinks {
 
     fn close(self: Box<Self>) -> BoxFuture<'static, ()> {
         Box::pin(async move {
-            for client_proxy in self.client_proxies.into_values() {
-                client_proxy.proxy.close().await;
+            for proxy in self.client_proxies.into_values().flat_map(|it| it.ports) {
+                proxy.close().await;
             }
         })
     }

@@ -10,8 +10,8 @@ use tribunal_history::{NodeId, Seed};
 use crate::engine::{Engine, cannot, error_text, status};
 use crate::labels;
 
-/// Maximum number of nodes in a Docker cluster.
-pub(crate) const NODES_MAX: u16 = 64;
+/// Maximum number of nodes in a subnet.
+pub const NODES_MAX: u16 = 64;
 
 /// Maximum number of subnets to try. The engine rejects a subnet if it is in use.
 const TRIES_MAX: u32 = 32;
@@ -26,16 +26,21 @@ const FIRST_NODE: u32 = 11;
 
 /// A subnet of 256 addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Subnet(u32);
+pub struct Subnet(u32);
 
 impl Subnet {
-    /// Address of the engine's machine in the subnet.
-    pub(crate) fn gateway(self) -> Ipv4Addr {
+    /// Subnet that begins with this address.
+    pub fn at(first: Ipv4Addr) -> Subnet {
+        Subnet(first.into())
+    }
+
+    /// Address from which clients reach the nodes.
+    pub fn gateway(self) -> Ipv4Addr {
         Ipv4Addr::from(self.0 + 1)
     }
 
     /// Address of a node.
-    pub(crate) fn node(self, node: NodeId) -> Ipv4Addr {
+    pub fn node(self, node: NodeId) -> Ipv4Addr {
         Ipv4Addr::from(self.0 + FIRST_NODE - 1 + u32::from(node.0))
     }
 

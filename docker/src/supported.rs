@@ -1,22 +1,40 @@
-//! Faults that a Docker cluster can install.
+//! Faults that agents and proxies can install.
 
 use tribunal_cluster::Unsupported;
 use tribunal_history::{Fault, FaultKind, LinkEnd, LinkFault, LinkHeal};
 
 use crate::protocol::Abilities;
 
+/// Abilities that all agents have. For each missing ability, keeps the first reason.
+pub fn common_abilities<'a>(all: impl Iterator<Item = &'a Abilities>) -> Abilities {
+    all.fold(Abilities::default(), |sum, one| Abilities {
+        no_cuts: sum.no_cuts.or_else(|| one.no_cuts.clone()),
+        no_packets: sum.no_packets.or_else(|| one.no_packets.clone()),
+        no_breaks: sum.no_breaks.or_else(|| one.no_breaks.clone()),
+    })
+}
+
 /// Checks whether the agents of this engine can install a fault.
 pub(crate) fn check(fault: &Fault, abilities: &Abilities) -> Result<(), Unsupported> {
+    check_agents(fault, abilities, "the engine's kernel")
+}
+
+/// Checks whether agents with these abilities can install a fault. `host` names their host.
+///
+/// # Errors
+/// Returns the reason if they cannot.
+pub fn check_agents(fault: &Fault, abilities: &Abilities, host: &str) -> Result<(), Unsupported> {
     let FaultKind::Link(kind) = fault.kind else { return Ok(()) };
     let refuse = |what: &str, why: &str| Err(Unsupported(format!("{what}: {why}")));
+    let lacks = |what: &str, why: &str| refuse(&format!("{host} {what}"), why);
     let is_client =
         fault.links.iter().any(|link| link.from == LinkEnd::Harness || link.to == LinkEnd::Harness);
     let Abilities { no_cuts, no_packets, no_breaks } = abilities;
     match kind {
         LinkFault::Hold { at_heal } => match (no_cuts, at_heal, no_breaks) {
-            (Some(why), _, _) => refuse("the engine's kernel cannot cut links", why),
+            (Some(why), _, _) => lacks("cannot cut links", why),
             (None, LinkHeal::Reset, Some(why)) => {
-                refuse("the engine's kernel cannot reset connections at the heal", why)
+                lacks("cannot reset connections at the heal", why)
             }
             _ => Ok(()),
         },
@@ -24,18 +42,18 @@ pub(crate) fn check(fault: &Fault, abilities: &Abilities) -> Result<(), Unsuppor
         LinkFault::LoseReply => Ok(()),
         LinkFault::Reset | LinkFault::Refuse if is_client => Ok(()),
         LinkFault::Reset | LinkFault::Refuse => match no_cuts {
-            Some(why) => refuse("the engine's kernel cannot cut links", why),
+            Some(why) => lacks("cannot cut links", why),
             None => Ok(()),
         },
         LinkFault::Packet(fault) if is_client => match !fault.needs_packets() {
             true => Ok(()),
             false => refuse(
                 "packets of clients cannot be lost, duplicated or reordered",
-                "their connections end at the engine's published port; use links between nodes",
+                "their connections end at a proxy; use links between nodes",
             ),
         },
         LinkFault::Packet(_) => match no_packets {
-            Some(why) => refuse("the engine's kernel does not support packet faults", why),
+            Some(why) => lacks("does not support packet faults", why),
             None => Ok(()),
         },
     }

@@ -111,6 +111,17 @@ pub async fn run(options: AgentOptions) -> Result<(), AgentError> {
     end.and(healed)
 }
 
+/// As [`run`], for a process without a runtime.
+#[doc(hidden)]
+pub fn run_on_this_thread(options: AgentOptions) -> Result<(), AgentError> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let runtime = runtime.map_err(|error| AgentError::Broken(error.to_string()))?;
+    let ended = runtime.block_on(run(options));
+    // Dropping the runtime would wait for blocked threads, possibly forever.
+    runtime.shutdown_background();
+    ended
+}
+
 /// Tests which faults an agent can apply in this network namespace.
 ///
 /// # Errors

@@ -24,7 +24,7 @@ pub(crate) fn command(args: &AgentArgs) -> Result<Exit, Failure> {
     };
     let ended = match args.action {
         AgentAction::Probe => runtime.block_on(agent::probe()).map(|it| output::json(&it)),
-        AgentAction::Run => runtime.block_on(agent::run(options()?)),
+        AgentAction::Run => agent::run_on_this_thread(options()?),
         AgentAction::Heal => runtime.block_on(agent::heal(options()?)),
     };
     // Dropping the runtime would wait for blocked threads, possibly forever.

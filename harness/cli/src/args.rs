@@ -191,7 +191,7 @@ pub(crate) struct DemoArgs {
     /// Run without the bug.
     #[arg(long)]
     pub fixed: bool,
-    /// Cluster that runs the nodes: process, docker or sim [default: process]
+    /// Cluster that runs the nodes: process, namespace, docker or sim [default: process]
     #[arg(long)]
     pub cluster: Option<String>,
     /// Open the report in the browser.

@@ -17,6 +17,7 @@ mod exit;
 mod explore;
 mod index;
 mod interrupts;
+mod launch;
 mod list;
 mod manual;
 #[cfg(test)]
@@ -49,6 +50,9 @@ use args::{Cli, Command};
 use exit::{Exit, Failure};
 
 fn main() -> ExitCode {
+    if let Some(exit) = launch::dispatch() {
+        return exit;
+    }
     let cli = match Cli::of_process() {
         Ok(cli) => cli,
         Err(error) => {

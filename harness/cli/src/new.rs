@@ -6,6 +6,7 @@ use std::io::Write;
 use std::path::Path;
 
 use clap::{Args, Subcommand};
+use tribunal_cluster::THIS_PROGRAM;
 
 use crate::exit::{Exit, Failure};
 use crate::output;
@@ -45,7 +46,8 @@ pub(crate) fn command(args: &NewArgs) -> Result<Exit, Failure> {
         let message = format!("'{name}' is no name of a system");
         return Err(Failure::new(Exit::Usage, message, "use 1 to 60 letters, digits, '-' and '_'"));
     }
-    write(Path::new(name), name).map_err(|error| {
+    let has_namespaces = tribunal_namespace::probe(THIS_PROGRAM.as_ref()).is_ok();
+    write(Path::new(name), name, has_namespaces).map_err(|error| {
         let is_there = error.kind() == std::io::ErrorKind::AlreadyExists;
         let message = format!("cannot write the folder {name}: {error}");
         let help = if is_there { "choose another name" } else { "choose another folder" };
@@ -63,10 +65,12 @@ pub(crate) fn command(args: &NewArgs) -> Result<Exit, Failure> {
 }
 
 /// Writes the template into a new folder. Returns an error if the folder exists.
-fn write(folder: &Path, name: &str) -> std::io::Result<()> {
+fn write(folder: &Path, name: &str, has_namespaces: bool) -> std::io::Result<()> {
     fs::create_dir(folder)?;
     for (file, text) in FILES {
         let mut file = OpenOptions::new().write(true).create_new(true).open(folder.join(file))?;
+        let text =
+            if has_namespaces { text.replace("# cluster =", "cluster =") } else { text.into() };
         file.write_all(text.replace("NAME\"", &format!("{name}\"")).as_bytes())?;
     }
     Ok(())
@@ -80,9 +84,9 @@ mod tests {
     fn the_new_folder_describes_a_system_with_its_name() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("mine");
-        write(&path, "mine").unwrap();
+        write(&path, "mine", false).unwrap();
         let system = tribunal_systems::load(&path).unwrap();
         assert_eq!(system.name, "mine");
-        assert!(write(&path, "mine").is_err());
+        assert!(write(&path, "mine", false).is_err());
     }
 }

@@ -186,7 +186,7 @@ fn works_inside(pid: u32, ledger: &Path) -> bool {
 
 /// Ends the remaining processes of a run during its tear-down. Returns descriptions of those that
 /// could not be ended.
-pub(crate) fn sweep_own(ledger: &Ledger) -> Vec<String> {
+pub fn sweep_own(ledger: &Ledger) -> Vec<String> {
     let mark = ledger.mark();
     let mut report = CleanReport::default();
     match Ledger::read(ledger.path()) {

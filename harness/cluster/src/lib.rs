@@ -10,12 +10,16 @@ mod error;
 #[expect(clippy::disallowed_methods, reason = "commands run by the host's clock")]
 mod existing;
 mod interpreter;
+#[doc(hidden)]
+pub mod launching;
 mod ledger;
 #[expect(clippy::disallowed_methods, reason = "live clusters run by the host's clock")]
 mod live;
 mod message_network;
 mod node_spec;
 mod pidfd;
+#[doc(hidden)]
+pub mod private_network;
 #[expect(
     clippy::disallowed_methods,
     reason = "processes run by the host's clock; one thread starts them"
@@ -60,4 +64,4 @@ pub use process_limit::{ProcessLimit, process_limit};
 pub use procfs::Identity;
 pub use proxy::{LinkCounters, LinkGate, Proxy, ProxyOptions};
 pub use run_owner::{Controller, Liveness, RUN_VARIABLE, RunOwner};
-pub use this_program::{THIS_PROGRAM, this_program};
+pub use this_program::{THIS_PROGRAM, program_command, this_program};

@@ -30,18 +30,20 @@ impl Identity {
 
 /// Fields of `/proc/<pid>/stat` that this crate uses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Stat {
+pub struct Stat {
     /// State letter: `R`, `S`, `D`, `T`, `Z`, …
     pub(crate) state: char,
-    pub(crate) parent: u32,
+    /// Id of the parent.
+    pub parent: u32,
     /// Id of the process group.
     pub(crate) group: u32,
     pub(crate) start_time: u64,
 }
 
 impl Stat {
-    pub(crate) fn read(pid: u32) -> Option<Stat> {
-        Stat::parse(&std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?)
+    /// Fields of a process; `None` if there is no such process.
+    pub fn read(pid: u32) -> Option<Stat> {
+        Stat::parse(&String::from_utf8_lossy(&std::fs::read(format!("/proc/{pid}/stat")).ok()?))
     }
 
     /// Counts the fields from the last closing parenthesis, because the process name may contain
@@ -56,11 +58,13 @@ impl Stat {
         Some(Stat { state, parent, group, start_time })
     }
 
-    pub(crate) const fn has_ended(self) -> bool {
+    /// Whether the process is a zombie.
+    pub const fn has_ended(self) -> bool {
         matches!(self.state, 'Z' | 'X')
     }
 
-    pub(crate) const fn is_stopped(self) -> bool {
+    /// Whether a signal or a tracer has stopped the process.
+    pub const fn is_stopped(self) -> bool {
         matches!(self.state, 'T' | 't')
     }
 }
@@ -101,13 +105,19 @@ pub(crate) fn variable(pid: u32, name: &str) -> Variable {
 }
 
 /// Command name of a process, for messages.
-pub(crate) fn name(pid: u32) -> String {
+pub fn name(pid: u32) -> String {
     let name = std::fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
     name.trim().to_owned()
 }
 
+/// Whether a process is the tracer of a node. A pause spares it, because a traced process stops
+/// only when its tracer delivers the signal.
+pub fn is_tracer(pid: u32) -> bool {
+    name(pid) == tribunal_tracer::TRACER_NAME
+}
+
 /// Ids of all processes, in ascending order.
-pub(crate) fn every_pid() -> Vec<u32> {
+pub fn every_pid() -> Vec<u32> {
     let entries = std::fs::read_dir(PathBuf::from("/proc")).into_iter().flatten().flatten();
     let mut pids: Vec<u32> =
         entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect();

@@ -14,11 +14,10 @@ pub fn this_program() -> Command {
     command
 }
 
-/// Gives the new process the name of this one, if it runs the same program.
-pub(crate) fn name_like_this(command: &mut Command) {
-    if Path::new(command.get_program()) == Path::new(THIS_PROGRAM) {
-        set_name(command);
-    }
+/// Command that starts `program`, under the name of this process if it is [`THIS_PROGRAM`].
+#[doc(hidden)]
+pub fn program_command(program: &Path) -> Command {
+    if program == Path::new(THIS_PROGRAM) { this_program() } else { Command::new(program) }
 }
 
 #[cfg(unix)]

@@ -1,1 +1,25 @@
 //! Nodes in Linux namespaces, without root.
+//!
+//! The *hub* is a process that owns the run's user namespace, a bridge, and a network namespace
+//! with an agent for each node. The controller stays outside and gets its sockets from the hub.
+//! Each start of a node has an *init*: the first process of new pid and mount namespaces, which
+//! starts, signals and reaps the node's processes. Hub and init end with their channel to the
+//! controller, and the kernel then removes all the rest.
+//!
+//! The runner uses this crate. Its items may change in any release.
+
+#![deny(unsafe_code)]
+
+mod channel;
+mod controller;
+mod hub;
+mod init;
+mod protocol;
+mod refusal;
+#[expect(unsafe_code, reason = "nix has no safe form of these calls")]
+mod unsafe_calls;
+
+pub use controller::{ClientRoute, NamespaceHost, NamespaceOptions, namespace_cluster, probe};
+pub use hub::run_hub;
+pub use init::run_init;
+pub use protocol::{HUB_COMMAND, INIT_COMMAND};

@@ -23,6 +23,8 @@ use crate::system::SystemUnderTest;
 
 /// Name of the default cluster, whose nodes are processes on this machine.
 pub(crate) const PROCESS: &str = "process";
+/// Name of the cluster whose nodes have Linux namespaces of their own.
+pub(crate) const NAMESPACE: &str = "namespace";
 /// Name of the simulated cluster.
 pub(crate) const SIM: &str = "sim";
 
@@ -51,6 +53,7 @@ pub struct ClusterKind {
 #[derive(Clone)]
 enum Driver {
     Processes,
+    Namespaces,
     Containers,
     Simulator,
     Own(Arc<MakeCluster>),
@@ -71,6 +74,15 @@ pub const CLUSTERS: &[ClusterKind] = &[
         },
         starts_processes: true,
         driver: Driver::Processes,
+    },
+    ClusterKind {
+        name: NAMESPACE,
+        about: "processes in Linux namespaces, each node with its own address; needs no root",
+        options: &[],
+        check: |_options| Ok(()),
+        medium: |_plan, _system| Medium::Packets,
+        starts_processes: true,
+        driver: Driver::Namespaces,
     },
     ClusterKind {
         name: "docker",
@@ -163,7 +175,14 @@ impl ClusterKind {
             let reason = format!("system '{system_name}' cannot run in containers: {reason}");
             return Some((reason, "use --cluster process"));
         }
-        None
+        let programs = system.programs().filter(|_| matches!(self.driver, Driver::Namespaces))?;
+        let reason = match (programs.existing(), programs.messages()) {
+            (Some(_), _) => "somebody else started its nodes",
+            (_, Some(_)) => "its nodes use standard input and output, not a network",
+            (None, None) => return None,
+        };
+        let reason = format!("system '{system_name}' cannot run in namespaces: {reason}");
+        Some((reason, "use --cluster process"))
     }
 }
 

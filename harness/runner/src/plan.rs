@@ -144,6 +144,7 @@ fn cluster(
 ) -> Result<ClusterKind, Failure> {
     let name = sources.settings.cluster.clone();
     let default = if system.is_only_simulated() { SIM } else { PROCESS };
+    let default = system.programs().and_then(Foreign::default_cluster).unwrap_or(default);
     let name = sources.value("cluster", name, |plan| plan.cluster.clone(), || default.into());
     let own = sources.context.own.cluster.clone().filter(|own| own.name == name);
     let cluster = own.map_or_else(|| ClusterKind::named(&name), Ok)?;

@@ -116,6 +116,18 @@ pub trait Foreign: Debug + Sync {
         None
     }
 
+    /// Name of the cluster for runs that name none.
+    fn default_cluster(&self) -> Option<&str> {
+        None
+    }
+
+    /// Whether clients and role queries connect through `tribunal_cluster::private_network`.
+    /// Otherwise a namespace cluster gives them proxies on loopback.
+    #[doc(hidden)]
+    fn reaches_private_networks(&self) -> bool {
+        false
+    }
+
     /// Program that a run of this plan needs and this machine does not have.
     fn missing_program(&self, plan: &Plan) -> Option<String> {
         let _ = plan;

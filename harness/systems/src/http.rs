@@ -18,6 +18,7 @@ use hyper::{Request, Response, Version};
 use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use tokio::net::TcpStream;
+use tribunal_cluster::private_network::{self, Dialler};
 
 /// Maximum number of bytes of the status line and all header lines together.
 const HEADER_BYTES_MAX: usize = 16 << 10;
@@ -46,7 +47,14 @@ impl Connection {
     /// # Errors
     /// If the server does not accept the connection.
     pub(crate) async fn open(address: SocketAddr) -> std::io::Result<Connection> {
-        let stream = TcpStream::connect(address).await?;
+        Connection::open_as(Dialler::Client, address).await
+    }
+
+    pub(crate) async fn open_as(
+        dialler: Dialler,
+        address: SocketAddr,
+    ) -> std::io::Result<Connection> {
+        let stream = private_network::connect(dialler, address).await?;
         stream.set_nodelay(true)?;
         // Servers under test may have a simple HTTP of their own, so be lenient with headers.
         let (sender, transport) = http1::Builder::new()

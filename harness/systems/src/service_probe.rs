@@ -5,8 +5,8 @@ use std::net::SocketAddr;
 
 use bytes::Bytes;
 use futures_util::{SinkExt as _, StreamExt as _};
-use tokio::net::TcpStream;
 use tokio_util::codec::{Framed, LengthDelimitedCodec};
+use tribunal_cluster::private_network::{self, Dialler};
 use tribunal_history::{Function, Operation, Value};
 use tribunal_nodes::tls::Security;
 use tribunal_nodes::{
@@ -23,7 +23,7 @@ pub async fn node_serves(address: SocketAddr, security: &Security) -> bool {
 }
 
 async fn read_each_group(address: SocketAddr, security: &Security) -> io::Result<bool> {
-    let stream = TcpStream::connect(address).await?;
+    let stream = private_network::connect(Dialler::Client, address).await?;
     stream.set_nodelay(true)?;
     let mut frames = Framed::new(security.connect(stream).await?, LengthDelimitedCodec::new());
     let hello = frames.next().await.transpose()?;

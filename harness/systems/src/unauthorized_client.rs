@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{SinkExt as _, StreamExt as _};
-use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 use tokio_util::codec::{Framed, LengthDelimitedCodec};
+use tribunal_cluster::private_network::{self, Dialler};
 use tribunal_history::{Finding, NodeId, Verdict};
 use tribunal_nodes::tls::{Authority, Identity, Right, Security, TlsError};
 use tribunal_nodes::{Answer, Refusal, Request, RequestBody, Response, decode_frame, encode_frame};
@@ -119,7 +119,10 @@ impl UnauthorizedClient {
 
     /// Response of the node; `None` if it closes the connection without one.
     async fn ask_for_session(&self, address: SocketAddr) -> io::Result<Option<Response>> {
-        let wire = self.security.connect(TcpStream::connect(address).await?).await?;
+        let wire = self
+            .security
+            .connect(private_network::connect(Dialler::Client, address).await?)
+            .await?;
         let mut frames = Framed::new(wire, LengthDelimitedCodec::new());
         let _hello = frames.next().await.transpose()?;
         let request = Request { id: 1, group: 0, body: RequestBody::OpenSession };

@@ -118,7 +118,9 @@ impl Sender {
             _ => format!("a raw socket: {}", errno.desc()),
         })?;
         // Ignore an error: a smaller buffer only loses more packets, and these are counted.
-        let _ = setsockopt(&socket, sockopt::SndBufForce, &SEND_BUFFER);
+        // In a user namespace, only a size within the machine's limit is allowed.
+        let _ = setsockopt(&socket, sockopt::SndBufForce, &SEND_BUFFER)
+            .or_else(|_| setsockopt(&socket, sockopt::SndBuf, &SEND_BUFFER));
         if let Some(device) = device {
             setsockopt(&socket, sockopt::BindToDevice, &OsString::from(device))
                 .map_err(|errno| format!("a raw socket on {device}: {}", errno.desc()))?;

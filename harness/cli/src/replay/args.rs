@@ -22,7 +22,7 @@ pub(crate) struct ReplayArgs {
     /// Runs: folder, name, or `latest`.
     #[arg(value_name = "RUN", default_value = "latest")]
     pub runs: Vec<String>,
-    /// Cluster for the replay: process, docker or sim [default: that of the run]
+    /// Cluster for the replay: process, namespace, docker or sim [default: that of the run]
     #[arg(long)]
     pub cluster: Option<String>,
     /// Folder of the system, if the run tested one that a folder describes

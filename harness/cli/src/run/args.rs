@@ -31,7 +31,7 @@ pub(crate) struct RunArgs {
     /// Faults, comma-separated, or `none` [default: partition,kill]
     #[arg(long)]
     pub nemesis: Option<String>,
-    /// Cluster that runs the nodes: process, docker or sim [default: process]
+    /// Cluster that runs the nodes: process, namespace, docker or sim [default: process]
     #[arg(long)]
     pub cluster: Option<String>,
     /// Number of nodes [default: 5]

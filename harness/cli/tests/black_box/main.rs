@@ -20,6 +20,7 @@ mod maelstrom;
 mod manual;
 mod members;
 mod models;
+mod namespace;
 mod own_system;
 mod planted_bugs;
 #[path = "../prerequisites/mod.rs"]

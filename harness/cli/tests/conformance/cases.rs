@@ -3,6 +3,7 @@
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use tribunal_cluster::private_network::{Dialler, connect};
 use tribunal_cluster::{Cause, HostState};
 use tribunal_history::{
     ClockKind, FaultKind, Link, LinkFault, LinkHeal, Nanos, NodeId, NodeState, PacketFault,
@@ -157,7 +158,7 @@ struct Client(TcpStream);
 impl Client {
     async fn of(rig: &Rig, node: u16) -> Client {
         let endpoint = rig.cluster.endpoint(NodeId(node));
-        Client(TcpStream::connect(endpoint).await.unwrap())
+        Client(connect(Dialler::Client, endpoint).await.unwrap())
     }
 
     async fn send(&mut self, text: &str) {
@@ -250,6 +251,9 @@ pub(crate) async fn power_cuts_lose_unsynced_data(cluster_kind: ClusterKind) {
 }
 
 pub(crate) async fn packets_can_be_delayed(cluster_kind: ClusterKind) {
+    if !cluster_kind.has_packet_faults() {
+        return;
+    }
     let mut rig = Rig::chatting(cluster_kind).await;
     rig.all_exchange().await;
     let (connection, _) = rig.receives(2, 1, 10).await;

@@ -4,6 +4,7 @@
 mod cases;
 mod docker_only;
 mod foreign;
+mod namespace_only;
 #[path = "../prerequisites/mod.rs"]
 mod prerequisites;
 mod rig;
@@ -47,12 +48,20 @@ conforms! {
         clusters_do_not_affect_each_other,
     ],
     process: Some(crate::rig::ClusterKind::Process);
+    namespace: crate::rig::ClusterKind::namespace();
     docker: crate::rig::ClusterKind::docker().await;
 }
 
 #[tokio::test]
 async fn a_foreign_system_runs_in_processes() {
     foreign::a_foreign_system_is_judged("process");
+}
+
+#[test]
+fn a_foreign_system_runs_in_namespaces() {
+    if prerequisites::has_namespaces() {
+        foreign::a_foreign_system_is_judged("namespace");
+    }
 }
 
 #[tokio::test]

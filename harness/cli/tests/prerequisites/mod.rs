@@ -14,6 +14,15 @@ pub(crate) async fn has_docker() -> bool {
     is_met("TRIBUNAL_REQUIRE_DOCKER", Engine::connect().await)
 }
 
+/// Whether this machine allows a namespace cluster.
+///
+/// # Panics
+/// If it does not and `TRIBUNAL_REQUIRE_NAMESPACES` is set.
+pub(crate) fn has_namespaces() -> bool {
+    let program = env!("CARGO_BIN_EXE_tribunal").as_ref();
+    is_met("TRIBUNAL_REQUIRE_NAMESPACES", tribunal_namespace::probe(program))
+}
+
 /// Whether the search for a prerequisite succeeded. Prints the reason if it failed.
 ///
 /// # Panics

@@ -19,7 +19,8 @@ impl StartHints {
             return hints;
         }
         hints.clean_exit = "; a server must stay in the foreground, so remove any `daemonize`, \
-                            `--fork` or `&`, and end a daemon that still runs";
+                            `--fork` or `&`, and end a daemon that still runs; only \
+                            --cluster namespace follows daemons";
         let mut probes = spec.companions.iter().map(|it| &it.ready).chain([&spec.ready]);
         if probes.any(|it| matches!(it, Probe::Line(line) if !line.starts_with(Probe::ANYWHERE))) {
             hints.not_ready = "; `line` must begin a line of standard output, while \

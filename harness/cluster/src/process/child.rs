@@ -53,7 +53,7 @@ impl ChildProcess {
             // because the process has ended.
             drop(self.exit.readable().await?);
         }
-        self.reap().map(end)
+        self.reap().map(end_of)
     }
 
     /// Whether the process was reaped.
@@ -64,7 +64,7 @@ impl ChildProcess {
     /// End of the process; `None` while it runs.
     pub(super) fn try_ended(&mut self) -> io::Result<Option<End>> {
         let has_ended = self.status.is_some() || self.exit.get_ref().wait(Duration::ZERO)?;
-        if has_ended { self.reap().map(|status| Some(end(status))) } else { Ok(None) }
+        if has_ended { self.reap().map(|status| Some(end_of(status))) } else { Ok(None) }
     }
 
     /// Reaps the process, which must have ended.
@@ -105,7 +105,8 @@ fn pid(identity: Identity) -> io::Result<Pid> {
     i32::try_from(identity.pid).map(Pid::from_raw).map_err(|_| io::ErrorKind::InvalidInput.into())
 }
 
-fn end(status: ExitStatus) -> End {
+/// End of a process with this status.
+pub fn end_of(status: ExitStatus) -> End {
     let words = match (status.code(), status.signal()) {
         (Some(code), _) => format!("exit status {code}"),
         (None, Some(number)) => match Signal::try_from(number) {

@@ -7,7 +7,7 @@
 
 mod addresses;
 mod callers;
-mod child;
+pub(crate) mod child;
 mod evidence;
 mod launch;
 mod links;
@@ -15,11 +15,14 @@ mod memory_kills;
 mod named_ports;
 mod network;
 mod node_processes;
+pub(crate) mod output;
+pub(crate) mod preparation;
 mod process_host;
 mod proxied_links;
+pub(crate) mod recorded;
 mod socket_diagnosis;
 mod sockets;
-mod spawner;
+pub(crate) mod spawner;
 #[cfg(test)]
 mod tests;
 mod trees;

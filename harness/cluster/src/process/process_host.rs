@@ -13,12 +13,12 @@ use super::launch::ProcessLauncher;
 use super::links::ProxyLinks;
 use super::named_ports;
 use super::network::Network;
+use super::preparation::make_folder;
 use super::proxied_links::ProxiedLinks;
 use super::spawner::Spawner;
 use super::trees::ProcessTrees;
 use super::udp::UdpWatch;
-use crate::ledger::file_error;
-use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, Logs, NodePlacement, quantity};
+use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, NodePlacement, quantity};
 use crate::message_network::{ClientPort, OpenNetwork, RoutedLinks, Router};
 use crate::{
     Addresses, BoxFuture, ClusterError, Ledger, MessageNetwork, NamedPort, PortAddress,
@@ -209,12 +209,11 @@ impl ProcessHost {
         let spawner = Spawner::new(Arc::clone(&self.ledger), Arc::clone(trees))?;
         let mut places = BTreeMap::new();
         for (node, (addresses, endpoint)) in addresses {
-            let (data, logs) = self.make_folder(node)?;
+            let (data, logs) = make_folder(&self.folder, node, self.origin)?;
             let launcher = ProcessLauncher {
                 mark: self.ledger.mark().to_value(),
                 logs,
                 spawner: spawner.clone(),
-                ledger: Arc::clone(&self.ledger),
                 trees: Arc::clone(trees),
                 router: router.cloned(),
             };
@@ -229,14 +228,6 @@ impl ProcessHost {
             places.insert(node, place);
         }
         Ok(places)
-    }
-
-    fn make_folder(&self, node: NodeId) -> Result<(PathBuf, Logs), ClusterError> {
-        let folder = self.folder.join("nodes").join(node.to_string());
-        let data = folder.join("data");
-        std::fs::create_dir_all(&data).map_err(file_error("create", &data))?;
-        let data = data.canonicalize().map_err(file_error("find", &data))?;
-        Ok((data, Logs::with_times(&folder, self.origin)?))
     }
 }
 
@@ -348,8 +339,8 @@ impl Host for ProcessHost {
 fn check_stream(kind: FaultKind) -> Result<(), Unsupported> {
     match kind {
         FaultKind::Link(LinkFault::Packet(packet)) if packet.needs_packets() => Err(Unsupported(
-            "only --cluster docker loses, doubles or reorders packets; links of processes \
-                 are streams of bytes"
+            "only --cluster namespace or docker loses, doubles or reorders packets; links of \
+             processes are streams of bytes"
                 .into(),
         )),
         _ => Ok(()),

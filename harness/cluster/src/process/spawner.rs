@@ -40,7 +40,8 @@ impl Drop for Started {
 /// runtime may end its threads at any time. This thread ends only when the last handle is dropped
 /// or the controller dies; all nodes then die.
 #[derive(Clone)]
-pub(super) struct Spawner {
+pub struct Spawner {
+    pub(super) ledger: Arc<Ledger>,
     requests: mpsc::Sender<Request>,
 }
 
@@ -52,12 +53,22 @@ struct Request {
 }
 
 impl Spawner {
+    /// Starts the thread, for a host that finds the descendants of its processes itself.
+    ///
+    /// # Errors
+    /// If the thread cannot start.
+    pub fn with_ledger(ledger: Arc<Ledger>) -> Result<Spawner, ClusterError> {
+        let trees = Arc::new(ProcessTrees::new(ledger.mark().to_value()));
+        Spawner::new(ledger, trees)
+    }
+
     /// Starts the thread.
     pub(super) fn new(
         ledger: Arc<Ledger>,
         trees: Arc<ProcessTrees>,
     ) -> Result<Spawner, ClusterError> {
         let (requests, received) = mpsc::channel::<Request>();
+        let spawner = Spawner { ledger: Arc::clone(&ledger), requests };
         std::thread::Builder::new()
             .name("spawner".into())
             .spawn(move || {
@@ -73,7 +84,7 @@ impl Spawner {
                 }
             })
             .map_err(|_| no_more_processes("the thread that starts nodes"))?;
-        Ok(Spawner { requests })
+        Ok(spawner)
     }
 
     /// Starts a process. It ends with the spawner's thread, or when the caller stops waiting for

@@ -83,7 +83,9 @@ impl ProcessTrees {
                 let scan = self.scan();
                 scan.into_iter().filter(|(_, owner)| *owner == node).map(|(it, _)| it).collect()
             };
-            let new: Vec<_> = members.into_iter().filter(|it| !signalled.contains(it)).collect();
+            let is_spared = |pid| signal == Signal::SIGSTOP && procfs::is_tracer(pid);
+            let is_new = |it: &Identity| !signalled.contains(it) && !is_spared(it.pid);
+            let new: Vec<_> = members.into_iter().filter(is_new).collect();
             if new.is_empty() {
                 return Ok(signalled.len());
             }

@@ -42,7 +42,7 @@ impl UdpWatch {
             passed: Some(false),
             figure: format!("not UDP, which {node} uses on port {}", address.port()),
             remedy: "the nodes use UDP, but the proxies for faults of links carry only TCP: use \
-                     --cluster docker, or only --nemesis kill,pause"
+                     --cluster namespace or docker, or only --nemesis kill,pause"
                 .into(),
             shared: false,
         })

@@ -68,8 +68,13 @@ impl Proxy {
     /// # Errors
     /// If the socket cannot listen.
     pub async fn open(options: ProxyOptions) -> io::Result<Proxy> {
-        let ProxyOptions { listen, upstream, ahead, back, connections_max } = options;
-        let listener = TcpListener::bind((listen, 0)).await?;
+        Proxy::on(TcpListener::bind((options.listen, 0)).await?, options)
+    }
+
+    /// As [`Proxy::open`], on a socket that listens already.
+    #[doc(hidden)]
+    pub fn on(listener: TcpListener, options: ProxyOptions) -> io::Result<Proxy> {
+        let ProxyOptions { upstream, ahead, back, connections_max, .. } = options;
         let route = Route::Link(Gates { ahead, back });
         Proxy::forward_all(listener, Forwarding { upstream, route, connections_max })
     }

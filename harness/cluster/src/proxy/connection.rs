@@ -11,6 +11,7 @@ use tokio::time::timeout;
 
 use super::LinkGate;
 use super::relay::{Cut, Relay, Way};
+use crate::private_network::{Dialler, connect};
 
 /// Time limit for the listening side to accept. On a loopback device the kernel accepts at once,
 /// unless the queue of the listening socket is full, because the node is paused.
@@ -48,7 +49,8 @@ impl Connection {
                 return reset(&self.near);
             }
         }
-        let Ok(Ok(mut far)) = timeout(CONNECT_TIMEOUT, TcpStream::connect(self.upstream)).await
+        let Ok(Ok(mut far)) =
+            timeout(CONNECT_TIMEOUT, connect(Dialler::Proxy, self.upstream)).await
         else {
             self.ahead.cells.refused.add(1);
             return reset(&self.near);

@@ -11,6 +11,7 @@ use tribunal_cluster::{
 use tribunal_docker::{DockerOptions, Limits, docker_cluster};
 use tribunal_engine::{Access, ClusterWithSpec, RunFolder};
 use tribunal_history::{FaultFamily, Plan, Status};
+use tribunal_namespace::{ClientRoute, NamespaceOptions, namespace_cluster};
 use tribunal_systems::{Authority, ClientSecurity, Clients, Foreign, TlsError};
 
 use super::Driver;
@@ -42,6 +43,8 @@ pub struct LiveParts<'a> {
     existing: Option<ExistingNodes>,
     /// Image that the system specifies for its containers.
     image: Option<SystemImage>,
+    /// Whether the clients can connect to addresses in network namespaces.
+    reaches_private_networks: bool,
 }
 
 fn processes(parts: LiveParts<'_>) -> Box<dyn Cluster> {
@@ -61,6 +64,27 @@ fn processes(parts: LiveParts<'_>) -> Box<dyn Cluster> {
         ports: parts.ports,
         messages: parts.messages,
         proxied: ProxiedLinks::needed_by(&parts.plan.schedule.faults),
+    }))
+}
+
+fn namespaces(parts: LiveParts<'_>) -> Box<dyn Cluster> {
+    let LiveParts { plan, folder, ledger, token, agent_token, lossy, origin, .. } = parts;
+    let clients = match ProxiedLinks::needed_by(&plan.schedule.faults).clients {
+        _ if !parts.reaches_private_networks => ClientRoute::Loopback,
+        true => ClientRoute::Proxied,
+        false => ClientRoute::Direct,
+    };
+    Box::new(namespace_cluster(NamespaceOptions {
+        folder,
+        ledger,
+        token,
+        agent_token,
+        lossy,
+        origin: origin.into(),
+        program: parts.program,
+        seed: plan.seed.child("namespace"),
+        ports: parts.ports,
+        clients,
     }))
 }
 
@@ -115,6 +139,7 @@ pub(crate) fn cluster_and_access(
     let spec = spec.expect("invariant: a system whose clients connect has nodes");
     let make: &super::MakeCluster = match &prepared.cluster.driver {
         Driver::Processes => &processes,
+        Driver::Namespaces => &namespaces,
         Driver::Containers => &containers,
         Driver::Own(make) => &**make,
         Driver::Simulator => unreachable!("invariant: simulations have a driver of their own"),
@@ -132,6 +157,10 @@ pub(crate) fn cluster_and_access(
         messages: prepared.system.programs().and_then(Foreign::messages),
         existing: prepared.system.programs().and_then(Foreign::existing),
         image: prepared.system.programs().and_then(Foreign::image),
+        reaches_private_networks: prepared
+            .system
+            .programs()
+            .is_none_or(Foreign::reaches_private_networks),
     });
     Ok((Some(ClusterWithSpec { cluster, spec }), access))
 }
@@ -146,7 +175,9 @@ pub(crate) fn require_program(prepared: &PreparedTest) -> Result<(), Failure> {
         (_, Driver::Simulator) => return Ok(()),
         (Some(program), _) if program.is_file() => return Ok(()),
         (Some(program), _) => format!("there is no program {}", program.display()),
-        (None, Driver::Containers) => format!("cluster '{cluster}' needs the program tribunal"),
+        (None, Driver::Containers | Driver::Namespaces) => {
+            format!("cluster '{cluster}' needs the program tribunal")
+        }
         (None, _) if prepared.system.core().is_none() => return Ok(()),
         (None, _) => format!("live nodes of system '{system}' need the program tribunal"),
     };

@@ -6,6 +6,7 @@ use tribunal_cluster::{ExistingHost, ProcessHost, live_clusters_support};
 use tribunal_docker::DockerHost;
 use tribunal_engine::refused_faults;
 use tribunal_history::{Fault, FaultId};
+use tribunal_namespace::NamespaceHost;
 use tribunal_systems::Foreign;
 
 use super::Driver;
@@ -20,6 +21,7 @@ impl PreparedTest {
         let supports = |fault: &Fault| {
             let on_host = match (&self.cluster.driver, &existing) {
                 (Driver::Simulator | Driver::Own(_), _) => return Ok(()),
+                (Driver::Namespaces, _) => NamespaceHost::can_install(fault),
                 (Driver::Containers, _) => DockerHost::can_install(fault),
                 (Driver::Processes, Some(nodes)) => ExistingHost::can_install(fault, nodes),
                 (Driver::Processes, None) => ProcessHost::can_install(fault, has_messages),

@@ -25,6 +25,8 @@ pub(super) struct Description {
     pub(super) name: String,
     pub(super) about: String,
     pub(super) image: Option<String>,
+    /// Cluster for runs that name none.
+    pub(super) cluster: Option<String>,
     pub(super) nodes: NodeCount,
     pub(super) workloads: Vec<String>,
     pub(super) own_workloads: Vec<(String, UserMix)>,
@@ -133,6 +135,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         name: reader.name(&file.name)?,
         about: file.about.clone(),
         image: file.image.clone(),
+        cluster: file.cluster.as_ref().map(|name| cluster(name, source)).transpose()?,
         nodes,
         workloads: file.workloads.iter().map(|name| name.get_ref().clone()).collect(),
         own_workloads: reader.own_workloads(&file.own_workloads)?,
@@ -148,6 +151,14 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         ports: SystemPorts { numbers: ports.clone(), client: client_port },
         options: options.clone(),
     })
+}
+
+fn cluster(name: &Spanned<String>, source: Source<'_>) -> Result<String, FolderError> {
+    if ["process", "namespace", "docker"].contains(&name.get_ref().as_str()) {
+        return Ok(name.get_ref().clone());
+    }
+    let message = format!("'{}' is no cluster that runs programs", name.get_ref());
+    Err(source.error(name.span(), message, "write \"process\", \"namespace\" or \"docker\""))
 }
 
 /// Part of `system.toml` that a text belongs to. It determines the placeholders that the text may

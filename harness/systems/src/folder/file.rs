@@ -21,6 +21,8 @@ pub(super) struct SystemFile {
     pub(super) name: Text,
     #[serde(default)]
     pub(super) about: String,
+    /// Cluster for runs that name none.
+    pub(super) cluster: Option<Text>,
     /// Image for the containers of the nodes.
     pub(super) image: Option<String>,
     pub(super) nodes: Option<Spanned<Nodes>>,

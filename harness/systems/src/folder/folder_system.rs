@@ -228,6 +228,14 @@ impl Foreign for FolderSystem {
         self.digest
     }
 
+    fn default_cluster(&self) -> Option<&str> {
+        self.described.cluster.as_deref()
+    }
+
+    fn reaches_private_networks(&self) -> bool {
+        true
+    }
+
     fn not_in_containers(&self) -> Option<&'static str> {
         if !self.described.existing.is_empty() {
             return Some("somebody else started its nodes");

@@ -7,6 +7,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
+use tribunal_cluster::private_network::{self, Dialler};
 use tribunal_cluster::{BoxFuture, Probe, ReadyQuestion};
 
 use super::description::Ready;
@@ -48,15 +49,22 @@ fn question(ask: impl Fn() -> BoxFuture<'static, bool> + Send + Sync + 'static) 
     Probe::Question(ReadyQuestion(Arc::new(bounded)))
 }
 
+async fn connect(address: &str) -> std::io::Result<TcpStream> {
+    match address.parse() {
+        Ok(address) => private_network::connect(Dialler::Controller, address).await,
+        Err(_) => TcpStream::connect(address).await,
+    }
+}
+
 async fn accepts(address: String) -> bool {
-    TcpStream::connect(address).await.is_ok()
+    connect(&address).await.is_ok()
 }
 
 /// Sends a line and returns whether the answer contains a text. Reads only until the text has
 /// arrived, because the server may keep the connection open.
 async fn answers(address: String, line: String, contains: String) -> bool {
     let exchange = async {
-        let mut stream = TcpStream::connect(address).await?;
+        let mut stream = connect(&address).await?;
         stream.write_all(format!("{line}\n").as_bytes()).await?;
         let (mut stream, mut answer) = (stream.take(ANSWER_BYTES_MAX), Vec::new());
         loop {
@@ -76,7 +84,9 @@ async fn serves(url: String, contains: String) -> bool {
     let (address, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let Ok(address) = address.parse::<SocketAddr>() else { return false };
     let path = if path.is_empty() { "/" } else { path };
-    let Ok(mut connection) = http::Connection::open(address).await else { return false };
+    let Ok(mut connection) = http::Connection::open_as(Dialler::Controller, address).await else {
+        return false;
+    };
     let answer = connection.request("GET", path, b"").await;
     answer.is_ok_and(|(status, body)| {
         status == 200 && String::from_utf8_lossy(&body).contains(&contains)

@@ -55,6 +55,8 @@ struct State {
     /// Logs of the clients, and the value of `RUN_VARIABLE` for child processes; `None` before the
     /// preparation.
     run: Option<(Logs, Option<String>)>,
+    /// Address of any node, which identifies the network of the run.
+    endpoint: Option<SocketAddr>,
     /// Errors of the program itself, not of the system under test.
     errors: SortedSet<String>,
     is_closed: bool,
@@ -90,7 +92,7 @@ impl Shared {
     /// Returns an idle child, or starts one. `None` if as many children as there are clients have
     /// not answered yet, because further processes would slow these down.
     fn idle_or_new_child(&self) -> std::io::Result<Option<Child>> {
-        let run = {
+        let (run, endpoint) = {
             let mut state = self.state();
             if let Some(child) = state.idle.pop() {
                 return Ok(Some(child));
@@ -98,10 +100,10 @@ impl Shared {
             if state.late >= self.program.clients as usize {
                 return Ok(None);
             }
-            state.run.clone()
+            (state.run.clone(), state.endpoint)
         };
         let (logs, owner) = run.ok_or_else(|| std::io::Error::other("it is not prepared"))?;
-        Child::start(&self.program, owner.as_deref(), logs.stderr()).map(Some)
+        Child::start(&self.program, owner.as_deref(), endpoint, logs.stderr()).map(Some)
     }
 
     /// Waits for an idle child.
@@ -225,6 +227,7 @@ impl Shared {
         let owner = Ledger::read(&folder.join(LEDGER_FILE)).ok().map(|it| it.mark.to_value());
         self.state().run = Some((logs, owner));
         let Some((_, first)) = nodes.first().copied() else { return Ok(()) };
+        self.state().endpoint = Some(first);
         if self.program.has_setup {
             self.set_up(first).await?;
         }

@@ -1,6 +1,7 @@
 //! One child process that speaks the client protocol.
 
 use std::io::{Error, ErrorKind};
+use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -8,7 +9,7 @@ use std::time::Duration;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
-use tribunal_cluster::{LogCapture, RUN_VARIABLE, Secrets};
+use tribunal_cluster::{LogCapture, RUN_VARIABLE, Secrets, private_network};
 
 use super::ClientProgram;
 use super::message::{Answer, Request};
@@ -58,9 +59,11 @@ pub(super) struct Child {
 
 impl Child {
     /// Starts the program. `owner` marks the process as part of the run, so that `clean` finds it.
+    /// It runs in the network that has `endpoint`.
     pub(super) fn start(
         program: &ClientProgram,
         owner: Option<&str>,
+        endpoint: Option<SocketAddr>,
         errors: LogCapture,
     ) -> std::io::Result<Child> {
         let path = match program.program.contains('/') {
@@ -79,6 +82,9 @@ impl Child {
             // Use a separate process group: Ctrl-C in the terminal then reaches only the harness,
             // which ends the clients last.
             .process_group(0);
+        if let Some(endpoint) = endpoint {
+            private_network::admit(&mut command, endpoint)?;
+        }
         let errors = errors.without_secrets(&program.secrets);
         let mut process = command.spawn()?;
         let pipes = (process.stdin.take(), process.stdout.take(), process.stderr.take());

@@ -63,7 +63,8 @@ impl RoleClient {
             if Instant::now() < self.start_at {
                 return None;
             }
-            self.child = Child::start(program, None, LogCapture::without_file()).ok();
+            self.child =
+                Child::start(program, None, Some(endpoint), LogCapture::without_file()).ok();
         }
         let Some(answer) = self.answer(endpoint).await else {
             (self.child, self.start_at) = (None, Instant::now() + self.restart_delay);

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tribunal_cluster::BoxFuture;
+use tribunal_cluster::private_network::{self, Dialler};
 
 /// Maximum number of bytes of a text in a reply.
 const TEXT_BYTES_MAX: usize = 16 << 20;
@@ -32,7 +33,7 @@ pub(super) struct Connection(BufReader<TcpStream>);
 
 impl Connection {
     pub(super) async fn open(address: SocketAddr) -> std::io::Result<Connection> {
-        let stream = TcpStream::connect(address).await?;
+        let stream = private_network::connect(Dialler::Client, address).await?;
         stream.set_nodelay(true)?;
         Ok(Connection(BufReader::new(stream)))
     }

@@ -107,7 +107,7 @@ fn a_dry_run_marks_the_faults_that_a_run_skips() {
     dry(&["--nemesis", "packet:loss"])
         .exits(0)
         .prints("none of the faults can be installed")
-        .prints("will be skipped: only --cluster docker");
+        .prints("will be skipped: only --cluster namespace or docker");
     let in_containers = dry(&["--nemesis", "packet:loss", "--cluster", "docker"]).exits(0);
     assert!(!in_containers.stdout.contains("skipped"));
 }

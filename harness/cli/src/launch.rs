@@ -1,0 +1,41 @@
+//! Hidden commands by which clusters start nodes. They fork or enter namespaces, so they run before
+//! any thread or handler exists.
+
+use std::ffi::OsString;
+use std::io::Write as _;
+use std::path::Path;
+use std::process::ExitCode;
+
+use tribunal_namespace::{HUB_COMMAND, INIT_COMMAND};
+
+use crate::exit::{Exit, Failure};
+use crate::output;
+
+/// Runs the command of this process if it is one of these; otherwise returns `None`.
+pub(crate) fn dispatch() -> Option<ExitCode> {
+    let mut args = std::env::args_os().skip(1);
+    let ended = match args.next()?.to_str()? {
+        "launch" => return Some(launch(&args.collect::<Vec<_>>())),
+        HUB_COMMAND => tribunal_namespace::run_hub(),
+        INIT_COMMAND => tribunal_namespace::run_init(),
+        _ => return None,
+    };
+    Some(ended.map_or_else(|error| misused(&error.to_string()), |()| ExitCode::SUCCESS))
+}
+
+/// Replaces this process by a program under a tracer. Returns only after a failure.
+fn launch(args: &[OsString]) -> ExitCode {
+    match args {
+        [folder, separator, program, args @ ..] if separator == "--" => {
+            let refusal = tribunal_tracer::launch(Path::new(folder), program.as_ref(), args);
+            let _ = writeln!(std::io::stderr(), "{}; {}", refusal.what, refusal.remedy);
+            std::process::exit(tribunal_tracer::FAILURE_EXIT)
+        }
+        _ => misused("launch needs FOLDER -- PROGRAM"),
+    }
+}
+
+fn misused(reason: &str) -> ExitCode {
+    output::failure(&Failure::new(Exit::Usage, reason, "this command is started by clusters"));
+    ExitCode::from(Exit::Usage.code())
+}

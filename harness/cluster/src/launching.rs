@@ -1,0 +1,9 @@
+//! Parts of the process cluster that the namespace cluster shares. They may change in any release.
+
+pub use crate::clean::sweep_own;
+pub use crate::process::child::end_of;
+pub use crate::process::output::ProcessOutput;
+pub use crate::process::preparation::{ProcessSpec, make_folder, write_files};
+pub use crate::process::recorded::RecordedProcess;
+pub use crate::process::spawner::Spawner;
+pub use crate::procfs::{Stat, every_pid, is_tracer, name as process_name};

@@ -1,0 +1,139 @@
+//! Processes of a node, as its init sees them.
+
+use std::io;
+use std::os::fd::OwnedFd;
+use std::time::{Duration, Instant};
+
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use tribunal_cluster::launching::{ProcessSpec, Stat, every_pid, is_tracer, process_name};
+
+use crate::unsafe_calls::reap;
+
+/// Process id of the init.
+const INIT: u32 = 1;
+
+/// Time for which the failure of a daemon counts as the cause if the node ends. Its workers may
+/// outlive it, and their statuses say less.
+const FAILURE_MEMORY: Duration = Duration::from_secs(10);
+
+/// Name and raw status of a process that has ended.
+type Ended = (String, i32);
+
+/// All processes of a pid namespace.
+pub(super) struct Processes {
+    /// Number of programs that the init started.
+    programs: usize,
+    /// Ids and programs of the started processes that are not reaped yet.
+    started: Vec<(u32, String)>,
+    /// First recent failure of an adopted process.
+    failure: Option<(Instant, Ended)>,
+    /// Whether the latest request was to stop.
+    is_stopping: bool,
+    /// Processes that got the signal of that request.
+    signalled: Vec<u32>,
+}
+
+impl Processes {
+    pub(super) fn of_this_namespace() -> Processes {
+        // Anywhere else, `kill` would reach all processes of the user.
+        assert_eq!(std::process::id(), INIT, "invariant: only an init has processes");
+        let (started, signalled) = (Vec::new(), Vec::new());
+        Processes { programs: 0, started, failure: None, is_stopping: false, signalled }
+    }
+
+    /// Starts a program, and returns the pipes of its standard output and error.
+    pub(super) fn start(&mut self, spec: &ProcessSpec) -> io::Result<[OwnedFd; 2]> {
+        let program = spec.program.display().to_string();
+        let child = spec.command().spawn();
+        let child = child.map_err(|error| io::Error::other(format!("{program}: {error}")))?;
+        self.started.push((child.id(), program));
+        self.programs += 1;
+        let (stdout, stderr) = child.stdout.zip(child.stderr).ok_or(io::ErrorKind::BrokenPipe)?;
+        Ok([stdout.into(), stderr.into()])
+    }
+
+    /// Reaps the children that have ended, and returns the one that ends the node.
+    ///
+    /// A started process ends the node if it fails. If it exits with 0, a daemon that the init has
+    /// adopted may take its place. So the node also ends when it has fewer children than programs.
+    pub(super) fn reap_ended(&mut self) -> Option<Ended> {
+        self.failure.take_if(|(at, _)| at.elapsed() > FAILURE_MEMORY);
+        let mut last = None;
+        for (pid, _) in children() {
+            let (name, is_tracer) = (process_name(pid), is_tracer(pid));
+            let Some((_, status)) = reap(pid.cast_signed(), libc::WNOHANG) else { continue };
+            match self.take_started(pid) {
+                Some(program) if status != 0 => return Some((program, status)),
+                Some(program) => last = Some((program, status)),
+                None if is_tracer => {}
+                None => {
+                    let has_daemons = self.started.len() < self.programs;
+                    if status != 0 && has_daemons && self.failure.is_none() {
+                        self.failure = Some((Instant::now(), (name.clone(), status)));
+                    }
+                    last = Some((name, status));
+                }
+            }
+        }
+        // Zombies count: one may have forked during the scan, and the next call reaps it.
+        if children().filter(|(pid, _)| !is_tracer(*pid)).count() >= self.programs {
+            return None;
+        }
+        Some(self.failure.take().map(|(_, failure)| failure).or(last).unwrap_or_default())
+    }
+
+    fn take_started(&mut self, pid: u32) -> Option<String> {
+        let at = self.started.iter().position(|(started, _)| *started == pid)?;
+        Some(self.started.remove(at).1)
+    }
+
+    /// Sends SIGKILL to all processes. The kernel allows no fork meanwhile.
+    pub(super) fn kill(&self) {
+        // Stop them first, so that none reacts to the end of another.
+        for signal in [Signal::SIGSTOP, Signal::SIGKILL] {
+            // This fails only if no process is left.
+            let _ = kill(Pid::from_raw(-1), signal);
+        }
+    }
+
+    /// Waits for all killed processes. Returns the kill, or a failure that came just before it.
+    pub(super) fn reap_killed(&mut self) -> Ended {
+        let mut end = (String::new(), libc::SIGKILL);
+        while let Some((pid, status)) = reap(-1, 0) {
+            let has_failed = ![0, libc::SIGKILL].contains(&status);
+            if let Some(program) = self.take_started(pid).filter(|_| has_failed) {
+                end = (program, status);
+            }
+        }
+        end
+    }
+
+    /// Stops or continues the processes that have not got the signal yet. Returns the number of
+    /// signalled processes if there was no new one, and the init's children have the new state.
+    pub(super) fn set_stopped(&mut self, stopped: bool) -> Option<u64> {
+        if std::mem::replace(&mut self.is_stopping, stopped) != stopped {
+            self.signalled.clear();
+        }
+        let has_changed = children()
+            .all(|(pid, stat)| stat.has_ended() || stat.is_stopped() == stopped || is_tracer(pid));
+        let before = self.signalled.len();
+        let signal = if stopped { Signal::SIGSTOP } else { Signal::SIGCONT };
+        // A process that starts after SIGCONT was never stopped.
+        let pids = if stopped || before == 0 { every_pid() } else { Vec::new() };
+        for pid in pids {
+            let is_spared = pid == INIT || stopped && is_tracer(pid);
+            if !is_spared && !self.signalled.contains(&pid) {
+                // This fails only if the process has ended.
+                let _ = kill(Pid::from_raw(pid.cast_signed()), signal);
+                self.signalled.push(pid);
+            }
+        }
+        (has_changed && self.signalled.len() == before).then_some(before as u64)
+    }
+}
+
+fn children() -> impl Iterator<Item = (u32, Stat)> {
+    let all = every_pid().into_iter().filter_map(|pid| Some((pid, Stat::read(pid)?)));
+    all.filter(|(_, stat)| stat.parent == INIT)
+}

@@ -1,0 +1,83 @@
+//! Messages between the controller and a hub or init.
+
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use tribunal_cluster::launching::ProcessSpec;
+use tribunal_docker::shared::Subnet;
+use tribunal_history::NodeId;
+
+/// Argument with which the program must call [`run_hub`](crate::run_hub).
+pub const HUB_COMMAND: &str = "namespace-hub";
+
+/// Argument with which the program must call [`run_init`](crate::run_init).
+pub const INIT_COMMAND: &str = "namespace-init";
+
+/// Port of each node's agent. It is assigned to no service.
+pub(crate) const AGENT_PORT: u16 = 4;
+
+/// Reason of the failures that follow from the end of the hub.
+pub(crate) const HUB_ENDED: &str = "the hub of the namespaces or one of its agents has ended";
+
+/// Second address of the hub. Cuts of clients apply only to the first, the subnet's gateway.
+pub(crate) fn controller_address(subnet: Subnet) -> Ipv4Addr {
+    Ipv4Addr::from(u32::from(subnet.gateway()) + 1)
+}
+
+/// Answer of the hub; the error is a cause and its remedy.
+///
+/// The hub answers once when it has its user namespace, and then reads a [`HubPlan`]. The next
+/// answer has the user and mount namespaces, the clients' network and a pipe that closes with the
+/// hub; one with the network of each node follows. From then on it answers a [`Side`] with sockets.
+pub(crate) type HubAnswer = Result<(), (String, String)>;
+
+/// Network that a hub builds.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct HubPlan {
+    /// First address of the subnet.
+    pub(crate) subnet: Ipv4Addr,
+    pub(crate) nodes: u16,
+    pub(crate) agent_token: String,
+    /// Whether clients get a separate network, in which proxies have the addresses of the nodes.
+    pub(crate) separates_clients: bool,
+}
+
+/// Network of a socket.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) enum Side {
+    Bridge,
+    Clients,
+}
+
+/// First message to an init. It comes with the user, mount and network namespaces to enter, and
+/// the pipe that closes with the hub.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct InitPlan {
+    pub(crate) node: NodeId,
+    /// Number that differs for all starts of all nodes of the run.
+    pub(crate) start: u32,
+    /// Folder of the node's equipment and its data directory, if a disk must be mounted.
+    pub(crate) disk: Option<(PathBuf, PathBuf)>,
+    pub(crate) processes: Vec<ProcessSpec>,
+}
+
+/// Request to an init.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(crate) enum Request {
+    Kill,
+    /// Stops or continues the processes that have not got this signal yet.
+    SetStopped(bool),
+}
+
+/// Message of an init.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Report {
+    /// The next process has started. The pipes of its output come with the message.
+    Started,
+    /// Answer to a request: the number of stopped or continued processes, if the request is done.
+    Signalled(Option<u64>),
+    /// Last message: the name and raw status of the process that ended the node, or the reason why
+    /// the harness failed. All remaining processes have got SIGKILL.
+    Ended(Result<(String, i32), String>),
+}

@@ -1,0 +1,76 @@
+//! All unsafe code of this crate, behind safe functions.
+
+use std::ffi::CString;
+use std::io::{self, IoSliceMut};
+use std::os::fd::{AsRawFd, BorrowedFd, FromRawFd, OwnedFd, RawFd};
+use std::os::unix::process::CommandExt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::process::Command;
+use std::sync::Arc;
+
+use nix::sched::{CloneFlags, setns};
+use nix::sys::prctl::set_pdeathsig;
+use nix::sys::signal::Signal;
+use nix::sys::socket::{ControlMessageOwned, MsgFlags, recvmsg};
+use nix::unistd::{ForkResult, Pid, chdir};
+
+/// Maximum number of file descriptors in one message.
+pub(crate) const FILES_MAX: usize = 16;
+
+/// Exit status of a forked child that panicked.
+const PANIC_EXIT: i32 = 70;
+
+/// Runs `child` in a copy of this process, which exits with the result and dies with its parent.
+/// Unlike a new program, the copy keeps the capabilities in the user namespace.
+pub(crate) fn fork(child: &mut dyn FnMut() -> i32) -> io::Result<Pid> {
+    if std::fs::read_dir("/proc/self/task")?.count() != 1 {
+        return Err(io::Error::other("a process with threads cannot fork"));
+    }
+    // SAFETY: this is the only thread, so the child inherits no lock that another thread holds.
+    if let ForkResult::Parent { child } = unsafe { nix::unistd::fork() }? {
+        return Ok(child);
+    }
+    // This fails only for an invalid signal.
+    let _ = set_pdeathsig(Signal::SIGKILL);
+    std::process::exit(catch_unwind(AssertUnwindSafe(child)).unwrap_or(PANIC_EXIT))
+}
+
+/// Reaps a child, or any child for -1, and returns its id and raw status. nix would lose the
+/// status of a child that a real-time signal ended.
+pub(crate) fn reap(pid: i32, flags: i32) -> Option<(u32, i32)> {
+    let mut status = 0;
+    // SAFETY: the pointer refers to an integer that outlives the call.
+    let reaped = unsafe { libc::waitpid(pid, &raw mut status, flags) };
+    (reaped > 0).then_some((reaped.cast_unsigned(), status))
+}
+
+/// Receives one message into `bytes`, and returns the file descriptors that came with it.
+pub(crate) fn receive(socket: BorrowedFd<'_>, bytes: &mut [u8]) -> nix::Result<Vec<OwnedFd>> {
+    let (mut parts, mut space) = ([IoSliceMut::new(bytes)], nix::cmsg_space!([RawFd; FILES_MAX]));
+    let flags = MsgFlags::MSG_CMSG_CLOEXEC;
+    let message = recvmsg::<()>(socket.as_raw_fd(), &mut parts, Some(&mut space), flags)?;
+    let mut files = Vec::new();
+    // The kernel cuts the list if this process may open no more files.
+    for part in message.cmsgs().map_err(|_| nix::Error::EMFILE)? {
+        let ControlMessageOwned::ScmRights(numbers) = part else { continue };
+        // SAFETY: the kernel has just opened these descriptors, so they have no other owner.
+        files.extend(numbers.into_iter().map(|it| unsafe { OwnedFd::from_raw_fd(it) }));
+    }
+    Ok(files)
+}
+
+/// Makes a command enter namespaces in this order, and then `folder`: entering a mount namespace
+/// resets the working directory.
+pub(crate) fn enter_before_exec(
+    command: &mut Command,
+    namespaces: [Arc<OwnedFd>; 3],
+    folder: CString,
+) {
+    let enter = move || {
+        namespaces.iter().try_for_each(|it| setns(it, CloneFlags::empty()))?;
+        Ok(chdir(folder.as_c_str())?)
+    };
+    // SAFETY: the closure makes only plain system calls and allocates nothing, as a forked child
+    // of a process with threads must.
+    unsafe { command.pre_exec(enter) };
+}
