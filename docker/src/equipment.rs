@@ -30,7 +30,8 @@ impl ContainerEquipment {
         let Equipment { program, folder, has_disk, .. } = equipment.clone();
         let packed = tokio::task::spawn_blocking(move || pack_below(&program, ROOT)).await;
         let packed = packed.unwrap_or_else(|error| Err(error.into()));
-        let (command, files) = packed.map_err(|error| format!("cannot pack its tracer: {error}"))?;
+        let (command, files) =
+            packed.map_err(|error| format!("cannot pack its tracer: {error}"))?;
         Ok(ContainerEquipment { files: files.into(), command, folder, has_disk })
     }
 

@@ -9,8 +9,10 @@ pub mod agent;
 pub mod agent_client;
 mod client_proxy;
 mod containers;
+mod disk_keeper;
 mod docker_host;
 mod engine;
+mod equipment;
 mod evidence;
 mod image;
 mod labels;
@@ -28,6 +30,8 @@ mod watcher;
 
 pub use agent_client::AgentClient;
 pub use containers::TOKEN_VARIABLE;
+#[doc(hidden)]
+pub use disk_keeper::{DISK_KEEPER_COMMAND, run_disk_keeper};
 pub use docker_host::{DockerCluster, DockerHost, DockerOptions, docker_cluster};
 pub use engine::{API_MIN, Engine};
 pub use image::{Image, ObjectsError, REPOSITORY, remove_images};

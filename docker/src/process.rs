@@ -18,18 +18,18 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
-use tribunal_cluster::tasks;
 use tribunal_cluster::launching::write_files;
+use tribunal_cluster::tasks;
 use tribunal_cluster::{
-    BoxFuture, ClusterError, End, Equipment, Launcher, Ledger, LogCapture, Logs, NodeContext, NodeProcess,
-    NodeSpec, Probe, ReadyQuestion,
+    BoxFuture, ClusterError, End, Equipment, Launcher, Ledger, LogCapture, Logs, NodeContext,
+    NodeProcess, NodeSpec, Probe, ReadyQuestion,
 };
 use tribunal_history::{Nanos, NodeId};
 
 use crate::containers::{self, ContainerMaker};
 use crate::disk_keeper::{KILL_REQUEST, KILLED};
-use crate::equipment::ContainerEquipment;
 use crate::engine::{Engine, error_text, status};
+use crate::equipment::ContainerEquipment;
 use crate::image::{DATA, NodeImages, UserImage, pack_data};
 use crate::labels;
 use crate::limits::Limits;
@@ -77,7 +77,7 @@ impl ContainerLauncher {
         &mut self,
         spec: &NodeSpec,
         node: NodeId,
-equipment: Option<&Equipment>,
+        equipment: Option<&Equipment>,
     ) -> Result<ContainerProcess, ClusterError> {
         let failed = |reason: String| ClusterError::Start { node, reason };
         let refused = |what: &str, error: &Error| failed(format!("{what}: {}", error_text(error)));
@@ -126,7 +126,7 @@ equipment: Option<&Equipment>,
             watching,
             end,
             is_kill_requested,
-has_keeper: disk.is_some(),
+            has_keeper: disk.is_some(),
             probe: spec.ready.clone(),
             client: self.client,
         })
@@ -134,7 +134,12 @@ has_keeper: disk.is_some(),
 
     /// Returns the id of the node's container. The first call creates the container, which keeps
     /// the node's data until the end of the run.
-    async fn container(&mut self, spec: &NodeSpec, node: NodeId, equipment: Option<&Equipment>) -> Result<String, ClusterError> {
+    async fn container(
+        &mut self,
+        spec: &NodeSpec,
+        node: NodeId,
+        equipment: Option<&Equipment>,
+    ) -> Result<String, ClusterError> {
         let failed = |reason: String| ClusterError::Start { node, reason };
         if let Some((id, made_for)) = &self.container {
             if made_for.args != spec.args || made_for.env != spec.env {
@@ -175,7 +180,8 @@ has_keeper: disk.is_some(),
         }
         if let Some(added) = added {
             let uploaded = upload(&self.engine, &id, "/", added.files).await;
-            uploaded.map_err(|it| failed(format!("cannot copy its tracer: {}", error_text(&it))))?;
+            uploaded
+                .map_err(|it| failed(format!("cannot copy its tracer: {}", error_text(&it))))?;
         }
         self.container = Some((id.clone(), spec.clone()));
         Ok(id)
@@ -252,7 +258,10 @@ impl ContainerProcess {
     fn known_end(&self) -> Option<io::Result<End>> {
         // The request ends a keeper that has only just started.
         let early = (self.has_keeper).then_some(128 + KILL_REQUEST as i32);
-        let marked = |end: End| End { is_killed: end.is_killed || early.is_some() && end.code == early, ..end };
+        let marked = |end: End| End {
+            is_killed: end.is_killed || early.is_some() && end.code == early,
+            ..end
+        };
         self.end.borrow().as_ref().map(|ended| describe(ended).map(marked))
     }
 

@@ -6,6 +6,7 @@ use std::io::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
+use tribunal_docker::{DISK_KEEPER_COMMAND, run_disk_keeper};
 use tribunal_namespace::{HUB_COMMAND, INIT_COMMAND};
 
 use crate::exit::{Exit, Failure};
@@ -16,6 +17,7 @@ pub(crate) fn dispatch() -> Option<ExitCode> {
     let mut args = std::env::args_os().skip(1);
     let ended = match args.next()?.to_str()? {
         "launch" => return Some(launch(&args.collect::<Vec<_>>())),
+        DISK_KEEPER_COMMAND => keep_disk(&args.collect::<Vec<_>>()),
         HUB_COMMAND => tribunal_namespace::run_hub(),
         INIT_COMMAND => tribunal_namespace::run_init(),
         _ => return None,
@@ -33,6 +35,13 @@ fn launch(args: &[OsString]) -> ExitCode {
         }
         _ => misused("launch needs FOLDER -- PROGRAM"),
     }
+}
+
+fn keep_disk(command: &[OsString]) -> ! {
+    std::process::exit(run_disk_keeper(command).unwrap_or_else(|error| {
+        let _ = writeln!(std::io::stderr(), "{error}");
+        tribunal_tracer::FAILURE_EXIT
+    }))
 }
 
 fn misused(reason: &str) -> ExitCode {

@@ -1,10 +1,12 @@
 //! Kinds of clusters: the built-in ones, and those that a caller brings.
 
 mod live;
+mod machines;
 mod skipped_faults;
 
 pub use live::LiveParts;
 pub(crate) use live::{cluster_and_access, require_program};
+pub(crate) use machines::DISK_OPTIONS;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

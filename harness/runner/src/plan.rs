@@ -13,6 +13,7 @@ mod swarm;
 mod system;
 
 pub(crate) use files::with_absolute_paths;
+pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
 pub use schedule::spec;
 pub use system::served_by;
@@ -121,7 +122,7 @@ pub(crate) fn prepare_with(
     decided.extend(thresholds.iter().map(Threshold::setting));
     settings.origins.restate(&mut decided);
     let (leaders, shares_gates) = (Vec::new(), false);
-    Ok(PreparedTest {
+    let prepared = PreparedTest {
         plan,
         settings: decided,
         system: shared,
@@ -135,7 +136,9 @@ pub(crate) fn prepare_with(
         thresholds,
         shares_gates,
         fitting,
-    })
+    };
+    prepared.machines()?;
+    Ok(prepared)
 }
 
 fn cluster(

@@ -39,6 +39,7 @@ mod stored_results;
 mod support;
 mod tls;
 mod transactions;
+mod unmodified;
 mod usage;
 mod user_files;
 mod verdicts;

@@ -156,6 +156,8 @@ fn refusals_name_the_cluster_or_the_option() {
         ("--option crash-model=fat", 64, "give ext4, scatter or posix"),
         ("--option disk-mb=0", 64, "disk-mb"),
     ] {
-        run(&Tribunal::new(), &system, &[("power", json!("power"))], flags).exits(code).prints(text);
+        run(&Tribunal::new(), &system, &[("power", json!("power"))], flags)
+            .exits(code)
+            .prints(text);
     }
 }

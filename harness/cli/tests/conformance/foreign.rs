@@ -87,7 +87,7 @@ pub(crate) fn a_foreign_system_is_judged(cluster: &str) {
     let claim = Claim::one(vec![FaultFamily::Pause, FaultFamily::Client], Promise::Linearizable);
     let test = Test::new(Servers::new("registers", server, connect).claim(claim))
         .cluster(cluster)
-        .nemesis("pause,clock")
+        .nemesis("pause,clock:freeze")
         .nodes(1)
         .concurrency(4)
         .rate(100)

@@ -49,8 +49,9 @@ fn unsupported(
     cluster: &dyn Cluster,
 ) -> Result<BTreeMap<FaultId, String>, ClusterError> {
     let faults = &plan.schedule.faults;
-    let mut reasons = unsupported_by_system.clone();
-    reasons.extend(refused_faults(plan, &|fault| cluster.supports(fault)));
+    let mut reasons = refused_faults(plan, &|fault| cluster.supports(fault));
+    // A cluster's reason may name another cluster, in which this system cannot run.
+    reasons.extend(unsupported_by_system.clone());
     match reasons.first_key_value() {
         Some((_, reason)) if reasons.len() == faults.len() => Err(ClusterError::Environment {
             what: format!("none of the faults can be installed here: {reason}"),

@@ -144,13 +144,16 @@ pub(crate) fn cluster_and_access(
         Driver::Own(make) => &**make,
         Driver::Simulator => unreachable!("invariant: simulations have a driver of their own"),
     };
-    let cluster = make(LiveParts {
+    let machines = prepared.machines().ok().flatten();
+    machines.iter().try_for_each(|machines| prepared.probe(machines))?;
+    let mut cluster = make(LiveParts {
         plan,
         folder: folder.path().to_path_buf(),
         ledger: Arc::new(Ledger::create(folder.path(), &folder.id())?),
         token,
         agent_token,
-        lossy: plan.schedule.families().contains(&FaultFamily::Power),
+        lossy: plan.schedule.families().contains(&FaultFamily::Power)
+            && prepared.system.programs().is_none(),
         origin,
         program,
         ports: prepared.system.programs().and_then(Foreign::ports),
@@ -162,6 +165,7 @@ pub(crate) fn cluster_and_access(
             .programs()
             .is_none_or(Foreign::reaches_private_networks),
     });
+    machines.into_iter().for_each(|machines| cluster.equip(machines));
     Ok((Some(ClusterWithSpec { cluster, spec }), access))
 }
 
@@ -177,6 +181,9 @@ pub(crate) fn require_program(prepared: &PreparedTest) -> Result<(), Failure> {
         (Some(program), _) => format!("there is no program {}", program.display()),
         (None, Driver::Containers | Driver::Namespaces) => {
             format!("cluster '{cluster}' needs the program tribunal")
+        }
+        (None, _) if prepared.machines()?.is_some() => {
+            "clock faults need the program tribunal".into()
         }
         (None, _) if prepared.system.core().is_none() => return Ok(()),
         (None, _) => format!("live nodes of system '{system}' need the program tribunal"),

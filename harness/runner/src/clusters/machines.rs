@@ -14,7 +14,8 @@ use crate::failure::{Failure, usage};
 use crate::plan::{PreparedTest, whole_number};
 
 /// Options of the disks of unmodified programs.
-pub(crate) const DISK_OPTIONS: &[&str] = &["crash-model", "disk-faults", "disk-mb", "sync-delay-ms"];
+pub(crate) const DISK_OPTIONS: &[&str] =
+    &["crash-model", "disk-faults", "disk-mb", "sync-delay-ms"];
 
 impl PreparedTest {
     /// Planned faults that the system cannot take in this kind of cluster, with the reasons.
@@ -70,15 +71,16 @@ impl PreparedTest {
     fn disk_options(&self) -> Result<DiskOptions, Failure> {
         let mut options = DiskOptions::default();
         if let Some(name) = self.disk_option("crash-model") {
-            let refuse = |reason| usage(format!("--option crash-model: {reason}"), "see docs/disks.md");
+            let refuse =
+                |reason| usage(format!("--option crash-model: {reason}"), "see docs/disks.md");
             options.model = name.parse().map_err(refuse)?;
         }
         if let Some(text) = self.disk_option("disk-mb") {
-            options.bytes_max = whole_number("--option disk-mb=", text, 1, 1 << 20)? << 20;
+            options.bytes_max = (whole_number("--option disk-mb=", text, 1, 1 << 20)? as u64) << 20;
         }
         if let Some(text) = self.disk_option("sync-delay-ms") {
             let millis = whole_number("--option sync-delay-ms=", text, 0, 10_000)?;
-            options.sync_delay = Duration::from_millis(millis);
+            options.sync_delay = Duration::from_millis(millis as u64);
         }
         Ok(options)
     }
@@ -105,7 +107,9 @@ impl PreparedTest {
     /// Checks that this machine allows what the nodes need. Containers have rules of their own.
     pub(super) fn probe(&self, machines: &MachineOptions) -> Result<(), ClusterError> {
         let is_local = self.cluster.starts_processes;
-        let Some(program) = self.context.program.as_ref().filter(|_| is_local) else { return Ok(()) };
+        let Some(program) = self.context.program.as_ref().filter(|_| is_local) else {
+            return Ok(());
+        };
         let refusal = |what, remedy| ClusterError::Environment { what, remedy };
         if machines.has_disk() {
             tribunal_disk::probe_device().map_err(|it| refusal(it.what, it.remedy))?;

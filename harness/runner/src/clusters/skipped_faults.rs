@@ -18,7 +18,11 @@ impl PreparedTest {
         let programs = self.system.programs();
         let existing = programs.and_then(Foreign::existing);
         let has_messages = programs.and_then(Foreign::messages).is_some();
+        let machines = self.machines().ok().flatten();
         let supports = |fault: &Fault| {
+            if machines.as_ref().is_some_and(|it| it.covers(fault.kind)) {
+                return Ok(());
+            }
             let on_host = match (&self.cluster.driver, &existing) {
                 (Driver::Simulator | Driver::Own(_), _) => return Ok(()),
                 (Driver::Namespaces, _) => NamespaceHost::can_install(fault),
@@ -29,8 +33,8 @@ impl PreparedTest {
             // A plan with power faults always gets lossy disks.
             live_clusters_support(fault, Some(self.plan.nodes), true).and(on_host)
         };
-        let mut reasons = self.system.refused(&self.plan);
-        reasons.extend(refused_faults(&self.plan, &supports));
+        let mut reasons = refused_faults(&self.plan, &supports);
+        reasons.extend(self.refused());
         reasons
     }
 }

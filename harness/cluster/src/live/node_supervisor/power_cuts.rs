@@ -91,7 +91,7 @@ impl NodeSupervisor {
 
     pub(super) async fn heal_aimed_cut(&mut self, id: FaultId, by: Instant) -> NodeOutcome {
         if self.power.aim.as_ref().is_some_and(|aim| aim.id == id) {
-self.end_aim().await;
+            self.end_aim().await;
         }
         let Some(index) = self.power.struck.iter().position(|(struck, _)| *struck == id) else {
             return NodeOutcome::unchanged(format!("{} did not reach the call", self.options.node));
