@@ -89,8 +89,8 @@ fn faults_of_clients_reach_a_client_program() {
     call("new system toy").exits(0);
     let run = call("run --system ./toy --nemesis lose-reply --seed 3 --time-limit 4s");
     run.exits(0).prints("cluster namespace");
-    let report = fs::read_to_string(tribunal.store().join("latest/report.html")).unwrap();
-    assert!(report.contains("replies discarded by the proxy"));
+    let faults = fs::read_to_string(tribunal.store().join("latest/faults.jsonl")).unwrap();
+    assert!(faults.contains("discarded\""), "{faults}");
 }
 
 #[test]

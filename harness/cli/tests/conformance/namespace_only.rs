@@ -25,7 +25,8 @@ async fn scripts(shell: &'static str, scripts: &[&str]) -> Option<Rig> {
         let (companions, control) = (processes[1..].to_vec(), Control::None);
         NodeSpec { program, args, ready, companions, control, ..chatter(context) }
     };
-    Some(Rig::of(ClusterKind::namespace()?, Box::new(spec), false, &[]).await)
+    ClusterKind::namespace()?;
+    Some(Rig::of(ClusterKind::NamespaceWithPorts, Box::new(spec), false, &[]).await)
 }
 
 #[tokio::test]
