@@ -50,7 +50,10 @@ impl RunningNode {
     pub(super) async fn await_start(&mut self, mut output: ProcessOutput) -> io::Result<()> {
         let Some((Report::Started, pipes)) = self.next_report().await? else {
             let words = self.ended().await?.words;
-            return Err(io::Error::other(format!("the init of its namespaces ended with {words}")));
+            return Err(io::Error::other(match self.end.take() {
+                Some(Err(reason)) => reason,
+                _ => format!("the init of its namespaces ended with {words}"),
+            }));
         };
         output.read(channel::exactly(pipes)?)?;
         self.outputs.push(output);
@@ -114,6 +117,11 @@ impl NodeProcess for RunningNode {
             let of_parent = self.parent.ended().await?;
             while self.next_report().await?.is_some() {}
             let (program, status) = match self.end.clone() {
+                // An unrequested SIGKILL is a failure of the harness, as an error is.
+                Some(Err(reason)) if !self.is_kill_sent => {
+                    let words = format!("signal SIGKILL: {reason}");
+                    return Ok(End { code: None, is_killed: true, words });
+                }
                 Some(end) => end.map_err(io::Error::other)?,
                 None if of_parent.is_killed => return Ok(of_parent),
                 None => {
