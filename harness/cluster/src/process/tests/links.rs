@@ -102,7 +102,7 @@ async fn delayed_chunks_are_counted_in_the_evidence() {
 
     let lossy = LinkFault::Packet(PacketFault { loss_ppm: 1, ..late });
     let refused = rig.install_link_fault(3, vec![link], lossy).await;
-    assert!(matches!(&refused, Injection::Skipped(why) if why.contains("--cluster docker")));
+    assert!(matches!(&refused, Injection::Skipped(why) if why.contains("--cluster namespace")));
     rig.cluster.tear_down().await.unwrap();
 }
 
