@@ -89,7 +89,7 @@ pub(crate) fn a_foreign_system_is_judged(cluster: &str) {
         .cluster(cluster)
         .nemesis("pause,clock")
         .nodes(1)
-        .concurrency(4)
+        .concurrency(12)
         .rate(100)
         .time_limit(Duration::from_secs(4))
         .set("operation-timeout", "500ms")
