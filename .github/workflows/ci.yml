@@ -20,4 +20,6 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      # Ubuntu forbids user namespaces, and the tests of that cluster would skip.
+      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run

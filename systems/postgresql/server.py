@@ -48,8 +48,6 @@ def main() -> None:
         else:
             copy(programs, unfinished, primary)
         unfinished.rename(folder)
-        # Otherwise a power cut would lose the new database.
-        subprocess.run(["sync", "--file-system", data], check=True)
     settings = [f"config_file={data}/postgresql.conf", f"hba_file={data}/pg_hba.conf"]
     if sync != "0":
         settings.append(f"synchronous_standby_names=ANY {sync} (*)")

@@ -57,6 +57,10 @@ pub trait Cluster: Send {
         driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>>;
 
+    /// Makes the nodes' data durable when the load begins. A cluster in service was set up long
+    /// ago, so a power cut must not take its schema.
+    fn sync_disks(&self) {}
+
     /// Checks whether this cluster can install `fault`. The answer depends on the fault's
     /// parameters and targets, not only on its kind.
     ///

@@ -14,8 +14,8 @@ use crate::{Damage, Discarded, DiskOptions, Gap, Totals};
 
 /// Disk of one node for a whole run, with the thread that serves it.
 ///
-/// Only `settle`, `damage`, `repair` and dropping wait for I/O. Dropping keeps all data, and fails
-/// all calls on a mount that still exists.
+/// Only `sync_all`, `settle`, `damage`, `repair` and dropping wait for I/O. Dropping keeps all
+/// data, and fails all calls on a mount that still exists.
 pub struct Disk {
     server: Arc<Server>,
     thread: Option<JoinHandle<()>>,
@@ -43,6 +43,11 @@ impl Disk {
 
     fn control(&self) -> MutexGuard<'_, Control> {
         lock(&self.server.control)
+    }
+
+    /// Makes all changes so far durable.
+    pub fn sync_all(&self) {
+        self.server.sync_all();
     }
 
     /// Begins a power cut: from now on, syncs wait and make nothing durable.

@@ -18,6 +18,12 @@ fn has_disks() -> bool {
     is_met("TRIBUNAL_REQUIRE_FUSE", found) && has_namespaces() && has_tracer()
 }
 
+/// Redis, started after these commands of a shell.
+fn after(commands: &str) -> String {
+    let shell = format!("'sh'\nargs = ['-c', '{commands}; exec redis-server \"$@\"', 'sh',");
+    REDIS.replace("\"redis-server\"\nargs = [", &shell)
+}
+
 /// Runs `system` under faults that follow each other, given by family and kind.
 fn run(tribunal: &Tribunal, system: &str, faults: &[(&str, Value)], flags: &str) -> Ended {
     let planned = faults.iter().enumerate().map(|(index, (family, kind))| {
@@ -69,11 +75,22 @@ fn a_cut_loses_unsynced_writes_and_a_kill_does_not() {
         return;
     }
     let (tribunal, flags) = (Tribunal::new(), "--option appendfsync=no");
-    run(&tribunal, REDIS, &[("power", json!("power"))], flags).exits(1).prints("lost");
+    run(&tribunal, REDIS, &[("power", json!("power"))], flags).exits(1).prints("stale read");
     assert_evidence(&tribunal, &["bytes discarded: appendonly"]);
     // The second fault gives the node a disk, and meets no sync.
     let faults = [("kill", json!("kill")), ("disk", json!({ "disk": { "slow": { "by": 1000 } } }))];
     run(&tribunal, REDIS, &faults, flags).exits(2).prints("1 met nothing");
+}
+
+#[test]
+fn files_of_the_set_up_survive_a_cut() {
+    if !has_disks() {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    run(&tribunal, &after("echo start >>starts"), &[("power", json!("power"))], "").exits(0);
+    let starts = std::fs::read_to_string(tribunal.store().join("latest/nodes/n1/data/starts"));
+    assert_eq!(starts.unwrap(), "start\nstart\n");
 }
 
 #[test]
@@ -82,7 +99,7 @@ fn a_node_may_stop_after_disk_errors() {
         return;
     }
     let faults = [
-        json!({ "sync-error": { "file_system": "ext4" } }),
+        json!({ "sync-error": { "file_system": "xfs" } }),
         json!({ "no-space": { "room": 0 } }),
         json!("read-error"),
     ];
@@ -111,9 +128,7 @@ fn a_loss_that_the_disk_could_explain_is_unknown() {
     if !has_disks() {
         return;
     }
-    let fill = r#"program = "sh"
-args = ["-c", "yes >big 2>/dev/null; rm big; sync -f .; exec redis-server \"$@\"", "sh","#;
-    let system = REDIS.replace("program = \"redis-server\"\nargs = [", fill);
+    let system = after("yes >big 2>/dev/null; rm big");
     let (tribunal, flags) = (Tribunal::new(), "--option appendfsync=no --option disk-mb=1");
     let ended = run(&tribunal, &system, &[("power", json!("power"))], flags);
     ended.exits(2).prints("calls of the nodes followed");
@@ -128,7 +143,7 @@ fn a_clock_jump_ends_a_long_timeout() {
     let jump = json!({ "clock-jump": { "clock": "wall", "by_ns": 7_200_000_000_000_u64 } });
     let tribunal = Tribunal::new();
     let faults = [("clock", jump), ("pause", json!("pause"))];
-    run(&tribunal, REDIS, &faults, "--cluster process").exits(0);
+    run(&tribunal, REDIS, &faults, "--cluster process --operation-timeout 300ms").exits(0);
     assert_evidence(&tribunal, &["clock readings served", "SIGSTOP"]);
     let log = std::fs::read_to_string(tribunal.store().join("latest/nodes/n1/stdout.log")).unwrap();
     assert!(log.contains("1 changes in 3600 seconds"), "{log}");

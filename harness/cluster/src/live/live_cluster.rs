@@ -380,6 +380,10 @@ impl<H: Host> Cluster for LiveCluster<H> {
         })
     }
 
+    fn sync_disks(&self) {
+        self.machines.iter().flat_map(|machine| &machine.disk).for_each(|disk| disk.sync_all());
+    }
+
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
         let nodes = self.running.as_ref().map(|running| running.nodes);
         supported::check_with(fault, nodes, self.options.lossy, self.machine_options.as_ref())?;

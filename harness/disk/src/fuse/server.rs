@@ -88,6 +88,13 @@ impl Server {
         })
     }
 
+    pub(crate) fn sync_all(&self) {
+        if let Some(session) = &mut lock(&self.state).session {
+            session.volume.advance(session.mounted_at.elapsed());
+            session.volume.sync_all();
+        }
+    }
+
     /// Makes the loop look at its state again.
     pub(crate) fn wake(&self) {
         // A full counter wakes it too.

@@ -85,6 +85,10 @@ impl Cluster for Background {
         within(&self.runtime, || self.cluster.set_up(nodes, spec, driver_events))
     }
 
+    fn sync_disks(&self) {
+        self.cluster.sync_disks();
+    }
+
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
         self.cluster.supports(fault)
     }

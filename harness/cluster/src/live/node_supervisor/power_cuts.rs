@@ -118,7 +118,7 @@ impl NodeSupervisor {
         // The seed is the same for all nodes, so that `power:all` cuts them at one moment.
         let mut random = machine.seed.child_at("cut", self.power.cuts).random();
         self.power.cuts += 1;
-        if machine.held().is_none() && random.chance(3, 4) {
+        if machine.held().is_none() && !self.power.cuts.is_multiple_of(4) {
             machine.hold_at(CrashPoint::Sync, 1);
             sleep(draw_hold(&mut random)).await;
         }
