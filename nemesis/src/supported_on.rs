@@ -18,7 +18,7 @@ impl fmt::Display for SupportedOn {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             SupportedOn::Every => "",
-            SupportedOn::Packets => "--cluster docker or sim only",
+            SupportedOn::Packets => "--cluster namespace, docker or sim only",
             SupportedOn::Simulated => "--cluster sim only",
         })
     }
