@@ -2,13 +2,12 @@
 
 use std::io::Read;
 use std::path::Path;
-use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 use std::thread;
 use std::time::SystemTime;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use tribunal_cluster::{ProcessLimit, THIS_PROGRAM, process_limit, this_program};
+use tribunal_cluster::{ProcessLimit, process_limit};
 use tribunal_history::{Environment, Plan, Status};
 
 use crate::clusters;
@@ -230,12 +229,6 @@ pub fn no_threads(count: usize) -> Failure {
 /// Whether a panic message means that a library could not start a thread.
 pub fn lacks_threads(words: &str) -> bool {
     NO_THREAD_MESSAGES.iter().any(|known| words.starts_with(known))
-}
-
-/// Command that starts the executable `tribunal`. If that is this program, it keeps the name by
-/// which the user called it.
-pub(crate) fn program_command(program: &Path) -> Command {
-    if program == Path::new(THIS_PROGRAM) { this_program() } else { Command::new(program) }
 }
 
 #[cfg(test)]

@@ -181,7 +181,7 @@ fn refusal(answer: &Json, is_read: bool) -> Outcome {
 fn found_value(range: &Json) -> Option<Value> {
     let Some(pairs) = range.get("kvs") else { return Some(Value::Nil) };
     let bytes = BASE64.decode(pairs[0]["value"].as_str()?).ok()?;
-    serde_json::from_slice(&bytes).ok()
+    Some(crate::stored_value::stored_value(&bytes))
 }
 
 /// Asks a node for its role and term.

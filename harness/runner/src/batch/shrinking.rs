@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use tribunal_cluster::program_command;
 use tribunal_engine::RunLog;
 use tribunal_history::{RunLine, Status};
 
 use super::RunningBatch;
 use crate::commands::replay_step;
 use crate::context::Context;
-use crate::environment::program_command;
 use crate::interrupts::InterruptCounter;
 
 /// Largest number of examples that a batch shrinks.

@@ -3,13 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tribunal_cluster::{ClusterError, MachineOptions};
+use tribunal_cluster::{ClusterError, MachineOptions, program_command};
 use tribunal_disk::DiskOptions;
 use tribunal_history::{DiskFault, FaultFamily, FaultId, FaultKind, PlannedFault};
 use tribunal_systems::Foreign;
 
 use super::Driver;
-use crate::environment::program_command;
 use crate::failure::{Failure, usage};
 use crate::plan::{PreparedTest, whole_number};
 

@@ -7,9 +7,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use tribunal_cluster::LEDGER_FILE;
-
-use crate::environment::program_command;
+use tribunal_cluster::{LEDGER_FILE, program_command};
 
 /// Watchdog of a caller without the executable `tribunal`. It kills the processes whose environment
 /// contains `$1`, in several passes because a process may start another one meanwhile.

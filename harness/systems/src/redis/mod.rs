@@ -17,6 +17,7 @@ use tribunal_history::{
 
 use crate::Remark;
 use crate::foreign::{Caller, Callers, ClientSetUp};
+use crate::stored_value::stored_value;
 pub(crate) use cluster::ClusterCallers;
 use primary::Nodes;
 use resp::{Connection, Reply};
@@ -249,12 +250,12 @@ fn outcome(object: Object, operation: &Operation, reply: Reply) -> Outcome {
     result.map_or(Outcome::Info(ErrorClass::Protocol), Outcome::Ok)
 }
 
-/// Value in a reply; `None` if the reply contains no value that a client wrote.
+/// Value in a reply; `None` if the reply contains an error.
 fn value(reply: Reply) -> Option<Value> {
     match reply {
         Reply::Nil => Some(Value::Nil),
         Reply::Int(number) => Some(Value::Int(number)),
-        Reply::Text(text) => serde_json::from_str(&text).ok(),
+        Reply::Text(text) => Some(stored_value(text.as_bytes())),
         Reply::List(elements) => {
             let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect();
             elements.map(|elements| Value::List(elements.into()))
@@ -305,6 +306,8 @@ mod tests {
         let pair = Value::pair(Value::Int(1), Value::Int(2));
         let refused = of(Object::Register, Function::Cas, pair, text("9"));
         assert_eq!(refused, Outcome::Ok(Value::pair(Value::Int(9), Value::Int(2))));
+        let damaged = of(Object::Register, Function::Read, Value::Nil, text("1q"));
+        assert_eq!(damaged, Outcome::Ok(Value::text("not JSON: 1q")));
         let error = |word: &str| Reply::Error(format!("{word} because"));
         let write = |reply| of(Object::Register, Function::Write, Value::Int(1), reply);
         assert!(matches!(write(error("READONLY")), Outcome::Fail(_)));

@@ -95,7 +95,7 @@ impl Connection {
         let mut bytes = vec![0; length + 2];
         self.0.read_exact(&mut bytes).await?;
         bytes.truncate(length);
-        String::from_utf8(bytes).map_err(|_| invalid())
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
     }
 }
 

@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use nix::sys::signal::Signal;
 use serde::{Deserialize, Serialize};
+use tribunal_cluster::program_command;
 use tribunal_engine::{OnlineMonitors, Run, RunFolder};
 use tribunal_history::Status;
 use tribunal_sim::{SimOptions, TRACE_STEP, Trace};
 
 use super::{SimDetails, sim_options, simulate_with_monitors};
 use crate::context::Context;
-use crate::environment::program_command;
 use crate::failure::Failure;
 use crate::plan::{PreparedTest, prepare};
 use crate::run;
