@@ -256,7 +256,7 @@ fn processes_support_packet_delay_but_not_loss() {
         faults.lines().filter(|line| line.contains("\"effective\":true")).collect();
     assert!(!effective.is_empty() && effective[0].contains(" delayed, "), "{faults}");
     let refused = run("packet:loss").exits(69).prints("none of the faults can be installed here");
-    assert_eq!(refused.stderr.matches("--cluster docker").count(), 1, "{}", refused.stderr);
+    assert_eq!(refused.stderr.matches("namespace or docker").count(), 1, "{}", refused.stderr);
     assert_eq!(refused.stderr.matches("error:").count(), 1, "{}", refused.stderr);
     tribunal.call(&["list", "nemeses"]).exits(0).prints("packet:bandwidth");
 }

@@ -98,7 +98,7 @@ fn a_dry_run_marks_the_faults_that_a_run_skips() {
     let folder = new_system(&tribunal);
     let dry =
         |flags: &[&str]| tribunal.call(&[&["run", "--seed", "1", "--dry-run"], flags].concat());
-    let mixed = dry(&["--system", &folder, "--nemesis", "kill,clock"]).exits(0);
+    let mixed = dry(&["--system", &folder, "--nemesis", "kill,clock:freeze"]).exits(0);
     let listed = mixed.prints("faults cannot be installed here").stdout;
     for fault in listed.split("\n  #").skip(1) {
         let is_kill = fault.lines().next().unwrap().contains("kill");
