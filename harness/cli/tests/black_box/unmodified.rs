@@ -74,8 +74,8 @@ fn a_cut_loses_unsynced_writes_and_a_kill_does_not() {
     if !has_disks() {
         return;
     }
-    let (tribunal, flags) = (Tribunal::new(), "--option appendfsync=no");
-    run(&tribunal, REDIS, &[("power", json!("power"))], flags).exits(1).prints("stale read");
+    let (tribunal, flags) = (Tribunal::new(), "--workload set --option appendfsync=no");
+    run(&tribunal, REDIS, &[("power", json!("power"))], flags).exits(1).prints("lost element");
     assert_evidence(&tribunal, &["bytes discarded: appendonly"]);
     // The second fault gives the node a disk, and meets no sync.
     let faults = [("kill", json!("kill")), ("disk", json!({ "disk": { "slow": { "by": 1000 } } }))];
@@ -129,7 +129,8 @@ fn a_loss_that_the_disk_could_explain_is_unknown() {
         return;
     }
     let system = after("yes >big 2>/dev/null; rm big");
-    let (tribunal, flags) = (Tribunal::new(), "--option appendfsync=no --option disk-mb=1");
+    let (tribunal, flags) =
+        (Tribunal::new(), "--workload set --option appendfsync=no --option disk-mb=1");
     let ended = run(&tribunal, &system, &[("power", json!("power"))], flags);
     ended.exits(2).prints("calls of the nodes followed");
     tribunal.call(&["check", "latest"]).exits(2);

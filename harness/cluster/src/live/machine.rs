@@ -34,6 +34,9 @@ pub(super) struct Machine {
     had_clock_fault: AtomicBool,
 }
 
+// Users may rely on this trait of `LiveCluster`. All shared state is behind locks.
+impl std::panic::RefUnwindSafe for Machine {}
+
 impl Machine {
     pub(super) fn open(
         options: &MachineOptions,
