@@ -21,5 +21,5 @@ jobs:
         with:
           persist-credentials: false
       # Ubuntu forbids user namespaces, and the tests of that cluster would skip.
-      - run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run
