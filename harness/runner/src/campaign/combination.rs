@@ -356,7 +356,8 @@ mod tests {
             ]
         );
         assert_eq!(found.left_out.len(), 4, "{:?}", found.left_out);
-        assert!(found.left_out.iter().any(|it| it.ends_with("needs --cluster sim only")));
+        let reason = "needs --cluster sim, or unmodified programs";
+        assert!(found.left_out.iter().any(|it| it.ends_with(reason)));
     }
 
     #[test]
