@@ -1,13 +1,15 @@
 //! Resolution of a planned fault's targets to nodes and links.
 
+mod pool;
+
 use std::collections::BTreeSet;
 
 use tribunal_history::{
-    Direction, DiskFault, Fault, FaultKind, Link, LinkFault, LinkHeal, NodeId, PacketFault,
-    PartitionShape, PlannedFault, PlannedKind, Random, Roles, Seed, Targets,
+    Direction, DiskFault, Fault, FaultKind, Group, Link, LinkEnd, LinkFault, LinkHeal, NodeId,
+    PacketFault, PartitionShape, PlannedFault, PlannedKind, Random, Roles, Seed, Targets, Topology,
 };
 
-use crate::{Skip, shapes, survivable};
+use crate::{Skip, shapes, survivable_in};
 
 /// Smallest cluster whose minority has two nodes, which a swap of disks needs.
 const SWAP_NODES_MIN: u16 = 5;
@@ -47,13 +49,47 @@ pub fn resolve(
     down: &BTreeSet<NodeId>,
     seed: Seed,
 ) -> Result<Resolved, Skip> {
+    resolve_in(planned, roles, &Topology::uniform(nodes), None, down, seed)
+}
+
+/// As [`resolve`], for groups. Leader, minority and majority are those of `group`, or else of a
+/// group that is drawn among those which may be harmed. A cut separates its targets from the nodes
+/// of all groups.
+///
+/// # Errors
+/// As [`resolve`], and if the fault would act on a node that must not be harmed.
+pub fn resolve_in(
+    planned: &PlannedFault,
+    roles: &Roles,
+    topology: &Topology,
+    group: Option<&Group>,
+    down: &BTreeSet<NodeId>,
+    seed: Seed,
+) -> Result<Resolved, Skip> {
+    let nodes = topology.nodes();
+    let mut random = seed.child("nemesis").child_at("group", u64::from(planned.id.0)).random();
+    let pool =
+        group.cloned().unwrap_or_else(|| pool::draw(planned, roles, topology, down, &mut random));
     let random = seed.child("nemesis").child_at("resolve", u64::from(planned.id.0)).random();
-    let mut resolver = Resolver { planned, roles, nodes, down, random };
+    let mut resolver =
+        Resolver { planned, leader: pool.leader(roles), topology, pool, nodes, down, random };
     let effect = resolver.effect()?;
+    if let Some(node) = effect.nodes.iter().find(|node| !topology.is_harmed(**node)) {
+        let targets = format!("{node}, which is never harmed");
+        return Err(Skip::Targets { targets, kind: planned.kind.describe() });
+    }
     let stopped: BTreeSet<NodeId> = down.union(&effect.stopped).copied().collect();
-    let survives = survivable(nodes, &stopped, &effect.cut);
+    let survives = survivable_in(topology, &stopped, &effect.cut);
     let has_effect = !effect.stopped.is_empty() || !effect.cut.is_empty();
-    if has_effect && !survives && !down.is_empty() && must_leave_majority(planned, nodes) {
+    // A group may be too small to lose any node.
+    let survives_alone =
+        || topology.is_uniform() || survivable_in(topology, &effect.stopped, &effect.cut);
+    if has_effect
+        && !survives
+        && !down.is_empty()
+        && must_leave_majority(planned, nodes)
+        && survives_alone()
+    {
         return Err(Skip::NoMajority(down.iter().copied().collect()));
     }
     let fault =
@@ -88,7 +124,10 @@ const fn leaves_majority(targets: &Targets) -> bool {
 
 struct Resolver<'a> {
     planned: &'a PlannedFault,
-    roles: &'a Roles,
+    topology: &'a Topology,
+    /// Nodes among which the targets are chosen, and their leader.
+    pool: Group,
+    leader: Option<NodeId>,
     nodes: u16,
     down: &'a BTreeSet<NodeId>,
     random: Random,
@@ -229,13 +268,35 @@ impl Resolver<'_> {
             }
             PartitionShape::Bridge => {
                 let bridge = self.one_node()?;
-                Ok(shapes::bridge(self.nodes, bridge, &mut self.random))
+                let cut = shapes::bridge(&self.seats(), bridge, &mut self.random);
+                self.sparing_unharmed(cut)
             }
             PartitionShape::MajoritiesRing => {
-                let ring = shapes::majorities_ring(self.nodes, &mut self.random);
-                ring.ok_or(Skip::TooFewNodes { least, nodes: self.nodes })
+                let ring = shapes::majorities_ring(self.seats(), &mut self.random);
+                self.sparing_unharmed(ring.ok_or(Skip::TooFewNodes { least, nodes: self.nodes })?)
             }
         }
+    }
+
+    /// Nodes of a bridge or a ring: those of one group, if it has enough.
+    fn seats(&self) -> Vec<NodeId> {
+        match self.pool.nodes.len() >= 3 && self.pool.votes {
+            true => self.pool.nodes.clone(),
+            false => NodeId::all(self.nodes).collect(),
+        }
+    }
+
+    /// `cut` without the links between unharmed nodes. If none remains, cuts off one node instead.
+    fn sparing_unharmed(&mut self, mut cut: BTreeSet<Link>) -> Result<BTreeSet<Link>, Skip> {
+        let is_harmed = |end| matches!(end, LinkEnd::Node(node) if self.topology.is_harmed(node));
+        cut.retain(|link| is_harmed(link.from) || is_harmed(link.to));
+        if cut.is_empty() && !self.topology.is_uniform() {
+            return Ok(shapes::between_sides(
+                self.nodes,
+                &[self.random_running_node(None)?].into(),
+            ));
+        }
+        Ok(cut)
     }
 
     /// Returns the smaller side of a partition. If the targets are meant to leave a majority, this
@@ -251,6 +312,9 @@ impl Resolver<'_> {
         let leaves_majority = leaves_majority(&self.planned.targets);
         if leaves_majority {
             side.extend(self.down);
+            if self.down.is_empty() {
+                side.extend(pool::companions(&self.pool, self.topology, &mut self.random));
+            }
         }
         if side.len() < usize::from(self.nodes) {
             return Ok(side);
@@ -266,7 +330,7 @@ impl Resolver<'_> {
                 Some(leader) => Ok(leader),
                 None => self.random_running_node(None),
             },
-            Targets::Follower => self.random_running_node(self.roles.leader()),
+            Targets::Follower => self.random_running_node(self.leader),
             Targets::Nodes(named) => match named[..] {
                 [node] => self.check_node(node),
                 _ => Err(self.unsuitable_targets()),
@@ -288,7 +352,7 @@ impl Resolver<'_> {
             Targets::Minority => self.minority_with(None),
             Targets::Majority => Ok(self.majority_with(None)),
             Targets::MajorityWithLeader => Ok(self.majority_with(self.running_leader())),
-            Targets::All => Ok(NodeId::all(self.nodes).collect()),
+            Targets::All => Ok(self.pool.nodes.iter().copied().collect()),
             Targets::Links(_) => Err(self.unsuitable_targets()),
             Targets::Turn(turn) => Ok(BTreeSet::from([self.in_turn(*turn)])),
             Targets::Nodes(named) if named.is_empty() => Err(self.unsuitable_targets()),
@@ -300,8 +364,8 @@ impl Resolver<'_> {
     /// nodes that are down. Returns one node even if no majority remains; [`resolve`] then skips
     /// the fault.
     fn minority_with(&mut self, first: Option<NodeId>) -> Result<BTreeSet<NodeId>, Skip> {
-        let minority = usize::from(self.nodes.saturating_sub(1) / 2);
-        let room = minority.saturating_sub(self.down.len()).max(1);
+        let down = self.pool.nodes.len() - self.running_nodes().len();
+        let room = pool::minority(&self.pool).saturating_sub(down).max(1);
         let first = match first {
             Some(first) => first,
             None => self.random_running_node(None)?,
@@ -313,18 +377,18 @@ impl Resolver<'_> {
     }
 
     fn majority_with(&mut self, leader: Option<NodeId>) -> BTreeSet<NodeId> {
-        let mut others: Vec<_> = NodeId::all(self.nodes).collect();
+        let mut others = self.pool.nodes.clone();
         others.retain(|node| Some(*node) != leader);
         self.random.shuffle(&mut others);
-        leader.into_iter().chain(others).take(usize::from(self.nodes / 2 + 1)).collect()
+        leader.into_iter().chain(others).take(self.pool.nodes.len() / 2 + 1).collect()
     }
 
     fn running_nodes(&self) -> Vec<NodeId> {
-        NodeId::all(self.nodes).filter(|node| !self.down.contains(node)).collect()
+        self.pool.nodes.iter().copied().filter(|node| !self.down.contains(node)).collect()
     }
 
     fn running_leader(&self) -> Option<NodeId> {
-        self.roles.leader().filter(|leader| self.running_nodes().contains(leader))
+        self.leader.filter(|leader| self.running_nodes().contains(leader))
     }
 
     fn random_running_node(&mut self, excluded: Option<NodeId>) -> Result<NodeId, Skip> {
@@ -335,7 +399,8 @@ impl Resolver<'_> {
     }
 
     fn in_turn(&self, turn: u32) -> NodeId {
-        NodeId((turn % u32::from(self.nodes.max(1))) as u16 + 1)
+        let nodes = &self.pool.nodes;
+        nodes.get(turn as usize % nodes.len().max(1)).copied().unwrap_or(NodeId(1))
     }
 
     fn check_node(&self, node: NodeId) -> Result<NodeId, Skip> {

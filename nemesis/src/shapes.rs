@@ -55,8 +55,8 @@ pub(crate) fn touching(
 
 /// Links to cut so that only `bridge` connects the two parts of the other nodes. The second part
 /// has one node more if the sizes cannot be equal.
-pub(crate) fn bridge(nodes: u16, bridge: NodeId, random: &mut Random) -> Links {
-    let mut others: Vec<_> = NodeId::all(nodes).filter(|node| *node != bridge).collect();
+pub(crate) fn bridge(nodes: &[NodeId], bridge: NodeId, random: &mut Random) -> Links {
+    let mut others: Vec<_> = nodes.iter().copied().filter(|node| *node != bridge).collect();
     random.shuffle(&mut others);
     let (few, many) = others.split_at(others.len() / 2);
     let mut links = Links::new();
@@ -67,9 +67,9 @@ pub(crate) fn bridge(nodes: u16, bridge: NodeId, random: &mut Random) -> Links {
 }
 
 /// Links to cut so that every node reaches a different majority; `None` for fewer than three nodes.
-pub(crate) fn majorities_ring(nodes: u16, random: &mut Random) -> Option<Links> {
+pub(crate) fn majorities_ring(mut seats: Vec<NodeId>, random: &mut Random) -> Option<Links> {
+    let nodes = seats.len() as u16;
     let joined = ring(nodes)?;
-    let mut seats: Vec<_> = NodeId::all(nodes).collect();
     random.shuffle(&mut seats);
     let mut links = Links::new();
     for a in 0..nodes {

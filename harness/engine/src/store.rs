@@ -7,6 +7,7 @@ mod removal;
 mod routed_messages;
 mod run_log;
 mod sampled_roles;
+mod test_file;
 
 use std::fs::{self, File};
 use std::io::{BufReader, Write};
@@ -278,6 +279,7 @@ impl RunFolder {
             Err(error) => return Err(error),
         };
         let mut record = Record { history, ..Record::default() };
+        record.set_test(self.test_file()?);
         let faults: Vec<FaultRecord> = self.lines("faults.jsonl", &mut warnings)?;
         // A live run appends each change of a fault, so the last line of a fault is its current
         // state.

@@ -6,7 +6,7 @@ use foldhash::fast::FixedState;
 
 use crate::{
     ConsumerMark, Event, EventKind, Function, Nanos, NodeId, Operation, Outcome, ProcessId,
-    TimeBase, Value, ValueId, Values,
+    TestFile, TimeBase, Value, ValueId, Values,
 };
 
 /// Table with an entry for each process. No result may depend on its order.
@@ -30,6 +30,8 @@ pub struct History {
     consumer_marks: BTreeMap<u32, ConsumerMark>,
     /// Remarks of clients, in the order of their completions.
     remarks: Vec<StoredRemark>,
+    /// See [`crate::Record::test`]. It is here because a record can get no further field.
+    pub(crate) test: TestFile,
 }
 
 #[derive(Clone, Copy, Debug)]

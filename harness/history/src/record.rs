@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{FaultRecord, History, Messages, Nanos, NodeId, Note};
+use crate::{FaultRecord, History, Messages, Nanos, NodeId, Note, TestFile};
 
 /// Data of a run for the checkers.
 #[derive(Clone, Debug, Default)]
@@ -19,6 +19,18 @@ pub struct Record {
     pub log_matches: Vec<LogMatch>,
     /// Messages before a violation, for simulated runs.
     pub messages: Option<Messages>,
+}
+
+impl Record {
+    /// Inputs of the run besides its plan. They go with the history, if that is moved or replaced.
+    pub const fn test(&self) -> &TestFile {
+        &self.history.test
+    }
+
+    /// Sets [`Record::test`].
+    pub fn set_test(&mut self, test: TestFile) {
+        self.history.test = test;
+    }
 }
 
 /// State of a node, as the controller sees it.

@@ -22,7 +22,7 @@ use tribunal_history::{
 };
 use tribunal_nodes::erased::Protocol;
 use tribunal_nodes::{Config, CoreInfo, NodeCount, NodeOption};
-use tribunal_systems::{Authority, Clients, Foreign, System, TlsError};
+use tribunal_systems::{Authority, Clients, FolderSystem, Foreign, System, TlsError};
 
 /// Numbers of nodes of a system that a caller brings. A process cluster has addresses for no more.
 const OWN_NODES: NodeCount = NodeCount { min: 1, max: 64, default: 3 };
@@ -72,6 +72,11 @@ pub(crate) trait SystemUnderTest: Send + Sync {
 }
 
 impl dyn SystemUnderTest + '_ {
+    /// Further parts of a system that a `system.toml` describes.
+    pub(crate) fn folder(&self) -> Option<&FolderSystem> {
+        self.programs()?.folder()
+    }
+
     pub(crate) fn is_only_simulated(&self) -> bool {
         self.registered().is_none() && self.programs().is_none()
     }

@@ -13,7 +13,7 @@ use tribunal_history::{
     ProcessId, UserMix,
 };
 
-use crate::{Remark, SystemTimes};
+use crate::{FolderSystem, Remark, SystemTimes};
 
 /// System of another project. Only its nodes, its clients and its claim are required.
 pub trait Foreign: Debug + Sync {
@@ -36,6 +36,12 @@ pub trait Foreign: Debug + Sync {
     /// The part of [`Foreign::claim`] that applies with the workload and options of this plan.
     fn claim_of(&self, plan: &Plan) -> Claim {
         self.claim_about(&plan.workload)
+    }
+
+    /// Further parts of a system that a `system.toml` describes. No promise to users.
+    #[doc(hidden)]
+    fn folder(&self) -> Option<&FolderSystem> {
+        None
     }
 
     /// Ports that the system's nodes use. `None` if they use the addresses for peers and clients

@@ -7,9 +7,10 @@ use tribunal_runner::unstable::is_campaign_result;
 
 /// Files of a run, besides its report and the findings of later checks. The ledger and everything
 /// below `nodes` are left out on purpose: they contain keys, data and paths of the machine.
-const RUN_FILES: [&str; 10] = [
+const RUN_FILES: [&str; 11] = [
     "run.json",
     "plan.json",
+    "test.json",
     "schedule.json",
     "bundle.json",
     "messages.json",

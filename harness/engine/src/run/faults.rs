@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use tribunal_cluster::{Command, Entry};
 use tribunal_history::{
     At, CoverageMark, FaultId, FaultRecord, Injection, Nanos, NodeId, NodeReading, Plan,
-    PlannedFault, PlannedKind, Roles, Seed,
+    PlannedFault, PlannedKind, Roles, Seed, Topology,
 };
 
 use super::node_mapping::NodeMapping;
@@ -25,6 +25,7 @@ const ROLES_TIMEOUT: Nanos = Nanos::from_millis(200);
 pub(super) struct FaultTracker {
     pub(super) entries: Vec<FaultEntry>,
     pub(super) nodes: u16,
+    pub(super) topology: Topology,
     pub(super) seed: Seed,
     /// Time limit for healing a fault. The heal of a kill starts nodes, so this is the limit for a
     /// start.
@@ -125,6 +126,7 @@ impl FaultTracker {
         FaultTracker {
             entries: entries.collect(),
             nodes: plan.nodes,
+            topology: Topology::uniform(plan.nodes),
             seed: plan.seed,
             heal_timeout,
             marks: marks.collect(),

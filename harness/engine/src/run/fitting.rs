@@ -1,6 +1,6 @@
 //! Freedom of a live run to depart from its plan, and the state that it needs for that.
 
-use tribunal_history::{Nanos, Phase, PhaseSpan, Plan, Record};
+use tribunal_history::{Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
 use tribunal_nemesis::NemesisInfo;
 use tribunal_systems::{Failover, SystemTimes};
 
@@ -28,6 +28,8 @@ pub struct Fitting {
     pub overlap: bool,
     /// Whether the load may last longer than planned.
     pub is_open_ended: bool,
+    /// Inputs of the run besides its plan.
+    pub test: TestFile,
 }
 
 impl Fitting {

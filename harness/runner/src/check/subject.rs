@@ -271,7 +271,9 @@ fn of_run(
         // If the run's other files cannot be read, check the history without faults and node
         // events.
         let record = folder.record().map(|(record, _)| record).unwrap_or_default();
-        let record = Record { history: of_file.record.history, ..record };
+        let test = record.test().clone();
+        let mut record = Record { history: of_file.record.history, ..record };
+        record.set_test(test);
         Subject { record, ..of_file }
     } else {
         let (record, messages) = folder.record().map_err(|error| {

@@ -62,13 +62,18 @@ pub(super) fn read(
 }
 
 /// Freedom of a live run, apart from its nemeses.
-pub(super) fn fitting(sources: &SettingSources<'_>, system: &dyn SystemUnderTest) -> Fitting {
+pub(super) fn fitting(
+    sources: &SettingSources<'_>,
+    plan: &Plan,
+    system: &dyn SystemUnderTest,
+) -> Fitting {
     let settings = sources.settings;
     let mut fitting = Fitting::default();
     match system.programs() {
         Some(programs) => fitting.times = programs.times(),
         None => fitting.times.failover = Failover::After(OWN_FAILOVER),
     }
+    fitting.test = system.folder().map(|it| it.test_file(plan)).unwrap_or_default();
     fitting.is_own_system = system.programs().is_none();
     fitting.has_fixed_lengths = settings.fault_length.is_some();
     fitting.overlap = settings.overlap || sources.drawn.as_ref().is_some_and(|it| it.overlap);

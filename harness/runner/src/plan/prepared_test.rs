@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tribunal_checkers::Monitor;
 use tribunal_engine::Obligations;
 use tribunal_history::{
-    Claim, FaultProfile, Function, History, Nanos, NodeId, Plan, Setting, UserMix,
+    Claim, FaultProfile, Function, History, Nanos, NodeId, Plan, Setting, TestFile, UserMix,
 };
 use tribunal_nodes::Config;
 use tribunal_workloads::Workload;
@@ -52,6 +52,11 @@ pub struct PreparedTest {
 }
 
 impl PreparedTest {
+    /// Inputs besides the plan.
+    pub const fn test(&self) -> &TestFile {
+        &self.fitting.test
+    }
+
     /// Configuration of the system's nodes; `None` unless they run a protocol of `tribunal-nodes`.
     pub(crate) fn config(&self) -> Option<Config> {
         self.system.config(&self.plan, self.workload.object)

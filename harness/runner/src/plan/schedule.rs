@@ -43,7 +43,7 @@ pub(super) fn schedule(
     }
     let text = sources.value("nemesis", flag, |plan| plan.nemesis.clone(), || default.into());
     let kept = given.or_else(|| stored(sources, plan).filter(|_| !is_nemesis_given));
-    let mut fitting = fault_times::fitting(sources, system);
+    let mut fitting = fault_times::fitting(sources, plan, system);
     if let Some(schedule) = kept {
         if fault_times::are_given(sources) {
             let message = "--fault-interval and --fault-length do not change a given schedule";

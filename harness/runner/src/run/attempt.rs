@@ -9,7 +9,7 @@ use std::time::Instant;
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
 use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, drive_fitted};
-use tribunal_history::{Plan, RunState, Status, StoredTrace, Trial};
+use tribunal_history::{Plan, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
 
 use super::{FinishedRun, post_run, run_options, trial};
@@ -65,9 +65,12 @@ pub(crate) fn attempt_with(
     let origin = Instant::now();
     let mut begun = trial::begun(folder.id(), &started, &prepared);
     begun.environment = environment::describe(&prepared.plan);
-    write_inputs(&folder, &begun)?;
+    write_inputs(&folder, &begun, prepared.test())?;
     if position.is_none() {
         announce(&context, &begun);
+        if let Some(groups) = prepared.test().groups_line() {
+            context.say(format!("  groups: {groups}"));
+        }
     }
     let catchable =
         AssertUnwindSafe(|| perform(begun.clone(), &folder, origin, prepared, position));
@@ -143,9 +146,9 @@ fn perform(
         Ok(mut run_output) => {
             prepared.fitting.amend(&mut begun.plan, &run_output.record, &run_output.summary.phases);
             if begun.plan != prepared.plan {
-                run_output
-                    .harness_errors
-                    .extend(write_inputs(folder, &begun).err().map(|it| it.message));
+                run_output.harness_errors.extend(
+                    write_inputs(folder, &begun, prepared.test()).err().map(|it| it.message),
+                );
             }
             let done =
                 post_run::conclude(begun, folder, &prepared, run_output, counter.interrupts());
@@ -255,10 +258,11 @@ fn new_folder(store: &Path, started: &str, plan: &Plan) -> Result<RunFolder, Fai
     }
 }
 
-fn write_inputs(folder: &RunFolder, trial: &Trial) -> Result<(), Failure> {
+fn write_inputs(folder: &RunFolder, trial: &Trial, test: &TestFile) -> Result<(), Failure> {
     let written = folder
         .replace_json("plan.json", &trial.plan)
         .and_then(|()| folder.replace_json("schedule.json", &trial.plan.schedule))
+        .and_then(|()| folder.write_test_file(test))
         .and_then(|()| folder.replace_json("run.json", trial));
     written.map_err(|error| environment_failure("cannot write the plan of the run", &error))
 }

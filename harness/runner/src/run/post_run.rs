@@ -56,7 +56,8 @@ pub(super) fn judged(
     run_output: RunOutput,
     interrupts: &AtomicU32,
 ) -> (Trial, Record) {
-    let record = run_output.record;
+    let mut record = run_output.record;
+    record.set_test(prepared.test().clone());
     let summary = run_output.summary;
     trial.phases = summary.phases;
     trial.health = [run_output.health, summary.health].concat();

@@ -18,7 +18,8 @@ use crate::failure::Failure;
 /// Name of the bundle in a run's folder.
 pub(crate) const BUNDLE_FILE: &str = "bundle.json";
 /// Files whose digests the bundle contains.
-const DIGESTED_FILES: [&str; 4] = ["plan.json", "history.jsonl", "faults.jsonl", "nodes.jsonl"];
+const DIGESTED_FILES: [&str; 5] =
+    ["plan.json", "test.json", "history.jsonl", "faults.jsonl", "nodes.jsonl"];
 /// Number of bytes at the start of an executable that are searched for the linker's build id.
 const BUILD_ID_SEARCH_BYTES: u64 = 64 << 10;
 /// Entry among the formats of a run whose prefixes were judged, which decides where its load ends.

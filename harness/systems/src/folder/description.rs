@@ -11,6 +11,7 @@ use tribunal_nodes::NodeCount;
 
 use super::claim::{self, Level};
 use super::file::{self, On, SystemFile};
+use super::groups::{self, Group};
 use super::problem::{FolderError, Source};
 use super::template::{Names, NodeList, Placeholder, Template};
 use crate::SystemTimes;
@@ -28,6 +29,8 @@ pub(super) struct Description {
     /// Cluster for runs that name none.
     pub(super) cluster: Option<String>,
     pub(super) nodes: NodeCount,
+    /// At least one group.
+    pub(super) groups: Vec<Group>,
     pub(super) workloads: Vec<String>,
     pub(super) own_workloads: Vec<(String, UserMix)>,
     pub(super) ports: SystemPorts,
@@ -48,6 +51,8 @@ pub(super) struct Description {
 /// File in a node's data directory.
 #[derive(Clone, Debug)]
 pub(super) struct File {
+    /// Position of its group.
+    pub(super) group: usize,
     pub(super) path: Template,
     pub(super) text: Template,
     pub(super) once: bool,
@@ -57,6 +62,10 @@ pub(super) struct File {
 /// Process of a node.
 #[derive(Clone, Debug)]
 pub(super) struct Process {
+    /// Position of its group.
+    pub(super) group: usize,
+    /// Name that is unique in the group.
+    pub(super) name: Option<String>,
     pub(super) program: Template,
     pub(super) args: Vec<Template>,
     pub(super) env: Vec<(String, Template)>,
@@ -109,48 +118,44 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         let at = error.span.unwrap_or(0..0);
         source.error(at, error.message.as_str(), "see docs/own-system.md")
     })?;
-    let ports: Vec<(String, u16)> =
-        file.ports.iter().map(|(name, port)| (name.clone(), *port.get_ref())).collect();
     let options = file.options.iter().map(|(name, value)| (name.clone(), value.to_text()));
     let options: Vec<(String, String)> = options.collect();
     if file.workloads.is_empty() && file.own_workloads.is_empty() {
         let help = "add workloads = [\"register\"], or a [[workload]] of your own";
         return Err(source.error(file.name.span(), "the system serves no workload", help));
     }
-    let lists: Vec<String> = file.lists.keys().cloned().collect();
-    let names = Names { ports: &ports, options: &options, lists: &lists };
-    let reader = Reader { source, names };
-    if let Some(port) = file.ports.values().find(|port| *port.get_ref() == 0) {
-        return Err(source.error(port.span(), "a port has a number from 1", "choose one"));
-    }
+    let names = Names { ports: &[], options: &options, lists: &[], groups: &[] };
+    let reader = Reader { source, names, group: 0, lists: &SortedMap::new() };
     let existing = reader.existing(&file)?;
-    let nodes = match existing.len() as u16 {
-        0 => reader.nodes(file.nodes.as_ref())?,
-        count => NodeCount { min: count, max: count, default: count },
-    };
-    let no_processes = Spanned::new(file.name.span(), Vec::new());
-    let processes = file.processes.as_ref().unwrap_or(&no_processes);
-    let client_port = if existing.is_empty() { reader.client_port(&file)? } else { String::new() };
-    Ok(Description {
+    let groups = reader.groups(&file, existing.len() as u16)?;
+    let ports: Vec<_> = groups.iter().flat_map(|group| group.ports.clone()).collect();
+    let lists: Vec<String> = file.lists.keys().cloned().collect();
+    let names = Names { ports: &ports, lists: &lists, groups: &groups, ..names };
+    let lists = Reader { names, ..reader }.lists(&file.lists)?;
+    let reader = Reader { names, lists: &lists, ..reader };
+    let mut described = Description {
         name: reader.name(&file.name)?,
         about: file.about.clone(),
         image: file.image.clone(),
         cluster: file.cluster.as_ref().map(|name| cluster(name, source)).transpose()?,
-        nodes,
+        nodes: groups::total(&groups),
+        groups: groups.clone(),
         workloads: file.workloads.iter().map(|name| name.get_ref().clone()).collect(),
         own_workloads: reader.own_workloads(&file.own_workloads)?,
-        lists: reader.lists(&file.lists)?,
-        files: reader.files(&file.files)?,
-        processes: if existing.is_empty() { reader.processes(processes)? } else { Vec::new() },
+        lists: lists.clone(),
+        files: Vec::new(),
+        processes: Vec::new(),
         existing,
         client: reader.client(&file)?,
-        fatal: processes.get_ref().iter().flat_map(|it| it.fatal.clone()).collect(),
+        fatal: Vec::new(),
         claim: claim::levels(&file, source, &options)?,
-        start_timeout: reader.start_timeout(processes)?,
+        start_timeout: Nanos::ZERO,
         times: super::times::read(&file.times, source)?,
-        ports: SystemPorts { numbers: ports.clone(), client: client_port },
+        ports: reader.system_ports(&file)?,
         options: options.clone(),
-    })
+    };
+    reader.add_node_parts(&file, &mut described)?;
+    Ok(described)
 }
 
 fn cluster(name: &Spanned<String>, source: Source<'_>) -> Result<String, FolderError> {
@@ -175,10 +180,19 @@ pub(super) enum Place {
 #[derive(Clone, Copy)]
 pub(super) struct Reader<'a> {
     source: Source<'a>,
-    names: Names<'a>,
+    pub(super) names: Names<'a>,
+    /// Position of the group whose texts are read.
+    pub(super) group: usize,
+    lists: &'a SortedMap<String, NodeList>,
 }
 
 impl Reader<'_> {
+    /// Reader for texts of the nodes of one group, which knows only the ports of that group.
+    pub(super) fn for_group(&self, group: usize) -> Self {
+        let names = Names { ports: &self.names.groups[group].ports, ..self.names };
+        Reader { names, group, ..*self }
+    }
+
     pub(super) fn error(
         &self,
         at: Range<usize>,
@@ -196,7 +210,10 @@ impl Reader<'_> {
         let template = Template::parse(text.get_ref(), self.names).map_err(|unknown| {
             let word = unknown.0;
             let message = format!("unknown placeholder {word}");
-            let help = "see docs/own-system.md; write {{ for a brace";
+            let help = match groups::are_named(self.names.groups) {
+                true => "a port of another group is {first.GROUP.PORT}; see docs/groups.md",
+                false => "see docs/own-system.md; write {{ for a brace",
+            };
             self.source.error_at_word(text.span(), &word, message, help)
         })?;
         let refuse = |word: String, why: &str, help: &str| {
@@ -204,6 +221,16 @@ impl Reader<'_> {
             Err(self.source.error_at_word(text.span(), &word, message, help))
         };
         for placeholder in template.placeholders() {
+            if let Placeholder::List(name) = placeholder
+                && let Some(port) = self.lists.get(name).and_then(|it| it.missing_port(self.names))
+            {
+                let why = format!("needs the port '{port}', which this group does not have");
+                return refuse(
+                    name.clone(),
+                    &why,
+                    "give the list the `group` whose nodes it names",
+                );
+            }
             match (placeholder, place) {
                 (Placeholder::Environment(name), Place::StoredFile) => {
                     let help = "give it to the process in `env`, or let the process read it";
@@ -239,7 +266,10 @@ impl Reader<'_> {
         Ok(text.clone())
     }
 
-    fn nodes(&self, nodes: Option<&Spanned<file::Nodes>>) -> Result<NodeCount, FolderError> {
+    pub(super) fn nodes(
+        &self,
+        nodes: Option<&Spanned<file::Nodes>>,
+    ) -> Result<NodeCount, FolderError> {
         let Some(nodes) = nodes else { return Ok(NodeCount { min: 1, max: 9, default: 3 }) };
         let file::Nodes { min, max, default } = *nodes.get_ref();
         if min == 0 || min > default || default > max || max > NODES_MAX {
@@ -249,13 +279,13 @@ impl Reader<'_> {
         Ok(NodeCount { min, max, default })
     }
 
-    fn client_port(&self, file: &SystemFile) -> Result<String, FolderError> {
-        let known = file.ports.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
-        let help = format!("name one of [ports]: {known}");
+    pub(super) fn client_port(&self, file: &SystemFile) -> Result<String, FolderError> {
+        let known: Vec<&str> = self.names.ports.iter().map(|(name, _)| &**name).collect();
+        let help = format!("name one of [ports]: {}", known.join(", "));
         let Some(port) = &file.client.port else {
             return Err(self.error(file.name.span(), "[client] has no `port`", help));
         };
-        match file.ports.contains_key(port.get_ref()) {
+        match known.contains(&port.get_ref().as_str()) {
             true => Ok(port.get_ref().clone()),
             false => {
                 let message = format!("there is no port '{}'", port.get_ref());
@@ -291,20 +321,23 @@ impl Reader<'_> {
         let inner = Reader { names: Names { lists: &[], ..self.names }, ..*self };
         let mut read = SortedMap::new();
         for (name, list) in lists {
+            let group = list.group.as_ref().map(|name| self.group_named(name)).transpose()?;
+            let inner = group.map_or(inner, |group| inner.for_group(group));
             let each = inner.template(&list.each, Place::StoredFile)?;
             let mine = list.mine.as_ref().map(|mine| inner.template(mine, Place::StoredFile));
             let own = list.own || list.mine.is_some();
-            let list = NodeList { each, mine: mine.transpose()?, own, join: list.join.clone() };
+            let list =
+                NodeList { group, each, mine: mine.transpose()?, own, join: list.join.clone() };
             read.insert(name.clone(), list);
         }
         Ok(read)
     }
 
-    fn files(&self, files: &[file::File]) -> Result<Vec<File>, FolderError> {
+    pub(super) fn files(&self, files: &[file::File]) -> Result<Vec<File>, FolderError> {
         let read = |file: &file::File| {
             let path = self.template(&file.path, Place::StoredFile)?;
             let text = self.template(&file.text, Place::StoredFile)?;
-            Ok(File { path, text, once: file.once, on: file.on })
+            Ok(File { group: self.group, path, text, once: file.once, on: file.on })
         };
         files.iter().map(read).collect()
     }

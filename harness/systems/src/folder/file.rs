@@ -42,6 +42,8 @@ pub(super) struct SystemFile {
     /// Nodes that Tribunal did not start, instead of processes.
     #[serde(default, rename = "node")]
     pub(super) existing: Vec<Spanned<ExistingNode>>,
+    #[serde(default, rename = "group")]
+    pub(super) groups: Vec<super::groups::GroupTable>,
     pub(super) client: Client,
     #[serde(default, rename = "workload")]
     pub(super) own_workloads: Vec<Spanned<OwnWorkload>>,
@@ -91,6 +93,8 @@ impl OptionValue {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct List {
+    /// Group of the listed nodes; by default that of the node which gets the text.
+    pub(super) group: Option<Text>,
     /// Part for each other node.
     pub(super) each: Text,
     /// Part for the node itself; the default is `each`.
@@ -144,6 +148,7 @@ pub(super) struct ExistingNode {
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct Process {
+    pub(super) name: Option<Text>,
     pub(super) program: Text,
     #[serde(default)]
     pub(super) args: Vec<Text>,

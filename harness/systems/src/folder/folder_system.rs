@@ -7,7 +7,7 @@ use tribunal_cluster::{
     Control, ExistingNodes, NodeCommands, NodeSpec, SpecFn, SystemImage, SystemPorts,
 };
 use tribunal_history::sorted::SortedMap;
-use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, UserMix};
+use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, TestFile, UserMix};
 
 use super::claim::Level;
 use super::description::{Client, Description, Process};
@@ -15,7 +15,7 @@ use super::example_context::example_context;
 use super::new_keys::NewKeys;
 use super::node_spec::{node_spec, secrets};
 use super::template::{Placeholder, Template, Values};
-use super::{FILES_MAX, files_of};
+use super::{FILES_MAX, files_of, groups};
 use crate::foreign::{Callers, Foreign, usual_nemesis};
 use crate::json_client::{ClientProgram, JsonCallers, role_source};
 use crate::program::{command_line, in_path};
@@ -25,10 +25,10 @@ const HERE_IN_CONTAINER: &str = "/system";
 
 /// System that a folder describes.
 #[derive(Debug)]
-pub(crate) struct FolderSystem {
-    described: Arc<Description>,
+pub struct FolderSystem {
+    pub(super) described: Arc<Description>,
     /// Absolute path of the folder.
-    here: PathBuf,
+    pub(super) here: PathBuf,
     /// Digest of the folder's files; `None` for a system that is part of this program.
     digest: Option<Digest>,
 }
@@ -40,6 +40,13 @@ impl FolderSystem {
         digest: Option<Digest>,
     ) -> FolderSystem {
         FolderSystem { described: Arc::new(described), here, digest }
+    }
+
+    /// Inputs of a run of this plan that the plan has no place for.
+    pub fn test_file(&self, plan: &Plan) -> TestFile {
+        let mut test = TestFile::default();
+        test.groups = groups::stored(&self.described.groups, plan.nodes);
+        test
     }
 
     /// Value of each option: from the plan or, if the plan does not set it, the default.
@@ -87,6 +94,7 @@ impl FolderSystem {
             context: &context,
             node: NodeId(1),
             lists: &SortedMap::new(),
+            groups: &self.described.groups,
             options: &options,
             with_environment,
         };
@@ -107,6 +115,10 @@ impl FolderSystem {
 }
 
 impl Foreign for FolderSystem {
+    fn folder(&self) -> Option<&FolderSystem> {
+        Some(self)
+    }
+
     fn spec(&self, plan: &Plan) -> Box<SpecFn> {
         let described = Arc::clone(&self.described);
         let (here, uses_image) = (self.folder_seen_by_nodes(plan), self.uses_image(plan));
@@ -125,6 +137,7 @@ impl Foreign for FolderSystem {
                 context,
                 node: context.node,
                 lists: &described.lists,
+                groups: &described.groups,
                 options: &options,
                 with_environment: true,
             };
@@ -240,7 +253,7 @@ impl Foreign for FolderSystem {
         if !self.described.existing.is_empty() {
             return Some("somebody else started its nodes");
         }
-        if self.described.processes.len() > 1 {
+        if self.described.processes.len() > self.described.groups.len() {
             return Some("its nodes have several processes, and a container runs one");
         }
         if !self.nodes_need_folder() {
@@ -278,10 +291,12 @@ impl Foreign for FolderSystem {
                 context: &context,
                 node,
                 lists: &self.described.lists,
+                groups: &self.described.groups,
                 options: &options,
                 with_environment: false,
             };
-            let lines = self.described.processes.iter().map(|it| process_line(it, &values));
+            let own = self.described.processes.iter().filter(|it| it.group == values.group());
+            let lines = own.map(|it| process_line(it, &values));
             lines.map(|line| format!("{node}  {line}")).collect::<Vec<_>>()
         };
         let mut lines: Vec<String> = NodeId::all(plan.nodes).flat_map(of_node).collect();
@@ -300,7 +315,12 @@ impl Foreign for FolderSystem {
 
 fn process_line(process: &Process, values: &Values<'_>) -> String {
     let args: Vec<String> = process.args.iter().map(|text| text.fill(values)).collect();
-    command_line(&process.program.fill(values), &args)
+    let line = command_line(&process.program.fill(values), &args);
+    match (&*values.groups[process.group].name, process.name.as_deref()) {
+        ("", None) => line,
+        ("", Some(name)) | (name, None) => format!("{name}: {line}"),
+        (group, Some(name)) => format!("{group} ({name}): {line}"),
+    }
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ mod example_context;
 mod existing_nodes;
 mod file;
 mod folder_system;
+mod groups;
 mod new_keys;
 mod node_spec;
 mod problem;
@@ -20,9 +21,8 @@ use std::path::{Path, PathBuf};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Object};
 
+pub use folder_system::FolderSystem;
 pub use problem::FolderError;
-
-pub(crate) use folder_system::FolderSystem;
 
 use crate::System;
 

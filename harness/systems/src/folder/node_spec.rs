@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use tribunal_cluster::{Companion, Control, NodeSpec, Probe};
-use tribunal_history::NodeId;
 
 use super::description::{Client, Description, Process, Ready};
 use super::file::On;
@@ -17,7 +16,8 @@ pub(super) fn node_spec(
     values: &Values<'_>,
     uses_image: bool,
 ) -> NodeSpec {
-    let mut processes = described.processes.iter().map(|process| Companion {
+    let own = described.processes.iter().filter(|process| process.group == values.group());
+    let mut processes = own.map(|process| Companion {
         program: program(&process.program.fill(values), values.here, uses_image),
         args: process.args.iter().map(|text| text.fill(values)).collect(),
         env: process.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect(),
@@ -74,8 +74,8 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
 /// Files to write before this start. Texts for the same path are joined.
 fn files(described: &Description, values: &Values<'_>) -> Vec<(String, Vec<u8>)> {
     let mut files: Vec<(String, Vec<u8>)> = Vec::new();
-    for file in &described.files {
-        let is_first = values.node == NodeId(1);
+    for file in described.files.iter().filter(|file| file.group == values.group()) {
+        let is_first = values.index_in_group() == 1;
         let applies = match file.on {
             On::All => true,
             On::First => is_first,

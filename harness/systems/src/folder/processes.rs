@@ -2,10 +2,13 @@
 
 use toml::Spanned;
 use tribunal_history::Nanos;
+use tribunal_history::sorted::SortedSet;
 
 use super::description::{Place, Process, Reader, Ready};
 use super::file;
+use super::groups::are_named;
 use super::problem::FolderError;
+use super::template::Template;
 
 /// Default time limit for starting the nodes.
 const START_TIMEOUT: Nanos = Nanos::from_secs(15);
@@ -19,21 +22,45 @@ impl Reader<'_> {
         processes: &Spanned<Vec<file::Process>>,
     ) -> Result<Vec<Process>, FolderError> {
         if processes.get_ref().is_empty() {
-            let help = "add a [[process]] with the program of a node";
+            let table = if are_named(self.names.groups) { "group.process" } else { "process" };
+            let help = format!("add a [[{table}]] with the program of a node");
             return Err(self.error(processes.span(), "the nodes have no process", help));
+        }
+        let mut names = SortedSet::new();
+        for name in processes.get_ref().iter().filter_map(|process| process.name.as_ref()) {
+            if !names.insert(self.word(name, "process")?) {
+                let message = format!("two processes have the name '{}'", name.get_ref());
+                return Err(self.error(name.span(), message, "rename one"));
+            }
         }
         let read = |process: &file::Process| {
             Ok(Process {
+                group: self.group,
+                name: process.name.as_ref().map(|name| name.get_ref().clone()),
                 program: self.template(&process.program, Place::Node)?,
                 args: self.templates(&process.args, Place::Node)?,
                 env: self.environment(&process.env, Place::Node)?,
                 ready: match &process.ready {
                     Some(ready) => self.ready(ready)?,
-                    None => Ready::ClientPort,
+                    None => self.usual_ready(process)?,
                 },
             })
         };
         processes.get_ref().iter().map(read).collect()
+    }
+
+    /// Sign for a process without `ready`: the port of the clients, or the only port of its group.
+    fn usual_ready(&self, process: &file::Process) -> Result<Ready, FolderError> {
+        let group = &self.names.groups[self.group];
+        match &group.ports[..] {
+            _ if group.serves => Ok(Ready::ClientPort),
+            [(only, _)] => Ok(Ready::Tcp(Template::listen(only))),
+            _ => {
+                let help = "add ready = { tcp = \"{listen.PORT}\" } or { contains = \"…\" }";
+                let message = "nothing says when the process is ready";
+                Err(self.error(process.program.span(), message, help))
+            }
+        }
     }
 
     fn ready(&self, ready: &Spanned<file::Ready>) -> Result<Ready, FolderError> {

@@ -7,6 +7,8 @@ use tribunal_cluster::NodeContext;
 use tribunal_history::NodeId;
 use tribunal_history::sorted::SortedMap;
 
+use super::groups::{self, Group};
+
 /// Text with placeholders. A brace that does not begin a word, as in JSON, stands for itself;
 /// `{{word}` stands for `{word}`.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +27,12 @@ pub(super) enum Placeholder {
     Node,
     /// Number of the node, from 1.
     Index,
+    /// Name of the node's group.
+    Group,
+    /// Number of the node in its group, from 1.
+    GroupIndex,
+    /// Number of nodes in the node's group.
+    GroupNodes,
     /// Data directory of the node.
     Data,
     /// Folder of `system.toml`.
@@ -48,8 +56,10 @@ pub(super) enum Side {
     Listen,
     /// Address at which others dial the node.
     Address,
-    /// Address at which others dial the first node.
+    /// Address at which others dial the first node of the same group.
     First,
+    /// The same for the group at this position.
+    FirstOf(usize),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,6 +75,7 @@ pub(super) struct Names<'a> {
     pub(super) ports: &'a [(String, u16)],
     pub(super) options: &'a [(String, String)],
     pub(super) lists: &'a [String],
+    pub(super) groups: &'a [Group],
 }
 
 /// Unknown placeholder, with its braces.
@@ -103,6 +114,12 @@ impl Template {
             parts.push(Part::Text(plain));
         }
         Ok(Template(parts))
+    }
+
+    /// The text `{listen.PORT}`.
+    pub(super) fn listen(port: &str) -> Template {
+        let (side, part) = (Side::Listen, AddressPart::Whole);
+        Template(vec![Part::Placeholder(Placeholder::Port { side, name: port.into(), part })])
     }
 
     /// The whole text, if it has no placeholder.
@@ -148,6 +165,10 @@ fn placeholder(word: &str, names: Names<'_>) -> Option<Placeholder> {
         "here" => Some(Placeholder::Here),
         "run" => Some(Placeholder::Run),
         _ if names.lists.iter().any(|list| list == word) => Some(Placeholder::List(word.into())),
+        _ if !groups::are_named(names.groups) => None,
+        "group" => Some(Placeholder::Group),
+        "group.index" => Some(Placeholder::GroupIndex),
+        "group.nodes" => Some(Placeholder::GroupNodes),
         _ => None,
     };
     if simple.is_some() {
@@ -165,22 +186,49 @@ fn placeholder(word: &str, names: Names<'_>) -> Option<Placeholder> {
         "first" => Side::First,
         _ => return None,
     };
+    let of_group = || {
+        let (group, name) =
+            name.split_once('.').filter(|it| side == Side::First && !it.0.is_empty())?;
+        let group = names.groups.iter().position(|it| it.name == group)?;
+        port(Side::FirstOf(group), name, &names.groups[group].ports)
+    };
+    port(side, name, names.ports).or_else(of_group)
+}
+
+/// Placeholder for one of `ports`, or for a part of its address.
+fn port(side: Side, name: &str, ports: &[(String, u16)]) -> Option<Placeholder> {
     let (name, part) = match name.rsplit_once('.') {
         Some((name, "host")) => (name, AddressPart::Host),
         Some((name, "port")) => (name, AddressPart::Port),
         _ => (name, AddressPart::Whole),
     };
-    let is_known = names.ports.iter().any(|(port, _)| port == name);
+    let is_known = ports.iter().any(|(port, _)| port == name);
     is_known.then(|| Placeholder::Port { side, name: name.into(), part })
 }
 
 /// Text made of one part for each node.
 #[derive(Clone, Debug)]
 pub(super) struct NodeList {
+    /// Position of the listed group; `None` for that of the node which gets the text.
+    pub(super) group: Option<usize>,
     pub(super) each: Template,
     pub(super) mine: Option<Template>,
     pub(super) own: bool,
     pub(super) join: String,
+}
+
+impl NodeList {
+    /// Port that a node with these names lacks to list its own group.
+    pub(super) fn missing_port(&self, names: Names<'_>) -> Option<&str> {
+        let texts = self.mine.iter().chain([&self.each]).filter(|_| self.group.is_none());
+        texts.flat_map(Template::placeholders).find_map(|it| match it {
+            Placeholder::Port { side: Side::FirstOf(_), .. } => None,
+            Placeholder::Port { name, .. } => {
+                names.ports.iter().all(|(port, _)| port != name).then_some(&**name)
+            }
+            _ => None,
+        })
+    }
 }
 
 /// Values of the placeholders for one node.
@@ -191,6 +239,7 @@ pub(super) struct Values<'a> {
     /// Node to which `{node}`, `{index}`, `{listen.…}` and `{address.…}` refer.
     pub(super) node: NodeId,
     pub(super) lists: &'a SortedMap<String, NodeList>,
+    pub(super) groups: &'a [Group],
     /// Values of all options.
     pub(super) options: &'a [(String, String)],
     /// Whether environment variables are replaced. They may be secret, so texts that are shown or
@@ -199,10 +248,28 @@ pub(super) struct Values<'a> {
 }
 
 impl Values<'_> {
+    /// Position of the node's group.
+    pub(super) fn group(&self) -> usize {
+        let all = groups::members(self.groups, self.context.nodes);
+        all.iter().position(|nodes| nodes.contains(&self.node)).unwrap_or_default()
+    }
+
+    /// Number of the node in its group, from 1.
+    pub(super) fn index_in_group(&self) -> usize {
+        self.members(self.group()).partition_point(|node| *node <= self.node)
+    }
+
+    fn members(&self, group: usize) -> Vec<NodeId> {
+        groups::members(self.groups, self.context.nodes).swap_remove(group)
+    }
+
     fn value(&self, placeholder: &Placeholder) -> String {
         match placeholder {
             Placeholder::Node => self.node.to_string(),
             Placeholder::Index => self.node.0.to_string(),
+            Placeholder::Group => self.groups[self.group()].name.clone(),
+            Placeholder::GroupIndex => self.index_in_group().to_string(),
+            Placeholder::GroupNodes => self.members(self.group()).len().to_string(),
             Placeholder::Data => self.context.data.display().to_string(),
             Placeholder::Here => self.here.display().to_string(),
             Placeholder::Run => self.context.run_id.clone(),
@@ -215,7 +282,9 @@ impl Values<'_> {
                 option.map(|(_, value)| value.clone()).unwrap_or_default()
             }
             Placeholder::List(name) => self.lists.get(name).map_or_else(String::new, |list| {
-                let parts: Vec<_> = NodeId::all(self.context.nodes)
+                let parts: Vec<_> = self
+                    .members(list.group.unwrap_or_else(|| self.group()))
+                    .into_iter()
                     .filter(|node| list.own || *node != self.node)
                     .map(|node| self.part(list, node))
                     .collect();
@@ -241,11 +310,21 @@ impl Values<'_> {
     }
 
     fn address(&self, side: Side, name: &str) -> Option<SocketAddr> {
-        let port = self.context.addresses.ports.iter().find(|port| port.name == name)?;
+        let group = if let Side::FirstOf(group) = side { group } else { self.group() };
+        let number = self.groups[group].port(name);
+        // Groups may use one name for different numbers, and different names for one.
+        let port = self.context.addresses.ports.iter().find(|port| {
+            match groups::are_named(self.groups) {
+                true => port.nodes.first().map(|it| it.listen.port()) == number,
+                false => port.name == name,
+            }
+        })?;
         Some(match side {
             Side::Listen => port.nodes.get(self.node.slot())?.listen,
             Side::Address => port.nodes.get(self.node.slot())?.address,
-            Side::First => port.nodes.first()?.address,
+            Side::First | Side::FirstOf(_) => {
+                port.nodes.get(self.members(group).first()?.slot())?.address
+            }
         })
     }
 }
@@ -258,7 +337,10 @@ mod tests {
         let ports = [("http".to_owned(), 80)];
         let options = [("sync".to_owned(), "0".to_owned())];
         let lists = ["peers".to_owned()];
-        Template::parse(text, Names { ports: &ports, options: &options, lists: &lists })
+        Template::parse(
+            text,
+            Names { ports: &ports, options: &options, lists: &lists, groups: &[] },
+        )
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use tribunal_history::{NodeId, NodeState, Roles};
-use tribunal_nemesis::{Resolved, resolve};
+use tribunal_nemesis::{Resolved, resolve_in};
 
 use super::{FaultEntry, FaultTracker, Stage};
 
@@ -28,7 +28,8 @@ impl FaultTracker {
         let (roles, mut absent) = (Roles::unknown(self.nodes), BTreeSet::new());
         for entry in self.entries.iter_mut().filter(|it| it.record.planned.is_absence_from_start())
         {
-            let chosen = resolve(&entry.record.planned, &roles, self.nodes, &absent, self.seed);
+            let chosen =
+                resolve_in(&entry.record.planned, &roles, &self.topology, None, &absent, self.seed);
             let Ok(Resolved { fault, survivable }) = chosen else { continue };
             absent.extend(fault.nodes.iter().copied());
             entry.record.resolved = Some(fault);
@@ -54,7 +55,9 @@ impl FaultTracker {
     /// Nodes that have left permanently, and a minority that refuses its disks.
     pub(in crate::run) fn departed(&self) -> BTreeSet<NodeId> {
         let mut all = nodes(self.entries().iter().filter(|entry| entry.has_left()));
-        if self.disk_victims.len() * 2 < usize::from(self.nodes) {
+        let others = NodeId::all(self.nodes).filter(|it| !self.disk_victims.contains(it));
+        if !self.disk_victims.is_empty() && self.topology.has_quorum_in(&others.collect::<Vec<_>>())
+        {
             all.extend(&self.disk_victims);
         }
         all

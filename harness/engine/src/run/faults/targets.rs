@@ -6,7 +6,7 @@ use tribunal_cluster::Command;
 use tribunal_history::{
     Fault, FaultId, Link, LinkEnd, Nanos, NodeId, PartitionShape, PlannedKind, Role, Roles, Targets,
 };
-use tribunal_nemesis::{Resolved, is_of_both_clocks, resolve, survivable};
+use tribunal_nemesis::{Resolved, is_of_both_clocks, resolve_in, survivable_in};
 
 use super::{FaultEntry, FaultTracker, RoleContext, Stage};
 use crate::run::Run;
@@ -76,7 +76,7 @@ impl FaultTracker {
         entry.record.observed = Some(roles.clone());
         let mapped = node_mapping.map(|node_mapping| node_mapping.of_fault(&entry.record.planned));
         let planned = mapped.as_ref().unwrap_or(&entry.record.planned);
-        match resolve(planned, roles, self.nodes, &down, self.seed) {
+        match resolve_in(planned, roles, &self.topology, None, &down, self.seed) {
             Ok(Resolved { mut fault, mut survivable }) => {
                 let spared = self.spared.get(&fault.id);
                 if let Some(spared) = spared.filter(|it| fault.nodes.iter().any(|n| it.contains(n)))
@@ -123,7 +123,7 @@ impl FaultTracker {
             .filter_map(|entry| entry.record.resolved.as_ref())
             .flat_map(|fault| fault.severed().iter().copied())
             .collect();
-        if !survivable(self.nodes, &self.stopped_nodes(), &cut) {
+        if !survivable_in(&self.topology, &self.stopped_nodes(), &cut) {
             for entry in self.entries.iter_mut().filter(|entry| entry.is_in_force()) {
                 entry.record.survivable = false;
             }

@@ -7,7 +7,7 @@ use tribunal_engine::RunFolder;
 use tribunal_history::{Bundle, Digest, StoredFile, with_thousands};
 
 /// Files of the record. `plan.json` is not among them, because `run.json` also contains the plan.
-const RECORD_FILES: [&str; 3] = ["history.jsonl", "faults.jsonl", "nodes.jsonl"];
+const RECORD_FILES: [&str; 4] = ["history.jsonl", "faults.jsonl", "nodes.jsonl", "test.json"];
 /// Block size for reading files.
 const BLOCK_BYTES: usize = 1 << 16;
 

@@ -1,0 +1,48 @@
+//! Inputs of a run that its plan has no place for.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Group, NodeId, Topology};
+
+/// Content of `test.json`, which a run has unless all fields are empty. It holds names and numbers,
+/// never a command.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct TestFile {
+    /// Groups of nodes; empty if the system names none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub groups: Vec<Group>,
+}
+
+impl TestFile {
+    /// Name of the file in a run's folder.
+    pub const NAME: &str = "test.json";
+
+    /// Whether there is nothing to store.
+    pub fn is_empty(&self) -> bool {
+        *self == TestFile::default()
+    }
+
+    /// Groups of a cluster with this number of nodes; one group if the file does not describe it.
+    pub fn topology(&self, nodes: u16) -> Topology {
+        let stated = Topology::new(self.groups.clone()).filter(|it| it.nodes() == nodes);
+        stated.unwrap_or_else(|| Topology::uniform(nodes))
+    }
+
+    /// Name of a node's group.
+    pub fn group_name(&self, node: NodeId) -> Option<&str> {
+        self.groups.iter().find(|group| group.nodes.contains(&node)).map(|group| &*group.name)
+    }
+
+    /// The groups in one line, such as `app n1-n2, db n3`; `None` without groups.
+    pub fn groups_line(&self) -> Option<String> {
+        let words = |group: &Group| match &group.nodes[..] {
+            [first, .., last] => format!("{} {first}-{last}", group.name),
+            [only] => format!("{} {only}", group.name),
+            [] => group.name.clone(),
+        };
+        let all: Vec<String> = self.groups.iter().map(words).collect();
+        (!all.is_empty()).then(|| all.join(", "))
+    }
+}
