@@ -14,7 +14,7 @@ use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 
 use super::ClientProgram;
 use super::child::{Child, Exchange};
-use super::message::{Answer, AnswerKind, Options, Request};
+use super::message::{Answer, AnswerKind, Request};
 use crate::Remark;
 use crate::foreign::{Caller, Callers, ClientSetUp};
 
@@ -83,10 +83,6 @@ impl JsonCallers {
 impl Shared {
     fn state(&self) -> std::sync::MutexGuard<'_, State> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn options(&self) -> Options<'_> {
-        self.program.options.iter().map(|(name, value)| (&**name, &**value)).collect()
     }
 
     /// Returns an idle child, or starts one. `None` if as many children as there are clients have
@@ -195,7 +191,7 @@ impl Shared {
             endpoint,
             workload: &self.program.workload,
             timeout_ms: millis(limit),
-            options: self.options(),
+            options: self.program.options(),
         }
     }
 
@@ -206,7 +202,7 @@ impl Shared {
             endpoint,
             workload: &self.program.workload,
             timeout_ms: millis(SETUP_TIMEOUT),
-            options: self.options(),
+            options: self.program.options(),
         };
         match timeout(SETUP_TIMEOUT, child.ask(request)).await {
             Ok(Ok(Answer { kind: AnswerKind::Ok, .. })) => {

@@ -86,6 +86,8 @@ impl Child {
             private_network::admit(&mut command, endpoint)?;
         }
         let errors = errors.without_secrets(&program.secrets);
+        // Most programs do not need the module, and the others say that they miss it.
+        let _module = super::python_module::offer(&mut command);
         let mut process = command.spawn()?;
         let pipes = (process.stdin.take(), process.stdout.take(), process.stderr.take());
         let (Some(input), Some(output), Some(stderr)) = pipes else {

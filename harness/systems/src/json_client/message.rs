@@ -31,7 +31,7 @@ pub(super) enum Request<'a> {
     /// Perform an operation.
     Invoke { id: u64, f: Function, key: &'a Value, value: &'a Value, timeout_ms: u64 },
     /// Ask a node for its role.
-    Role { id: u64, endpoint: SocketAddr, timeout_ms: u64 },
+    Role { id: u64, endpoint: SocketAddr, timeout_ms: u64, options: Options<'a> },
 }
 
 /// Options by name.

@@ -4,6 +4,7 @@
 mod callers;
 mod child;
 mod message;
+mod python_module;
 mod roles;
 
 use std::path::PathBuf;
@@ -30,4 +31,10 @@ pub(crate) struct ClientProgram {
     pub(crate) has_setup: bool,
     /// Texts in the output of the program that must not be stored.
     pub(crate) secrets: Vec<String>,
+}
+
+impl ClientProgram {
+    fn options(&self) -> message::Options<'_> {
+        self.options.iter().map(|(name, value)| (&**name, &**value)).collect()
+    }
 }

@@ -66,7 +66,7 @@ impl RoleClient {
             self.child =
                 Child::start(program, None, Some(endpoint), LogCapture::without_file()).ok();
         }
-        let Some(answer) = self.answer(endpoint).await else {
+        let Some(answer) = self.answer(program, endpoint).await else {
             (self.child, self.start_at) = (None, Instant::now() + self.restart_delay);
             self.restart_delay =
                 (self.restart_delay * 2).clamp(RESTART_DELAY_MIN, RESTART_DELAY_MAX);
@@ -77,7 +77,7 @@ impl RoleClient {
     }
 
     /// Recent answer of the child; `None` if the child must be replaced.
-    async fn answer(&mut self, endpoint: SocketAddr) -> Option<Answer> {
+    async fn answer(&mut self, program: &ClientProgram, endpoint: SocketAddr) -> Option<Answer> {
         let child = self.child.as_mut().filter(|child| child.exchange() != Exchange::Sending)?;
         if child.exchange() == Exchange::Asked {
             let late = timeout_at(self.asked + SILENCE_MAX, child.answer()).await.ok()?.ok()?;
@@ -86,8 +86,9 @@ impl RoleClient {
             }
         }
         self.asked = Instant::now();
+        let options = program.options();
         let question =
-            child.ask(|id| Request::Role { id, endpoint, timeout_ms: ANSWER_TIMEOUT_MS });
+            child.ask(|id| Request::Role { id, endpoint, timeout_ms: ANSWER_TIMEOUT_MS, options });
         timeout_at(self.asked + SILENCE_MAX, question).await.ok()?.ok()
     }
 }
