@@ -17,6 +17,7 @@ use tokio::time::{Duration, timeout};
 use tribunal_cluster::{ClusterError, Ledger, LedgerEntry, NodeSpec};
 use tribunal_history::NodeId;
 
+use crate::commands::share_folders;
 use crate::engine::{Engine, error_text, status};
 use crate::equipment::ContainerEquipment;
 use crate::image::{DATA, NOBODY, PROGRAM};
@@ -101,7 +102,7 @@ impl ContainerMaker<'_> {
             networking_config: Some(at_address(&network.name, address)),
             ..Default::default()
         };
-        self.create(&labels::agent_name(self.ledger.mark(), node), body).await
+        create(self.engine, self.ledger, &labels::agent_name(self.ledger.mark(), node), body).await
     }
 
     /// Creates the container of a node in the namespaces of its agent, without starting it.
@@ -153,8 +154,11 @@ impl ContainerMaker<'_> {
             }),
             ..Default::default()
         };
+        if self.has_own_paths {
+            share_folders(&mut body, DATA);
+        }
         equipment.iter().for_each(|it| it.add_to(&mut body));
-        self.create(&labels::node_name(self.ledger.mark(), node), body).await
+        create(self.engine, self.ledger, &labels::node_name(self.ledger.mark(), node), body).await
     }
 
     fn agent_host_config(&self, network: &str, with_tun: bool) -> HostConfig {
@@ -183,20 +187,6 @@ impl ContainerMaker<'_> {
             pids_limit: Some(64),
             ..without_rights()
         }
-    }
-
-    async fn create(
-        &self,
-        name: &str,
-        body: ContainerCreateBody,
-    ) -> Result<String, bollard::errors::Error> {
-        let entry = LedgerEntry::Object { kind: "container".into(), name: name.to_owned() };
-        self.ledger.enter(&entry).map_err(|error| bollard::errors::Error::IOError {
-            err: std::io::Error::other(error.to_string()),
-        })?;
-        let options = CreateContainerOptionsBuilder::default().name(name).build();
-        let made = self.engine.docker().create_container(Some(options), body);
-        Ok(self.engine.bounded(made).await?.id)
     }
 }
 
@@ -241,6 +231,22 @@ fn at_address(network: &str, address: Ipv4Addr) -> NetworkingConfig {
 /// Whether the error says that the engine's machine lacks the TUN device.
 pub(crate) fn lacks_tun(error: &bollard::errors::Error) -> bool {
     error_text(error).contains(TUN)
+}
+
+/// Enters a container in the ledger and creates it. Returns its id.
+pub(crate) async fn create(
+    engine: &Engine,
+    ledger: &Ledger,
+    name: &str,
+    body: ContainerCreateBody,
+) -> Result<String, bollard::errors::Error> {
+    let entry = LedgerEntry::Object { kind: "container".into(), name: name.to_owned() };
+    ledger.enter(&entry).map_err(|error| bollard::errors::Error::IOError {
+        err: std::io::Error::other(error.to_string()),
+    })?;
+    let options = CreateContainerOptionsBuilder::default().name(name).build();
+    let made = engine.docker().create_container(Some(options), body);
+    Ok(engine.bounded(made).await?.id)
 }
 
 /// Starts a container. Succeeds if it is already running.

@@ -10,7 +10,7 @@ use crate::disk_keeper::DISK_KEEPER_COMMAND;
 use crate::image::pack_below;
 
 /// Folder in the container with `tribunal` and its shared objects.
-const ROOT: &str = "/.tribunal";
+pub(crate) const ROOT: &str = "/.tribunal";
 /// Path of [`Equipment::folder`] in the container.
 pub(crate) const SHARED_FOLDER: &str = "/.tribunal-machine";
 const FUSE: &str = "/dev/fuse";

@@ -8,6 +8,7 @@ mod addresses;
 pub mod agent;
 pub mod agent_client;
 mod client_proxy;
+mod commands;
 mod containers;
 mod disk_keeper;
 mod docker_host;

@@ -18,6 +18,7 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tribunal_cluster::commands::CommandHost;
 use tribunal_cluster::launching::write_files;
 use tribunal_cluster::tasks;
 use tribunal_cluster::{
@@ -26,6 +27,7 @@ use tribunal_cluster::{
 };
 use tribunal_history::{Nanos, NodeId};
 
+use crate::commands::ContainerCommands;
 use crate::containers::{self, ContainerMaker};
 use crate::disk_keeper::{KILL_REQUEST, KILLED};
 use crate::engine::{Engine, error_text, status};
@@ -73,12 +75,13 @@ pub(crate) struct ContainerLauncher {
 }
 
 impl ContainerLauncher {
-    async fn start(
+    /// Makes the container ready for a start, and returns its id.
+    async fn stopped_container(
         &mut self,
         spec: &NodeSpec,
         node: NodeId,
         equipment: Option<&Equipment>,
-    ) -> Result<ContainerProcess, ClusterError> {
+    ) -> Result<String, ClusterError> {
         let failed = |reason: String| ClusterError::Start { node, reason };
         let refused = |what: &str, error: &Error| failed(format!("{what}: {}", error_text(error)));
         if !spec.companions.is_empty() {
@@ -97,6 +100,18 @@ impl ContainerLauncher {
         uploaded.await.map_err(|error| refused("its files cannot be written", &error))?;
         let disk = equipment.filter(|it| it.has_disk);
         disk.map(|disk| write_files(spec, &disk.files, node)).transpose()?;
+        Ok(id)
+    }
+
+    async fn start(
+        &mut self,
+        spec: &NodeSpec,
+        node: NodeId,
+        equipment: Option<&Equipment>,
+    ) -> Result<ContainerProcess, ClusterError> {
+        let failed = |reason: String| ClusterError::Start { node, reason };
+        let refused = |what: &str, error: &Error| failed(format!("{what}: {}", error_text(error)));
+        let id = self.stopped_container(spec, node, equipment).await?;
         let docker = self.engine.docker();
         let attach = AttachContainerOptionsBuilder::default();
         let attach = attach.stdout(true).stderr(true).stream(true).build();
@@ -126,7 +141,7 @@ impl ContainerLauncher {
             watching,
             end,
             is_kill_requested,
-            has_keeper: disk.is_some(),
+            has_keeper: equipment.is_some_and(|it| it.has_disk),
             probe: spec.ready.clone(),
             client: self.client,
         })
@@ -230,6 +245,22 @@ impl Launcher for ContainerLauncher {
             let process = self.start(spec, context.node, Some(equipment)).await?;
             Ok(Box::new(process) as Box<dyn NodeProcess>)
         })
+    }
+
+    fn prepare<'a>(
+        &'a mut self,
+        spec: &'a NodeSpec,
+        context: &'a NodeContext,
+        equipment: Option<&'a Equipment>,
+    ) -> BoxFuture<'a, Result<(), ClusterError>> {
+        Box::pin(
+            async move { self.stopped_container(spec, context.node, equipment).await.map(drop) },
+        )
+    }
+
+    fn commands(&self) -> Option<Arc<dyn CommandHost>> {
+        let (engine, ledger) = (self.engine.clone(), Arc::clone(&self.ledger));
+        Some(Arc::new(ContainerCommands { engine, ledger, count: 0.into() }))
     }
 
     fn logs(&self) -> Option<&Logs> {
@@ -440,7 +471,11 @@ async fn is_accepted(client: SocketAddr) -> bool {
 }
 
 /// Reads the output of a container until the output ends.
-async fn capture(attached: AttachContainerResults, stdout: LogCapture, stderr: LogCapture) {
+pub(crate) async fn capture(
+    attached: AttachContainerResults,
+    stdout: LogCapture,
+    stderr: LogCapture,
+) {
     let AttachContainerResults { mut output, input: _input } = attached;
     while let Some(Ok(chunk)) = output.next().await {
         match chunk {

@@ -4,6 +4,8 @@ mod active_faults;
 mod clean;
 mod cluster;
 mod command;
+#[doc(hidden)]
+pub mod commands;
 mod control_groups;
 mod driver_event;
 mod error;

@@ -63,8 +63,12 @@ pub(crate) struct InitPlan {
 }
 
 /// Request to an init.
-#[derive(Clone, Copy, Serialize, Deserialize)]
+#[derive(Serialize, Deserialize)]
 pub(crate) enum Request {
+    /// Starts the command with this id. A channel for its reports comes with the message.
+    Run(u32, ProcessSpec),
+    /// Kills the command with this id, and has no answer.
+    Cancel(u32),
     Kill,
     /// Stops or continues the processes that have not got this signal yet.
     SetStopped(bool),

@@ -38,7 +38,7 @@ impl ExistingCluster {
     pub fn existing(options: ExistingOptions) -> ExistingCluster {
         let ExistingOptions { folder, ledger, origin, nodes } = options;
         let run_id = ledger.mark().run_id.clone();
-        let host = ExistingHost { folder: folder.clone(), nodes, _ledger: ledger };
+        let host = ExistingHost { folder: folder.clone(), nodes, ledger };
         let (token, lossy, all_notes) = (String::new(), false, false);
         LiveCluster::on(host, LiveOptions { folder, run_id, token, lossy, all_notes, origin })
     }
@@ -49,7 +49,7 @@ pub struct ExistingHost {
     folder: PathBuf,
     nodes: ExistingNodes,
     /// Kept for its lock: without it `clean` takes the run for dead and ends its client programs.
-    _ledger: Arc<Ledger>,
+    ledger: Arc<Ledger>,
 }
 
 impl ExistingHost {
@@ -82,7 +82,8 @@ impl ExistingHost {
         let data = folder.join("data");
         std::fs::create_dir_all(&data).map_err(file_error("create", &data))?;
         let (logs, commands) = (Logs::create(&folder)?, commands.clone());
-        let launcher = ExistingLauncher { address, commands, folder, logs, output: None };
+        let ledger = Arc::clone(&self.ledger);
+        let launcher = ExistingLauncher { address, commands, folder, logs, ledger, output: None };
         let nowhere = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
         Ok(NodePlacement {
             data,

@@ -10,9 +10,10 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep};
 
 use super::commands::{CommandOutput, NodeCommands, perform};
+use crate::commands::{CommandHost, LocalCommands};
 use crate::ledger::file_error;
 use crate::live::{End, Launcher, Logs, NodeProcess};
-use crate::{BoxFuture, ClusterError, NodeContext, NodeSpec};
+use crate::{BoxFuture, ClusterError, Ledger, NodeContext, NodeSpec};
 
 /// Time limit for the commands `start` and `kill`.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(60);
@@ -28,6 +29,7 @@ pub(super) struct ExistingLauncher {
     /// Folder of the node's logs.
     pub(super) folder: PathBuf,
     pub(super) logs: Logs,
+    pub(super) ledger: Arc<Ledger>,
     /// `None` before the first start, which names the secrets.
     pub(super) output: Option<Arc<CommandOutput>>,
 }
@@ -65,6 +67,11 @@ impl Launcher for ExistingLauncher {
                 is_killed: false,
             }) as Box<dyn NodeProcess>)
         })
+    }
+
+    fn commands(&self) -> Option<Arc<dyn CommandHost>> {
+        let ledger = Arc::clone(&self.ledger);
+        Some(Arc::new(LocalCommands { ledger, spawner: None, endpoint: None }))
     }
 
     fn logs(&self) -> Option<&Logs> {

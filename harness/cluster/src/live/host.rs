@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::sync::Arc;
 
 use tokio::time::Instant;
 use tribunal_history::{Check, Fault, Link, Nanos, NodeId};
 
 use super::equipment::Equipment;
 use super::logs::Logs;
+use crate::commands::CommandHost;
 use crate::{Addresses, BoxFuture, ClusterError, LinkState, NodeContext, NodeSpec, Unsupported};
 
 /// A place where nodes run: processes on this machine, or containers.
@@ -99,6 +101,23 @@ pub trait Launcher: Send {
             }
             self.launch(&equipment.traced(spec), context).await
         })
+    }
+
+    /// Gives a node that is down its files, so that commands can run before its start.
+    #[doc(hidden)]
+    fn prepare<'a>(
+        &'a mut self,
+        spec: &'a NodeSpec,
+        context: &'a NodeContext,
+        _equipment: Option<&'a Equipment>,
+    ) -> BoxFuture<'a, Result<(), ClusterError>> {
+        Box::pin(async { crate::launching::write_files(spec, &context.data, context.node) })
+    }
+
+    /// Place where commands run at the node. Called once.
+    #[doc(hidden)]
+    fn commands(&self) -> Option<Arc<dyn CommandHost>> {
+        None
     }
 
     /// Logs that store the output of the node's processes.

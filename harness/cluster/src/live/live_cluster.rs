@@ -149,10 +149,9 @@ impl<H: Host> LiveCluster<H> {
             // Unbounded, because the number of requests is bounded by the active faults, set-up and
             // tear-down.
             let (requests, received) = mpsc::unbounded_channel();
-            (
-                node,
-                SupervisorHandle { requests, status, task: tasks::spawn(supervisor.run(received)) },
-            )
+            let commands = Arc::clone(&supervisor.commands);
+            let task = tasks::spawn(supervisor.run(received));
+            (node, SupervisorHandle { requests, status, commands, task })
         };
         let supervisors = setup.places.into_iter().map(supervise).collect();
         let has_machines = !self.machines.is_empty();

@@ -184,6 +184,23 @@ impl LogCapture {
     }
 }
 
+/// A single file with the size limit of a log.
+pub(crate) struct LogFile(Arc<Mutex<BoundedLog>>);
+
+impl LogFile {
+    /// Creates the file and its folder.
+    pub(crate) fn create(path: &Path) -> Result<LogFile, ClusterError> {
+        // If this fails, so does the next call.
+        let _ = path.parent().map(std::fs::create_dir_all);
+        Ok(LogFile(Arc::new(Mutex::new(BoundedLog::create(path, LOG_BYTES_MAX)?))))
+    }
+
+    /// Capture for one more stream.
+    pub(crate) fn capture(&self) -> LogCapture {
+        LogCapture::new(Some(Arc::clone(&self.0)), None)
+    }
+}
+
 /// Log files of one node, for all its starts.
 #[derive(Clone)]
 pub struct Logs {

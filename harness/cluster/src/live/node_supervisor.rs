@@ -16,6 +16,7 @@ use super::host::{End, NodePlacement, NodeProcess};
 use super::incarnation::{Incarnation, IncarnationEvent};
 use super::machine::Machine;
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
+use crate::commands::CommandRunner;
 use crate::{
     Cause, ClockOffset, Control, DriverEvent, DriverEvents, NodeContext, NodeOutage, NodeSpec,
     RoleSource, SpecFn,
@@ -55,6 +56,24 @@ pub(super) struct NodeSupervisorOptions {
     pub(super) ending: watch::Receiver<bool>,
 }
 
+impl NodeSupervisorOptions {
+    fn first_context(&self) -> NodeContext {
+        NodeContext {
+            node: self.node,
+            nodes: self.nodes,
+            incarnation: 0,
+            data: self.place.data.clone(),
+            addresses: self.place.addresses.clone(),
+            run_id: self.run_id.clone(),
+            token: self.token.clone(),
+            lossy: self.lossy,
+            clock: Vec::new(),
+            leaves: false,
+            parent: self.place.parent,
+        }
+    }
+}
+
 /// Status of a node, which other tasks can read at any time.
 #[derive(Clone)]
 pub(super) struct NodeStatus {
@@ -67,6 +86,7 @@ pub(super) struct NodeStatus {
 /// Starts, signals and reaps the processes of a node.
 pub(super) struct NodeSupervisor {
     options: NodeSupervisorOptions,
+    pub(super) commands: Arc<CommandRunner>,
     current: Option<Incarnation>,
     incarnation: u32,
     outage: NodeOutage,
@@ -91,7 +111,9 @@ enum Start {
 
 impl NodeSupervisor {
     pub(super) fn new(options: NodeSupervisorOptions) -> NodeSupervisor {
+        let commands = CommandRunner::new(&options.place, options.first_context(), &options.folder);
         NodeSupervisor {
+            commands: Arc::new(commands),
             options,
             current: None,
             incarnation: 0,
@@ -252,19 +274,8 @@ impl NodeSupervisor {
     }
 
     fn context(&self) -> NodeContext {
-        NodeContext {
-            node: self.options.node,
-            nodes: self.options.nodes,
-            incarnation: self.incarnation,
-            data: self.options.place.data.clone(),
-            addresses: self.options.place.addresses.clone(),
-            run_id: self.options.run_id.clone(),
-            token: self.options.token.clone(),
-            lossy: self.options.lossy,
-            clock: self.clocks.clone(),
-            leaves: self.leaves,
-            parent: self.options.place.parent,
-        }
+        let (incarnation, clock, leaves) = (self.incarnation, self.clocks.clone(), self.leaves);
+        NodeContext { incarnation, clock, leaves, ..self.options.first_context() }
     }
 
     fn set_ready(&mut self) {
@@ -395,6 +406,6 @@ async fn next_event(current: &mut Option<Incarnation>) -> IncarnationEvent {
     }
 }
 
-fn quoted(lines: &str) -> String {
+pub(crate) fn quoted(lines: &str) -> String {
     if lines.is_empty() { String::new() } else { format!("; its last lines:\n{lines}") }
 }

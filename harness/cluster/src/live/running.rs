@@ -12,6 +12,7 @@ use tribunal_history::{Fault, FaultId, FaultKind, NodeId};
 use super::link_supervisor::LinkSupervisor;
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind, is_clock};
 use super::node_supervisor::NodeStatus;
+use crate::commands::CommandRunner;
 use crate::{ActiveFaults, DriverEvents, NodeOutage, Transition};
 
 /// State of a cluster that is set up.
@@ -30,6 +31,7 @@ pub(super) struct Running {
 pub(super) struct SupervisorHandle {
     pub(super) requests: mpsc::UnboundedSender<NodeRequest>,
     pub(super) status: Arc<Mutex<NodeStatus>>,
+    pub(super) commands: Arc<CommandRunner>,
     pub(super) task: JoinHandle<()>,
 }
 

@@ -91,10 +91,11 @@ impl ChildProcess {
 }
 
 impl Drop for ChildProcess {
-    /// Kills the process, because it has no owner from now on. It may stay a zombie until the
-    /// controller ends.
+    /// Kills the process and its group, which have no owner from now on. It may stay a zombie until
+    /// the controller ends.
     fn drop(&mut self) {
         if self.status.is_none() {
+            let _ = pid(self.identity).map(|group| killpg(group, Signal::SIGKILL));
             let _ = self.child.kill();
             let _ = self.child.try_wait();
         }

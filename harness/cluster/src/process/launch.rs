@@ -15,6 +15,7 @@ use super::preparation::{ProcessSpec, write_files};
 use super::recorded::{RecordedProcess, unwatched};
 use super::spawner::Spawner;
 use super::trees::ProcessTrees;
+use crate::commands::{CommandHost, LocalCommands};
 use crate::live::{End, Launcher, Logs, NodeProcess};
 use crate::message_network::Router;
 use crate::procfs::Stat;
@@ -77,6 +78,11 @@ impl Launcher for ProcessLauncher {
             let trees = Arc::clone(&self.trees);
             Ok(Box::new(NodeProcesses { node: context.node, started, trees }))
         })
+    }
+
+    fn commands(&self) -> Option<Arc<dyn CommandHost>> {
+        let (ledger, spawner) = (Arc::clone(self.spawner.ledger()), Some(self.spawner.clone()));
+        Some(Arc::new(LocalCommands { ledger, spawner, endpoint: None }))
     }
 
     fn logs(&self) -> Option<&Logs> {

@@ -107,7 +107,7 @@ impl ProcessOutput {
 }
 
 /// Reads a stream until it ends.
-async fn capture(mut stream: Receiver, capture: LogCapture) {
+pub(crate) async fn capture(mut stream: Receiver, capture: LogCapture) {
     let mut buffer = vec![0; 16 * 1024];
     while let Ok(count @ 1..) = stream.read(&mut buffer).await {
         capture.take_in(&buffer[..count]);

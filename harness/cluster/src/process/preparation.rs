@@ -9,8 +9,11 @@ use tokio::time::Instant;
 use tribunal_history::NodeId;
 
 use super::trees::NODE_VARIABLE;
+use crate::commands::NodeCommand;
 use crate::ledger::file_error;
-use crate::{ClusterError, Logs, NodeContext, NodeSpec, Probe, RUN_VARIABLE, program_command};
+use crate::{
+    ClusterError, Ledger, Logs, NodeContext, NodeSpec, Probe, RUN_VARIABLE, program_command,
+};
 
 /// Creates the data directory and the logs of a node in the folder of its run.
 ///
@@ -79,6 +82,18 @@ impl ProcessSpec {
             all.push((ProcessSpec { program: program(path)?, args, env, data }, ready));
         }
         Ok(all)
+    }
+
+    /// Process of a command. One that runs outside belongs to no node.
+    pub fn of_command(
+        command: &NodeCommand,
+        context: &NodeContext,
+        ledger: &Ledger,
+    ) -> ProcessSpec {
+        let NodeCommand { program, args, mut env, outside, .. } = command.clone();
+        env.push((RUN_VARIABLE.into(), ledger.mark().to_value()));
+        env.extend(outside.is_none().then(|| (NODE_VARIABLE.into(), context.node.to_string())));
+        ProcessSpec { program, args, env, data: outside.unwrap_or_else(|| context.data.clone()) }
     }
 
     /// Command with pipes for its output.

@@ -62,6 +62,11 @@ impl Spawner {
         Spawner::new(ledger, trees)
     }
 
+    /// Ledger in which the processes are entered.
+    pub const fn ledger(&self) -> &Arc<Ledger> {
+        &self.ledger
+    }
+
     /// Starts the thread.
     pub(super) fn new(
         ledger: Arc<Ledger>,

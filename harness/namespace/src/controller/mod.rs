@@ -1,5 +1,6 @@
 //! Controller's side of the cluster. It stays outside the namespaces.
 
+mod commands;
 mod hub_process;
 mod id_maps;
 mod launcher;

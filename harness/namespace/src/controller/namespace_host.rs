@@ -152,6 +152,7 @@ impl NamespaceHost {
                 network: Arc::clone(&network),
                 spawner: spawner.clone(),
                 logs,
+                commands: Arc::default(),
             });
             let place = NodePlacement { data, addresses, admin, endpoint, parent: None, launcher };
             places.insert(node, place);

@@ -4,6 +4,7 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::os::unix::process::ExitStatusExt;
 use std::process::ExitStatus;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use futures_util::future::join_all;
@@ -25,7 +26,7 @@ pub(super) struct RunningNode {
     node: NodeId,
     /// Parent of the init. It ends when all processes and mounts of the node are gone.
     parent: RecordedProcess,
-    channel: UnixStream,
+    channel: Arc<UnixStream>,
     outputs: Vec<ProcessOutput>,
     /// Number of requests without an answer. Their callers may have stopped waiting.
     unanswered: u32,
@@ -41,9 +42,14 @@ impl RunningNode {
         channel: std::os::unix::net::UnixStream,
     ) -> io::Result<RunningNode> {
         channel.set_nonblocking(true)?;
-        let (channel, outputs) = (UnixStream::from_std(channel)?, Vec::new());
+        let (channel, outputs) = (Arc::new(UnixStream::from_std(channel)?), Vec::new());
         let (unanswered, is_kill_sent, end) = (0, false, None);
         Ok(RunningNode { node, parent, channel, outputs, unanswered, is_kill_sent, end })
+    }
+
+    /// Channel for requests that have no answer on it.
+    pub(super) fn channel(&self) -> Weak<UnixStream> {
+        Arc::downgrade(&self.channel)
     }
 
     /// Waits until the init has started the next process, whose output then goes to `output`.

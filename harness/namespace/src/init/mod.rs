@@ -4,6 +4,7 @@
 //! A process cannot enter a pid namespace itself. So the controller's child forks the init, and
 //! only waits for it.
 
+mod commands;
 mod isolation;
 mod processes;
 
@@ -90,7 +91,13 @@ fn supervise(
         if !is_asked {
             continue;
         }
-        match channel::receive(channel)?.0 {
+        let (request, files) = channel::receive(channel)?;
+        match request {
+            Request::Run(id, spec) => {
+                let [reports] = channel::exactly(files)?;
+                processes.commands.start(id, &spec, reports)?;
+            }
+            Request::Cancel(id) => processes.commands.cancel(id),
             Request::SetStopped(stopped) => {
                 channel::send(channel, &Report::Signalled(processes.set_stopped(stopped)), &[])?;
             }

@@ -8,6 +8,7 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tribunal_cluster::launching::{ProcessSpec, Stat, every_pid, is_tracer, process_name};
 
+use super::commands::Commands;
 use crate::unsafe_calls::reap;
 
 /// Process id of the init.
@@ -22,6 +23,7 @@ type Ended = (String, i32);
 
 /// All processes of a pid namespace.
 pub(super) struct Processes {
+    pub(super) commands: Commands,
     /// Number of programs that the init started.
     programs: usize,
     /// Ids and programs of the started processes that are not reaped yet.
@@ -39,7 +41,14 @@ impl Processes {
         // Anywhere else, `kill` would reach all processes of the user.
         assert_eq!(std::process::id(), INIT, "invariant: only an init has processes");
         let (started, signalled) = (Vec::new(), Vec::new());
-        Processes { programs: 0, started, failure: None, is_stopping: false, signalled }
+        Processes {
+            commands: Commands::default(),
+            programs: 0,
+            started,
+            failure: None,
+            is_stopping: false,
+            signalled,
+        }
     }
 
     /// Starts a program, and returns the pipes of its standard output and error.
@@ -60,7 +69,11 @@ impl Processes {
     pub(super) fn reap_ended(&mut self) -> Option<Ended> {
         self.failure.take_if(|(at, _)| at.elapsed() > FAILURE_MEMORY);
         let mut last = None;
+        self.commands.reap_ended();
         for (pid, _) in children() {
+            if self.commands.contains(pid) {
+                continue;
+            }
             let (name, is_tracer) = (process_name(pid), is_tracer(pid));
             let Some((_, status)) = reap(pid.cast_signed(), libc::WNOHANG) else { continue };
             match self.take_started(pid) {
@@ -77,7 +90,8 @@ impl Processes {
             }
         }
         // Zombies count: one may have forked during the scan, and the next call reaps it.
-        if children().filter(|(pid, _)| !is_tracer(*pid)).count() >= self.programs {
+        let is_of_node = |pid| !is_tracer(pid) && !self.commands.contains(pid);
+        if children().filter(|(pid, _)| is_of_node(*pid)).count() >= self.programs {
             return None;
         }
         Some(self.failure.take().map(|(_, failure)| failure).or(last).unwrap_or_default())

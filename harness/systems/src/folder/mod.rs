@@ -1,6 +1,7 @@
 //! Systems that a folder describes: `system.toml` and a client in any language.
 
 mod claim;
+mod command;
 mod description;
 mod example_context;
 mod existing_nodes;

@@ -96,7 +96,7 @@ fn files(described: &Description, values: &Values<'_>) -> Vec<(String, Vec<u8>)>
 /// Path of a program. A name with a slash is relative to the folder of `system.toml`, because the
 /// node works in its data directory. Any other name is searched in PATH, by the container if the
 /// system has an image.
-fn program(name: &str, here: &Path, uses_image: bool) -> PathBuf {
+pub(super) fn program(name: &str, here: &Path, uses_image: bool) -> PathBuf {
     if name.contains('/') {
         return here.join(name);
     }

@@ -1,0 +1,190 @@
+//! Commands at a node: in its container or, while that is stopped, in another one with its volumes.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::Duration;
+
+use bollard::container::AttachContainerResults;
+use bollard::errors::Error;
+use bollard::exec::StartExecResults;
+use bollard::models::{ContainerCreateBody, ContainerInspectResponse, ExecConfig, HostConfig};
+use bollard::query_parameters::{AttachContainerOptionsBuilder, InspectContainerOptions};
+use tokio::time::sleep;
+use tribunal_cluster::commands::{CommandHost, NodeCommand};
+use tribunal_cluster::{BoxFuture, End, Ledger, LogCapture, NodeContext, tasks};
+
+use crate::disk_keeper::DISK_KEEPER_COMMAND;
+use crate::engine::{Engine, error_text};
+use crate::equipment::{ROOT, SHARED_FOLDER};
+use crate::image::{DATA, NOBODY};
+use crate::process::capture;
+use crate::watcher::wait_code;
+use crate::{containers, labels};
+
+/// Interval at which the engine is asked for the status of a command whose output has ended.
+const STATUS_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Kills the processes with `$0` in their environment. The engine cannot end an `exec`.
+const KILL_SCRIPT: &str =
+    r#"cd /proc; for p in [0-9]*; do grep -qF "$0" $p/environ && kill -9 $p; done"#;
+
+/// Makes volumes of the folders that commands need while the container is stopped.
+pub(crate) fn share_folders(body: &mut ContainerCreateBody, data: &str) {
+    body.volumes.get_or_insert_default().extend([data, "/system", ROOT].map(String::from));
+}
+
+/// Runs the commands of one node.
+pub(crate) struct ContainerCommands {
+    pub(crate) engine: Engine,
+    pub(crate) ledger: Arc<Ledger>,
+    /// Number of commands so far.
+    pub(crate) count: AtomicU32,
+}
+
+/// Work that starts if the caller of a command stops waiting. The sweep makes up for its failure.
+struct IfAbandoned(Option<BoxFuture<'static, ()>>);
+
+impl Drop for IfAbandoned {
+    fn drop(&mut self) {
+        if let Some(work) = self.0.take().filter(|_| tokio::runtime::Handle::try_current().is_ok())
+        {
+            tasks::spawn(work);
+        }
+    }
+}
+
+/// A command as the engine takes it.
+struct Job {
+    /// Name that differs for all commands of the run.
+    name: String,
+    words: Vec<String>,
+    env: Vec<String>,
+    output: [LogCapture; 2],
+}
+
+impl ContainerCommands {
+    async fn run_inside(
+        &self,
+        node: ContainerInspectResponse,
+        mut job: Job,
+    ) -> Result<i64, String> {
+        let entry = node.config.and_then(|it| it.entrypoint).unwrap_or_default();
+        // A container with a disk begins as root, outside its data directory.
+        let has_keeper = entry.iter().any(|it| it == DISK_KEEPER_COMMAND);
+        let config = |cmd, env| ExecConfig {
+            attach_stdout: Some(true),
+            attach_stderr: Some(true),
+            user: has_keeper.then(|| format!("{NOBODY}:{NOBODY}")),
+            working_dir: has_keeper.then(|| DATA.into()),
+            cmd: Some(cmd),
+            env: Some(env),
+            ..Default::default()
+        };
+        let (id, mark) = (node.id.unwrap_or_default(), format!("TRIBUNAL_COMMAND={}.", job.name));
+        let kill = config(["sh", "-c", KILL_SCRIPT, &mark].map(String::from).into(), Vec::new());
+        let kill = exec(
+            self.engine.clone(),
+            id.clone(),
+            kill,
+            [(); 2].map(|()| LogCapture::without_file()),
+        );
+        let mut kill = IfAbandoned(Some(Box::pin(async { drop(kill.await) })));
+        job.env.push(mark);
+        let code = exec(self.engine.clone(), id, config(job.words, job.env), job.output).await;
+        kill.0 = None;
+        code.map_err(|it| error_text(&it))
+    }
+
+    async fn run_beside(&self, node: ContainerInspectResponse, job: Job) -> Result<i64, String> {
+        let config = node.config.unwrap_or_default();
+        // Keep the words that mount the disk and attach the tracer. They end with `FOLDER --`.
+        let mut entry = config.entrypoint.unwrap_or_default();
+        entry.truncate(entry.iter().position(|it| it == SHARED_FOLDER).map_or(0, |at| at + 2));
+        let body = ContainerCreateBody {
+            image: config.image,
+            user: config.user,
+            working_dir: config.working_dir,
+            healthcheck: config.healthcheck,
+            labels: config.labels,
+            entrypoint: Some([entry, job.words].concat()),
+            env: Some([config.env.unwrap_or_default(), job.env].concat()),
+            host_config: Some(HostConfig {
+                volumes_from: Some(node.id.into_iter().collect()),
+                mounts: None,
+                binds: None,
+                ..node.host_config.unwrap_or_default()
+            }),
+            ..Default::default()
+        };
+        let (engine, name) = (self.engine.clone(), job.name.clone());
+        let remove = async move { drop(containers::remove(&engine, &name).await) };
+        let mut remove = IfAbandoned(Some(Box::pin(remove)));
+        let (engine, text) = (&self.engine, |error| error_text(&error));
+        let id = containers::create(engine, &self.ledger, &job.name, body).await.map_err(text)?;
+        let attach =
+            AttachContainerOptionsBuilder::default().stdout(true).stderr(true).stream(true);
+        let attached = engine.docker().attach_container(&id, Some(attach.build())).await;
+        let (attached, [stdout, stderr]) = (attached.map_err(text)?, job.output);
+        containers::start(engine, &id).await.map_err(text)?;
+        capture(attached, stdout, stderr).await;
+        let code = wait_code(engine, &id).await;
+        if let Some(remove) = remove.0.take() {
+            remove.await;
+        }
+        code
+    }
+}
+
+/// Runs a command in a running container, and returns its exit status. The caller limits the time.
+async fn exec(
+    engine: Engine,
+    container: String,
+    config: ExecConfig,
+    [stdout, stderr]: [LogCapture; 2],
+) -> Result<i64, Error> {
+    let docker = engine.docker();
+    let id = docker.create_exec(&container, config).await?.id;
+    if let StartExecResults::Attached { output, input } = docker.start_exec(&id, None).await? {
+        capture(AttachContainerResults { output, input }, stdout, stderr).await;
+    }
+    loop {
+        let state = docker.inspect_exec(&id).await?;
+        if let Some(code) = state.exit_code.filter(|_| state.running != Some(true)) {
+            return Ok(code);
+        }
+        sleep(STATUS_INTERVAL).await;
+    }
+}
+
+impl CommandHost for ContainerCommands {
+    fn ledger(&self) -> &Arc<Ledger> {
+        &self.ledger
+    }
+
+    fn run<'a>(
+        &'a self,
+        command: &'a NodeCommand,
+        context: &'a NodeContext,
+        output: [LogCapture; 2],
+    ) -> BoxFuture<'a, Result<End, String>> {
+        Box::pin(async move {
+            let name = labels::node_name(self.ledger.mark(), context.node);
+            let node =
+                self.engine.docker().inspect_container(&name, None::<InspectContainerOptions>);
+            let node = node.await.map_err(|it| error_text(&it))?;
+            let job = Job {
+                name: format!("{name}-command-{}", self.count.fetch_add(1, Ordering::Relaxed)),
+                words: [vec![command.program.display().to_string()], command.args.clone()].concat(),
+                env: command.env.iter().map(|(name, value)| format!("{name}={value}")).collect(),
+                output,
+            };
+            let code = match node.state.as_ref().and_then(|it| it.running) {
+                Some(true) => self.run_inside(node, job).await?,
+                _ => self.run_beside(node, job).await?,
+            };
+            // The engine reports a signal as 128 and its number.
+            let words = format!("exit status {code}");
+            Ok(End { code: i8::try_from(code).ok().map(i32::from), is_killed: false, words })
+        })
+    }
+}

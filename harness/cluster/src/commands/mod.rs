@@ -1,0 +1,13 @@
+//! Commands of a system's folder that run for a node and end: steps, own faults, tests of readiness.
+//!
+//! A command runs *at the node*, as one of its processes, or *outside*, as a client does. These items
+//! may change in any release.
+
+mod local;
+mod node_command;
+mod runner;
+
+pub(crate) use local::LocalCommands;
+pub use local::read_output;
+pub use node_command::{CommandEnd, CommandFn, CommandHost, NodeCommand};
+pub use runner::CommandRunner;

@@ -1,0 +1,104 @@
+//! Commands in `system.toml` that run for a node and end.
+
+use std::path::Path;
+
+use toml::Spanned;
+use tribunal_cluster::commands::NodeCommand;
+use tribunal_history::Nanos;
+
+use super::description::{Place, Reader};
+use super::file::Text;
+use super::node_spec::program;
+use super::problem::FolderError;
+use super::template::{Template, Values};
+
+/// Default time limit of a command.
+const WITHIN: Nanos = Nanos::from_secs(60);
+/// Longest time limit that `system.toml` can set.
+const WITHIN_MAX: Nanos = Nanos::from_secs(600);
+
+/// Command with placeholders.
+#[derive(Clone, Debug)]
+pub(super) struct Command {
+    /// Name in messages, such as `step 'initiate'`.
+    pub(super) name: String,
+    pub(super) program: Template,
+    pub(super) args: Vec<Template>,
+    pub(super) env: Vec<(String, Template)>,
+    pub(super) within: Nanos,
+    /// Whether it runs as a client does, instead of at its node.
+    pub(super) is_outside: bool,
+}
+
+impl Reader<'_> {
+    /// Command that runs at its node, without further environment variables.
+    pub(super) fn command(
+        &self,
+        name: String,
+        words: &Spanned<Vec<Text>>,
+        within: Option<&Text>,
+    ) -> Result<Command, FolderError> {
+        let parts = words.get_ref().split_first().filter(|(it, _)| !it.get_ref().is_empty());
+        let Some((program, args)) = parts else {
+            let help = "write it as [\"python3\", \"{here}/script.py\"]";
+            return Err(self.error(words.span(), format!("{name} has no program"), help));
+        };
+        Ok(Command {
+            name,
+            program: self.template(program, Place::Node)?,
+            args: self.templates(args, Place::Node)?,
+            env: Vec::new(),
+            within: within.map_or(Ok(WITHIN), |it| self.time_limit(it, "a command"))?,
+            is_outside: false,
+        })
+    }
+
+    /// Value of a key `within`.
+    pub(super) fn time_limit(&self, text: &Text, of: &str) -> Result<Nanos, FolderError> {
+        let time = humantime::parse_duration(text.get_ref()).ok().map(Nanos::from);
+        time.filter(|time| (Nanos(1)..=WITHIN_MAX).contains(time)).ok_or_else(|| {
+            let message = format!("'{}' is no time limit for {of}", text.get_ref());
+            self.error(text.span(), message, format!("write it as 30s or 2m, at most {WITHIN_MAX}"))
+        })
+    }
+}
+
+/// Place where a command runs.
+#[derive(Clone, Copy)]
+pub(super) enum Site<'a> {
+    /// At a node that runs programs of this machine.
+    Node,
+    /// In the image of a node.
+    Image,
+    /// Outside, in this folder of `system.toml`.
+    Outside(&'a Path),
+}
+
+impl Command {
+    /// All texts of the command.
+    pub(super) fn texts(&self) -> impl Iterator<Item = &Template> {
+        [&self.program].into_iter().chain(&self.args).chain(self.env.iter().map(|(_, text)| text))
+    }
+
+    /// The command for the node of `values`.
+    pub(super) fn fill(
+        &self,
+        values: &Values<'_>,
+        site: Site<'_>,
+        secrets: Vec<String>,
+    ) -> NodeCommand {
+        let outside = if let Site::Outside(here) = site { Some(here) } else { None };
+        let values = &Values { here: outside.unwrap_or(values.here), ..*values };
+        let mut command = NodeCommand::default();
+        command.name.clone_from(&self.name);
+        command.program =
+            program(&self.program.fill(values), values.here, matches!(site, Site::Image));
+        command.args = self.args.iter().map(|text| text.fill(values)).collect();
+        command.env =
+            self.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect();
+        command.secrets = secrets;
+        command.within = self.within.to_duration();
+        command.outside = outside.map(Path::to_path_buf);
+        command
+    }
+}
