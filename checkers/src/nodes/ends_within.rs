@@ -309,6 +309,22 @@ mod tests {
     }
 
     #[test]
+    fn time_without_the_only_node_of_another_group_does_not_count() {
+        for (last, verdict) in [(2, Verdict::Valid), (4, Verdict::Invalid)] {
+            let found = judge(&repeated_timeouts(1), |record| {
+                let mut test = record.test().clone();
+                test.groups
+                    .push(tribunal_history::Group::new("db", (2..=last).map(NodeId).collect()));
+                record.set_test(test);
+                let (time, node, state) = (Nanos(1), NodeId(2), NodeState::Down);
+                let down = NodeEvent::State { time, node, state, asked: true, detail: "".into() };
+                record.node_events.push(down);
+            });
+            assert_eq!(found.verdict, verdict);
+        }
+    }
+
+    #[test]
     fn an_answer_to_any_client_ends_the_wait() {
         let mut operations = repeated_timeouts(1);
         operations.push((1, 2, [4_000, 4_100], EventKind::Fail, "rejected"));

@@ -2,7 +2,7 @@
 
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
-    FaultRecord, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
+    FaultRecord, Group, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
 };
 
 /// Time after an outage in which nodes may still suspect each other: they must connect again, and
@@ -76,6 +76,7 @@ pub(crate) struct Outages<'a> {
     /// Times in which each node was down, paused or starting.
     stops: SortedMap<NodeId, Vec<Span>>,
     faults: Vec<(Span, &'a FaultRecord)>,
+    groups: &'a [Group],
 }
 
 impl Outages<'_> {
@@ -110,7 +111,7 @@ impl Outages<'_> {
         };
         let in_force = |fault| (in_force(fault, end), fault);
         let faults = record.faults.iter().filter(was_in_force).map(in_force).collect();
-        Outages { end, crashes, stops, faults }
+        Outages { end, crashes, stops, faults, groups: &record.test().groups }
     }
 
     /// Times from each exit of the node until it ran again.
@@ -147,10 +148,18 @@ impl Outages<'_> {
             }
             _ => true,
         };
-        let hinders = |fault: &FaultRecord| !fault.survivable || affects(fault);
+        // Such as a slow disk of the only database, which stops no node.
+        let affects_group = |fault: &FaultRecord| {
+            let hit = fault.resolved.as_ref().map_or(&[][..], |it| &it.nodes);
+            let rest = |group: &Group| group.nodes.iter().filter(|it| !hit.contains(it)).count();
+            self.groups.iter().any(|group| rest(group) < group.quorum())
+        };
+        let hinders =
+            |fault: &FaultRecord| !fault.survivable || affects(fault) || affects_group(fault);
         let faults = self.faults.iter().filter(|(_, fault)| hinders(fault)).map(|(span, _)| *span);
-        let stops = node.map_or(&[][..], |node| self.stops(node));
-        faults.chain(stops.iter().copied()).collect()
+        let without_spare = self.groups.iter().filter(|it| it.nodes.len() == it.quorum());
+        let needed = without_spare.flat_map(|group| &group.nodes).chain(&node);
+        faults.chain(needed.flat_map(|node| self.stops(*node)).copied()).collect()
     }
 
     /// Times in which any fault was in force, each extended by [`RECONNECT_TIME`].

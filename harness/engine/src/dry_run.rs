@@ -8,6 +8,7 @@ use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     FaultId, FaultRecord, Injection, Nanos, NodeId, NodeRole, NodeState, Record, Role, Roles,
+    TestFile,
 };
 use tribunal_systems::{Adapter, MemoryAdapter};
 
@@ -34,10 +35,15 @@ pub struct DryRun {
 /// Deterministic: equal options give equal records. O(n log m) for n events and at most m pending
 /// ones.
 pub fn dry_run(options: RunOptions, events: usize) -> DryRun {
+    dry_run_with(options, &TestFile::default(), events)
+}
+
+/// As [`dry_run`], with the inputs that a plan has no place for.
+pub fn dry_run_with(options: RunOptions, test: &TestFile, events: usize) -> DryRun {
     let nodes = options.plan.nodes;
     let system = MemoryAdapter::new(options.object);
     let mut driver = DryRunDriver {
-        run: Run::new(options),
+        run: Run::with_test(options, test),
         nodes,
         pending: SortedMap::new(),
         next: 0,

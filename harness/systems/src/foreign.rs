@@ -194,7 +194,7 @@ pub trait Callers: Debug + Send + Sync {
 /// Facts for the preparation of the clients.
 #[derive(Clone, Debug)]
 pub struct ClientSetUp {
-    /// All nodes, with the addresses for clients.
+    /// All nodes that serve clients, with the addresses for clients.
     pub nodes: Vec<(NodeId, SocketAddr)>,
     /// Folder of the run, which contains its ledger.
     pub folder: PathBuf,

@@ -1,6 +1,7 @@
 //! Tests of the nemeses through their public interface.
 
 mod catalogue;
+mod groups;
 mod members;
 mod packets;
 mod programs;

@@ -57,7 +57,9 @@ pub(crate) fn relevant_faults<'a, 'b>(
         chosen = faults.iter().filter(|it| stays(it).is_none() && is_timely(it)).collect();
     }
     let touches = |fault: &FaultView<'_>| {
-        let stance = |node| sides::stance(fault.record.resolved.as_ref()?, node, trial.plan.nodes);
+        let stance = |node| {
+            sides::stance(fault.record.resolved.as_ref()?, node, trial.plan.nodes, fault.groups)
+        };
         nodes.iter().any(|node| stance(*node).is_some())
     };
     let is_met = |fault: &FaultView<'_>| !operations_during(fault, finding).is_empty();

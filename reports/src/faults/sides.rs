@@ -2,7 +2,7 @@
 //! packets are affected.
 
 use tribunal_history::sorted::{Sort, distinct};
-use tribunal_history::{Fault, FaultKind, Link, LinkEnd, LinkFault, NodeId};
+use tribunal_history::{Fault, FaultKind, Group, Link, LinkEnd, LinkFault, NodeId};
 
 /// Maximum number of links that are listed.
 const LINKS_SHOWN_MAX: usize = 4;
@@ -109,7 +109,12 @@ fn links_of_nodes(links: &[Link], nodes: u16) -> Option<String> {
 
 /// Relation of `node` to the fault, as the beginning of a phrase such as `minority side of
 /// partition #2`; `None` if the fault did not affect the node.
-pub(crate) fn stance(fault: &Fault, node: NodeId, nodes: u16) -> Option<&'static str> {
+pub(crate) fn stance(
+    fault: &Fault,
+    node: NodeId,
+    nodes: u16,
+    groups: &[Group],
+) -> Option<&'static str> {
     if fault.nodes.contains(&node) {
         return Some("node under");
     }
@@ -120,10 +125,18 @@ pub(crate) fn stance(fault: &Fault, node: NodeId, nodes: u16) -> Option<&'static
     }
     if let Some(parts) = parts(&fault.links, nodes.min(64)) {
         let part = parts.iter().find(|part| part.contains(&node))?;
-        let majority = part.len() * 2 > usize::from(nodes);
+        let majority = is_majority(part, nodes, groups);
         return Some(if majority { "majority side of" } else { "minority side of" });
     }
     touched.then_some("with links cut by")
+}
+
+/// Whether one side of a partition has a majority of the nodes, or else enough of every group.
+pub(crate) fn is_majority(part: &[NodeId], nodes: u16, groups: &[Group]) -> bool {
+    match groups {
+        [] => part.len() * 2 > usize::from(nodes),
+        _ => groups.iter().all(|group| group.has_quorum_in(part)),
+    }
 }
 
 /// Nodes that clients cannot reach, if all links of the fault connect clients with nodes.
@@ -175,18 +188,18 @@ mod tests {
         let of_two: Vec<_> = of_two.filter(|pair| pair.0 <= 2 || pair.1 <= 2).collect();
         assert_eq!(words(&of_two, 4), "links of n1, n2");
         let one = impairment(&[(1, 3), (2, 3)]);
-        assert_eq!(stance(&one, NodeId(1), 3), Some("with packets harmed by"));
-        assert_eq!(stance(&one, NodeId(4), 4), None);
+        assert_eq!(stance(&one, NodeId(1), 3, &[]), Some("with packets harmed by"));
+        assert_eq!(stance(&one, NodeId(4), 4, &[]), None);
     }
 
     #[test]
     fn a_clean_cut_has_parts_and_a_one_way_cut_has_links() {
         let halves = cut(&[(1, 3), (3, 1), (2, 3), (3, 2)]);
         assert_eq!(describe(&halves, 3), "{n1 n2 | n3}");
-        assert_eq!(stance(&halves, NodeId(3), 3), Some("minority side of"));
-        assert_eq!(stance(&halves, NodeId(1), 3), Some("majority side of"));
+        assert_eq!(stance(&halves, NodeId(3), 3, &[]), Some("minority side of"));
+        assert_eq!(stance(&halves, NodeId(1), 3, &[]), Some("majority side of"));
         let one_way = cut(&[(1, 3), (2, 3)]);
         assert_eq!(describe(&one_way, 3), "n1→n3, n2→n3");
-        assert_eq!(stance(&one_way, NodeId(1), 3), Some("with links cut by"));
+        assert_eq!(stance(&one_way, NodeId(1), 3, &[]), Some("with links cut by"));
     }
 }

@@ -1,7 +1,8 @@
 //! A fault as text, for all outputs.
 
 use tribunal_history::{
-    At, FaultFamily, FaultRecord, Injection, Nanos, Phase, Record, Trial, WitnessOperation,
+    At, Fault, FaultFamily, FaultRecord, Group, Injection, Nanos, Phase, Record, Roles, Trial,
+    WitnessOperation,
 };
 
 use crate::faults::sides;
@@ -42,6 +43,8 @@ impl Fate {
 /// A fault with its times in the run, and its texts.
 pub(crate) struct FaultView<'a> {
     pub(crate) record: &'a FaultRecord,
+    /// Groups of the run; empty if its nodes are all equal.
+    pub(crate) groups: &'a [Group],
     /// Name such as `partition #2`.
     pub(crate) name: String,
     pub(crate) family: FaultFamily,
@@ -86,8 +89,11 @@ impl FaultView<'_> {
 pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultView<'a>> {
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
     let load = load.map_or(Nanos::ZERO, |span| span.began);
-    let mut views: Vec<_> =
-        record.faults.iter().map(|fault| view(fault, load, trial.plan.nodes)).collect();
+    let mut views: Vec<_> = record
+        .faults
+        .iter()
+        .map(|fault| view(fault, load, trial.plan.nodes, &record.test().groups))
+        .collect();
     if trial.plan.cluster == "none" {
         // The kind of another tool's fault is only the closest one, so show the tool's own words.
         for view in views.iter_mut().filter(|view| view.record.observed.is_none()) {
@@ -99,7 +105,12 @@ pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultVie
     views
 }
 
-fn view(record: &FaultRecord, load: Nanos, nodes: u16) -> FaultView<'_> {
+fn view<'a>(
+    record: &'a FaultRecord,
+    load: Nanos,
+    nodes: u16,
+    groups: &'a [Group],
+) -> FaultView<'a> {
     let planned = &record.planned;
     let planned_from = match planned.at {
         At::Time(after) => Some(load + after),
@@ -113,6 +124,7 @@ fn view(record: &FaultRecord, load: Nanos, nodes: u16) -> FaultView<'_> {
     };
     FaultView {
         record,
+        groups,
         name: match planned.family {
             _ if planned.is_unknown() => format!("unknown fault #{}", planned.id),
             // `client #2` would read like the name of a client.
@@ -128,11 +140,26 @@ fn view(record: &FaultRecord, load: Nanos, nodes: u16) -> FaultView<'_> {
         ended,
         actual: actual_words(record, began),
         intended: clean(&planned.targets.to_string(), 80),
-        resolved: record.resolved.as_ref().map_or("–".into(), |it| sides::describe(it, nodes)),
+        resolved: record.resolved.as_ref().map_or("–".into(), |it| targets(it, nodes, groups)),
         evidence: evidence(record),
-        observation: record.observed.as_ref().map_or("–".into(), ToString::to_string),
+        observation: record.observed.as_ref().map_or("–".into(), |it| leaders(it, groups)),
         recovery: recovery(record),
     }
+}
+
+/// Text of the targets, such as `n2, n3 (router)`.
+fn targets(fault: &Fault, nodes: u16, groups: &[Group]) -> String {
+    let hit = groups.iter().filter(|group| group.nodes.iter().any(|it| fault.nodes.contains(it)));
+    let names: Vec<&str> = hit.map(|group| &*group.name).collect();
+    let text = sides::describe(fault, nodes);
+    if names.is_empty() { text } else { format!("{text} ({})", clean(&names.join(", "), 80)) }
+}
+
+/// Text of the leaders, such as `n1 leads config, n5 leads shard`.
+fn leaders(roles: &Roles, groups: &[Group]) -> String {
+    let words = |group: &Group| Some(format!("{} leads {}", group.leader(roles)?, group.name));
+    let all: Vec<String> = groups.iter().filter_map(words).collect();
+    if all.is_empty() { roles.to_string() } else { clean(&all.join(", "), 200) }
 }
 
 fn fate(record: &FaultRecord) -> Fate {

@@ -142,7 +142,9 @@ impl Partitions {
         violated: Option<Nanos>,
     ) {
         let (totals, kind) = match part {
-            Some(part) if part.len() * 2 > nodes.into() => (&mut self.totals.majority, "majority"),
+            Some(part) if sides::is_majority(part, nodes, cut.groups) => {
+                (&mut self.totals.majority, "majority")
+            }
             Some(_) => (&mut self.totals.minority, "minority"),
             None => (&mut self.totals.other, "all nodes"),
         };

@@ -145,7 +145,7 @@ impl TimelineData<'_> {
         header["faults"] = faults.take(INTERVALS_MAX).collect();
         let nodes = strips.nodes.iter().map(|lane| {
             json!({
-                "name": lane.node.to_string(),
+                "name": lane.name(),
                 "leading": spans(&lane.leading),
                 "paused": spans(&lane.paused),
                 "down": spans(&lane.down),

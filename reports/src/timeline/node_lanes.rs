@@ -2,10 +2,13 @@
 
 use tribunal_history::{Leadership, Nanos, NodeEvent, NodeId, NodeState, Record, leaderships};
 
-use crate::text::counted;
+use crate::text::{clean, counted};
 
 /// Maximum number of nodes that are drawn.
 pub(crate) const NODES_MAX: u16 = 15;
+
+/// Number of characters of a group's name that fit beside a lane.
+const GROUP_CHARS_MAX: usize = 8;
 
 /// Beginning and end of an interval.
 pub(crate) type Span = (Nanos, Nanos);
@@ -13,6 +16,7 @@ pub(crate) type Span = (Nanos, Nanos);
 /// Intervals of one node. Each list is in order of time.
 pub(crate) struct NodeLane {
     pub(crate) node: NodeId,
+    pub(crate) group: Option<String>,
     pub(crate) starting: Vec<Span>,
     pub(crate) running: Vec<Span>,
     pub(crate) paused: Vec<Span>,
@@ -28,6 +32,7 @@ impl NodeLane {
     pub(crate) fn empty(node: NodeId) -> NodeLane {
         NodeLane {
             node,
+            group: None,
             starting: Vec::new(),
             running: Vec::new(),
             paused: Vec::new(),
@@ -35,6 +40,18 @@ impl NodeLane {
             leading: Vec::new(),
             known: false,
         }
+    }
+
+    /// Name beside the lane, such as `router n2`. A long group loses its middle, because names such
+    /// as `replicas-a` differ at the end.
+    pub(crate) fn name(&self) -> String {
+        let Some(group) = &self.group else { return self.node.to_string() };
+        let mut letters: Vec<char> = group.chars().collect();
+        if letters.len() > GROUP_CHARS_MAX {
+            letters.drain(GROUP_CHARS_MAX - 2..letters.len() - 2);
+            letters[GROUP_CHARS_MAX - 3] = '…';
+        }
+        format!("{} {}", String::from_iter(letters), self.node)
     }
 
     /// Text of the lane, such as `n2: down 1 time, 8.20 s in all; reported to lead 2 times`.
@@ -57,7 +74,8 @@ impl NodeLane {
         if parts.is_empty() {
             parts.push("up throughout".into());
         }
-        format!("{}: {}", self.node, parts.join("; "))
+        let group = self.group.as_ref().map(|name| format!(" ({name})")).unwrap_or_default();
+        format!("{}{group}: {}", self.node, parts.join("; "))
     }
 }
 
@@ -75,6 +93,7 @@ pub(crate) fn node_lanes(record: &Record, nodes: u16, end: Nanos) -> Vec<NodeLan
 
 fn lane(record: &Record, node: NodeId, end: Nanos) -> NodeLane {
     let mut lane = NodeLane::empty(node);
+    lane.group = record.test().group_name(node).map(|name| clean(name, 40));
     let mut current: Option<(Nanos, NodeState)> = None;
     for event in &record.node_events {
         match event {

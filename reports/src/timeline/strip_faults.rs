@@ -108,7 +108,7 @@ fn draw_node(canvas: &mut Canvas<'_>, position: usize) {
     let data = canvas.data;
     let (lane, y) = (&data.nodes[position], canvas.y);
     let middle = y + NODE_HEIGHT / 2.0;
-    canvas.name(middle + 4.0, &lane.node.to_string(), "");
+    canvas.name(middle + 4.0, &lane.name(), "");
     let words = lane.describe();
     if !lane.known {
         lines(canvas, &[(Nanos::ZERO, data.end)], middle, "node-unknown", &words);

@@ -131,12 +131,14 @@ fn node_text(
             && at.is_some_and(|at| it.from <= at && it.until.is_none_or(|end| at <= end))
     });
     let stance = relevant.faults.iter().find_map(|fault| {
-        let stance = sides::stance(fault.record.resolved.as_ref()?, *node, trial.plan.nodes)?;
+        let stance =
+            sides::stance(fault.record.resolved.as_ref()?, *node, trial.plan.nodes, fault.groups)?;
         let earlier = if at.is_some_and(|at| !fault.acts_at(at)) { "earlier " } else { "" };
         Some(format!("{earlier}{} {}", stance.trim_start_matches("node "), fault.name))
     });
-    let facts: Vec<String> =
-        leads.map(|it| format!("leader of term {}", it.term)).into_iter().chain(stance).collect();
+    let group = record.test().group_name(*node).map(|name| clean(name, 40));
+    let leads = leads.map(|it| format!("leader of term {}", it.term));
+    let facts: Vec<String> = [group, leads, stance].into_iter().flatten().collect();
     let mut text = node.to_string();
     if !answered.is_empty() {
         text +=

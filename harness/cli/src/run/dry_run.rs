@@ -1,6 +1,6 @@
 //! `tribunal run --dry-run`: prints a plan and does not run it.
 
-use tribunal_history::{At, PlannedFault, jsonl};
+use tribunal_history::{At, Group, PlannedFault, jsonl};
 use tribunal_runner::unstable::{Settings, prepare_first, prepare_run};
 
 use crate::args::{Cli, Format};
@@ -35,6 +35,12 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
     for setting in &prepared.settings {
         output::line(format!("{:18} {:20} ({})", setting.name, setting.value, setting.origin));
     }
+    if !prepared.test().groups.is_empty() {
+        output::line("\ngroups");
+    }
+    for group in &prepared.test().groups {
+        output::line(format!("  {}", group_words(group)));
+    }
     output::line(format!("\nschedule, {planned} faults"));
     for fault in &prepared.plan.schedule.faults {
         output::line(format!("  {}", planned_words(fault)));
@@ -57,6 +63,15 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
         output::line(format!("  {}", String::from_utf8_lossy(&line).trim_end()));
     }
     Ok(())
+}
+
+/// Description of a group, such as `db  n3 n4 n5: needs 2 of 3`.
+fn group_words(group: &Group) -> String {
+    let nodes: Vec<String> = group.nodes.iter().map(ToString::to_string).collect();
+    let serves = if group.serves { ", serves clients" } else { "" };
+    let harmed = if group.harmed { "" } else { ", never harmed" };
+    let (name, needs, all) = (&group.name, group.quorum(), nodes.len());
+    format!("{name:16} {}: needs {needs} of {all}{serves}{harmed}", nodes.join(" "))
 }
 
 /// Description of a planned fault.

@@ -13,6 +13,7 @@ mod ended;
 mod explore;
 mod fault_times;
 mod github;
+mod groups;
 mod lenient;
 mod list_runs;
 mod live;

@@ -9,7 +9,7 @@ mod prefix_tests;
 use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel, Monitor};
 use tribunal_history::{
     Check, Claim, ClaimLevel, ExpectedViolation, FaultProfile, Finding, Nanos, Object, Promise,
-    Record, Verdict,
+    Record, TestFile, Verdict,
 };
 use tribunal_workloads::Workload;
 
@@ -24,6 +24,7 @@ pub struct Obligations {
     claim: Claim,
     faults: FaultProfile,
     is_planted: bool,
+    test: TestFile,
     /// Each checker with its promise; `None` for checkers of the nodes.
     checkers: Vec<(Option<Promise>, Box<dyn Checker>)>,
 }
@@ -69,13 +70,20 @@ impl Obligations {
         let [no_crash, one_leader] = Workload::node_checkers();
         let of_nodes = [(None, no_crash), (of_leaders, one_leader)];
         let checkers = others.filter_map(of_promise).chain(of_nodes).collect();
-        Obligations { claim, faults, is_planted: false, checkers }
+        Obligations { claim, faults, is_planted: false, test: TestFile::default(), checkers }
     }
 
     /// Says whether bugs were planted. The claim then allows only what the system has by design.
     #[must_use]
     pub const fn planted(mut self, is_planted: bool) -> Obligations {
         self.is_planted = is_planted;
+        self
+    }
+
+    /// Sets [`Record::test`] of the record that is judged during the run.
+    #[must_use]
+    pub fn with_test(mut self, test: TestFile) -> Obligations {
+        self.test = test;
         self
     }
 

@@ -27,7 +27,8 @@ impl Driver {
             let _ = driver_events.send(DriverEvent::ClientsReady(Ok(())));
             return;
         };
-        let nodes = NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect();
+        let serving = self.run.topology().serving().into_iter();
+        let nodes = serving.map(|node| (node, self.endpoint(node))).collect();
         let preparing = callers.prepare(ClientSetUp { nodes, folder: self.folder.clone() });
         tasks::spawn(async move {
             let late = |_| Err("they did not get ready in time".to_owned());

@@ -14,7 +14,6 @@ use tribunal_history::{At, Check, Nanos, NodeId, NodeState, Plan};
 use tribunal_systems::{ClientSecurity, Security, node_serves};
 
 use super::{Access, Driver};
-use crate::run::is_settled;
 
 /// Time limit for the cluster to serve.
 const SERVICE_TIMEOUT: Nanos = Nanos::from_secs(5);
@@ -97,7 +96,9 @@ impl Driver {
             (ServiceWait::Waiting { .. }, DriverEvent::ClientsReady(Ok(()))) => {
                 return self.begin_load(WaitEnd::Serves);
             }
-            (ServiceWait::Waiting { .. }, DriverEvent::Roles(roles)) if is_settled(roles) => {
+            (ServiceWait::Waiting { .. }, DriverEvent::Roles(roles))
+                if self.run.is_settled(roles) =>
+            {
                 self.handle_event(event);
                 return self.begin_load(WaitEnd::Serves);
             }

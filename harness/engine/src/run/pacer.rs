@@ -12,7 +12,7 @@ use tribunal_nemesis::fitted_length;
 
 use super::faults::Stage;
 use super::fitting::{FAILOVER_MAX, Live};
-use super::role_watch::{has_role, is_settled};
+use super::role_watch::has_role;
 use super::{Outstanding, Run};
 use outage::Outage;
 
@@ -125,7 +125,12 @@ impl Run {
         let fault = &self.faults.entries[outage.index];
         match (fault.stage, fault.record.installed, fault.record.healed) {
             (Stage::Active(Some(heal_at)), Some(installed), _) => {
-                outage.observe(now, fault, self.roles.roles(), live.roles.changed);
+                outage.observe(
+                    now,
+                    fault,
+                    (self.roles.roles(), self.topology()),
+                    live.roles.changed,
+                );
                 live.pacer.measure(outage, installed);
                 let holds = self.holds(live, outage, now, installed);
                 if holds && heal_at <= now && now + STEP <= self.latest_wait(live, load) {
@@ -159,7 +164,7 @@ impl Run {
     /// Whether the system still needs time after a heal.
     fn recovers(&self, live: &mut Live, outage: &mut Outage, now: Nanos, healed: Nanos) -> bool {
         let has_roles = live.roles.is_sampling() && live.roles.had_leader;
-        if outage.has_answered && (!has_roles || is_settled(self.roles.roles())) {
+        if outage.has_answered && (!has_roles || self.is_settled(self.roles.roles())) {
             let took = outage.recovered.get_or_insert(now).since(healed);
             live.pacer.recovery = live.pacer.recovery.max(Some(took));
         }

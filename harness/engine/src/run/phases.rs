@@ -280,8 +280,8 @@ impl Run {
         let mut missing: Vec<NodeId> = self.silent_nodes().collect();
         if missing.is_empty() && !self.last_answers.agree() {
             let departed = self.faults.departed();
-            missing =
-                NodeId::all(self.plan.nodes).filter(|node| !departed.contains(node)).collect();
+            missing = self.topology().serving();
+            missing.retain(|node| !departed.contains(node));
         }
         if missing.is_empty() || now >= self.phases.deadline {
             self.phases.enter(now, Phase::FinalReads);

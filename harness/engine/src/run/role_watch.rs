@@ -1,7 +1,9 @@
 //! Roles during a live run: samples, changes of leader, and followers that refuse.
 
 use tribunal_cluster::Command;
-use tribunal_history::{Nanos, NodeEvent, NodeId, NodeState, Note, Outcome, Role, Roles};
+use tribunal_history::{
+    Group, Nanos, NodeEvent, NodeId, NodeState, Note, Outcome, Role, Roles, Topology,
+};
 
 use super::Run;
 
@@ -36,6 +38,7 @@ struct Watched {
     told: Option<(Role, u64)>,
     /// Whether `changes` has them for the node's current process.
     is_recorded: bool,
+    has_led: bool,
     /// Whether the node refused a read as a follower after the last heal.
     has_refused: bool,
     /// First time at which it answered as a follower. It may have become leader just before.
@@ -64,11 +67,11 @@ impl RoleWatch {
         &mut self,
         now: Nanos,
         roles: &Roles,
-        states: &[NodeState],
+        (states, topology): (&[NodeState], &Topology),
         has_load: bool,
     ) {
         self.sample_at = self.sample_at.map(|at| at.min(now + SAMPLE_PAUSE));
-        let mut has_failed_over = false;
+        let mut new_leaders = Vec::new();
         for ((watched, known), state) in self.nodes.iter_mut().zip(&roles.nodes).zip(states) {
             watched.is_recorded &= *state != NodeState::Down;
             let Some(role) = known.role.filter(|_| *state == NodeState::Running) else { continue };
@@ -76,7 +79,9 @@ impl RoleWatch {
             if before != watched.told {
                 (self.changed, watched.is_recorded) = (now, false);
                 watched.answered = None;
-                has_failed_over |= role == Role::Leader && before.is_some_and(|it| it.0 != role);
+                if role == Role::Leader && before.is_some_and(|it| it.0 != role) {
+                    new_leaders.push(known.node);
+                }
             }
             self.followers_serve |= watched.answered.is_some_and(|at| now > at + ANSWER_AGE_MAX);
             if self.sample_at.is_some() && !watched.is_recorded && self.changes.len() < CHANGES_MAX
@@ -86,8 +91,17 @@ impl RoleWatch {
                 self.changes.push(NodeEvent::Note { time: now, node: known.node, note });
             }
         }
-        self.failovers += u64::from(has_failed_over && has_load && self.had_leader);
-        self.had_leader |= roles.leader().is_some();
+        for group in topology.groups() {
+            let has_new_leader = new_leaders.iter().any(|node| group.nodes.contains(node));
+            self.failovers += u64::from(has_new_leader && has_load && self.had_leader_in(group));
+            if let Some(leader) = group.leader(roles) {
+                (self.had_leader, self.nodes[leader.slot()].has_led) = (true, true);
+            }
+        }
+    }
+
+    pub(super) fn had_leader_in(&self, group: &Group) -> bool {
+        group.nodes.iter().any(|node| self.nodes[node.slot()].has_led)
     }
 
     /// Takes the outcome of a read on a follower. It says nothing if a role changed meanwhile.
@@ -122,14 +136,16 @@ pub(super) fn has_role(roles: &Roles, node: NodeId, role: Role) -> bool {
     roles.nodes.get(node.slot()).is_some_and(|it| it.up && it.role == Some(role))
 }
 
-/// Whether a node leads, and every running node is a leader or a follower.
-pub(crate) fn is_settled(roles: &Roles) -> bool {
-    let mut running = roles.nodes.iter().filter(|node| node.up);
-    roles.leader().is_some()
-        && running.all(|node| matches!(node.role, Some(Role::Leader | Role::Follower)))
-}
-
 impl Run {
+    /// Whether each group with roles has a leader, and its other running nodes lead or follow.
+    pub(crate) fn is_settled(&self, roles: &Roles) -> bool {
+        self.topology().groups().iter().filter(|group| group.has_roles).all(|group| {
+            let mut running = group.roles(roles).filter(|node| node.up);
+            group.leader(roles).is_some()
+                && running.all(|node| matches!(node.role, Some(Role::Leader | Role::Follower)))
+        })
+    }
+
     /// Makes a live run ask for the roles regularly, from the start of the load.
     pub(crate) fn sample_roles(&mut self) {
         if let Some(live) = &mut self.live {

@@ -203,14 +203,14 @@ impl Run {
         }
     }
 
-    /// Nodes without an `ok` since the last heal, except those that left permanently, and
+    /// Serving nodes without an `ok` since the last heal, except those that left permanently, and
     /// followers that refuse by design.
     pub(super) fn silent_nodes(&self) -> impl Iterator<Item = NodeId> + use<'_> {
         let (recovered, departed) = (&self.phases.recovered, self.faults.departed());
         let is_silent = move |node: &NodeId| {
             !recovered.contains_key(node) && !departed.contains(node) && !self.refuses(*node)
         };
-        NodeId::all(self.gates.nodes).filter(is_silent)
+        NodeId::all(self.gates.nodes).filter(|node| self.topology().serves(*node)).filter(is_silent)
     }
 
     fn unserved(&self) -> Vec<NodeId> {

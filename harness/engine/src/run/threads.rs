@@ -48,11 +48,13 @@ pub(super) struct Thread {
 }
 
 impl Threads {
-    pub(super) fn new(plan: &Plan) -> Threads {
+    pub(super) fn new(plan: &Plan, serving: &[NodeId]) -> Threads {
+        // At least one for each serving node.
+        let thread_count = plan.concurrency.max(serving.len() as u32);
         let script = plan.script.as_ref().map(RecordedOperations::new);
         let assignments: Vec<(ProcessId, NodeId)> = match &script {
             Some(script) => script.assignments().collect(),
-            None => assignments(plan),
+            None => (0..thread_count).map(ProcessId).zip(serving.iter().copied().cycle()).collect(),
         };
         let all = (0..).zip(assignments).map(|(index, (process, node))| Thread {
             process,
@@ -77,7 +79,7 @@ impl Threads {
             operation_timeout: plan.operation_timeout,
             script,
             began: Nanos::ZERO,
-            thread_count: count_threads(plan),
+            thread_count,
         }
     }
 
@@ -250,18 +252,6 @@ impl Threads {
             out.push(Command::Record(Entry::Complete { time: now, process, outcome }));
         }
     }
-}
-
-/// Number of threads without a script: at least one per node.
-fn count_threads(plan: &Plan) -> u32 {
-    plan.concurrency.max(u32::from(plan.nodes))
-}
-
-/// Processes and nodes without a script: processes from 0, nodes in turn.
-fn assignments(plan: &Plan) -> Vec<(ProcessId, NodeId)> {
-    let count = count_threads(plan);
-    let node = |index: u32| NodeId((index % u32::from(plan.nodes)) as u16 + 1);
-    (0..count).map(|index| (ProcessId(index), node(index))).collect()
 }
 
 impl Thread {

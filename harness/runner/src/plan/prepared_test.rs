@@ -71,7 +71,7 @@ impl PreparedTest {
     /// Monitors that check the history during the run.
     pub(crate) fn monitors(&self) -> Vec<Box<dyn Monitor>> {
         let planned = FaultProfile::planned(&self.plan.schedule.faults);
-        let obligations = self.obligations(planned);
+        let obligations = self.obligations(planned).with_test(self.test().clone());
         let mut monitors = obligations.monitors();
         if self.stop_on_violation && self.judges_prefixes {
             let is_live = self.plan.cluster != SIM;
@@ -106,6 +106,6 @@ impl PreparedTest {
     /// The first operations, with the answers of a correct system.
     pub fn first_operations(&self, count: usize) -> History {
         let options = run_options(self, !self.system.is_in_process());
-        tribunal_engine::dry_run(options, count).record.history
+        tribunal_engine::dry_run_with(options, self.test(), count).record.history
     }
 }

@@ -1,7 +1,7 @@
 //! Fault schedule of a plan: from a file, from a stored plan, or drawn for `--nemesis`.
 
 use tribunal_engine::Fitting;
-use tribunal_history::{At, Plan, Schedule};
+use tribunal_history::{At, Plan, Schedule, Targets, Topology};
 use tribunal_nemesis::{
     ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, generate_for_programs,
     generate_with, validate,
@@ -75,7 +75,22 @@ pub(super) fn schedule(
     validate(&plan.schedule, plan.nodes).map_err(|error| {
         usage(format!("the schedule cannot be run: {error}"), "see docs/results.md")
     })?;
+    require_harmed(&plan.schedule, &fitting.test.topology(plan.nodes))?;
     Ok(fitting)
+}
+
+/// Refuses faults of nodes that name a node which is never harmed.
+fn require_harmed(schedule: &Schedule, topology: &Topology) -> Result<(), Failure> {
+    for fault in schedule.faults.iter().filter(|fault| fault.kind.on_nodes().is_some()) {
+        let Targets::Nodes(named) = &fault.targets else { continue };
+        let mut groups = named.iter().filter_map(|node| Some((node, topology.group_of(*node)?)));
+        if let Some((node, group)) = groups.find(|(_, group)| !group.harmed) {
+            let (id, name) = (fault.id, &group.name);
+            let message = format!("fault {id} names {node}, but group '{name}' is never harmed");
+            return Err(usage(message, "name another node, or remove `harmed = false`"));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses faults that wait for an event which the system's nodes never report.

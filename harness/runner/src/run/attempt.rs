@@ -65,6 +65,7 @@ pub(crate) fn attempt_with(
     let origin = Instant::now();
     let mut begun = trial::begun(folder.id(), &started, &prepared);
     begun.environment = environment::describe(&prepared.plan);
+    begun.environment.facts.extend(prepared.test().groups_line().map(|it| ("groups".into(), it)));
     write_inputs(&folder, &begun, prepared.test())?;
     if position.is_none() {
         announce(&context, &begun);

@@ -131,6 +131,7 @@ impl Foreign for FolderSystem {
             }
             Client::Program { roles: false, .. } => Control::None,
         };
+        let in_container = plan.cluster == "docker";
         Box::new(move |context| {
             let values = Values {
                 here: &here,
@@ -141,7 +142,10 @@ impl Foreign for FolderSystem {
                 options: &options,
                 with_environment: true,
             };
-            NodeSpec { control: control.clone(), ..node_spec(&described, &values, uses_image) }
+            NodeSpec {
+                control: groups::control(&control, &values, in_container),
+                ..node_spec(&described, &values, uses_image)
+            }
         })
     }
 

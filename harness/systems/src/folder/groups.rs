@@ -2,6 +2,7 @@
 
 mod format;
 mod reading;
+mod roles;
 #[cfg(test)]
 mod tests;
 
@@ -9,6 +10,7 @@ use tribunal_history::NodeId;
 use tribunal_nodes::NodeCount;
 
 pub(super) use format::GroupTable;
+pub(super) use roles::control;
 
 /// Nodes of one kind. A file without `[[group]]` has one group, whose name is empty.
 #[derive(Clone, Debug)]

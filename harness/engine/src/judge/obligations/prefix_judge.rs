@@ -65,7 +65,9 @@ impl PrefixJudge {
             Scope { anomalies, has_monitor: is_binding && checker.monitor().is_some() }
         };
         let scopes = obligations.checkers.iter().map(scope).collect();
-        PrefixJudge { obligations, scopes, record: Record::default(), due: INTERVAL_MIN }
+        let mut record = Record::default();
+        record.set_test(obligations.test.clone());
+        PrefixJudge { obligations, scopes, record, due: INTERVAL_MIN }
     }
 
     /// Checkers that raise no alarm, neither here nor by a monitor of their own.

@@ -55,7 +55,7 @@ impl FaultTracker {
             let Some(healed) = record.healed else { return true };
             if record.first_ok.is_none() && invoked >= healed {
                 let nodes = record.resolved.as_ref().map_or(&[][..], |fault| &fault.nodes);
-                if nodes.is_empty() || nodes.contains(&node) {
+                if nodes.contains(&node) || !nodes.iter().any(|it| self.topology.serves(*it)) {
                     record.first_ok = Some(now);
                 }
             }

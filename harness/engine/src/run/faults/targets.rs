@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::Command;
 use tribunal_history::{
-    Fault, FaultId, Link, LinkEnd, Nanos, NodeId, PartitionShape, PlannedKind, Role, Roles, Targets,
+    Fault, FaultId, Link, Nanos, NodeId, PartitionShape, PlannedKind, Role, Roles, Targets,
+    Topology,
 };
 use tribunal_nemesis::{Resolved, is_of_both_clocks, resolve_in, survivable_in};
 
@@ -18,11 +19,13 @@ const INSTALL_TIMEOUT: Nanos = Nanos::from_secs(5);
 impl FaultEntry {
     /// Nodes that the fault stops, or cuts off from the majority in both directions. A leader that
     /// keeps some links may rightly stay leader.
-    pub(in crate::run) fn lost_nodes(&self, nodes: u16) -> Vec<NodeId> {
+    pub(in crate::run) fn lost_nodes(&self, topology: &Topology) -> Vec<NodeId> {
         let Some(fault) = &self.record.resolved else { return Vec::new() };
+        let nodes = topology.nodes();
+        let cut: BTreeSet<Link> = fault.severed().iter().copied().collect();
         let is_cut_off = |node: &NodeId| {
-            let cut = fault.severed().iter().filter(|link| link.from == LinkEnd::Node(*node));
-            cut.count() * 2 >= usize::from(nodes)
+            let reached = NodeId::all(nodes).filter(|it| !cut.contains(&Link::between(*node, *it)));
+            !topology.has_quorum_in(&reached.collect::<Vec<_>>())
         };
         match self.record.planned.kind {
             PlannedKind::Partition {

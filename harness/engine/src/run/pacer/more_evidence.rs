@@ -1,6 +1,6 @@
 //! More faults and more load, while a gate lacks its evidence.
 
-use tribunal_history::{At, FaultFamily, Nanos, PlannedFault};
+use tribunal_history::{At, FaultFamily, Group, Nanos, PlannedFault};
 
 use super::STEP;
 use crate::run::Run;
@@ -79,8 +79,11 @@ impl Run {
     /// that the fault can take away, and a majority without it.
     pub(in crate::run) fn against_leader(&self, live: &Live, index: usize) -> Option<PlannedFault> {
         let fault = &self.faults.entries[index].record.planned;
+        let can_fail_over = |group: &Group| {
+            group.harmed && group.nodes.len() > group.quorum() && live.roles.had_leader_in(group)
+        };
         let is_possible =
-            live.roles.had_leader && self.plan.nodes >= 3 && self.faults.reaches_all(fault.id);
+            self.topology().groups().iter().any(can_fail_over) && self.faults.reaches_all(fault.id);
         live.fitting.nemeses.get(index).filter(|_| is_possible)?.against_leader(fault)
     }
 }

@@ -1,6 +1,6 @@
 //! Reaction of the system to one fault, from the installation to the recovery.
 
-use tribunal_history::{Nanos, NodeId, Role, Roles};
+use tribunal_history::{Group, Nanos, NodeId, Role, Roles, Topology};
 
 use crate::run::faults::FaultEntry;
 use crate::run::role_watch::has_role;
@@ -41,12 +41,11 @@ impl Outage {
         &mut self,
         now: Nanos,
         fault: &FaultEntry,
-        roles: &Roles,
+        (roles, topology): (&Roles, &Topology),
         changed: Nanos,
     ) {
         let Some(installed) = fault.record.installed else { return };
-        let nodes = roles.nodes.len() as u16;
-        let lost = self.lost.get_or_insert_with(|| fault.lost_nodes(nodes));
+        let lost = self.lost.get_or_insert_with(|| fault.lost_nodes(topology));
         self.is_held &= !lost.is_empty() && fault.record.survivable;
         let took_over = |node: NodeId| {
             has_role(roles, node, Role::Leader) && !fault.led_before(node) && !lost.contains(&node)
@@ -58,7 +57,11 @@ impl Outage {
         if changed > installed {
             self.noticed.get_or_insert(changed);
         }
-        if NodeId::all(nodes).any(took_over) {
+        let has_lost_leader = |group: &&Group| {
+            lost.iter().any(|node| group.nodes.contains(node) && fault.led_before(*node))
+        };
+        let mut leaderless = topology.groups().iter().filter(has_lost_leader);
+        if leaderless.all(|group| group.nodes.iter().copied().any(took_over)) {
             self.led.get_or_insert(now);
         }
     }

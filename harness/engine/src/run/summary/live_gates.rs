@@ -1,7 +1,7 @@
 //! Gates of a live run that depend on what its system does under faults.
 
 use tribunal_cluster::quantity;
-use tribunal_history::{Check, FaultFamily, Nanos, Roles, with_thousands};
+use tribunal_history::{Check, FaultFamily, Nanos, with_thousands};
 use tribunal_systems::Failover;
 
 use super::{RAISE_TIME_LIMIT, family, fault_gates, health_row};
@@ -85,8 +85,8 @@ impl Run {
                 // Clients that follow the leader have nobody else, and no node notices their cut.
                 let cuts_leader = |it: &FaultEntry| {
                     let mut links = it.record.resolved.iter().flat_map(|fault| &fault.links);
-                    let leader = it.record.observed.as_ref().and_then(Roles::leader);
-                    leader.is_some_and(|leader| links.any(|link| link.touches(leader)))
+                    let leaders = it.record.observed.as_ref().map(|it| self.topology().leaders(it));
+                    links.any(|link| leaders.iter().flatten().any(|leader| link.touches(*leader)))
                 };
                 let has_only_leader = wanted == FaultFamily::Client
                     && met.clone().all(|it| cuts_leader(it) && it.ok == 0)
@@ -125,7 +125,7 @@ impl Run {
             let may_have_led = |node| !live.roles.had_leader || fault.led_before(node);
             is_long
                 && fault.record.survivable
-                && fault.lost_nodes(self.plan.nodes).into_iter().any(may_have_led)
+                && fault.lost_nodes(self.topology()).into_iter().any(may_have_led)
                 && (live.roles.had_leader || fault.ok == 0 || live.pacer.gave_up_failover)
         };
         match live.fitting.times.failover {
