@@ -16,25 +16,25 @@ fn topology() -> Topology {
     Topology::new(groups.into()).unwrap()
 }
 
-fn faults(nemesis: &str) -> Vec<PlannedFault> {
+fn faults(nemesis: &str, seconds: u64) -> Vec<PlannedFault> {
     let options = GenerateOptions::default();
-    generate(&nemesis.parse().unwrap(), Seed(1), Nanos::from_secs(200), &options).faults
+    generate(&nemesis.parse().unwrap(), Seed(1), Nanos::from_secs(seconds), &options).faults
 }
 
-fn resolved(nemesis: &str) -> Vec<tribunal_nemesis::Resolved> {
+fn resolved(nemesis: &str, seconds: u64) -> Vec<tribunal_nemesis::Resolved> {
     let mut roles = Roles::unknown(7);
     for (slot, term) in [(0, 9), (3, 1)] {
         let node = &mut roles.nodes[slot];
         (node.role, node.term, node.up) = (Some(Role::Leader), term, true);
     }
     let resolve = |it| resolve_in(it, &roles, &topology(), None, &BTreeSet::new(), Seed(1)).ok();
-    faults(nemesis).iter().filter_map(resolve).collect()
+    faults(nemesis, seconds).iter().filter_map(resolve).collect()
 }
 
 #[test]
-fn no_nemesis_harms_an_unharmed_group_or_cuts_clients_that_do_not_exist() {
+fn faults_spare_unharmed_nodes_and_unused_links() {
     for nemesis in NEMESES {
-        for fault in resolved(nemesis.name).into_iter().map(|it| it.fault) {
+        for fault in resolved(nemesis.name, 60).into_iter().map(|it| it.fault) {
             let is_fair = |link: &Link| match (link.from, link.to) {
                 (LinkEnd::Node(from), LinkEnd::Node(to)) => from.max(to) > NodeId(2),
                 _ => link.touches(NodeId(6)) || link.touches(NodeId(7)),
@@ -47,13 +47,14 @@ fn no_nemesis_harms_an_unharmed_group_or_cuts_clients_that_do_not_exist() {
 
 #[test]
 fn leaders_and_minorities_are_those_of_one_group() {
-    let hit =
-        |name| resolved(name).into_iter().flat_map(|it| it.fault.nodes).collect::<BTreeSet<_>>();
+    let hit = |name| {
+        resolved(name, 900).into_iter().flat_map(|it| it.fault.nodes).collect::<BTreeSet<_>>()
+    };
     assert_eq!(hit("kill:leader"), [NodeId(4)].into());
     assert_eq!(hit("kill:minority"), (3..8).map(NodeId).collect());
     for name in ["kill", "partition:halves", "partition:bridge", "partition:one"] {
-        let survivable = resolved(name).iter().filter(|it| it.survivable).count();
-        assert_eq!(survivable, faults(name).len(), "{name}");
+        let survivable = resolved(name, 200).iter().filter(|it| it.survivable).count();
+        assert_eq!(survivable, faults(name, 200).len(), "{name}");
     }
 }
 

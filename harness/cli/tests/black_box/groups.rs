@@ -27,7 +27,7 @@ fn stored(tribunal: &Tribunal, name: &str) -> String {
 }
 
 #[test]
-fn a_correct_application_is_valid_and_its_database_gets_no_clients_and_no_kills() {
+fn a_correct_application_is_valid_and_its_database_is_spared() {
     if !has_program("python3") {
         return;
     }
@@ -46,7 +46,7 @@ fn a_correct_application_is_valid_and_its_database_gets_no_clients_and_no_kills(
 }
 
 #[test]
-fn a_stale_cache_shows_when_an_application_is_cut_from_its_unharmed_database() {
+fn a_cut_from_an_unharmed_database_shows_a_stale_cache() {
     if has_program("python3") {
         let flags = "--option cache=1 --stop-on-violation --time-limit 60s";
         run(&Tribunal::new(), &[], flags).exits(1).prints("(app, ");
@@ -54,7 +54,7 @@ fn a_stale_cache_shows_when_an_application_is_cut_from_its_unharmed_database() {
 }
 
 #[test]
-fn a_database_tells_its_role_at_its_own_port_and_nobody_must_serve_without_it() {
+fn the_only_database_tells_its_role_and_needs_no_failover() {
     if !has_program("python3") {
         return;
     }
