@@ -7,6 +7,7 @@ use std::pin::Pin;
 use tokio::sync::mpsc;
 use tribunal_history::{Check, Fault, Nanos, NodeId};
 
+use crate::commands::{StepRunner, Steps};
 use crate::{ClusterError, Command, DriverEvent, MachineOptions, NodeContext, NodeSpec};
 
 /// Boxed future, which methods of trait objects can return.
@@ -56,6 +57,16 @@ pub trait Cluster: Send {
         spec: Box<SpecFn>,
         driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>>;
+
+    /// Gives the cluster the steps of its system. Call it before [`Cluster::set_up`].
+    #[doc(hidden)]
+    fn set_steps(&mut self, _steps: Steps) {}
+
+    /// Runner of these steps, which then also starts the nodes. Call it after [`Cluster::set_up`].
+    #[doc(hidden)]
+    fn step_runner(&self) -> Option<StepRunner> {
+        None
+    }
 
     /// Makes the nodes' data durable when the load begins. A cluster in service was set up long
     /// ago, so a power cut must not take its schema.

@@ -113,8 +113,8 @@ pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
         .collect()
 }
 
-/// Heading and last lines of the first node that crashed, or of a harness error that quotes a
-/// program. A sentence has no room for them, and a traceback names its error at the end.
+/// Heading and last lines of the first node that crashed, of a failed check, or of a harness error
+/// that quotes a program. A sentence has no room for them, and a traceback ends with its error.
 pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
     let crash = record.node_events.iter().find_map(|event| match event {
         NodeEvent::State { node, state: NodeState::Down, asked: false, detail, .. } => {
@@ -122,10 +122,15 @@ pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
         }
         _ => None,
     });
+    let check =
+        trial.findings.iter().find(|it| it.anomaly == "failed check" && !it.details.is_empty());
+    let output = check.map(|it| it.details.join("\n"));
+    let check =
+        check.map(|it| format!("Last lines of {}:", clean(&it.checker, 60))).zip(output.as_deref());
     let error = || {
         Some(("The error ends with:".to_owned(), trial.harness_error.as_ref()?.split_once('\n')?.1))
     };
-    let Some((heading, text)) = crash.or_else(error) else { return Vec::new() };
+    let Some((heading, text)) = crash.or(check).or_else(error) else { return Vec::new() };
     let lines = text.lines().skip(text.lines().count().saturating_sub(LAST_LINES_MAX));
     std::iter::once(heading).chain(lines.map(|line| format!("  {}", clean(line, 200)))).collect()
 }

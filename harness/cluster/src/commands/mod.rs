@@ -6,8 +6,12 @@
 mod local;
 mod node_command;
 mod runner;
+mod steps;
 
 pub(crate) use local::LocalCommands;
 pub use local::read_output;
 pub use node_command::{CommandEnd, CommandFn, CommandHost, NodeCommand};
 pub use runner::CommandRunner;
+pub use steps::{Moment, Stage, Step, Steps};
+
+pub use crate::live::step_runner::{FAILED_CHECK, StepResult, StepRunner};

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
 use tribunal_history::Nanos;
@@ -23,6 +24,8 @@ pub(super) struct Incarnation {
     /// Control interface of the node.
     pub(super) control: Control,
     pub(super) hints: StartHints,
+    /// Latest failure of a command that says whether the node is ready.
+    pub(super) objection: Option<watch::Receiver<String>>,
     machine: Option<Arc<Machine>>,
     /// Exit statuses that report a failure of the host, not of the node.
     host_exits: Vec<i32>,
@@ -56,10 +59,21 @@ impl Incarnation {
             admin: None,
             control,
             hints,
+            objection: None,
             machine,
             host_exits,
             is_end_requested,
             is_stopped,
+        }
+    }
+
+    /// Delays the readiness until `next` has completed too.
+    pub(super) fn also_await(&mut self, next: BoxFuture<'static, ()>) {
+        if let Some(first) = self.pending.take() {
+            self.pending = Some(Box::pin(async {
+                first.await;
+                next.await;
+            }));
         }
     }
 

@@ -21,6 +21,7 @@ use super::node_request::{NodeOutcome, RequestKind, merge};
 use super::node_supervisor::{NodeStatus, NodeSupervisor, NodeSupervisorOptions};
 use super::running::{Pending, Running, SupervisorHandle, collect, forget};
 use super::{observe, supported};
+use crate::commands::{StepRunner, Steps};
 use crate::ledger::file_error;
 use crate::tasks;
 use crate::{
@@ -66,6 +67,7 @@ pub struct LiveCluster<H> {
     options: LiveOptions,
     active_faults: Arc<Mutex<ActiveFaults>>,
     running: Option<Running>,
+    steps: Option<Arc<Steps>>,
     /// Texts whose lines stay in a log that is cut.
     kept_texts: Vec<String>,
     logs: Vec<(NodeId, Logs)>,
@@ -83,6 +85,7 @@ impl<H: Host> LiveCluster<H> {
             options,
             active_faults,
             running: None,
+            steps: None,
             kept_texts: Vec::new(),
             logs: Vec::new(),
             machine_options: None,
@@ -137,6 +140,7 @@ impl<H: Host> LiveCluster<H> {
                 run_id: self.options.run_id.clone(),
                 folder: self.options.folder.clone(),
                 place,
+                steps: self.steps.clone(),
                 machine: self.machines.get(node.slot()).cloned(),
                 token: self.options.token.clone(),
                 lossy: self.options.lossy,
@@ -377,6 +381,14 @@ impl<H: Host> Cluster for LiveCluster<H> {
             self.running = Some(running);
             Ok(())
         })
+    }
+
+    fn set_steps(&mut self, steps: Steps) {
+        self.steps = Some(Arc::new(steps));
+    }
+
+    fn step_runner(&self) -> Option<StepRunner> {
+        Some(StepRunner::new(self.steps.clone()?, self.running.as_ref()?))
     }
 
     fn sync_disks(&self) {

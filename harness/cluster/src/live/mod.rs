@@ -23,6 +23,7 @@ mod observe;
 mod running;
 mod secrets;
 mod start_hints;
+pub(crate) mod step_runner;
 mod supported;
 mod text;
 

@@ -18,6 +18,8 @@ pub(super) struct NodeRequest {
 /// Kind of a request, with its parameters.
 #[derive(Clone, Debug)]
 pub(super) enum RequestKind {
+    /// Run the steps before the start.
+    Prepare,
     /// Start the node and wait until it is ready.
     Start,
     /// Stop the node permanently.

@@ -16,7 +16,7 @@ use super::host::{End, NodePlacement, NodeProcess};
 use super::incarnation::{Incarnation, IncarnationEvent};
 use super::machine::Machine;
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
-use crate::commands::CommandRunner;
+use crate::commands::{CommandRunner, Steps};
 use crate::{
     Cause, ClockOffset, Control, DriverEvent, DriverEvents, NodeContext, NodeOutage, NodeSpec,
     RoleSource, SpecFn,
@@ -28,10 +28,12 @@ mod machine_faults;
 mod membership;
 mod outages;
 mod power_cuts;
+mod steps;
 
 use disk_faults::Files;
 use machine_faults::MachineFault;
 use power_cuts::{Power, cut_is_due};
+use steps::Data;
 
 /// Time limit for correcting the clocks of a node that became ready late.
 const CLOCK_TIMEOUT: Duration = Duration::from_secs(1);
@@ -44,6 +46,7 @@ pub(super) struct NodeSupervisorOptions {
     /// Folder of the run.
     pub(super) folder: PathBuf,
     pub(super) place: NodePlacement,
+    pub(super) steps: Option<Arc<Steps>>,
     /// `None` unless the run gives clocks or a disk to an unmodified program.
     pub(super) machine: Option<Arc<Machine>>,
     pub(super) token: String,
@@ -89,6 +92,7 @@ pub(super) struct NodeSupervisor {
     pub(super) commands: Arc<CommandRunner>,
     current: Option<Incarnation>,
     incarnation: u32,
+    data: Data,
     outage: NodeOutage,
     /// Clock errors that the active faults cause together.
     clocks: Vec<ClockOffset>,
@@ -116,6 +120,7 @@ impl NodeSupervisor {
             commands: Arc::new(commands),
             options,
             current: None,
+            data: Data::Empty,
             incarnation: 0,
             outage: NodeOutage::Free,
             clocks: Vec::new(),
@@ -149,6 +154,11 @@ impl NodeSupervisor {
 
     async fn carry_out(&mut self, kind: RequestKind, by: Instant) -> NodeOutcome {
         match kind {
+            RequestKind::Prepare => {
+                let spec = (self.options.spec)(&self.context());
+                let done = self.prepare_data(&spec, by).await;
+                done.map_or_else(NodeOutcome::unsure, |()| NodeOutcome::done("prepared"))
+            }
             RequestKind::Start => self.start_if_down(by).await,
             RequestKind::Stop => self.stop(by).await,
             RequestKind::Outage(to) => self.change_outage(to, by).await,
@@ -208,10 +218,15 @@ impl NodeSupervisor {
         let context = self.context();
         self.incarnation += 1;
         self.are_clocks_unsure = false;
-        let spec = (self.options.spec)(&context);
+        let mut spec = (self.options.spec)(&context);
+        self.prepare_data(&spec, by).await?;
+        if std::mem::replace(&mut self.data, Data::Used) == Data::Prepared {
+            spec.files.clear();
+        }
         let process = self.launch(&spec, &context, by).await?;
         let name = process.name();
         self.current = Some(Incarnation::new(process, spec, self.options.machine.clone()));
+        self.await_probes();
         self.publish_status();
         Ok(name)
     }
@@ -239,7 +254,9 @@ impl NodeSupervisor {
                 Start::Ended(cause, text)
             }
             None => {
-                let lines = quoted(&current.process.lines_so_far());
+                let objection = current.objection.as_ref().map(|it| it.borrow().clone());
+                let objection = objection.filter(|it| !it.is_empty());
+                let lines = objection.unwrap_or_else(|| quoted(&current.process.lines_so_far()));
                 let hint = current.hints.not_ready;
                 self.publish_status();
                 Start::NotReady(format!("{name} was not ready within {took}{hint}{lines}"))

@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use tokio::runtime::{Builder, Handle};
+use tribunal_cluster::commands::StepRunner;
 use tribunal_cluster::{
     BoxFuture, Cluster, ClusterError, Command, DriverEvents, HostState, SpecFn, Unsupported,
 };
@@ -83,6 +84,11 @@ impl Cluster for Background {
         driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>> {
         within(&self.runtime, || self.cluster.set_up(nodes, spec, driver_events))
+    }
+
+    fn step_runner(&self) -> Option<StepRunner> {
+        let _entered = self.runtime.enter();
+        self.cluster.step_runner()
     }
 
     fn sync_disks(&self) {

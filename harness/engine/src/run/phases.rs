@@ -48,6 +48,8 @@ pub(super) struct Phases {
     probe_at: Nanos,
     pub(super) deadline: Nanos,
     started: bool,
+    /// Time for the set-up beyond that for one start.
+    for_steps: Nanos,
 }
 
 impl Phases {
@@ -66,6 +68,7 @@ impl Phases {
             probe_at: Nanos::ZERO,
             deadline: Nanos::MAX,
             started: false,
+            for_steps: Nanos::ZERO,
         }
     }
 
@@ -174,7 +177,7 @@ impl Run {
         if !self.phases.started {
             self.phases.started = true;
             self.phases.enter(now, Phase::SetUp);
-            self.phases.deadline = now + self.set_up.start_timeout;
+            self.phases.deadline = now + self.set_up.start_timeout + self.phases.for_steps;
             if self.start_nodes {
                 for node in self.starting_nodes() {
                     let by = self.phases.deadline;
@@ -212,8 +215,13 @@ impl Run {
         }
     }
 
+    /// Allows more time for the set-up. Call it before the first event.
+    pub(crate) fn extend_set_up(&mut self, time: Nanos) {
+        self.phases.for_steps = time;
+    }
+
     /// Nodes that start in the set-up.
-    fn starting_nodes(&self) -> Vec<NodeId> {
+    pub(crate) fn starting_nodes(&self) -> Vec<NodeId> {
         let absent = self.faults.absent_from_start();
         NodeId::all(self.plan.nodes).filter(|node| !absent.contains(node)).collect()
     }

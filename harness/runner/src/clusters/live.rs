@@ -165,6 +165,8 @@ pub(crate) fn cluster_and_access(
             .programs()
             .is_none_or(Foreign::reaches_private_networks),
     });
+    let steps = prepared.system.programs().and_then(|it| it.folder()?.steps(plan));
+    steps.into_iter().for_each(|steps| cluster.set_steps(steps));
     machines.into_iter().for_each(|machines| cluster.equip(machines));
     Ok((Some(ClusterWithSpec { cluster, spec }), access))
 }

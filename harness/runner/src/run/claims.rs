@@ -1,6 +1,7 @@
 //! Claims as a run uses them: the obligations of a plan, and warnings about a claim's names.
 
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
+use tribunal_cluster::commands::FAILED_CHECK;
 use tribunal_engine::Obligations;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Claim, FaultProfile, Object, Plan, Promise};
@@ -67,7 +68,7 @@ fn anomalies(claim: &Claim) -> SortedSet<String> {
         let both = move |anomaly: &str| [anomaly.to_owned(), format!("{name}: {anomaly}")];
         checker.anomalies().into_iter().flat_map(both)
     };
-    checkers.chain(Workload::node_checkers()).flat_map(names).collect()
+    checkers.chain(Workload::node_checkers()).flat_map(names).chain([FAILED_CHECK.into()]).collect()
 }
 
 #[cfg(test)]

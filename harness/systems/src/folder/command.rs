@@ -1,14 +1,16 @@
 //! Commands in `system.toml` that run for a node and end.
 
 use std::path::Path;
+use std::sync::Arc;
 
 use toml::Spanned;
-use tribunal_cluster::commands::NodeCommand;
-use tribunal_history::Nanos;
+use tribunal_cluster::commands::{CommandFn, NodeCommand};
+use tribunal_history::{Nanos, Plan};
 
-use super::description::{Place, Reader};
+use super::FolderSystem;
+use super::description::{Description, Place, Reader, Ready};
 use super::file::Text;
-use super::node_spec::program;
+use super::node_spec::{program, secrets};
 use super::problem::FolderError;
 use super::template::{Template, Values};
 
@@ -28,6 +30,8 @@ pub(super) struct Command {
     pub(super) within: Nanos,
     /// Whether it runs as a client does, instead of at its node.
     pub(super) is_outside: bool,
+    /// Name of the file for its standard output.
+    pub(super) save: Option<String>,
 }
 
 impl Reader<'_> {
@@ -50,6 +54,7 @@ impl Reader<'_> {
             env: Vec::new(),
             within: within.map_or(Ok(WITHIN), |it| self.time_limit(it, "a command"))?,
             is_outside: false,
+            save: None,
         })
     }
 
@@ -96,9 +101,56 @@ impl Command {
         command.args = self.args.iter().map(|text| text.fill(values)).collect();
         command.env =
             self.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect();
+        command.save.clone_from(&self.save);
         command.secrets = secrets;
         command.within = self.within.to_duration();
         command.outside = outside.map(Path::to_path_buf);
         command
+    }
+}
+
+impl Description {
+    /// All commands, for the search for secrets, programs and uses of the folder.
+    pub(super) fn commands(&self) -> impl Iterator<Item = &Command> {
+        let probes = self.processes.iter().filter_map(|process| match &process.ready {
+            Ready::Command(command) => Some(command),
+            _ => None,
+        });
+        probes.chain(self.steps.iter().map(|step| &step.command))
+    }
+}
+
+impl FolderSystem {
+    /// A command for any node of a run. `with_environment` replaces `{env.…}`, which may be secret.
+    pub(super) fn command_fn(
+        &self,
+        plan: &Plan,
+        command: Command,
+        with_environment: bool,
+    ) -> CommandFn {
+        let (described, options) = (Arc::clone(&self.described), self.option_values(plan));
+        let (folder, here) = (self.here.clone(), self.folder_seen_by_nodes(plan));
+        let (uses_image, secrets) = (self.uses_image(plan), secrets(&described));
+        // An image that Tribunal makes contains only the server.
+        let is_outside = command.is_outside
+            || !described.existing.is_empty()
+            || plan.cluster == "docker" && !uses_image;
+        Arc::new(move |context| {
+            let values = Values {
+                here: &here,
+                context,
+                node: context.node,
+                lists: &described.lists,
+                groups: &described.groups,
+                options: &options,
+                with_environment,
+            };
+            let site = match (is_outside, uses_image) {
+                (true, _) => Site::Outside(&folder),
+                (false, true) => Site::Image,
+                (false, false) => Site::Node,
+            };
+            command.fill(&values, site, secrets.clone())
+        })
     }
 }

@@ -10,9 +10,11 @@ use tribunal_history::{Nanos, UserMix};
 use tribunal_nodes::NodeCount;
 
 use super::claim::{self, Level};
+use super::command::Command;
 use super::file::{self, On, SystemFile};
 use super::groups::{self, Group};
 use super::problem::{FolderError, Source};
+use super::steps::Step;
 use super::template::{Names, NodeList, Placeholder, Template};
 use crate::SystemTimes;
 use crate::builtin_client::BuiltinClient;
@@ -40,6 +42,7 @@ pub(super) struct Description {
     pub(super) processes: Vec<Process>,
     /// Nodes that Tribunal did not start. If there are any, the system has no processes.
     pub(super) existing: ExistingNodes,
+    pub(super) steps: Vec<Step>,
     pub(super) client: Client,
     pub(super) fatal: Vec<String>,
     /// Levels of the claim, strongest first.
@@ -81,6 +84,8 @@ pub(super) enum Ready {
     /// The process prints this text anywhere on standard output or error.
     Printed(String),
     Tcp(Template),
+    /// This command succeeds.
+    Command(Command),
     Ask {
         address: Template,
         line: String,
@@ -146,6 +151,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         files: Vec::new(),
         processes: Vec::new(),
         existing,
+        steps: reader.steps(&file)?,
         client: reader.client(&file)?,
         fatal: Vec::new(),
         claim: claim::levels(&file, source, &options)?,

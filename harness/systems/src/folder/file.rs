@@ -44,6 +44,8 @@ pub(super) struct SystemFile {
     pub(super) existing: Vec<Spanned<ExistingNode>>,
     #[serde(default, rename = "group")]
     pub(super) groups: Vec<super::groups::GroupTable>,
+    #[serde(default, rename = "step")]
+    pub(super) steps: Vec<super::steps::StepTable>,
     pub(super) client: Client,
     #[serde(default, rename = "workload")]
     pub(super) own_workloads: Vec<Spanned<OwnWorkload>>,
@@ -174,6 +176,11 @@ pub(super) struct Ready {
     pub(super) http: Option<Text>,
     /// Text that the answer contains.
     pub(super) contains: Option<String>,
+    /// Command that succeeds.
+    pub(super) run: Option<Spanned<Vec<Text>>>,
+    /// Whether that command runs as a client does.
+    #[serde(default)]
+    pub(super) outside: bool,
     /// Time limit, such as `30s`.
     pub(super) within: Option<Text>,
 }

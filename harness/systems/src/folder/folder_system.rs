@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use tribunal_cluster::commands::Moment;
 use tribunal_cluster::{
     Control, ExistingNodes, NodeCommands, NodeSpec, SpecFn, SystemImage, SystemPorts,
 };
@@ -14,6 +15,7 @@ use super::description::{Client, Description, Process};
 use super::example_context::example_context;
 use super::new_keys::NewKeys;
 use super::node_spec::{node_spec, secrets};
+use super::steps::Step;
 use super::template::{Placeholder, Template, Values};
 use super::{FILES_MAX, files_of, groups};
 use crate::foreign::{Callers, Foreign, usual_nemesis};
@@ -50,7 +52,7 @@ impl FolderSystem {
     }
 
     /// Value of each option: from the plan or, if the plan does not set it, the default.
-    fn option_values(&self, plan: &Plan) -> Vec<(String, String)> {
+    pub(super) fn option_values(&self, plan: &Plan) -> Vec<(String, String)> {
         let value = |(name, default): &(String, String)| {
             (name.clone(), plan.options.get(name).unwrap_or(default).clone())
         };
@@ -58,20 +60,26 @@ impl FolderSystem {
     }
 
     /// Whether the nodes run in containers whose image the system names.
-    fn uses_image(&self, plan: &Plan) -> bool {
+    pub(super) fn uses_image(&self, plan: &Plan) -> bool {
         plan.cluster == "docker" && self.described.image.is_some()
     }
 
     /// Folder of `system.toml`, as the nodes see it.
-    fn folder_seen_by_nodes(&self, plan: &Plan) -> PathBuf {
+    pub(super) fn folder_seen_by_nodes(&self, plan: &Plan) -> PathBuf {
         if self.uses_image(plan) { HERE_IN_CONTAINER.into() } else { self.here.clone() }
     }
 
     /// Whether the nodes read files of the folder, or run a program there.
     fn nodes_need_folder(&self) -> bool {
         let Description { processes, files, lists, .. } = &*self.described;
+        // Without an image, commands run outside.
+        let has_image = self.described.groups.iter().any(|group| group.image.is_some());
+        let commands: Vec<_> =
+            self.described.commands().filter(|it| has_image && !it.is_outside).collect();
         let programs = processes.iter().map(|process| &process.program);
+        let programs = programs.chain(commands.iter().map(|it| &it.program));
         let args = processes.iter().flat_map(|process| &process.args);
+        let args = args.chain(commands.iter().flat_map(|it| it.texts()));
         let env = processes.iter().flat_map(|process| &process.env).map(|(_, text)| text);
         let texts = files.iter().map(|file| &file.text);
         let parts = lists.values().flat_map(|list| std::iter::once(&list.each).chain(&list.mine));
@@ -257,6 +265,10 @@ impl Foreign for FolderSystem {
         if !self.described.existing.is_empty() {
             return Some("somebody else started its nodes");
         }
+        let prepares = |it: &Step| it.moment == Moment::BeforeStart && !it.command.is_outside;
+        if self.described.steps.iter().any(prepares) && self.described.groups[0].image.is_none() {
+            return Some("its steps before the start need an `image` with their programs");
+        }
         if self.described.processes.len() > self.described.groups.len() {
             return Some("its nodes have several processes, and a container runs one");
         }
@@ -279,7 +291,12 @@ impl Foreign for FolderSystem {
             Client::Program { program, .. } => Some(program),
             Client::Builtin(_) => None,
         };
-        let names = programs.chain(client).filter_map(Template::as_text);
+        let commands =
+            self.described.commands().filter(|it| it.is_outside || !self.uses_image(plan));
+        let names = programs
+            .chain(client)
+            .chain(commands.map(|it| &it.program))
+            .filter_map(Template::as_text);
         names
             .filter(|name| !name.contains('/') && in_path(name).is_none())
             .map(str::to_owned)
@@ -310,6 +327,7 @@ impl Foreign for FolderSystem {
             let commands = [kill, start, pause, resume].into_iter().flatten();
             lines.extend(commands.map(|command| format!("{node}  fault: {}", command.join(" "))));
         }
+        lines.extend(self.step_lines(plan));
         if let Some(ClientProgram { program, args, .. }) = self.client_program(plan, false) {
             lines.push(format!("client  {}", command_line(&program, &args)));
         }

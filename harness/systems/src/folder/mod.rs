@@ -13,6 +13,7 @@ mod node_spec;
 mod problem;
 mod processes;
 mod ready;
+mod steps;
 mod template;
 mod times;
 

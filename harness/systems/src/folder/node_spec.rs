@@ -51,6 +51,7 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
         let env = process.env.iter().map(|(_, text)| text);
         let ready = match &process.ready {
             Ready::Tcp(address) | Ready::Ask { address, .. } => Some(address),
+            Ready::Command(_) => None,
             Ready::Http { url, .. } => Some(url),
             Ready::ClientPort | Ready::Line(_) | Ready::Printed(_) => None,
         };
@@ -63,7 +64,9 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
         }
         Client::Builtin(_) => Vec::new(),
     };
-    let texts: Vec<Template> = described.processes.iter().flat_map(process).chain(client).collect();
+    let commands = described.commands().flat_map(|command| command.texts().cloned());
+    let texts: Vec<Template> =
+        described.processes.iter().flat_map(process).chain(client).chain(commands).collect();
     let names = texts.iter().flat_map(Template::placeholders).filter_map(|it| match it {
         Placeholder::Environment(name) => Some(name),
         _ => None,

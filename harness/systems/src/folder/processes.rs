@@ -13,8 +13,8 @@ use super::template::Template;
 /// Default time limit for starting the nodes.
 const START_TIMEOUT: Nanos = Nanos::from_secs(15);
 
-/// Maximum time limit for starting the nodes that `system.toml` can set.
-const START_TIMEOUT_MAX: Nanos = Nanos::from_secs(600);
+/// Time limit for one attempt of a command that says whether a process is ready.
+const ATTEMPT_TIMEOUT: Nanos = Nanos::from_secs(10);
 
 impl Reader<'_> {
     pub(super) fn processes(
@@ -64,9 +64,22 @@ impl Reader<'_> {
     }
 
     fn ready(&self, ready: &Spanned<file::Ready>) -> Result<Ready, FolderError> {
-        let file::Ready { line, tcp, ask, http, contains, within: _ } = ready.get_ref();
+        let file::Ready { line, tcp, ask, http, contains, run, outside, within: _ } =
+            ready.get_ref();
         let contains = contains.clone().unwrap_or_default();
+        let unclear = || {
+            let help = "give one of: contains = \"…\"; line = \"…\"; tcp = \"{listen.PORT}\"; \
+                        tcp with ask and contains; http = \"http://…\"; or run = [\"…\"]";
+            self.error(ready.span(), "this does not say when the process is ready", help)
+        };
         match (line, tcp, ask, http) {
+            (None, None, None, None) if contains.is_empty() => {
+                let words = run.as_ref().ok_or_else(unclear)?;
+                let mut command = self.command("the command of `ready`".into(), words, None)?;
+                (command.within, command.is_outside) = (ATTEMPT_TIMEOUT, *outside);
+                Ok(Ready::Command(command))
+            }
+            _ if run.is_some() || *outside => Err(unclear()),
             (Some(line), None, None, None) if contains.is_empty() => Ok(Ready::Line(line.clone())),
             (None, None, None, None) if !contains.is_empty() => Ok(Ready::Printed(contains)),
             (None, Some(address), None, None) if contains.is_empty() => {
@@ -79,12 +92,7 @@ impl Reader<'_> {
             (None, None, None, Some(url)) if url.get_ref().starts_with("http://") => {
                 Ok(Ready::Http { url: self.template(url, Place::Node)?, contains })
             }
-            _ => {
-                let message = "this does not say when the process is ready";
-                let help = "give one of: contains = \"…\"; line = \"…\"; tcp = \"{listen.PORT}\"; \
-                            tcp with ask and contains; or http = \"http://…\"";
-                Err(self.error(ready.span(), message, help))
-            }
+            _ => Err(unclear()),
         }
     }
 
@@ -95,14 +103,7 @@ impl Reader<'_> {
         let mut most = START_TIMEOUT;
         let ready = processes.get_ref().iter().filter_map(|process| process.ready.as_ref());
         for within in ready.filter_map(|ready| ready.get_ref().within.as_ref()) {
-            let time = humantime::parse_duration(within.get_ref()).ok().map(Nanos::from);
-            let possible = time.filter(|time| (Nanos(1)..=START_TIMEOUT_MAX).contains(time));
-            let Some(time) = possible else {
-                let message = format!("'{}' is no time limit for a start", within.get_ref());
-                let help = format!("write it as 30s or 2m, at most {START_TIMEOUT_MAX}");
-                return Err(self.error(within.span(), message, help));
-            };
-            most = most.max(time);
+            most = most.max(self.time_limit(within, "a start")?);
         }
         Ok(most)
     }

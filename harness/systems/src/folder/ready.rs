@@ -26,6 +26,8 @@ pub(super) fn probe(ready: &Ready, values: &Values<'_>) -> Probe {
         Ready::ClientPort => Probe::ClientPort,
         Ready::Line(line) => Probe::Line(line.clone()),
         Ready::Printed(text) => Probe::printed(text),
+        // The cluster gets the command with the steps.
+        Ready::Command(_) => question(|| Box::pin(std::future::ready(true))),
         Ready::Tcp(address) => {
             let address = address.fill(values);
             question(move || Box::pin(accepts(address.clone())))

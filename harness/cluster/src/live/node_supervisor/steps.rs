@@ -1,0 +1,87 @@
+//! Commands before the start of a node, and those that say when it is ready.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout_at};
+
+use super::NodeSupervisor;
+use crate::NodeSpec;
+use crate::commands::{Moment, NodeCommand};
+
+/// Time between two attempts of a command that says whether the node is ready.
+const PROBE_INTERVAL: Duration = Duration::from_millis(200);
+
+/// State of a node's data directory.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Data {
+    /// It is new, or was wiped.
+    Empty,
+    /// It has the node's files, which steps may have changed.
+    Prepared,
+    /// The node has started on it.
+    Used,
+}
+
+impl NodeSupervisor {
+    fn commands_at(&self, moment: Moment) -> Vec<NodeCommand> {
+        let all = self.options.steps.iter().flat_map(|steps| steps.at(moment));
+        let own = all.filter(|step| step.node == self.options.node);
+        own.map(|step| self.commands.fill(&step.command)).collect()
+    }
+
+    /// Runs the steps before the start, if the node has no data.
+    pub(super) async fn prepare_data(
+        &mut self,
+        spec: &NodeSpec,
+        by: Instant,
+    ) -> Result<(), String> {
+        let commands = self.commands_at(Moment::BeforeStart);
+        if self.data != Data::Empty || commands.is_empty() {
+            return Ok(());
+        }
+        let (context, mut ending) = (self.context(), self.options.ending.clone());
+        let equipment = self.options.machine.as_ref().map(|machine| &machine.equipment);
+        let written = self.options.place.launcher.prepare(spec, &context, equipment);
+        let runner = &self.commands;
+        let work = async {
+            let written = timeout_at(by, written).await;
+            written
+                .map_err(|_| "its files were not written in time")?
+                .map_err(|it| it.to_string())?;
+            for mut command in commands {
+                command.within = command.within.min(by.saturating_duration_since(Instant::now()));
+                runner.run(command).await.success()?;
+            }
+            Ok::<(), String>(())
+        };
+        tokio::select! {
+            done = work => done?,
+            _ = ending.wait_for(|is_ending| *is_ending) => {
+                return Err("the tear-down cancelled its steps".into());
+            }
+        }
+        // A machine is installed long before it loses power.
+        self.disk().iter().for_each(|disk| disk.sync_all());
+        self.data = Data::Prepared;
+        Ok(())
+    }
+
+    /// Makes the current incarnation wait for its commands, besides the signs of its processes.
+    pub(super) fn await_probes(&mut self) {
+        let (commands, runner) = (self.commands_at(Moment::Probe), Arc::clone(&self.commands));
+        let Some(current) = self.current.as_mut().filter(|_| !commands.is_empty()) else { return };
+        let (objection, latest) = watch::channel(String::new());
+        current.objection = Some(latest);
+        current.also_await(Box::pin(async move {
+            for command in commands {
+                objection.send_replace(format!(": {} has not ended", command.name));
+                while let Err(text) = runner.run(command.clone()).await.success() {
+                    objection.send_replace(format!(": {text}"));
+                    sleep(PROBE_INTERVAL).await;
+                }
+            }
+        }));
+    }
+}

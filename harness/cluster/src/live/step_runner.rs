@@ -1,0 +1,146 @@
+//! Starts the nodes of a system stage by stage, with its steps between them.
+
+mod after_run;
+
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures_util::stream::{FuturesUnordered, StreamExt};
+use tokio::runtime::Handle;
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+use tribunal_history::{NodeId, NodeState};
+
+use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
+use super::node_supervisor::NodeStatus;
+use super::running::Running;
+use crate::commands::{CommandRunner, Moment, NodeCommand, Step, Steps};
+use crate::{BoxFuture, Cause, DriverEvent, DriverEvents, tasks};
+pub use after_run::{FAILED_CHECK, StepResult};
+
+/// Runs the steps of a cluster that is set up. Dropping it ends them.
+pub struct StepRunner {
+    cluster: Arc<SteppedCluster>,
+    /// Runtime of the cluster's tasks.
+    runtime: Handle,
+    tasks: JoinSet<()>,
+}
+
+struct SteppedCluster {
+    steps: Arc<Steps>,
+    nodes: Vec<Node>,
+    driver_events: DriverEvents,
+}
+
+struct Node {
+    /// Weak, because a supervisor ends with its last sender.
+    requests: mpsc::WeakUnboundedSender<NodeRequest>,
+    status: Arc<Mutex<NodeStatus>>,
+    commands: Arc<CommandRunner>,
+}
+
+/// Events of the nodes that are ready, or the event that ends the set-up.
+type Started = Result<Vec<DriverEvent>, DriverEvent>;
+
+impl StepRunner {
+    pub(super) fn new(steps: Arc<Steps>, running: &Running) -> StepRunner {
+        let nodes = running.supervisors.values().map(|it| Node {
+            requests: it.requests.downgrade(),
+            status: Arc::clone(&it.status),
+            commands: Arc::clone(&it.commands),
+        });
+        let (nodes, driver_events) = (nodes.collect(), running.driver_events.clone());
+        let cluster = Arc::new(SteppedCluster { steps, nodes, driver_events });
+        StepRunner { cluster, runtime: Handle::current(), tasks: JoinSet::new() }
+    }
+
+    /// Upper bound for the time of [`StepRunner::start`]. Each part has its own limit.
+    pub fn start_limit(&self) -> Duration {
+        let Steps { stages, start_timeout, .. } = &*self.cluster.steps;
+        // A node has that time once for its files, and once to get ready.
+        self.cluster.time_of_steps() + *start_timeout * 2 * stages.len() as u32
+    }
+
+    /// Does [`crate::Command::StartNode`] for these nodes. They count as running after the last
+    /// step, so that the clients wait for it.
+    pub fn start(&mut self, nodes: Vec<NodeId>) {
+        let (cluster, _entered) = (Arc::clone(&self.cluster), self.runtime.enter());
+        tasks::spawn_in(&mut self.tasks, async move {
+            let count = cluster.steps.stages.len();
+            let complete = watch::Sender::new(vec![false; count]);
+            let stages = (0..count).map(|index| cluster.run_stage(index, &nodes, &complete));
+            for event in all(stages.collect()).await.unwrap_or_else(|failure| vec![failure]) {
+                let _ = cluster.driver_events.send(event);
+            }
+        });
+    }
+}
+
+/// Waits for all parts, or for the first that fails.
+async fn all(mut parts: FuturesUnordered<BoxFuture<'_, Started>>) -> Started {
+    let mut events = Vec::new();
+    while let Some(part) = parts.next().await {
+        events.extend(part?);
+    }
+    Ok(events)
+}
+
+fn failure(node: NodeId, state: NodeState, detail: String) -> DriverEvent {
+    DriverEvent::Node { node, state, cause: Cause::Harness, detail }
+}
+
+impl SteppedCluster {
+    fn command_of(&self, step: &Step) -> (&CommandRunner, NodeCommand) {
+        let runner = &self.nodes[step.node.slot()].commands;
+        (runner, runner.fill(&step.command))
+    }
+
+    fn time_of_steps(&self) -> Duration {
+        self.steps.steps.iter().map(|step| self.command_of(step).1.within).sum()
+    }
+
+    fn run_stage<'a>(
+        &'a self,
+        index: usize,
+        starting: &'a [NodeId],
+        complete: &'a watch::Sender<Vec<bool>>,
+    ) -> BoxFuture<'a, Started> {
+        Box::pin(async move {
+            let stage = &self.steps.stages[index];
+            let is_due = |complete: &Vec<bool>| stage.after.iter().all(|it| complete[*it]);
+            let _ = complete.subscribe().wait_for(is_due).await;
+            let nodes = stage.nodes.iter().filter(|node| starting.contains(node));
+            let events = all(nodes.map(|node| self.start_node(*node)).collect()).await?;
+            for step in self.steps.at(Moment::Ready(index)) {
+                let (runner, command) = self.command_of(step);
+                let done = runner.run(command).await.success();
+                done.map_err(|text| failure(step.node, NodeState::Running, text))?;
+            }
+            complete.send_modify(|complete| complete[index] = true);
+            Ok(events)
+        })
+    }
+
+    fn start_node(&self, node: NodeId) -> BoxFuture<'_, Started> {
+        Box::pin(async move {
+            let limit = self.steps.start_timeout;
+            let mut part = self.ask(node, RequestKind::Prepare, limit + self.time_of_steps()).await;
+            if part.injection.is_installed() {
+                part = self.ask(node, RequestKind::Start, limit).await;
+            }
+            let Some((state, cause, detail)) = part.change else {
+                return Err(failure(node, NodeState::Down, part.injection.text().into()));
+            };
+            let event = DriverEvent::Node { node, state, cause, detail };
+            if state == NodeState::Running { Ok(vec![event]) } else { Err(event) }
+        })
+    }
+
+    async fn ask(&self, node: NodeId, kind: RequestKind, within: Duration) -> NodeOutcome {
+        let (answer, answered) = oneshot::channel();
+        let request = NodeRequest { kind, by: Instant::now() + within, answer };
+        let _ = self.nodes[node.slot()].requests.upgrade().map(move |it| it.send(request).is_ok());
+        answered.await.unwrap_or_else(|_| NodeOutcome::unsure("its supervisor has ended"))
+    }
+}

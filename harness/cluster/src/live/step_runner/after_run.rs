@@ -1,0 +1,96 @@
+//! Steps after the run: the system's own checks, and those that save files.
+
+use std::sync::{Arc, PoisonError};
+
+use tokio::sync::mpsc;
+use tribunal_history::{Cost, Finding, NodeState, Verdict};
+
+use super::{StepRunner, SteppedCluster};
+use crate::commands::{CommandEnd, Moment, Step};
+use crate::tasks;
+
+/// Anomaly that a check reports.
+pub const FAILED_CHECK: &str = "failed check";
+
+/// Texts that Python, Go, Rust and Java print at a crash. A script around such a program may turn
+/// its exit status into that of a violation.
+const CRASH_TEXTS: [&str; 5] = [
+    "Traceback (most recent call last)",
+    ".py\", line ",
+    " [running]:",
+    " panicked at ",
+    "Exception in thread \"",
+];
+
+/// Finding of a check, or an error of the harness.
+pub type StepResult = Result<Finding, String>;
+
+impl StepRunner {
+    /// Starts the checks, and then the other steps after the run. The channel closes after the last.
+    pub fn finish(&mut self) -> mpsc::UnboundedReceiver<StepResult> {
+        let (cluster, _entered) = (Arc::clone(&self.cluster), self.runtime.enter());
+        let (results, received) = mpsc::unbounded_channel();
+        tasks::spawn_in(&mut self.tasks, async move {
+            for step in &cluster.steps.steps {
+                if let Moment::Check(violation) = step.moment {
+                    let _ = results.send(cluster.check(step, violation).await);
+                }
+            }
+            for step in cluster.steps.at(Moment::AfterRun) {
+                let (runner, command) = cluster.command_of(step);
+                // The files of a node that is down are of most use, but its server cannot answer.
+                if let Err(text) = runner.run(command).await.success()
+                    && cluster.is_up(step)
+                {
+                    let _ = results.send(Err(format!("{}: {text}", step.node)));
+                }
+            }
+        });
+        received
+    }
+}
+
+impl SteppedCluster {
+    fn is_up(&self, step: &Step) -> bool {
+        let status = &self.nodes[step.node.slot()].status;
+        status.lock().unwrap_or_else(PoisonError::into_inner).state == NodeState::Running
+    }
+
+    async fn check(&self, step: &Step, violation: i32) -> StepResult {
+        if !self.is_up(step) {
+            return Ok(finding(step, Verdict::Unknown, "did not run, because the node is down"));
+        }
+        let (runner, command) = self.command_of(step);
+        judge(step, violation, &runner.run(command).await)
+    }
+}
+
+fn judge(step: &Step, violation: i32, end: &CommandEnd) -> StepResult {
+    match end.code {
+        Some(0) => Ok(finding(step, Verdict::Valid, "passed")),
+        code if code != Some(violation) => Err(format!("{}: {}", step.node, end.text())),
+        _ if CRASH_TEXTS.iter().any(|text| end.last_lines.contains(text)) => {
+            Err(format!("{}: after a crash, {}", step.node, end.text()))
+        }
+        _ => Ok(Finding {
+            anomaly: FAILED_CHECK.into(),
+            details: end.last_lines.lines().map(String::from).collect(),
+            ..finding(step, Verdict::Invalid, &format!("ended with exit status {violation}"))
+        }),
+    }
+}
+
+fn finding(Step { name, node, .. }: &Step, verdict: Verdict, result: &str) -> Finding {
+    Finding {
+        checker: format!("step {name}"),
+        verdict,
+        anomaly: String::new(),
+        subject: node.to_string(),
+        summary: format!("step '{name}' on {node} {result}"),
+        details: Vec::new(),
+        at: None,
+        misfit: None,
+        witness: None,
+        cost: Cost::default(),
+    }
+}

@@ -1,0 +1,41 @@
+//! Steps of the system before and after the load.
+
+use tribunal_history::{Finding, Phase};
+
+use super::Driver;
+use crate::run::RunSummary;
+
+impl Driver {
+    /// Starts the nodes of a system that has steps, in place of the run's commands.
+    pub(super) fn start_with_steps(&mut self) {
+        if let Some(steps) = &mut self.steps {
+            self.run.extend_set_up(steps.start_limit().into());
+            steps.start(self.run.starting_nodes());
+        }
+    }
+
+    /// Runs the last steps if the run came to its end, and stops all others. Returns the findings of
+    /// the checks; errors and an interrupt go into `summary`.
+    pub(super) async fn finish_steps(&mut self, summary: &mut RunSummary) -> Vec<Finding> {
+        let (mut findings, mut errors) = (Vec::new(), Vec::new());
+        let is_healed = matches!(self.run.phase(), Phase::Recovery | Phase::FinalReads);
+        let is_whole = is_healed && summary.harness_error.is_none() && self.interrupt_count < 2;
+        let Some(mut steps) = self.steps.take().filter(|_| is_whole) else { return findings };
+        let mut results = steps.finish();
+        loop {
+            tokio::select! {
+                result = results.recv() => match result {
+                    Some(Ok(finding)) => findings.push(finding),
+                    Some(Err(error)) => errors.push(error),
+                    None => break,
+                },
+                Some(()) = self.interrupts.recv() => {
+                    summary.interrupted = true;
+                    break;
+                }
+            }
+        }
+        summary.harness_error = (!errors.is_empty()).then(|| errors.join("\n"));
+        findings
+    }
+}

@@ -1,0 +1,81 @@
+//! Steps and order of start for the nodes of one run.
+
+use tribunal_cluster::NodeContext;
+use tribunal_cluster::commands::{Moment, Stage, Step, Steps};
+use tribunal_history::{NodeId, Plan};
+
+use crate::FolderSystem;
+use crate::folder::command::Command;
+use crate::folder::description::Ready;
+use crate::folder::example_context::example_context;
+use crate::folder::file::On;
+use crate::folder::groups::members;
+use crate::program::command_line;
+
+impl FolderSystem {
+    /// Steps of a run; `None` if it has none, and all nodes start at once.
+    pub fn steps(&self, plan: &Plan) -> Option<Steps> {
+        let (groups, steps) = (&self.described.groups, self.steps_of_nodes(plan, true));
+        if steps.is_empty() && groups.iter().all(|group| group.after.is_empty()) {
+            return None;
+        }
+        let stages = groups.iter().zip(members(groups, plan.nodes));
+        let mut stages: Vec<_> =
+            stages.map(|(group, nodes)| Stage { nodes, after: group.after.clone() }).collect();
+        stages.push(Stage { nodes: Vec::new(), after: (0..groups.len()).collect() });
+        Some(Steps { steps, stages, start_timeout: self.described.start_timeout.to_duration() })
+    }
+
+    fn steps_of_nodes(&self, plan: &Plan, with_environment: bool) -> Vec<Step> {
+        let (members, mut steps) = (members(&self.described.groups, plan.nodes), Vec::new());
+        let mut add = |name: &str, nodes: &[NodeId], moment, command: Command| {
+            let command = self.command_fn(plan, command, with_environment);
+            for &node in nodes {
+                steps.push(Step { name: name.into(), node, moment, command: command.clone() });
+            }
+        };
+        for process in &self.described.processes {
+            if let Ready::Command(command) = &process.ready {
+                let command = Command { env: process.env.clone(), ..command.clone() };
+                add("ready", &members[process.group], Moment::Probe, command);
+            }
+        }
+        for step in &self.described.steps {
+            let all = &members[step.group][..];
+            let nodes = match step.on {
+                On::All => all,
+                On::First => &all[..1],
+                On::Others => &all[1..],
+            };
+            add(&step.name, nodes, step.moment, step.command.clone());
+        }
+        steps
+    }
+
+    /// The order of start and the steps, with example addresses and without secrets.
+    pub(in crate::folder) fn step_lines(&self, plan: &Plan) -> Vec<String> {
+        let (groups, mut lines) = (&self.described.groups, Vec::new());
+        for group in groups.iter().filter(|group| !group.after.is_empty()) {
+            let earlier: Vec<&str> = group.after.iter().map(|it| &*groups[*it].name).collect();
+            lines.push(format!("{}  starts after {}", group.name, earlier.join(", ")));
+        }
+        let context = example_context(&self.described.ports, plan.nodes);
+        for Step { name, node, moment, command } in self.steps_of_nodes(plan, false) {
+            let when = match moment {
+                Moment::Probe => name,
+                Moment::BeforeStart => format!("step {name}, before the start"),
+                Moment::Ready(stage) => {
+                    let group = groups.get(stage).map_or("the cluster", |group| &group.name);
+                    format!("step {name}, when {group} is ready")
+                }
+                Moment::Check(_) => format!("step {name}, a check"),
+                Moment::AfterRun => format!("step {name}, after the run"),
+            };
+            let command = command(&NodeContext { node, ..context.clone() });
+            let place = if command.outside.is_some() { ", outside" } else { "" };
+            let line = command_line(&command.program.to_string_lossy(), &command.args);
+            lines.push(format!("{node}  {when}{place}: {line}"));
+        }
+        lines
+    }
+}
