@@ -1,10 +1,9 @@
-"""Starts a server of PostgreSQL. Before its first start, the primary creates the database, and a replica copies it.
+"""Makes the database of a node: the primary creates it, and a replica copies it.
 
-Usage: server.py PROGRAMS DATA PRIMARY OWN SYNC, with the folder of PostgreSQL's programs, the node's folder, the
+Usage: create.py PROGRAMS DATA PRIMARY OWN SYNC, with the folder of PostgreSQL's programs, the node's folder, the
 addresses of the primary and of this node, and the number of replicas for which a commit waits.
 """
 
-import os
 import shutil
 import subprocess
 import sys
@@ -15,11 +14,16 @@ from pathlib import Path
 INTERVAL = 0.3
 
 
-def create(programs: str, folder: Path) -> None:
-    """Creates an empty database."""
+def create(programs: str, folder: Path, sync: str) -> None:
+    """Creates an empty database, with the settings that depend on version and options."""
     usual = ["--username=postgres", "--auth=trust", "--encoding=UTF8", "--locale=C.UTF-8"]
     command = [f"{programs}/initdb", *usual, "--no-sync", f"--pgdata={folder}"]
     subprocess.run(command, check=True)
+    is_old = int((folder / "PG_VERSION").read_text()) < 13
+    settings = "wal_keep_segments = 32\n" if is_old else "wal_keep_size = 512MB\n"
+    if sync != "0":
+        settings += f"synchronous_standby_names = 'ANY {sync} (*)'\n"
+    (folder / "postgresql.auto.conf").write_text(settings)
 
 
 def copy(programs: str, folder: Path, primary: str) -> None:
@@ -39,20 +43,10 @@ def main() -> None:
     if not Path(programs, "postgres").exists():
         sys.exit(f"{programs} has no PostgreSQL; name its folder with --option programs=FOLDER")
     folder = Path(data, "postgres")
-    if not folder.exists():
-        # The folder gets its name when it is complete, because a kill can interrupt this.
-        unfinished = Path(data, "unfinished")
-        shutil.rmtree(unfinished, ignore_errors=True)
-        if own == primary:
-            create(programs, unfinished)
-        else:
-            copy(programs, unfinished, primary)
-        unfinished.rename(folder)
-    settings = [f"config_file={data}/postgresql.conf", f"hba_file={data}/pg_hba.conf"]
-    if sync != "0":
-        settings.append(f"synchronous_standby_names=ANY {sync} (*)")
-    options = [part for setting in settings for part in ("-c", setting)]
-    os.execv(f"{programs}/postgres", ["postgres", "-D", str(folder), *options])
+    if own == primary:
+        create(programs, folder, sync)
+    else:
+        copy(programs, folder, primary)
 
 
 if __name__ == "__main__":
