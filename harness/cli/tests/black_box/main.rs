@@ -36,6 +36,7 @@ mod services;
 mod shrink;
 mod sim;
 mod sim_batch;
+mod steps;
 mod stored_results;
 mod support;
 mod tls;

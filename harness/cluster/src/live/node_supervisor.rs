@@ -137,8 +137,13 @@ impl NodeSupervisor {
         loop {
             tokio::select! {
                 request = requests.recv() => match request {
-                    Some(NodeRequest { kind, by, answer }) => {
-                        let part = self.carry_out(kind, by).await;
+                    Some(NodeRequest { kind, by, mut answer }) => {
+                        // Steps that nobody waits for must not delay the end of a run.
+                        let is_optional = matches!(kind, RequestKind::Prepare);
+                        let part = tokio::select! {
+                            part = self.carry_out(kind, by) => part,
+                            () = answer.closed(), if is_optional => continue,
+                        };
                         // Ignore a failed answer: the caller may have stopped waiting.
                         let _ = answer.send(part);
                     }
