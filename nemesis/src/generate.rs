@@ -1,12 +1,12 @@
 //! Generation of a fault schedule from a seed.
 
-use tribunal_history::{At, FaultId, Nanos, PlannedFault, Random, Schedule, Seed};
+use tribunal_history::{At, FaultAim, FaultId, Nanos, PlannedFault, Random, Schedule, Seed};
 
 use crate::fault_template::FaultTemplate;
 use crate::members::{ChangingMembers, TimedFault, of_fixed_members};
 use crate::pace::{CHANGES_OF_MEMBERS, Pace};
 use crate::swizzle::{MEMBERS_MAX, swizzle};
-use crate::{Medium, NemesisInfo, Spec};
+use crate::{AimedSpec, Medium, NemesisInfo, Spec};
 
 /// Maximum number of slots in a schedule. A longer load gets longer slots.
 const SLOTS_MAX: u64 = 5_000;
@@ -79,7 +79,8 @@ pub fn generate_with(
     options: &GenerateOptions,
     times: FaultTimes,
 ) -> (Schedule, Vec<&'static NemesisInfo>) {
-    plan(spec, seed, load, options, times, false)
+    let (schedule, nemeses, _) = AimedSpec::from(spec).generate(seed, load, options, times, false);
+(schedule, nemeses)
 }
 
 /// As [`generate_with`], for unmodified programs. They get more faults of clocks, power and disks,
@@ -91,45 +92,50 @@ pub fn generate_for_programs(
     options: &GenerateOptions,
     times: FaultTimes,
 ) -> (Schedule, Vec<&'static NemesisInfo>) {
-    plan(spec, seed, load, options, times, true)
+    let (schedule, nemeses, _) = AimedSpec::from(spec).generate(seed, load, options, times, true);
+(schedule, nemeses)
 }
 
-fn plan(
-    spec: &Spec,
+impl AimedSpec {
+/// As [`generate_with`] or, with `has_programs`, as [`generate_for_programs`]. Also returns the
+/// aim of each fault.
+pub fn generate(&self,
     seed: Seed,
     load: Nanos,
     options: &GenerateOptions,
     times: FaultTimes,
     has_programs: bool,
-) -> (Schedule, Vec<&'static NemesisInfo>) {
+) -> (Schedule, Vec<&'static NemesisInfo>, Vec<FaultAim>) {
     let options = &GenerateOptions { interval: times.interval.or(options.interval), ..*options };
-    let interval = interval(spec, load, options, has_programs);
-    if spec.is_none() || interval == Nanos::ZERO {
+    let interval = interval(self, load, options, has_programs);
+    if self.items.is_empty() || interval == Nanos::ZERO {
         return Default::default();
     }
     let mut planner = Planner {
         seed: seed.child("nemesis"),
         interval,
         options: *options,
-        turns: vec![0; spec.items().len()],
+        turns: vec![0; self.items.len()],
         planned: Vec::new(),
         nemeses: Vec::new(),
         times,
         has_programs,
     };
     for slot in 0..load.0 / interval.0 {
-        planner.plan_slot(spec, slot, options.overlap);
+        planner.plan_slot(self, slot, options.overlap);
     }
-    planner.into_schedule()
+    let (schedule, positions) = planner.into_schedule();
+let items = positions.iter().map(|position| &self.items[*position]);
+(schedule, items.clone().map(|it| it.info).collect(), items.map(|it| it.aim.clone()).collect())
+}
 }
 
-fn interval(spec: &Spec, load: Nanos, options: &GenerateOptions, has_programs: bool) -> Nanos {
-    let count = spec.items().len() as u64;
+fn interval(spec: &AimedSpec, load: Nanos, options: &GenerateOptions, has_programs: bool) -> Nanos {
+    let count = spec.items.len() as u64;
     let period =
-        spec.items().iter().map(|item| options.pace(item.template, has_programs).period).max();
-    // With overlap every nemesis acts in every slot, so two slots are enough.
-    let (least, most) =
-        if options.overlap { (2, SLOTS_MAX / count.max(1)) } else { (count + 1, SLOTS_MAX) };
+        spec.nemeses().map(|item| options.pace(item.template, has_programs).period).max();
+let least = spec.slots(options.overlap) as u64 + 1;
+let most = if options.overlap { (SLOTS_MAX / count.max(1)).max(1) } else { SLOTS_MAX };
     let fitting = period.unwrap_or_default().min(Nanos(load.0 / least));
     options.interval.unwrap_or(fitting).max(Nanos(load.0.div_ceil(most)))
 }
@@ -141,28 +147,30 @@ struct Planner {
     /// Number of faults so far, for each nemesis.
     turns: Vec<u64>,
     planned: Vec<TimedFault>,
-    /// Nemesis of each planned fault.
-    nemeses: Vec<&'static NemesisInfo>,
+    /// Position of the nemesis of each planned fault.
+    nemeses: Vec<usize>,
     times: FaultTimes,
     has_programs: bool,
 }
 
 impl Planner {
-    fn plan_slot(&mut self, spec: &Spec, slot: u64, overlap: bool) {
-        let count = spec.items().len();
+    fn plan_slot(&mut self, spec: &AimedSpec, slot: u64, overlap: bool) {
+        let count = spec.items.len();
         if overlap {
             (0..count).for_each(|index| self.fill_slot(spec, index, slot));
             return;
         }
-        let round = slot / count as u64;
-        let mut order: Vec<usize> = (0..count).collect();
+let slots = |index: usize| std::iter::repeat_n(index, spec.items[index].slots);
+let mut order: Vec<usize> = (0..count).flat_map(slots).collect();
+let round = slot / order.len() as u64;
         self.seed.child_at("round", round).random().shuffle(&mut order);
-        self.fill_slot(spec, order[(slot % count as u64) as usize], slot);
+        self.fill_slot(spec, order[(slot % order.len() as u64) as usize], slot);
     }
 
     /// Fills a slot with the faults of one nemesis.
-    fn fill_slot(&mut self, spec: &Spec, index: usize, slot: u64) {
-        let item = spec.items()[index];
+    fn fill_slot(&mut self, spec: &AimedSpec, index: usize, slot: u64) {
+        let aimed = &spec.items[index];
+let item = aimed.info;
         let times = if item.has_fitted_length() { self.times } else { FaultTimes::default() };
         let (pace, medium) =
             (self.options.pace(item.template, self.has_programs), self.options.medium);
@@ -174,7 +182,7 @@ impl Planner {
         for repeat in 0..repeats {
             let turn = self.turns[index];
             self.turns[index] += 1;
-            let mut random = self.seed.child(item.name).child_at("fault", turn).random();
+            let mut random = self.seed.child(&aimed.name).child_at("fault", turn).random();
             if item.template.is_swizzle() {
                 let drawn = item.template.draw(turn, medium, &mut random);
                 let clogs = swizzle(&drawn, begins, step, &mut random);
@@ -194,19 +202,20 @@ impl Planner {
                     self.planned.push(of_fixed_members(turn, time(&mut random)));
                 }
                 (template, _) => {
-                    let drawn = match self.has_programs {
-                        true => template.draw_for_programs((self.seed, turn), medium, &mut random),
-                        false => vec![template.draw(turn, medium, &mut random)],
+                    let drawn = match aimed.own_fault(turn) {
+Some(own) => vec![own],
+None if self.has_programs => template.draw_for_programs((self.seed, turn), medium, &mut random),
+                        None => vec![template.draw(turn, medium, &mut random)],
                     };
                     let (at, lasts) = time(&mut random);
                     self.planned.extend(drawn.into_iter().map(|it| (at, Some(lasts), it)));
                 }
             }
         }
-        self.nemeses.resize(self.planned.len(), item);
+        self.nemeses.resize(self.planned.len(), index);
     }
 
-    fn into_schedule(self) -> (Schedule, Vec<&'static NemesisInfo>) {
+    fn into_schedule(self) -> (Schedule, Vec<usize>) {
         let mut all: Vec<_> = self.planned.into_iter().zip(self.nemeses).collect();
         all.sort_by_key(|((at, ..), _)| *at);
         let nemeses = all.iter().map(|(_, nemesis)| *nemesis).collect();

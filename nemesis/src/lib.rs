@@ -5,6 +5,7 @@
 //! nodes and links of a planned fault when it is due, and [`LeaderTracker`] determines the current
 //! leader. The engine executes the schedule, and clusters install the faults.
 
+mod aimed_spec;
 mod clique;
 mod disks;
 mod fault_template;
@@ -27,6 +28,7 @@ mod survivable;
 mod swizzle;
 mod validate;
 
+pub use aimed_spec::{AimError, AimedSpec};
 pub use fitting::fitted_length;
 pub use generate::{FaultTimes, GenerateOptions, generate, generate_for_programs, generate_with};
 pub use leader_tracker::{LeaderInterval, LeaderTracker};

@@ -1,0 +1,169 @@
+//! Names that a system gives to its faults and their targets.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{FaultFamily, PlannedFault, PlannedKind, Targets};
+
+/// Parts of a planned fault that only its system can interpret.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FaultAim {
+    /// Name of a fault that the system defines. The planned fault has the family
+    /// [`FaultAim::OWN_FAMILY`], and the kind of [`OwnFault::kind`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own: Option<String>,
+    /// Group from which the targets are chosen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<String>,
+    /// The only process of each target that is killed or paused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub process: Option<String>,
+}
+
+impl FaultAim {
+    /// Aim of a built-in fault of whole nodes in any group.
+    pub const NONE: &FaultAim = &FaultAim { own: None, group: None, process: None };
+
+    /// Family of all own faults. Their systems get no built-in fault of this family.
+    pub const OWN_FAMILY: FaultFamily = FaultFamily::Membership;
+
+    /// Name by which claims and gates know the fault.
+    pub fn name(&self, fault: &PlannedFault) -> &str {
+        self.own.as_deref().unwrap_or(fault.family.as_str())
+    }
+
+    /// As [`PlannedFault::describe`].
+    pub fn describe(&self, fault: &PlannedFault) -> String {
+        match (&self.own, &self.process) {
+            (Some(name), _) => name.clone(),
+            (None, Some(process)) => format!("{} {process}", fault.describe()),
+            (None, None) => fault.describe(),
+        }
+    }
+
+    /// Targets as text, such as `leader of shard-a`.
+    pub fn targets(&self, fault: &PlannedFault) -> String {
+        match &self.group {
+            Some(group) => format!("{} of {group}", fault.targets),
+            None => fault.targets.to_string(),
+        }
+    }
+}
+
+/// Fault that a system defines, without its commands.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct OwnFault {
+    /// Name in `--nemesis`, schedules and claims.
+    pub name: String,
+    /// The only group that can have the fault.
+    pub group: Option<String>,
+    /// Usual targets; [`Targets::Turn`] stands for every node in turn.
+    pub targets: Targets,
+    /// Built-in kind that it resembles: `Leave` if its targets may not serve, else `HandOver`.
+    pub kind: PlannedKind,
+}
+
+impl OwnFault {
+    /// Words for targets, in `system.toml` and `--nemesis`.
+    pub const TARGETS: [(&str, Targets); 7] = [
+        ("one", Targets::One),
+        ("leader", Targets::Leader),
+        ("follower", Targets::Follower),
+        ("minority", Targets::Minority),
+        ("majority", Targets::Majority),
+        ("all", Targets::All),
+        ("each", Targets::Turn(0)),
+    ];
+
+    /// Creates a fault of any group.
+    pub const fn new(name: String, targets: Targets, kind: PlannedKind) -> OwnFault {
+        OwnFault { name, group: None, targets, kind }
+    }
+
+    /// Meaning of a word of [`OwnFault::TARGETS`].
+    pub fn targets_named(word: &str) -> Option<Targets> {
+        Self::TARGETS.into_iter().find(|(name, _)| *name == word).map(|(_, targets)| targets)
+    }
+}
+
+/// Names that the faults of a run may use.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct FaultNames {
+    /// Faults that the system defines.
+    pub own: Vec<OwnFault>,
+    /// Groups that faults may harm, each with its number of nodes and its named processes. A system
+    /// without groups has one with an empty name.
+    pub groups: Vec<(String, u16, Vec<String>)>,
+}
+
+impl FaultNames {
+    /// Own fault of this name.
+    pub fn own(&self, name: &str) -> Option<&OwnFault> {
+        self.own.iter().find(|fault| fault.name == name)
+    }
+
+    /// Whether faults may aim at a group of this name.
+    pub fn has_group(&self, name: &str) -> bool {
+        !name.is_empty() && self.groups.iter().any(|(group, ..)| group == name)
+    }
+
+    /// Groups with a process of this name.
+    pub fn groups_with(&self, process: &str) -> Vec<&str> {
+        let groups = self.groups.iter().filter(|(.., all)| all.iter().any(|it| it == process));
+        groups.map(|(name, ..)| name.as_str()).collect()
+    }
+
+    /// Checks an aim, and adds the group that its own fault or its process implies.
+    ///
+    /// # Errors
+    /// If the system lacks a name, or the names do not fit together.
+    pub fn complete(&self, aim: &mut FaultAim) -> Result<(), String> {
+        if let Some(name) = &aim.own {
+            let own = self.own(name).ok_or_else(|| format!("there is no own fault '{name}'"))?;
+            if let Some(group) = &own.group
+                && aim.group.get_or_insert_with(|| group.clone()) != group
+            {
+                return Err(format!("'{name}' is only for the group '{group}'"));
+            }
+        }
+        if let Some(group) = aim.group.as_ref().filter(|group| !self.has_group(group)) {
+            return Err(format!("there is no group '{group}' that faults may harm"));
+        }
+        let Some(process) = &aim.process else { return Ok(()) };
+        match (&aim.group, &self.groups_with(process)[..]) {
+            (_, []) => return Err(format!("there is no process '{process}'")),
+            (Some(group), owners) if owners.contains(&group.as_str()) => {}
+            (Some(group), _) => return Err(format!("'{group}' has no process '{process}'")),
+            (None, owners) if owners.len() == self.groups.len() => {}
+            (None, [owner]) => aim.group = Some((*owner).to_owned()),
+            (None, _) => return Err(format!("only some groups have '{process}', so name one")),
+        }
+        Ok(())
+    }
+}
+
+/// All names, for the help of an error.
+impl fmt::Display for FaultNames {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let list = |names: &mut dyn Iterator<Item = &String>| {
+            let mut all: Vec<&str> = Vec::new();
+            for name in names {
+                if !name.is_empty() && !all.contains(&name.as_str()) {
+                    all.push(name);
+                }
+            }
+            if all.is_empty() { "none".to_owned() } else { all.join(", ") }
+        };
+        write!(
+            f,
+            "own faults: {}; groups that faults may harm: {}; named processes: {}",
+            list(&mut self.own.iter().map(|it| &it.name)),
+            list(&mut self.groups.iter().map(|it| &it.0)),
+            list(&mut self.groups.iter().flat_map(|it| &it.2)),
+        )
+    }
+}
