@@ -78,6 +78,11 @@ impl AimedSpec {
         self.items.iter().map(|item| item.info)
     }
 
+    /// Whether a nemesis uses a name of the system.
+    pub fn has_aims(&self) -> bool {
+        self.items.iter().any(|item| item.aim != *FaultAim::NONE)
+    }
+
     /// Number of slots in which each nemesis acts once, or once on every node if it goes through
     /// them all.
     pub fn slots(&self, overlap: bool) -> usize {
@@ -104,7 +109,8 @@ impl AimedNemesis {
         for part in parts {
             if let Some(variant) = built_in(&format!("{}:{part}", item.info.name)) {
                 item.info = variant;
-            } else if own.is_some() && targets.is_none() && OwnFault::targets_named(part).is_some() {
+            } else if own.is_some() && targets.is_none() && OwnFault::targets_named(part).is_some()
+            {
                 targets = OwnFault::targets_named(part);
             } else if item.aim.group.is_none() && names.has_group(part) {
                 item.aim.group = Some(part.into());

@@ -80,7 +80,7 @@ pub fn generate_with(
     times: FaultTimes,
 ) -> (Schedule, Vec<&'static NemesisInfo>) {
     let (schedule, nemeses, _) = AimedSpec::from(spec).generate(seed, load, options, times, false);
-(schedule, nemeses)
+    (schedule, nemeses)
 }
 
 /// As [`generate_with`], for unmodified programs. They get more faults of clocks, power and disks,
@@ -93,49 +93,54 @@ pub fn generate_for_programs(
     times: FaultTimes,
 ) -> (Schedule, Vec<&'static NemesisInfo>) {
     let (schedule, nemeses, _) = AimedSpec::from(spec).generate(seed, load, options, times, true);
-(schedule, nemeses)
+    (schedule, nemeses)
 }
 
 impl AimedSpec {
-/// As [`generate_with`] or, with `has_programs`, as [`generate_for_programs`]. Also returns the
-/// aim of each fault.
-pub fn generate(&self,
-    seed: Seed,
-    load: Nanos,
-    options: &GenerateOptions,
-    times: FaultTimes,
-    has_programs: bool,
-) -> (Schedule, Vec<&'static NemesisInfo>, Vec<FaultAim>) {
-    let options = &GenerateOptions { interval: times.interval.or(options.interval), ..*options };
-    let interval = interval(self, load, options, has_programs);
-    if self.items.is_empty() || interval == Nanos::ZERO {
-        return Default::default();
+    /// As [`generate_with`] or, with `has_programs`, as [`generate_for_programs`]. Also returns the
+    /// aim of each fault.
+    pub fn generate(
+        &self,
+        seed: Seed,
+        load: Nanos,
+        options: &GenerateOptions,
+        times: FaultTimes,
+        has_programs: bool,
+    ) -> (Schedule, Vec<&'static NemesisInfo>, Vec<FaultAim>) {
+        let options =
+            &GenerateOptions { interval: times.interval.or(options.interval), ..*options };
+        let interval = interval(self, load, options, has_programs);
+        if self.items.is_empty() || interval == Nanos::ZERO {
+            return Default::default();
+        }
+        let mut planner = Planner {
+            seed: seed.child("nemesis"),
+            interval,
+            options: *options,
+            turns: vec![0; self.items.len()],
+            planned: Vec::new(),
+            nemeses: Vec::new(),
+            times,
+            has_programs,
+        };
+        for slot in 0..load.0 / interval.0 {
+            planner.plan_slot(self, slot, options.overlap);
+        }
+        let (schedule, positions) = planner.into_schedule();
+        let items = positions.iter().map(|position| &self.items[*position]);
+        (
+            schedule,
+            items.clone().map(|it| it.info).collect(),
+            items.map(|it| it.aim.clone()).collect(),
+        )
     }
-    let mut planner = Planner {
-        seed: seed.child("nemesis"),
-        interval,
-        options: *options,
-        turns: vec![0; self.items.len()],
-        planned: Vec::new(),
-        nemeses: Vec::new(),
-        times,
-        has_programs,
-    };
-    for slot in 0..load.0 / interval.0 {
-        planner.plan_slot(self, slot, options.overlap);
-    }
-    let (schedule, positions) = planner.into_schedule();
-let items = positions.iter().map(|position| &self.items[*position]);
-(schedule, items.clone().map(|it| it.info).collect(), items.map(|it| it.aim.clone()).collect())
-}
 }
 
 fn interval(spec: &AimedSpec, load: Nanos, options: &GenerateOptions, has_programs: bool) -> Nanos {
     let count = spec.items.len() as u64;
-    let period =
-        spec.nemeses().map(|item| options.pace(item.template, has_programs).period).max();
-let least = spec.slots(options.overlap) as u64 + 1;
-let most = if options.overlap { (SLOTS_MAX / count.max(1)).max(1) } else { SLOTS_MAX };
+    let period = spec.nemeses().map(|item| options.pace(item.template, has_programs).period).max();
+    let least = spec.slots(options.overlap) as u64 + 1;
+    let most = if options.overlap { (SLOTS_MAX / count.max(1)).max(1) } else { SLOTS_MAX };
     let fitting = period.unwrap_or_default().min(Nanos(load.0 / least));
     options.interval.unwrap_or(fitting).max(Nanos(load.0.div_ceil(most)))
 }
@@ -160,9 +165,9 @@ impl Planner {
             (0..count).for_each(|index| self.fill_slot(spec, index, slot));
             return;
         }
-let slots = |index: usize| std::iter::repeat_n(index, spec.items[index].slots);
-let mut order: Vec<usize> = (0..count).flat_map(slots).collect();
-let round = slot / order.len() as u64;
+        let slots = |index: usize| std::iter::repeat_n(index, spec.items[index].slots);
+        let mut order: Vec<usize> = (0..count).flat_map(slots).collect();
+        let round = slot / order.len() as u64;
         self.seed.child_at("round", round).random().shuffle(&mut order);
         self.fill_slot(spec, order[(slot % order.len() as u64) as usize], slot);
     }
@@ -170,7 +175,7 @@ let round = slot / order.len() as u64;
     /// Fills a slot with the faults of one nemesis.
     fn fill_slot(&mut self, spec: &AimedSpec, index: usize, slot: u64) {
         let aimed = &spec.items[index];
-let item = aimed.info;
+        let item = aimed.info;
         let times = if item.has_fitted_length() { self.times } else { FaultTimes::default() };
         let (pace, medium) =
             (self.options.pace(item.template, self.has_programs), self.options.medium);
@@ -203,8 +208,10 @@ let item = aimed.info;
                 }
                 (template, _) => {
                     let drawn = match aimed.own_fault(turn) {
-Some(own) => vec![own],
-None if self.has_programs => template.draw_for_programs((self.seed, turn), medium, &mut random),
+                        Some(own) => vec![own],
+                        None if self.has_programs => {
+                            template.draw_for_programs((self.seed, turn), medium, &mut random)
+                        }
                         None => vec![template.draw(turn, medium, &mut random)],
                     };
                     let (at, lasts) = time(&mut random);

@@ -1,8 +1,12 @@
 //! Inputs of a run that its plan has no place for.
 
+mod faults;
+
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use crate::{Group, NodeId, Topology};
+use crate::{ClaimLevel, FaultAim, FaultId, Group, NodeId, Topology};
 
 /// Content of `test.json`, which a run has unless all fields are empty. It holds names and numbers,
 /// never a command.
@@ -13,6 +17,13 @@ pub struct TestFile {
     /// Groups of nodes; empty if the system names none.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<Group>,
+    /// Aims of the planned faults that have one.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub faults: BTreeMap<FaultId, FaultAim>,
+    /// Levels of the claim, each with the own faults under which it holds; empty if the run has no
+    /// own fault.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub claimed: Vec<(ClaimLevel, Vec<String>)>,
 }
 
 impl TestFile {

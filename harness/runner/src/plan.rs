@@ -11,12 +11,15 @@ mod recovery;
 mod schedule;
 mod swarm;
 mod system;
+mod written_schedule;
 
 pub(crate) use files::with_absolute_paths;
 pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
-pub use schedule::spec;
+pub(crate) use schedule::aimed_spec;
+pub use schedule::{spec, spec_for_any_folder};
 pub use system::served_by;
+pub(crate) use written_schedule::{Aims, WrittenSchedule};
 
 use tribunal_history::{BugSet, Plan, Seed, Setting};
 use tribunal_systems::Foreign;
@@ -36,6 +39,8 @@ struct SettingSources<'a> {
     settings: &'a Settings,
     /// Stored plan that the run repeats.
     base: Option<Plan>,
+    /// Aims of its faults.
+    base_aims: Aims,
     /// Values drawn by `--swarm`.
     drawn: Option<DrawnSettings>,
     decided: Vec<Setting>,
@@ -73,7 +78,9 @@ impl SettingSources<'_> {
 pub fn prepare(settings: &Settings, context: &Context) -> Result<PreparedTest, Failure> {
     let base =
         settings.plan.as_deref().map(|name| files::read_plan(&context.store, name)).transpose()?;
-    prepare_with(settings, base, context)
+    let aims =
+        settings.plan.as_deref().map(|name| files::read_aims(&context.store, name)).transpose()?;
+    prepare_aimed(settings, base, aims.unwrap_or_default(), context)
 }
 
 /// Determines the plan of a run that repeats `base`; flags take precedence.
@@ -85,10 +92,24 @@ pub(crate) fn prepare_with(
     base: Option<Plan>,
     context: &Context,
 ) -> Result<PreparedTest, Failure> {
+    prepare_aimed(settings, base, Aims::new(), context)
+}
+
+/// As [`prepare_with`], for a plan whose faults have aims.
+///
+/// # Errors
+/// As [`prepare`].
+pub(crate) fn prepare_aimed(
+    settings: &Settings,
+    base: Option<Plan>,
+    base_aims: Aims,
+    context: &Context,
+) -> Result<PreparedTest, Failure> {
     if settings.swarm && base.is_some() {
         return Err(usage("--swarm and --plan exclude each other", "leave one of them out"));
     }
-    let mut sources = SettingSources { settings, base, drawn: None, decided: Vec::new(), context };
+    let mut sources =
+        SettingSources { settings, base, base_aims, drawn: None, decided: Vec::new(), context };
     let (shared, workload) = system::system_and_workload(&mut sources)?;
     let system = &*shared;
     let cluster = cluster(&mut sources, system)?;

@@ -18,7 +18,7 @@ use std::path::Path;
 
 use tribunal_cluster::SpecFn;
 use tribunal_history::{
-    BugInfo, Claim, CoverageMark, FaultFamily, FaultId, Function, Object, Plan, Promise,
+    BugInfo, Claim, CoverageMark, FaultFamily, FaultId, FaultNames, Function, Object, Plan, Promise,
 };
 use tribunal_nodes::erased::Protocol;
 use tribunal_nodes::{Config, CoreInfo, NodeCount, NodeOption};
@@ -75,6 +75,11 @@ impl dyn SystemUnderTest + '_ {
     /// Further parts of a system that a `system.toml` describes.
     pub(crate) fn folder(&self) -> Option<&FolderSystem> {
         self.programs()?.folder()
+    }
+
+    /// Names of the system that the faults of this plan may use.
+    pub(crate) fn fault_names(&self, plan: &Plan) -> FaultNames {
+        self.folder().map(|folder| folder.fault_names(plan)).unwrap_or_default()
     }
 
     pub(crate) fn is_only_simulated(&self) -> bool {

@@ -9,7 +9,7 @@ pub use crate::context::Context;
 pub use crate::failure::{at_line, usage};
 pub use crate::input::read_text;
 pub use crate::interrupts::InterruptCounter;
-pub use crate::plan::{PreparedTest, prepare, served_by, spec};
+pub use crate::plan::{PreparedTest, prepare, served_by, spec, spec_for_any_folder};
 pub use crate::replay::{ReplaySettings, replay};
 pub use crate::run::sim::trace;
 pub use crate::run::threshold::{Threshold, is_missed};

@@ -1,8 +1,8 @@
 //! A fault as text, for all outputs.
 
 use tribunal_history::{
-    At, Fault, FaultFamily, FaultRecord, Group, Injection, Nanos, Phase, Record, Roles, Trial,
-    WitnessOperation,
+    At, Fault, FaultAim, FaultFamily, FaultRecord, Group, Injection, Nanos, Phase, Record, Roles,
+    Trial, WitnessOperation,
 };
 
 use crate::faults::sides;
@@ -48,6 +48,8 @@ pub(crate) struct FaultView<'a> {
     /// Name such as `partition #2`.
     pub(crate) name: String,
     pub(crate) family: FaultFamily,
+    /// Name of the own fault or else of the family.
+    pub(crate) label: String,
     pub(crate) what: String,
     pub(crate) fate: Fate,
     /// Planned start of the fault; `None` if the start depends on other events.
@@ -92,7 +94,15 @@ pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultVie
     let mut views: Vec<_> = record
         .faults
         .iter()
-        .map(|fault| view(fault, load, trial.plan.nodes, &record.test().groups))
+        .map(|fault| {
+            view(
+                fault,
+                record.test().aim(fault.planned.id),
+                load,
+                trial.plan.nodes,
+                &record.test().groups,
+            )
+        })
         .collect();
     if trial.plan.cluster == "none" {
         // The kind of another tool's fault is only the closest one, so show the tool's own words.
@@ -107,6 +117,7 @@ pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultVie
 
 fn view<'a>(
     record: &'a FaultRecord,
+    aim: &FaultAim,
     load: Nanos,
     nodes: u16,
     groups: &'a [Group],
@@ -122,6 +133,7 @@ fn view<'a>(
         (None, None, Some(began)) if !planned.is_departure() => Some(began + INSTANT_WINDOW),
         (None, _, _) => None,
     };
+    let label = clean(aim.own.as_deref().unwrap_or(planned.family_name()), 40);
     FaultView {
         record,
         groups,
@@ -129,17 +141,18 @@ fn view<'a>(
             _ if planned.is_unknown() => format!("unknown fault #{}", planned.id),
             // `client #2` would read like the name of a client.
             FaultFamily::Client => format!("client fault #{}", planned.id),
-            family => format!("{family} #{}", planned.id),
+            _ => format!("{label} #{}", planned.id),
         },
         family: planned.family,
-        what: planned.describe(),
+        label,
+        what: clean(&aim.describe(planned), 400),
         fate: fate(record),
         planned_from,
         planned: planned_words(record, planned_from),
         began,
         ended,
         actual: actual_words(record, began),
-        intended: clean(&planned.targets.to_string(), 80),
+        intended: clean(&aim.targets(planned), 80),
         resolved: record.resolved.as_ref().map_or("–".into(), |it| targets(it, nodes, groups)),
         evidence: evidence(record),
         observation: record.observed.as_ref().map_or("–".into(), |it| leaders(it, groups)),
@@ -198,9 +211,10 @@ fn actual_words(record: &FaultRecord, began: Option<Nanos>) -> String {
 }
 
 fn evidence(record: &FaultRecord) -> String {
-    // Faults of disks list the files of several nodes.
+    // Faults of disks list the files of several nodes, and own faults quote their commands.
     let most = match record.planned.family {
         FaultFamily::Power | FaultFamily::Disk | FaultFamily::DiskLoss => 4_000,
+        FaultAim::OWN_FAMILY => 2_000,
         _ => 200,
     };
     let mut parts = Vec::new();

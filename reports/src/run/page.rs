@@ -1,7 +1,7 @@
 //! HTML page of one run: collects all data and fills the template.
 
 use askama::Template;
-use tribunal_history::{ClaimLevel, Nanos, NodeId, Record, TimeBase, Trial};
+use tribunal_history::{Nanos, NodeId, Record, TimeBase, Trial};
 
 use crate::faults::table::{self as fault_table, FaultRow};
 use crate::faults::view::fault_views;
@@ -194,7 +194,7 @@ pub fn render_html_with_logs(
             &mut cuts,
         ),
         settings: settings(trial, &mut cuts),
-        claim: claim(trial),
+        claim: claim(trial, record),
         timings: timings(trial, &mut cuts),
         summary: &summary,
         cuts,
@@ -283,8 +283,8 @@ fn timings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<Fact> {
 }
 
 /// Text of each level of the claim, such as `linearizable under partition, kill`.
-fn claim(trial: &Trial) -> Vec<String> {
-    trial.claim.rungs.iter().take(8).map(ClaimLevel::describe).collect()
+fn claim(trial: &Trial, record: &Record) -> Vec<String> {
+    record.test().describe_claim(&trial.claim).iter().take(8).map(|it| clean(it, 2_000)).collect()
 }
 
 fn note_cut(count: usize, most: usize, what: &str, cuts: &mut Vec<String>) {

@@ -135,7 +135,7 @@ impl TimelineData<'_> {
             let id = fault.record.planned.id;
             Some(json!({
                 "id": id.to_string(),
-                "family": fault.record.planned.family_name(),
+                "family": fault.label,
                 "what": fault.what,
                 "targets": fault.resolved,
                 "interval": span(began, fault.ended),

@@ -7,14 +7,17 @@ use crate::faults::view::FaultView;
 use crate::figures::series::Series;
 use crate::timeline::node_lanes::{NodeLane, node_lanes};
 
+/// Maximum number of rows for faults; more than a system can have.
+const FAMILIES_MAX: usize = 64;
+
 /// All data of a run that belongs on the time axis.
 pub(crate) struct StripData<'a> {
     /// End of the axis.
     pub(crate) end: Nanos,
     pub(crate) phases: &'a [PhaseSpan],
     pub(crate) faults: &'a [FaultView<'a>],
-    /// Fault families that occur, in the order of the report.
-    pub(crate) families: Vec<FaultFamily>,
+    /// Fault families and own faults that occur, in the order of the report.
+    pub(crate) families: Vec<&'a str>,
     pub(crate) nodes: Vec<NodeLane>,
     /// Number of nodes that are not drawn.
     pub(crate) nodes_left_out: u16,
@@ -31,7 +34,14 @@ impl<'a> StripData<'a> {
     ) -> StripData<'a> {
         let end = end(trial, record, faults);
         let nodes = node_lanes(record, trial.plan.nodes, end);
-        let family = |family: &FaultFamily| faults.iter().any(|fault| fault.family == *family);
+        let mut families: Vec<&str> = Vec::new();
+        for family in FaultFamily::ALL {
+            for fault in faults.iter().filter(|fault| fault.family == *family) {
+                if families.len() < FAMILIES_MAX && !families.contains(&fault.label.as_str()) {
+                    families.push(&fault.label);
+                }
+            }
+        }
         let mut findings: Vec<Nanos> = trial.violations().filter_map(|it| it.at).collect();
         findings.sort_with(Ord::cmp);
         findings.dedup();
@@ -39,7 +49,7 @@ impl<'a> StripData<'a> {
             end,
             phases: &trial.phases,
             faults,
-            families: FaultFamily::ALL.iter().copied().filter(family).collect(),
+            families,
             nodes_left_out: trial.plan.nodes - nodes.len() as u16,
             nodes,
             series: Series::new(&record.history, end),

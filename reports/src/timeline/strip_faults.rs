@@ -1,6 +1,6 @@
 //! Strips for the faults and the nodes.
 
-use tribunal_history::{FaultFamily, Nanos};
+use tribunal_history::Nanos;
 
 use crate::drawing::svg::{Anchor, box_to, line_to, move_to};
 use crate::faults::view::{Fate, FaultView};
@@ -31,7 +31,7 @@ pub(crate) fn draw(canvas: &mut Canvas<'_>, cuts: &mut Vec<String>) {
     canvas.y += GAP;
     let data = canvas.data;
     for family in &data.families {
-        draw_family(canvas, *family);
+        draw_family(canvas, family);
         canvas.y += FAMILY_HEIGHT;
     }
     let rest = data.faults.len().saturating_sub(FAULTS_MAX);
@@ -46,12 +46,11 @@ pub(crate) fn draw(canvas: &mut Canvas<'_>, cuts: &mut Vec<String>) {
     canvas.y += GAP;
 }
 
-fn draw_family(canvas: &mut Canvas<'_>, family: FaultFamily) {
+fn draw_family(canvas: &mut Canvas<'_>, label: &str) {
     let y = canvas.y;
     let data = canvas.data;
-    let first = data.faults.iter().find(|fault| fault.family == family);
-    canvas.name(y + 11.0, first.map_or(family.as_str(), |it| it.record.planned.family_name()), "");
-    let faults = data.faults.iter().take(FAULTS_MAX).filter(|fault| fault.family == family);
+    canvas.name(y + 11.0, label, "");
+    let faults = data.faults.iter().take(FAULTS_MAX).filter(|fault| fault.label == label);
     let mut sides = String::new();
     for fault in faults {
         draw_fault(canvas, fault, y + 2.0, &mut sides);

@@ -156,7 +156,7 @@ fn fault_text(
     all: &[FaultView<'_>],
 ) -> String {
     let describe = |it: &&FaultView<'_>| {
-        let what = if it.what.starts_with(it.family.as_str()) {
+        let what = if it.what.starts_with(it.family.as_str()) || it.what == it.label {
             String::new()
         } else {
             format!(" ({})", it.what)

@@ -10,7 +10,8 @@ use tribunal_history::sorted::Sort;
 use tribunal_runner::ClusterKind;
 use tribunal_runner::unstable::keys::{Key, Kind};
 use tribunal_runner::unstable::{
-    Entry, FailOn, Threshold, at_line, keys, parse_time, read_text, spec, suggest,
+    Entry, FailOn, Threshold, at_line, keys, parse_time, read_text, spec, spec_for_any_folder,
+    suggest,
 };
 use tribunal_systems::is_folder;
 
@@ -50,6 +51,8 @@ struct Source<'a> {
     path: &'a Path,
     /// Positions of the line ends.
     line_ends: Vec<usize>,
+    /// Whether a profile names the folder of a system, which may have further nemeses.
+    has_folders: bool,
 }
 
 impl ProjectFile {
@@ -64,12 +67,19 @@ impl ProjectFile {
     }
 
     pub(super) fn parse(path: &Path, text: &str) -> Result<ProjectFile, Failure> {
-        let source = Source { path, line_ends: text.match_indices('\n').map(|it| it.0).collect() };
+        let mut source = Source {
+            path,
+            has_folders: false,
+            line_ends: text.match_indices('\n').map(|it| it.0).collect(),
+        };
         let table = DeTable::parse(text).map_err(|error| {
             let failure =
                 usage(error.message(), "write the file in TOML; see docs/project-file.md");
             source.at(&error.span().unwrap_or(0..0), failure)
         })?;
+        let all = table.get_ref().get("profile").and_then(|it| it.get_ref().as_table());
+        let systems = all.into_iter().flatten().filter_map(|(_, it)| it.get_ref().get("system"));
+        source.has_folders = systems.filter_map(|it| it.get_ref().as_str()).any(is_folder);
         let mut profiles = Vec::new();
         for (key, value) in table.get_ref().iter() {
             let name: &str = key.get_ref();
@@ -251,6 +261,7 @@ impl Source<'_> {
                 let refused = |why| usage(format!("{name}: {why}"), "write it as 500ms, 20s or 2m");
                 parse_time(&text).map_err(refused)?;
             }
+            (_, "nemesis") if self.has_folders => drop(spec_for_any_folder(&text)?),
             (_, "nemesis") => drop(spec(&text)?),
             (_, "cluster") => drop(ClusterKind::named(&text)?),
             (_, "fail-on") => drop(FailOn::list(&text)?),

@@ -1,6 +1,6 @@
 //! `tribunal run --dry-run`: prints a plan and does not run it.
 
-use tribunal_history::{At, Group, PlannedFault, jsonl};
+use tribunal_history::{At, FaultAim, Group, PlannedFault, jsonl};
 use tribunal_runner::unstable::{Settings, prepare_first, prepare_run};
 
 use crate::args::{Cli, Format};
@@ -43,7 +43,7 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
     }
     output::line(format!("\nschedule, {planned} faults"));
     for fault in &prepared.plan.schedule.faults {
-        output::line(format!("  {}", planned_words(fault)));
+        output::line(format!("  {}", planned_words(fault, prepared.test().aim(fault.id))));
         if let Some(reason) = skipped.get(&fault.id) {
             output::line(format!("      will be skipped: {reason}"));
         }
@@ -75,12 +75,12 @@ fn group_words(group: &Group) -> String {
 }
 
 /// Description of a planned fault.
-fn planned_words(fault: &PlannedFault) -> String {
+fn planned_words(fault: &PlannedFault, aim: &FaultAim) -> String {
     let at = match fault.at {
         At::Time(time) => format!("at {time}"),
         At::After { fault, delay } => format!("{delay} after #{fault}"),
         At::Mark { mark } => format!("when {mark}"),
     };
     let lasts = fault.lasts.map(|lasts| format!(" for {lasts}")).unwrap_or_default();
-    format!("#{} {at}{lasts}: {} on {}", fault.id, fault.describe(), fault.targets)
+    format!("#{} {at}{lasts}: {} on {}", fault.id, aim.describe(fault), aim.targets(fault))
 }

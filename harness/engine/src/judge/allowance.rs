@@ -1,6 +1,8 @@
 //! Decides whether a claim allows a violation.
 
-use tribunal_history::{Claim, ClaimLevel, FaultProfile, Finding, Nanos, Promise, Record};
+use tribunal_history::{
+    Claim, ClaimLevel, FaultProfile, Finding, Nanos, Promise, Record, TestFile,
+};
 
 /// Subject of a promise. A level never stands in for one about another subject.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,8 +73,10 @@ pub(super) fn allowed_by(
 ) -> Option<String> {
     let had_begun =
         |begun: Option<Nanos>| finding.at.is_none_or(|at| begun.is_some_and(|begun| begun <= at));
-    let faults =
-        FaultProfile::recorded(record.faults.iter().filter(|fault| had_begun(fault.begun)));
+    let begun = || record.faults.iter().filter(|fault| had_begun(fault.begun));
+    let (faults, own) =
+        (FaultProfile::recorded(begun()), record.test().effective_own_faults(&mut begun()));
+    let claim = &record.test().claim_under(claim.clone(), &own);
     let permits = |level: &&ClaimLevel| match planted {
         true => level.by_design.contains(&finding.anomaly),
         false => level.permits(&finding.checker, &finding.anomaly),
@@ -88,9 +92,9 @@ pub(super) fn allowed_by(
             format!("the system promises only that {}", level.promise.meaning())
         }
     };
-    let names: Vec<&str> = faults.families.iter().map(|family| family.as_str()).collect();
+    let names = TestFile::fault_names(&faults.families, &own);
     Some(match names.is_empty() {
         true => allowed,
-        false => format!("after faults of the kind {}, {allowed}", names.join(", ")),
+        false => format!("after faults of the kind {names}, {allowed}"),
     })
 }

@@ -45,7 +45,7 @@ pub fn judge_run(
                 .filter(|it| GateKind::of(it) == GateKind::Service)
                 .for_each(|it| it.passed = None);
         }
-        trial.gates.push(obligations.gate());
+        trial.gates.push(obligations.gate(record));
         trial.findings = checked.findings.into_iter().chain(observed.findings).collect();
         trial.expected = checked.expected.into_iter().chain(observed.expected).collect();
         let expected = trial.expected.iter().map(|expected| &expected.finding);

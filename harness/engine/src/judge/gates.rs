@@ -1,6 +1,6 @@
 //! Gate of the claim, and the kinds of gates that the verdict treats specially.
 
-use tribunal_history::{Check, Claim, FaultFamily, FaultProfile, Record, Trial};
+use tribunal_history::{Check, Claim, FaultFamily, FaultProfile, Record, TestFile, Trial};
 
 /// Name in `run.json` of the gate that checks the faults against the system's claim.
 const CLAIM_GATE: &str = "faults inside the claim";
@@ -36,15 +36,22 @@ pub fn claim_gate_if_failed(trial: &Trial, record: &Record) -> Option<Check> {
     if trial.gates.iter().any(|gate| GateKind::of(gate) == GateKind::Claim) {
         return None;
     }
-    let gate = claim_gate(&trial.claim, &FaultProfile::recorded(&record.faults));
+    let gate = claim_gate(&trial.claim, &FaultProfile::recorded(&record.faults), record);
     (gate.passed == Some(false)).then_some(gate)
 }
 
 /// Gate: the claim covers the faults of the run.
-pub(super) fn claim_gate(claim: &Claim, effective: &FaultProfile) -> Check {
-    let names = |families: &[FaultFamily]| {
-        let names: Vec<_> = families.iter().map(|family| family.as_str()).collect();
-        if names.is_empty() { "no faults".to_owned() } else { names.join(", ") }
+pub(super) fn claim_gate(claim: &Claim, effective: &FaultProfile, record: &Record) -> Check {
+    let test = record.test();
+    let mut own = test.effective_own_faults(&mut record.faults.iter());
+    let claim = &test.claim_under(claim.clone(), &own);
+    let is_unlisted = |name: &&str| !test.claimed.iter().flat_map(|it| &it.1).any(|it| it == name);
+    if own.iter().any(is_unlisted) {
+        own.retain(is_unlisted);
+    }
+    let names = |families: &[FaultFamily]| match families {
+        [] => "no faults".to_owned(),
+        _ => TestFile::fault_names(families, &own),
     };
     let families = &effective.families;
     let (passed, figure) = match claim.rung(effective) {

@@ -58,7 +58,7 @@ pub fn judge(
     let JudgeContext { claim, effective, planted } = context;
     let found = checkers.iter().flat_map(|checker| checker.check(record, budget)).collect();
     let (findings, expected) = set_expected_apart(found, record, claim, planted);
-    gates.push(claim_gate(claim, effective));
+    gates.push(claim_gate(claim, effective, record));
     let grounds = Grounds {
         findings: &findings,
         has_expected: !expected.is_empty(),

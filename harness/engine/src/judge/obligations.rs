@@ -185,8 +185,8 @@ impl Obligations {
     }
 
     /// Gate: the claim covers the faults.
-    pub(super) fn gate(&self) -> Check {
-        claim_gate(&self.claim, &self.faults)
+    pub(super) fn gate(&self, record: &Record) -> Check {
+        claim_gate(&self.claim, &self.faults, record)
     }
 }
 

@@ -1,6 +1,7 @@
 //! State of the fault schedule: waiting, active and completed faults.
 
 mod absence;
+mod aims;
 mod changes;
 mod counting;
 mod targets;
@@ -9,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::{Command, Entry};
 use tribunal_history::{
-    At, CoverageMark, FaultId, FaultRecord, Injection, Nanos, NodeId, NodeReading, Plan,
+    At, CoverageMark, FaultAim, FaultId, FaultRecord, Injection, Nanos, NodeId, NodeReading, Plan,
     PlannedFault, PlannedKind, Roles, Seed, Topology,
 };
 
@@ -65,6 +66,7 @@ pub(super) struct Installation {
 /// Fault of the schedule.
 pub(super) struct FaultEntry {
     pub(super) record: FaultRecord,
+    pub(super) aim: FaultAim,
     pub(super) stage: Stage,
     /// True if the fault was skipped because the cluster does not support it.
     pub(super) unsupported: bool,
@@ -89,9 +91,10 @@ pub(super) enum Stage {
 }
 
 impl FaultEntry {
-    const fn new(planned: PlannedFault) -> FaultEntry {
+    fn new(planned: PlannedFault) -> FaultEntry {
         FaultEntry {
             record: FaultRecord::planned(planned),
+            aim: FaultAim::default(),
             stage: Stage::Waiting,
             unsupported: false,
             invoked: 0,
@@ -163,6 +166,7 @@ impl FaultTracker {
     /// Start time of a waiting fault, if it is known.
     fn begins(&self, entry: &FaultEntry, load: Nanos) -> Option<Nanos> {
         match entry.record.planned.at {
+            _ if self.must_wait(entry) => None,
             At::Time(offset) => Some(load + offset),
             At::After { fault, delay } => {
                 let other = self.entries.iter().find(|other| other.record.planned.id == fault)?;
@@ -281,7 +285,7 @@ impl FaultTracker {
         let Some(index) = self.find(id, Stage::Healing) else { return };
         let entry = &mut self.entries[index];
         entry.record.effective = effective.or(entry.record.effective);
-        if self.has_commands && entry.targets_kept_answering() {
+        if self.has_commands && entry.aim.own.is_none() && entry.targets_kept_answering() {
             entry.record.effective = Some(false);
         }
         if injection.is_installed() {
@@ -402,7 +406,7 @@ impl FaultTracker {
                 let planned = &entry.record.planned;
                 let nodes = entry.record.resolved.as_ref().map_or(&[][..], |fault| &fault.nodes);
                 let names: Vec<_> = nodes.iter().map(NodeId::to_string).collect();
-                let words = format!("{} {}", planned.describe(), names.join(","));
+                let words = format!("{} {}", entry.aim.describe(planned), names.join(","));
                 words.trim_end().to_owned()
             })
             .collect()

@@ -7,7 +7,7 @@
 mod more_evidence;
 mod outage;
 
-use tribunal_history::{FaultFamily, Nanos, NodeId, Outcome, Role};
+use tribunal_history::{Nanos, NodeId, Outcome, Role};
 use tribunal_nemesis::fitted_length;
 
 use super::faults::Stage;
@@ -42,11 +42,11 @@ pub(super) struct Pacer {
     /// Whether a wait reached its limit. The run then does not wait for that again.
     pub(super) gave_up_failover: bool,
     gave_up_recovery: bool,
-    /// Families that have had a fault with a fitted length.
-    begun: Vec<FaultFamily>,
+    /// Families and own faults that have had a fault with a fitted length.
+    begun: Vec<String>,
     has_aimed_at_leader: bool,
-    /// Family of each fault that the run has added.
-    added: Vec<FaultFamily>,
+    /// Name of each fault that the run has added.
+    added: Vec<String>,
     /// What the run waits for, for the progress line.
     pub(super) waits_for: Option<String>,
 }
@@ -213,11 +213,12 @@ impl Run {
         let aimed = self.against_leader(live, index).filter(|_| !live.pacer.has_aimed_at_leader);
         let has_no_failover = live.pacer.gave_up_failover || self.has_no_failover(live);
         let is_added = index >= self.plan.schedule.faults.len();
+        let name = self.faults.entries[index].name().to_owned();
         let fault = &mut self.faults.entries[index].record.planned;
         // These faults must give evidence, so none of them is short.
-        let is_needed = aimed.is_some() || is_added || !live.pacer.begun.contains(&fault.family);
+        let is_needed = aimed.is_some() || is_added || !live.pacer.begun.contains(&name);
         if is_needed {
-            live.pacer.begun.push(fault.family);
+            live.pacer.begun.push(name);
         }
         if let Some(aimed) = aimed {
             (*fault, live.pacer.has_aimed_at_leader) = (aimed, true);

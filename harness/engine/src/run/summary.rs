@@ -3,13 +3,12 @@
 mod fault_gates;
 mod live_gates;
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
-    Check, ExitRecord, FaultFamily, FaultProfile, Function, Nanos, NodeId, Outcome, PhaseSpan,
+    Check, ExitRecord, FaultProfile, Function, Nanos, NodeId, Outcome, PhaseSpan,
 };
 
 use super::Run;
-use super::faults::FaultEntry;
 use fault_gates::healing_gate;
 use live_gates::WAITING_REMEDIES;
 
@@ -150,10 +149,9 @@ impl Run {
     /// Summary of the run; preliminary before its end.
     pub fn summary(&self) -> RunSummary {
         let entries = self.faults.entries();
-        let families: SortedSet<_> = entries.iter().map(family).collect();
         let mut gates = vec![self.functions_gate()];
-        for family in FaultFamily::ALL.iter().filter(|family| families.contains(family)) {
-            gates.extend(self.family_gates(self.live.as_deref(), *family));
+        for name in self.faults.names() {
+            gates.extend(self.family_gates(self.live.as_deref(), name));
         }
         gates.extend(self.live.as_ref().and_then(|live| self.failover_gate(live)));
         let mut health = self.health();
@@ -298,8 +296,4 @@ impl Run {
 
 fn health_row(name: &str, passed: Option<bool>, figure: String) -> Check {
     Check { name: name.into(), passed, figure, remedy: String::new(), shared: false }
-}
-
-fn family(entry: &FaultEntry) -> FaultFamily {
-    entry.record.planned.family
 }

@@ -13,7 +13,7 @@ use super::file::{CampaignFile, DIMENSIONS, Entry, THRESHOLDS, rank};
 use crate::commands::bug_flags;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::{PreparedTest, spec};
+use crate::plan::{PreparedTest, aimed_spec};
 use crate::run::threshold::overlaid;
 use crate::settings::Settings;
 use crate::text::quoted;
@@ -87,6 +87,8 @@ impl CampaignFile {
         let mut seen = SortedSet::new();
         for entry in &self.matrix {
             let (mut refused, mut can_run) = (None, false);
+            // A nemesis that no system of the matrix knows is misspelt.
+            let (mut known, mut unknown) = (Vec::new(), Vec::new());
             for mut draft in self.drafts(entry)? {
                 if let Some(seed) = seed.filter(|_| !entry.settings.contains_key("seed")) {
                     draft.insert(rank("seed"), vec!["--seed".into(), seed.to_string()]);
@@ -98,7 +100,14 @@ impl CampaignFile {
                 }
                 draft.insert(rank(THRESHOLDS), self.threshold_flags(entry, given));
                 let words = words(&draft);
-                match check(&words) {
+                let (checked, nemesis) = (check(&words), draft.get(&rank("nemesis")).cloned());
+                match &checked {
+                    Err(failure) if failure.message.starts_with("unknown nemesis") => unknown.push(
+                        (nemesis, Failure::new(failure.status, &failure.message, &failure.help)),
+                    ),
+                    _ => known.push(nemesis),
+                }
+                match checked {
                     Ok(prepared) => {
                         can_run = true;
                         let (id, name) = (id(&prepared.plan, &words), name(&prepared.plan, &draft));
@@ -122,7 +131,8 @@ impl CampaignFile {
                     return Err(self.failure(entry.line, failure));
                 }
             }
-            if let Some(failure) = refused.filter(|_| !can_run) {
+            let misspelt = unknown.into_iter().find(|(nemesis, _)| !known.contains(nemesis));
+            if let Some(failure) = refused.filter(|_| !can_run).or(misspelt.map(|it| it.1)) {
                 return Err(self.failure(self.line_of(entry, &failure), failure));
             }
         }
@@ -246,7 +256,7 @@ fn check(words: &[String]) -> Result<PreparedTest, Failure> {
     let plan = &prepared.plan;
     let refuse = |message: String| Err(Failure::new(Status::Usage, message, "leave it out"));
     let medium = (prepared.cluster.medium)(plan, &*prepared.system);
-    for nemesis in spec(&plan.nemesis)?.items() {
+    for nemesis in aimed_spec(&plan.nemesis, &prepared.system.fault_names(plan))?.nemeses() {
         let is_supported = match nemesis.reach() {
             SupportedOn::Every => true,
             SupportedOn::Packets => {

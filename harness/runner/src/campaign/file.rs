@@ -13,7 +13,7 @@ use tribunal_systems::{SYSTEMS, System, is_folder, maelstrom_command};
 use tribunal_workloads::WORKLOADS;
 
 use crate::failure::Failure;
-use crate::plan::spec;
+use crate::plan::{spec, spec_for_any_folder};
 use crate::run::threshold::Threshold;
 use crate::settings::keys;
 use crate::settings::keys::Kind;
@@ -109,6 +109,8 @@ pub(super) struct CampaignFile {
 struct Source<'a> {
     path: &'a str,
     text: &'a str,
+    /// Whether the file names the folder of a system, which may have further nemeses.
+    has_folders: bool,
 }
 
 type Table<'a> = DeTable<'a>;
@@ -126,12 +128,13 @@ impl CampaignFile {
     }
 
     fn parse(path: &str, text: &str, stem: &str) -> Result<CampaignFile, Failure> {
-        let source = Source { path, text };
+        let mut source = Source { path, text, has_folders: false };
         let table = DeTable::parse(text).map_err(|error| {
             let span = error.span().unwrap_or(0..0);
             source.failure(&span, error.message(), "write the file in TOML; see docs/campaigns.md")
         })?;
         let table = table.get_ref();
+        source.has_folders = table.values().any(has_folders);
         source.require_known(table, &["name", "defaults", "matrix"])?;
         let name = match table.get("name") {
             Some(value) => source.text(value, "name")?,
@@ -265,6 +268,7 @@ impl Source<'_> {
         for value in list.iter() {
             let name = value.get_ref().as_str().ok_or_else(expected)?;
             let checked = match key {
+                "nemeses" if self.has_folders => spec_for_any_folder(name),
                 "nemeses" => spec(name).map(|spec| spec.to_string()),
                 _ if known(key).contains(&name) => Ok(name.to_owned()),
                 "systems" if is_folder(name) || maelstrom_command(name).is_some() => {
@@ -312,6 +316,15 @@ impl Source<'_> {
             _ => "a text such as \"10s\"",
         };
         words.ok_or_else(|| self.wrong_kind(value, key, expected))
+    }
+}
+
+/// Whether a table, or one in a list of tables, has a folder among its systems.
+fn has_folders(value: &Value<'_>) -> bool {
+    match value.get_ref() {
+        DeValue::Array(list) => list.iter().any(has_folders),
+        DeValue::Table(table) => table.get("systems").is_some_and(has_folders),
+        other => other.as_str().is_some_and(is_folder),
     }
 }
 

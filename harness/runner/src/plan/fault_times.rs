@@ -2,7 +2,7 @@
 
 use tribunal_engine::Fitting;
 use tribunal_history::{Nanos, Plan};
-use tribunal_nemesis::{FaultTimes, Spec};
+use tribunal_nemesis::{AimedSpec, FaultTimes};
 use tribunal_systems::Failover;
 
 use super::{SettingSources, numbers};
@@ -24,7 +24,7 @@ pub(super) const fn are_given(sources: &SettingSources<'_>) -> bool {
 pub(super) fn read(
     sources: &mut SettingSources<'_>,
     plan: &mut Plan,
-    spec: &Spec,
+    spec: &AimedSpec,
 ) -> Result<FaultTimes, Failure> {
     let settings = sources.settings;
     let mut time = |name, flag: &Option<String>| {
@@ -43,7 +43,7 @@ pub(super) fn read(
             "give a --fault-length of at most four fifths of --fault-interval",
         ));
     }
-    let slots = spec.items().len().min(if settings.overlap { 1 } else { usize::MAX });
+    let slots = spec.slots(settings.overlap);
     let least = interval.times(slots as u64);
     if plan.time_limit < least {
         let text = humantime::format_duration(least.to_duration()).to_string();

@@ -3,8 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::RunFolder;
-use tribunal_history::{Plan, Schedule};
+use tribunal_history::{Plan, TestFile};
 
+use super::{Aims, WrittenSchedule};
 use crate::failure::{Failure, usage};
 use crate::input;
 use crate::settings::{Settings, parse_time};
@@ -50,7 +51,20 @@ pub(super) fn read_plan(store: &Path, name: &str) -> Result<Plan, Failure> {
     })
 }
 
-pub(super) fn read_schedule(path: &Path) -> Result<Schedule, Failure> {
+/// Aims of the faults of a stored plan, from the `test.json` beside its `plan.json`.
+pub(super) fn read_aims(store: &Path, name: &str) -> Result<Aims, Failure> {
+    let plan = plan_path(store, name)?;
+    let path = plan.with_file_name(TestFile::NAME);
+    if !plan.ends_with("plan.json") || !path.is_file() {
+        return Ok(Aims::new());
+    }
+    let test = serde_json::from_slice::<TestFile>(read_flag("--plan", &path)?.as_bytes());
+    test.map(|test| test.faults).map_err(|error| {
+        usage(format!("--plan {}: {error}", path.display()), "restore the file that the run wrote")
+    })
+}
+
+pub(super) fn read_schedule(path: &Path) -> Result<WrittenSchedule, Failure> {
     let text = read_flag("--schedule", path)?;
     let text = with_nanoseconds(&text).map_err(|reason| {
         usage(

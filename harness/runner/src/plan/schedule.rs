@@ -1,15 +1,14 @@
 //! Fault schedule of a plan: from a file, from a stored plan, or drawn for `--nemesis`.
 
 use tribunal_engine::Fitting;
-use tribunal_history::{At, Plan, Schedule, Targets, Topology};
+use tribunal_history::{At, FaultAim, FaultNames, Plan, Schedule, Targets, Topology};
 use tribunal_nemesis::{
-    ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, generate_for_programs,
-    generate_with, validate,
+    AimError, AimedSpec, ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, validate,
 };
 use tribunal_systems::usual_nemesis;
 
 use super::files::read_schedule;
-use super::{SettingSources, fault_times};
+use super::{Aims, SettingSources, WrittenSchedule, fault_times};
 use crate::clusters::ClusterKind;
 use crate::failure::{Failure, usage};
 use crate::suggest;
@@ -32,7 +31,7 @@ pub(super) fn schedule(
     };
     let given = match &sources.settings.schedule {
         Some(path) => Some(read_schedule(path)?),
-        None => sources.settings.faults.clone(),
+        None => sources.settings.faults.as_ref().map(|it| WrittenSchedule::new(it, &Aims::new())),
     };
     let from_file = given.is_some().then(|| NEMESIS_FROM_FILE.to_owned());
     let flag = from_file.or_else(|| sources.settings.nemesis.clone());
@@ -44,15 +43,16 @@ pub(super) fn schedule(
     let text = sources.value("nemesis", flag, |plan| plan.nemesis.clone(), || default.into());
     let kept = given.or_else(|| stored(sources, plan).filter(|_| !is_nemesis_given));
     let mut fitting = fault_times::fitting(sources, plan, system);
+    let names = system.fault_names(plan);
     if let Some(schedule) = kept {
         if fault_times::are_given(sources) {
             let message = "--fault-interval and --fault-length do not change a given schedule";
             return Err(usage(message, "leave them out, or draw faults with --nemesis"));
         }
-        plan.nemesis = if text == NEMESIS_FROM_FILE { text } else { spec(&text)?.to_string() };
-        (plan.schedule, fitting.is_open_ended) = (schedule, false);
+        (plan.schedule, fitting.is_open_ended) = (schedule.read(&names, &mut fitting.test)?, false);
+        plan.nemesis = kept_nemesis(text, &names, &fitting.test.faults)?;
     } else {
-        let spec = spec(&text)?;
+        let spec = aimed_spec(&text, &names)?;
         plan.nemesis = spec.to_string();
         let times = fault_times::read(sources, plan, &spec)?;
         let options = GenerateOptions {
@@ -61,9 +61,14 @@ pub(super) fn schedule(
             interval: sources.drawn.as_ref().and_then(|drawn| drawn.interval),
             members: changing_members(plan, system, &spec)?,
         };
-        let generate = if fitting.is_own_system { generate_with } else { generate_for_programs };
-        (plan.schedule, fitting.nemeses) =
-            generate(&spec, plan.seed, plan.time_limit, &options, times);
+        let aims;
+        (plan.schedule, fitting.nemeses, aims) =
+            spec.generate(plan.seed, plan.time_limit, &options, times, !fitting.is_own_system);
+        let aims = plan.schedule.faults.iter().map(|fault| fault.id).zip(aims);
+        fitting.test.faults.extend(aims.filter(|(_, aim)| aim != FaultAim::NONE));
+    }
+    if plan.strict_claim || fitting.test.own_faults().is_empty() {
+        fitting.test.claimed.clear();
     }
     if system.is_in_process() && (!plan.schedule.faults.is_empty() || plan.nemesis != "none") {
         return Err(usage(
@@ -93,6 +98,19 @@ fn require_harmed(schedule: &Schedule, topology: &Topology) -> Result<(), Failur
     Ok(())
 }
 
+/// Nemesis of a plan whose faults are not drawn.
+fn kept_nemesis(text: String, names: &FaultNames, aims: &Aims) -> Result<String, Failure> {
+    if text == NEMESIS_FROM_FILE {
+        return Ok(text);
+    }
+    let spec = aimed_spec(&text, names)?;
+    if spec.has_aims() && aims.is_empty() {
+        let message = format!("the plan alone does not say which of its faults are '{spec}'");
+        return Err(usage(message, "keep plan.json and test.json of the run in one folder"));
+    }
+    Ok(spec.to_string())
+}
+
 /// Refuses faults that wait for an event which the system's nodes never report.
 fn require_marks(schedule: &Schedule, system: &dyn SystemUnderTest) -> Result<(), Failure> {
     let unknown = schedule.faults.iter().find_map(|fault| match fault.at {
@@ -117,25 +135,61 @@ fn require_marks(schedule: &Schedule, system: &dyn SystemUnderTest) -> Result<()
 /// # Errors
 /// If a name is unknown.
 pub fn spec(text: &str) -> Result<Spec, Failure> {
-    text.parse().map_err(|error: SpecError| match error {
-        SpecError::Unknown { name } => {
-            let known: Vec<_> = NEMESES.iter().map(|nemesis| nemesis.name).collect();
-            suggest::unknown("nemesis", &name, &known)
+    text.parse().map_err(|error| refusal(AimError::Spec(error), &FaultNames::default()))
+}
+
+/// Checks names of nemeses as far as that is possible without the folder of the system, and
+/// returns them without spaces.
+///
+/// # Errors
+/// If the list is wrong for every system.
+pub fn spec_for_any_folder(text: &str) -> Result<String, Failure> {
+    match text.parse::<Spec>() {
+        Err(SpecError::Unknown { .. }) => {
+            Ok(text.split(',').map(str::trim).collect::<Vec<_>>().join(","))
         }
-        other => usage(other.to_string(), "write it as --nemesis partition,kill"),
-    })
+        _ => Ok(spec(text)?.to_string()),
+    }
+}
+
+/// As [`spec`], for a system with these names.
+///
+/// # Errors
+/// If a name is unknown, or a nemesis cannot have its aim.
+pub(crate) fn aimed_spec(text: &str, names: &FaultNames) -> Result<AimedSpec, Failure> {
+    AimedSpec::parse(text, names).map_err(|error| refusal(error, names))
+}
+
+fn refusal(error: AimError, names: &FaultNames) -> Failure {
+    match error {
+        AimError::Spec(SpecError::Unknown { name }) => {
+            let own = names.own.iter().map(|fault| fault.name.as_str());
+            let known: Vec<_> = own.chain(NEMESES.iter().map(|nemesis| nemesis.name)).collect();
+            let mut failure = suggest::unknown("nemesis", &name, &known);
+            let has_names = names
+                .groups
+                .iter()
+                .any(|(group, _, processes)| !group.is_empty() || !processes.is_empty());
+            if has_names && name.contains(':') {
+                failure.help = format!("`tribunal list nemeses` has the variants; {names}");
+            }
+            failure
+        }
+        AimError::Spec(other) => usage(other.to_string(), "write it as --nemesis partition,kill"),
+        other => usage(other.to_string(), names.to_string()),
+    }
 }
 
 /// Schedule of the stored plan, if that plan was recorded from a run, or if the settings from which
 /// the schedule was drawn are unchanged.
-fn stored(sources: &SettingSources<'_>, plan: &Plan) -> Option<Schedule> {
+fn stored(sources: &SettingSources<'_>, plan: &Plan) -> Option<WrittenSchedule> {
     let base = sources.base.as_ref()?;
     let is_unchanged = !sources.settings.overlap
         && !fault_times::are_given(sources)
         && base.seed == plan.seed
         && base.time_limit == plan.time_limit;
     let is_kept = is_unchanged || base.script.is_some() || base.nemesis == NEMESIS_FROM_FILE;
-    is_kept.then(|| base.schedule.clone())
+    is_kept.then(|| WrittenSchedule::new(&base.schedule, &sources.base_aims))
 }
 
 /// Members of the plan's cluster, if it can change them.
@@ -145,11 +199,11 @@ fn stored(sources: &SettingSources<'_>, plan: &Plan) -> Option<Schedule> {
 fn changing_members(
     plan: &Plan,
     system: &dyn SystemUnderTest,
-    spec: &Spec,
+    spec: &AimedSpec,
 ) -> Result<Option<ChangingMembers>, Failure> {
     let first = system.first_members(plan);
     let members = first.map(|first| ChangingMembers { first, joiners: plan.nodes - first });
-    for nemesis in spec.items() {
+    for nemesis in spec.nemeses() {
         if let Some(option) = nemesis.missing_option(members) {
             let message = format!("nemesis '{}' cannot change these members", nemesis.name);
             return Err(usage(message, format!("give {option}")));

@@ -9,7 +9,7 @@ use tribunal_nemesis::LeaderTracker;
 use crate::clusters::CLUSTERS;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::{PreparedTest, prepare_with};
+use crate::plan::{PreparedTest, prepare_aimed};
 use crate::replay::ReplaySettings;
 use crate::settings::Settings;
 use crate::store::stored::StoredRun;
@@ -39,7 +39,10 @@ pub(super) fn plan_for_cluster(
     let stop_on_violation = bundle.is_some_and(|bundle| bundle.stop_on_violation);
     let (system, maelstrom) = (settings.system.clone(), settings.maelstrom.clone());
     let settings = Settings { system, maelstrom, stop_on_violation, ..Settings::default() };
-    let mut prepared = prepare_with(&settings, Some(plan), context)?;
+    let test = stored.folder.test_file().map_err(|error| {
+        Failure::new(Status::History, error.to_string(), "restore the file that the run wrote")
+    })?;
+    let mut prepared = prepare_aimed(&settings, Some(plan), test.faults, context)?;
     prepared.leaders = leaders;
     prepared.settings.push(Setting {
         name: "replayed from".into(),

@@ -17,7 +17,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition, Observer};
-use crate::plan::PreparedTest;
+use crate::plan::{PreparedTest, WrittenSchedule};
 use crate::run::sim;
 use crate::run::watchdog::Watchdog;
 use crate::settings::{Settings, after_fail_on};
@@ -121,7 +121,7 @@ fn perform(
     mut begun: Trial,
     folder: &RunFolder,
     origin: Instant,
-    prepared: PreparedTest,
+    mut prepared: PreparedTest,
     position: Option<BatchPosition>,
 ) -> Result<FinishedRun, Failure> {
     if prepared.plan.cluster == clusters::SIM {
@@ -146,6 +146,8 @@ fn perform(
     let done = match run_output {
         Ok(mut run_output) => {
             prepared.fitting.amend(&mut begun.plan, &run_output.record, &run_output.summary.phases);
+            // The run may have added faults.
+            prepared.fitting.test.faults.clone_from(&run_output.record.test().faults);
             if begun.plan != prepared.plan {
                 run_output.harness_errors.extend(
                     write_inputs(folder, &begun, prepared.test()).err().map(|it| it.message),
@@ -262,7 +264,12 @@ fn new_folder(store: &Path, started: &str, plan: &Plan) -> Result<RunFolder, Fai
 fn write_inputs(folder: &RunFolder, trial: &Trial, test: &TestFile) -> Result<(), Failure> {
     let written = folder
         .replace_json("plan.json", &trial.plan)
-        .and_then(|()| folder.replace_json("schedule.json", &trial.plan.schedule))
+        .and_then(|()| {
+            folder.replace_json(
+                "schedule.json",
+                &WrittenSchedule::new(&trial.plan.schedule, &test.faults),
+            )
+        })
         .and_then(|()| folder.write_test_file(test))
         .and_then(|()| folder.replace_json("run.json", trial));
     written.map_err(|error| environment_failure("cannot write the plan of the run", &error))

@@ -5,6 +5,7 @@ mod command;
 mod description;
 mod example_context;
 mod existing_nodes;
+mod faults;
 mod file;
 mod folder_system;
 mod groups;

@@ -30,7 +30,7 @@ impl FaultTracker {
         for entry in &self.entries {
             let fault = &entry.record.planned;
             let is_first =
-                !self.unsupported.contains_key(&fault.id) && families.insert(fault.family);
+                !self.unsupported.contains_key(&fault.id) && families.insert(entry.name());
             if let (Stage::Waiting, At::Time(at)) = (entry.stage, fault.at) {
                 next = next.min(at);
                 end = if is_first { end.max(at + fault.lasts.unwrap_or_default()) } else { end };
@@ -57,13 +57,14 @@ impl FaultTracker {
         self.idle_until = None;
     }
 
-    /// Adds a fault with a new id. It spares the same nodes as the fault at position `like`.
+    /// Adds a fault with a new id. It has the aim and the spared nodes of the fault at position `like`.
     pub(in crate::run) fn add(&mut self, like: usize, fault: PlannedFault) {
         let id = FaultId(self.entries.last().map_or(0, |last| last.record.planned.id.0) + 1);
         if let Some(spared) = self.spared.get(&self.entries[like].record.planned.id) {
             self.spared.insert(id, spared.clone());
         }
-        self.entries.push(FaultEntry::new(PlannedFault { id, ..fault }));
+        let aim = self.entries[like].aim.clone();
+        self.entries.push(FaultEntry { aim, ..FaultEntry::new(PlannedFault { id, ..fault }) });
         self.idle_until = None;
     }
 }

@@ -33,6 +33,7 @@ impl FaultEntry {
             } => NodeId::all(nodes).filter(is_cut_off).collect(),
             // The node may go on, so nobody need take over.
             PlannedKind::Disk(_) => Vec::new(),
+            _ if self.aim.process.is_some() => Vec::new(),
             _ if fault.kind.stops_nodes() => fault.nodes.clone(),
             _ => Vec::new(),
         }
@@ -77,10 +78,17 @@ impl FaultTracker {
             return self.update_survivable();
         }
         entry.record.observed = Some(roles.clone());
-        let mapped = node_mapping.map(|node_mapping| node_mapping.of_fault(&entry.record.planned));
+        let mut mapped =
+            node_mapping.map(|node_mapping| node_mapping.of_fault(&entry.record.planned));
+        if entry.takes_nodes_out() {
+            // Unlike a built-in change of members, it is also possible in the smallest clusters.
+            mapped.get_or_insert_with(|| entry.record.planned.clone()).kind = PlannedKind::Pause;
+        }
+        let group = entry.aim.group.as_deref().and_then(|name| self.topology.named(name));
         let planned = mapped.as_ref().unwrap_or(&entry.record.planned);
-        match resolve_in(planned, roles, &self.topology, None, &down, self.seed) {
+        match resolve_in(planned, roles, &self.topology, group, &down, self.seed) {
             Ok(Resolved { mut fault, mut survivable }) => {
+                fault.kind = entry.record.planned.kind.installed();
                 let spared = self.spared.get(&fault.id);
                 if let Some(spared) = spared.filter(|it| fault.nodes.iter().any(|n| it.contains(n)))
                 {

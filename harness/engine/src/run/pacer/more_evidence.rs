@@ -41,9 +41,10 @@ impl Run {
     fn add_fault(&mut self, live: &mut Live, now: Nanos, load: Nanos) -> bool {
         let room = self.latest_wait(live, load).since(now + STEP);
         let fits = |(_, fault): &(usize, PlannedFault)| fault.lasts.is_some_and(|it| it <= room);
-        let mut wanted = FaultFamily::ALL.iter().filter_map(|family| self.wanted(live, *family));
-        let Some((like, fault)) = wanted.find(fits) else { return false };
-        live.pacer.added.push(fault.family);
+        let wanted =
+            self.faults.names().into_iter().filter_map(|name| self.wanted(live, name)).find(fits);
+        let Some((like, fault)) = wanted else { return false };
+        live.pacer.added.push(self.faults.entries[like].name().to_owned());
         live.fitting.nemeses.push(live.fitting.nemeses[like]);
         self.faults.add(like, PlannedFault { at: At::Time(now + STEP - load), ..fault });
         true
@@ -51,16 +52,25 @@ impl Run {
 
     /// Fault of this family that may bring missing evidence, with the position of the planned one
     /// that it repeats. The cluster is known to support the kind of that one.
-    fn wanted(&self, live: &Live, family: FaultFamily) -> Option<(usize, PlannedFault)> {
-        let attempt = live.pacer.added.iter().filter(|it| **it == family).count();
-        if attempt >= ADDED_MAX || family == FaultFamily::Membership {
+    fn wanted(
+        &self,
+        live: &Live,
+        (family, name): (FaultFamily, &str),
+    ) -> Option<(usize, PlannedFault)> {
+        let attempt = live.pacer.added.iter().filter(|it| **it == name).count();
+        if attempt >= ADDED_MAX || name == FaultFamily::Membership.as_str() {
             return None;
         }
         let planned = self.plan.schedule.faults.iter().enumerate();
-        let mut usable = planned
-            .filter(|(_, it)| it.family == family && !self.faults.unsupported.contains_key(&it.id));
+        let mut usable = planned.filter(|(at, it)| {
+            self.faults.entries[*at].name() == name && !self.faults.unsupported.contains_key(&it.id)
+        });
         let (index, first) = usable.clone().next()?;
-        if self.family_gates(Some(live), family).iter().any(|gate| gate.passed == Some(false)) {
+        if self
+            .family_gates(Some(live), (family, name))
+            .iter()
+            .any(|gate| gate.passed == Some(false))
+        {
             let nemesis = live.fitting.nemeses[index];
             let mut fault = nemesis.again(first, attempt as u32);
             if nemesis.has_fitted_length() && !live.fitting.has_fixed_lengths {
@@ -79,8 +89,13 @@ impl Run {
     /// that the fault can take away, and a majority without it.
     pub(in crate::run) fn against_leader(&self, live: &Live, index: usize) -> Option<PlannedFault> {
         let fault = &self.faults.entries[index].record.planned;
+        let aim = &self.faults.entries[index].aim;
         let can_fail_over = |group: &Group| {
-            group.harmed && group.nodes.len() > group.quorum() && live.roles.had_leader_in(group)
+            group.harmed
+                && aim.process.is_none()
+                && aim.group.as_ref().is_none_or(|name| *name == group.name)
+                && group.nodes.len() > group.quorum()
+                && live.roles.had_leader_in(group)
         };
         let is_possible =
             self.topology().groups().iter().any(can_fail_over) && self.faults.reaches_all(fault.id);

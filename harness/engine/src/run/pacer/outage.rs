@@ -46,7 +46,8 @@ impl Outage {
     ) {
         let Some(installed) = fault.record.installed else { return };
         let lost = self.lost.get_or_insert_with(|| fault.lost_nodes(topology));
-        self.is_held &= !lost.is_empty() && fault.record.survivable;
+        self.is_held &=
+            (!lost.is_empty() || fault.aim.process.is_some()) && fault.record.survivable;
         let took_over = |node: NodeId| {
             has_role(roles, node, Role::Leader) && !fault.led_before(node) && !lost.contains(&node)
         };

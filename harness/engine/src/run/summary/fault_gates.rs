@@ -2,7 +2,7 @@
 
 use tribunal_history::{Check, FaultFamily, Injection};
 
-use super::{RAISE_RATE_OR_TIME_LIMIT, RAISE_TIME_LIMIT, family};
+use super::{RAISE_RATE_OR_TIME_LIMIT, RAISE_TIME_LIMIT};
 use crate::run::faults::FaultEntry;
 
 /// Limit of characters for a reason in a gate's figure.
@@ -20,7 +20,11 @@ pub(super) fn healing_gate(entries: &[FaultEntry]) -> Option<Check> {
         Some(Injection::Indeterminate(_)) | None => false,
     };
     let healed = begun.iter().filter(is_healed).count();
-    let figure = format!("{healed} / {}", begun.len());
+    let mut figure = format!("{healed} / {}", begun.len());
+    if let Some(entry) = begun.iter().find(|entry| entry.aim.own.is_some() && !is_healed(entry)) {
+        let reason = entry.record.healing.as_ref().map_or("", Injection::text);
+        figure.push_str(&format!(" ({}: {})", entry.name(), brief(reason)));
+    }
     (!begun.is_empty()).then(|| Check {
         name: "every fault healed".into(),
         passed: Some(healed == begun.len()),
@@ -41,11 +45,11 @@ fn brief(reason: &str) -> String {
 
 /// Gates of one fault family: at least one fault had an effect, and operations ran under it.
 pub(super) fn family_gates(
-    wanted: FaultFamily,
+    (family, wanted): (FaultFamily, &str),
     entries: &[FaultEntry],
     has_commands: bool,
 ) -> Vec<Check> {
-    let family_entries: Vec<_> = entries.iter().filter(|entry| family(entry) == wanted).collect();
+    let family_entries: Vec<_> = entries.iter().filter(|entry| entry.name() == wanted).collect();
     let mut installed: Vec<_> =
         family_entries.iter().filter(|entry| entry.record.is_installed()).collect();
     let skipped = family_entries.iter().filter_map(|entry| match &entry.record.injection {
@@ -75,11 +79,15 @@ pub(super) fn family_gates(
     });
     let is_unsupported = installed.is_empty() && family_entries.iter().any(|it| it.unsupported);
     let can_have_commands =
-        has_commands && matches!(wanted, FaultFamily::Kill | FaultFamily::Pause);
+        has_commands && matches!(family, FaultFamily::Kill | FaultFamily::Pause);
     let remedy = if is_unsupported && can_have_commands {
         format!("give each [[node]] the commands for {wanted}, or leave it out of --nemesis")
     } else if is_unsupported {
         format!("choose another --cluster, or leave {wanted} out of --nemesis")
+    } else if installed.is_empty()
+        && family_entries.iter().any(|it| it.aim.own.is_some() && it.record.resolved.is_some())
+    {
+        format!("read the output of the commands of {wanted} in the report")
     } else if indeterminate.is_some() {
         "see faults.jsonl: the cluster did not do what it was asked in time; see `tribunal doctor`"
             .into()
@@ -105,7 +113,11 @@ pub(super) fn family_gates(
     if installed.is_empty() {
         return vec![gate];
     }
-    // Ignore operations under faults without an effect.
+    vec![gate, operations_gate(wanted, &installed)]
+}
+
+/// Gate: operations ran under these faults, which had an effect.
+fn operations_gate(wanted: &str, installed: &[&&FaultEntry]) -> Check {
     let invoked: u64 = installed.iter().map(|entry| entry.invoked).sum();
     let ok: u64 = installed.iter().map(|entry| entry.ok).sum();
     // Require a successful operation only if the faults left a majority.
@@ -113,13 +125,12 @@ pub(super) fn family_gates(
     let answered = survivable.peek().is_none() || survivable.any(|entry| entry.ok > 0);
     let but =
         if ok > 0 && !answered { ", but none under a fault that left a majority" } else { "" };
-    let operations_gate = Check {
+    Check {
         name: format!("{}{wanted}", Check::OPERATIONS_UNDER),
         passed: Some(invoked > 0 && answered),
         figure: format!("{invoked} invoked, {ok} ok{but}"),
         // More operations do not help if the fault ends before the cluster serves again.
         remedy: if invoked == 0 { RAISE_RATE_OR_TIME_LIMIT } else { RAISE_TIME_LIMIT }.into(),
         shared: true,
-    };
-    vec![gate, operations_gate]
+    }
 }

@@ -4,7 +4,7 @@ use tribunal_cluster::quantity;
 use tribunal_history::{Check, FaultFamily, Nanos, with_thousands};
 use tribunal_systems::Failover;
 
-use super::{RAISE_TIME_LIMIT, family, fault_gates, health_row};
+use super::{RAISE_TIME_LIMIT, fault_gates, health_row};
 use crate::run::Run;
 use crate::run::faults::FaultEntry;
 use crate::run::fitting::{FAILOVER_MAX, Live};
@@ -49,14 +49,15 @@ impl Run {
     pub(in crate::run) fn family_gates(
         &self,
         live: Option<&Live>,
-        wanted: FaultFamily,
+        (family, wanted): (FaultFamily, &str),
     ) -> Vec<Check> {
         let entries = self.faults.entries();
-        let mut gates = fault_gates::family_gates(wanted, entries, self.faults.has_commands);
+        let mut gates =
+            fault_gates::family_gates((family, wanted), entries, self.faults.has_commands);
         let Some(live) = live.filter(|_| !self.threads.is_scripted()) else { return gates };
         let mut installed =
-            entries.iter().filter(|it| family(it) == wanted && it.record.is_installed());
-        let is_of_links = matches!(wanted, FaultFamily::Partition | FaultFamily::Packet);
+            entries.iter().filter(|it| it.name() == wanted && it.record.is_installed());
+        let is_of_links = matches!(family, FaultFamily::Partition | FaultFamily::Packet);
         match &mut gates[..] {
             [effect]
                 if is_of_links && live.has_idle_links && installed.clone().any(|it| it.ok > 0) =>
@@ -88,7 +89,7 @@ impl Run {
                     let leaders = it.record.observed.as_ref().map(|it| self.topology().leaders(it));
                     links.any(|link| leaders.iter().flatten().any(|leader| link.touches(*leader)))
                 };
-                let has_only_leader = wanted == FaultFamily::Client
+                let has_only_leader = family == FaultFamily::Client
                     && met.clone().all(|it| cuts_leader(it) && it.ok == 0)
                     && installed.any(|it| !cuts_leader(it) && it.ok > 0);
                 if has_only_leader && invoked >= OPERATIONS_MIN {
@@ -167,7 +168,7 @@ impl Run {
         let (operations, lasted) = (with_thousands(self.faults.invoked), longest.lasted());
         let figure = format!(
             "{failovers}{operations} operations under faults, longest fault {lasted} ({})",
-            family(longest)
+            longest.name()
         );
         let pacer = &live.pacer;
         let row =
