@@ -20,10 +20,11 @@ use tribunal_history::NodeId;
 use crate::commands::share_folders;
 use crate::engine::{Engine, error_text, status};
 use crate::equipment::ContainerEquipment;
-use crate::image::{DATA, NOBODY, PROGRAM};
+use crate::image::{DATA, NOBODY, PROGRAM, UserImage, library_path};
 use crate::labels;
 use crate::limits::Limits;
-use crate::network::{Network, Subnet};
+use crate::network::Network;
+use crate::settings::{self, HostNames};
 
 /// Port of every node for its peers. The engine does not publish it.
 pub(crate) const PEER_PORT: u16 = 7_001;
@@ -63,9 +64,9 @@ pub(crate) struct ContainerMaker<'a> {
     pub(crate) image: &'a str,
     /// Port of every node for clients. The engine publishes it.
     pub(crate) client_port: u16,
-    /// Whether the image contains the nodes' programs at the paths that the system specifies.
-    /// Otherwise the image contains one program, at [`PROGRAM`].
-    pub(crate) has_own_paths: bool,
+    /// Details of `image` if the system names it. Otherwise it contains one program, at
+    /// [`PROGRAM`].
+    pub(crate) user_image: Option<&'a UserImage>,
 }
 
 impl ContainerMaker<'_> {
@@ -73,14 +74,14 @@ impl ContainerMaker<'_> {
     /// gets the device [`TUN`].
     ///
     /// The node shares the agent's host name and hosts file, because it shares its network
-    /// namespace. The hosts file has the names of all `nodes`.
+    /// namespace.
     ///
     /// # Errors
     /// If the engine refuses.
     pub(crate) async fn agent(
         &self,
         node: NodeId,
-        (network, nodes): (&Network, u16),
+        (network, names): (&Network, &HostNames),
         token: &str,
         with_tun: bool,
     ) -> Result<String, bollard::errors::Error> {
@@ -89,14 +90,15 @@ impl ContainerMaker<'_> {
         labels.insert(labels::AGENT_LABEL.into(), "yes".into());
         let body = ContainerCreateBody {
             image: Some(self.image.to_owned()),
-            hostname: Some(node.to_string()),
+            hostname: Some(names.own.clone()),
+            entrypoint: Some(vec![PROGRAM.into()]),
             user: Some("0".into()),
             cmd: Some(vec!["agent".into(), "run".into(), format!("--listen=0.0.0.0:{AGENT_PORT}")]),
-            env: Some(vec![format!("{TOKEN_VARIABLE}={token}")]),
+            env: Some(vec![format!("{TOKEN_VARIABLE}={token}"), library_path()]),
             labels: Some(labels),
             exposed_ports: Some([self.client_port, ADMIN_PORT, AGENT_PORT].map(port_name).into()),
             host_config: Some(HostConfig {
-                extra_hosts: Some(hosts(network.subnet, nodes, node)),
+                extra_hosts: Some(names.entries.clone()),
                 ..self.agent_host_config(&network.name, with_tun)
             }),
             networking_config: Some(at_address(&network.name, address)),
@@ -117,13 +119,17 @@ impl ContainerMaker<'_> {
         equipment: Option<&ContainerEquipment>,
     ) -> Result<String, bollard::errors::Error> {
         let agent = format!("container:{}", labels::agent_name(self.ledger.mark(), node));
-        let program = match self.has_own_paths {
-            true => spec.program.display().to_string(),
-            false => PROGRAM.into(),
+        let program = match self.user_image {
+            Some(_) => spec.program.display().to_string(),
+            None => PROGRAM.into(),
         };
         let mut env: Vec<_> =
             spec.env.iter().map(|(name, value)| format!("{name}={value}")).collect();
-        if !spec.env.iter().any(|(name, _)| name == "HOME") {
+        let lacks = |variable| !spec.env.iter().any(|(name, _)| name == variable);
+        if self.user_image.is_none() && lacks("LD_LIBRARY_PATH") {
+            env.push(library_path());
+        }
+        if self.user_image.is_none_or(|it| it.settings.is_none()) && lacks("HOME") {
             // In most images, the home directory of the node's user does not exist.
             env.push(format!("HOME={DATA}"));
         }
@@ -143,6 +149,8 @@ impl ContainerMaker<'_> {
             labels: Some(labels::of_node(self.ledger.mark(), node)),
             host_config: Some(HostConfig {
                 network_mode: Some(agent.clone()),
+                // Docker shares the host name with the network.
+                uts_mode: self.engine.is_podman.then(|| agent.clone()),
                 // When the agent ends, the kernel ends all processes in its PID namespace. On
                 // cgroup v1, a paused process ends only after it is continued.
                 pid_mode: Some(agent),
@@ -154,8 +162,9 @@ impl ContainerMaker<'_> {
             }),
             ..Default::default()
         };
-        if self.has_own_paths {
-            share_folders(&mut body, DATA);
+        if let Some(image) = self.user_image {
+            settings::apply(image, spec, &mut body);
+            share_folders(&mut body, image.data());
         }
         equipment.iter().for_each(|it| it.add_to(&mut body));
         create(self.engine, self.ledger, &labels::node_name(self.ledger.mark(), node), body).await
@@ -188,12 +197,6 @@ impl ContainerMaker<'_> {
             ..without_rights()
         }
     }
-}
-
-/// Entries for the hosts file of `own`: the other nodes by name. The engine adds the node itself.
-fn hosts(subnet: Subnet, nodes: u16, own: NodeId) -> Vec<String> {
-    let others = NodeId::all(nodes).filter(|node| *node != own);
-    others.map(|node| format!("{node}:{}", subnet.node(node))).collect()
 }
 
 fn port_name(port: u16) -> String {

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
+use tribunal_cluster::container::NodeContainer;
 use tribunal_cluster::{
     BoxFuture, ClusterError, Host, HostSetup, Ledger, LedgerEntry, LiveCluster, LiveOptions, Logs,
     NodePlacement, SystemImage, SystemPorts, Unsupported,
@@ -25,6 +26,7 @@ use crate::links::AgentLinks;
 use crate::network::{NODES_MAX, Network};
 use crate::process::ContainerLauncher;
 use crate::protocol::Abilities;
+use crate::settings::HostNames;
 use crate::{supported, sweep};
 
 /// Time limit for an agent to answer after its start.
@@ -68,6 +70,11 @@ pub type DockerCluster = LiveCluster<DockerHost>;
 
 /// Creates a cluster that is not set up yet.
 pub fn docker_cluster(options: DockerOptions) -> DockerCluster {
+    docker_cluster_of(options, Vec::new())
+}
+
+/// As [`docker_cluster`], with the container of each node instead of [`DockerOptions::image`].
+pub fn docker_cluster_of(options: DockerOptions, containers: Vec<NodeContainer>) -> DockerCluster {
     let live = LiveOptions {
         folder: options.folder.clone(),
         run_id: options.ledger.mark().run_id.clone(),
@@ -79,7 +86,8 @@ pub fn docker_cluster(options: DockerOptions) -> DockerCluster {
     let host = DockerHost {
         options,
         engine: None,
-        user_image: None,
+        containers,
+        user_images: Vec::new(),
         abilities: Abilities::default(),
         is_open: false,
         setup_times: Vec::new(),
@@ -92,8 +100,9 @@ pub struct DockerHost {
     options: DockerOptions,
     /// Connection to the engine; `None` until `open` has connected.
     engine: Option<Engine>,
-    /// Image that the system names; `None` until `open` has found it.
-    user_image: Option<Arc<UserImage>>,
+    containers: Vec<NodeContainer>,
+    /// Image that the system names, for each node; empty until `open` has found them.
+    user_images: Vec<Option<Arc<UserImage>>>,
     /// Abilities that all agents have.
     abilities: Abilities,
     /// Whether `open` has succeeded.
@@ -139,18 +148,13 @@ impl DockerHost {
         let engine = Engine::connect().await?;
         let began = self.record_step("connect to the engine", began);
         self.engine = Some(engine.clone());
-        if let Some(image) = &self.options.image {
-            self.user_image = Some(Arc::new(UserImage::find(&engine, image).await?));
-        }
+        self.find_images(&engine, nodes).await?;
         let image = Image::ensure(&engine, &self.options.program).await?;
         let how = if image.is_new { "make the image" } else { "find the image" };
         let began = self.record_step(how, began);
         let network = Network::create(&engine, &self.options.ledger).await?;
         let began = self.record_step("create the network", began);
-        let agents = NodeId::all(nodes).map(|node| {
-            let place = (&network, nodes);
-            self.agent(&engine, &image, place, node)
-        });
+        let agents = NodeId::all(nodes).map(|node| self.agent(&engine, &image, &network, node));
         // Wait for all agents even if one fails, because the sweep cannot remove containers that
         // are still being created.
         let agents: Vec<_> = join_all(agents).await;
@@ -170,6 +174,29 @@ impl DockerHost {
         Ok(HostSetup { places, links: Box::new(links) })
     }
 
+    async fn find_images(&mut self, engine: &Engine, nodes: u16) -> Result<(), ClusterError> {
+        let mut usual = NodeContainer::default();
+        usual.image.clone_from(&self.options.image);
+        self.containers.resize(nodes.into(), usual);
+        for container in &self.containers {
+            let Some(image) = &container.image else {
+                self.user_images.push(None);
+                continue;
+            };
+            let mut earlier = self.containers.iter().zip(&self.user_images);
+            let found = match earlier.find(|(it, _)| it.image == container.image) {
+                Some((_, Some(found))) => UserImage::clone(found),
+                _ => UserImage::find(engine, image).await?,
+            };
+            self.user_images.push(Some(Arc::new(found.with(container.settings.as_ref())?)));
+        }
+        Ok(())
+    }
+
+    fn limits(&self, image: Option<&UserImage>) -> Limits {
+        self.options.limits.with(image.and_then(|it| it.settings.as_ref()))
+    }
+
     /// Records the duration of a set-up step and returns the current time.
     fn record_step(&mut self, what: &str, began: Instant) -> Instant {
         self.setup_times.push((format!("set up: {what}"), Nanos::from(began.elapsed())));
@@ -180,16 +207,17 @@ impl DockerHost {
         &self,
         engine: &Engine,
         image: &Image,
-        place: (&Network, u16),
+        network: &Network,
         node: NodeId,
     ) -> Result<Agent, ClusterError> {
         let token = &self.options.agent_token;
         let failed = |reason: String| ClusterError::Start { node, reason };
         let client_port = link_ports(self.options.ports.as_ref()).client;
         let ledger = &self.options.ledger;
-        let (image_name, has_own_paths) = (&image.name, false);
+        let settings: Vec<_> = self.containers.iter().map(|it| it.settings.as_ref()).collect();
+        let place = (network, &HostNames::of(node, network.subnet, &settings));
         let maker =
-            ContainerMaker { engine, ledger, image: image_name, client_port, has_own_paths };
+            ContainerMaker { engine, ledger, image: &image.name, client_port, user_image: None };
         let cannot_make = |error| cannot(&format!("make the agent of {node}"), &error);
         let mut made = maker.agent(node, place, token, true).await;
         if made.as_ref().is_err_and(|error| status(error) == Some(404)) {
@@ -236,19 +264,20 @@ impl DockerHost {
             path: folder.clone(),
             source,
         })?;
+        let user_image = &self.user_images[node.slot()];
         let launcher = ContainerLauncher {
             engine: engine.clone(),
             ledger: Arc::clone(&self.options.ledger),
             images: Arc::clone(images),
-            user_image: self.user_image.clone(),
-            limits: self.options.limits,
+            user_image: user_image.clone(),
+            limits: self.limits(user_image.as_deref()),
             logs: Logs::with_times(&folder, self.options.origin)?,
             client: agent.published.client,
             client_port: link_ports(self.options.ports.as_ref()).client,
             container: None,
         };
         Ok(NodePlacement {
-            data: DATA.into(),
+            data: user_image.as_deref().map_or(DATA, UserImage::data).into(),
             addresses: addresses(network.subnet, (node, nodes), self.options.ports.as_ref()),
             admin: agent.published.admin,
             endpoint: agent.endpoint,
@@ -290,31 +319,24 @@ impl Host for DockerHost {
 
     fn facts(&self) -> Vec<(String, String)> {
         let Some(engine) = &self.engine else { return Vec::new() };
-        let limits = self.options.limits;
-        let cpus = limits.nano_cpus.map_or_else(String::new, |nanos| {
-            format!(
-                ", {}.{:02} processors",
-                nanos / 1_000_000_000,
-                nanos % 1_000_000_000 / 10_000_000
-            )
-        });
-        let fact = |name: &str, value: String| (name.to_owned(), value);
-        let image = self.user_image.iter().map(|it| {
-            let id: String = it.id.trim_start_matches("sha256:").chars().take(12).collect();
-            fact("container image", format!("{}, id {id}", it.name))
-        });
-        let engine_facts = [
-            fact("docker engine", format!("{}, API {}", engine.version, engine.api)),
-            fact("container kernel", engine.kernel.clone()),
-            fact(
-                "container limits",
-                format!("{} MiB{cpus}, {} tasks", limits.memory >> 20, limits.pids),
-            ),
+        let limits = self.user_images.iter().map(|it| self.limits(it.as_deref()).describe());
+        let images = self.user_images.iter().flatten().map(|it| it.describe());
+        let facts = [
+            ("docker engine", format!("{}, API {}", engine.version, engine.api)),
+            ("container kernel", engine.kernel.clone()),
+            ("container limits", without_repeats(limits.collect())),
+            ("container image", without_repeats(images.collect())),
         ];
-        engine_facts.into_iter().chain(image).collect()
+        facts.into_iter().filter(|it| !it.1.is_empty()).map(|it| (it.0.into(), it.1)).collect()
     }
 
     fn timings(&self) -> Vec<(String, Nanos)> {
         self.setup_times.clone()
     }
+}
+
+/// Joins the facts of the nodes. Neighbours with the same fact appear once.
+fn without_repeats(mut facts: Vec<String>) -> String {
+    facts.dedup();
+    facts.join("; ")
 }

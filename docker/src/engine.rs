@@ -16,13 +16,17 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Time limit for the import of an image.
 const IMPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
-const SOCKET: &str = "unix:///var/run/docker.sock";
+const DOCKER_SOCKET: &str = "/var/run/docker.sock";
+
+/// Socket of Podman, below `/run` for root and below `XDG_RUNTIME_DIR` for other users.
+const PODMAN_SOCKET: &str = "podman/podman.sock";
 
 /// A Docker engine that has answered and is new enough.
 #[derive(Clone, Debug)]
 pub struct Engine {
     docker: Docker,
-    /// Version of the engine, such as `20.10.24`.
+    pub(crate) is_podman: bool,
+    /// Version of the engine, such as `20.10.24` or `5.8.2 (Podman)`.
     pub version: String,
     /// Newest API version of the engine, such as `1.41`.
     pub api: String,
@@ -31,14 +35,16 @@ pub struct Engine {
 }
 
 impl Engine {
-    /// Connects to the engine in `DOCKER_HOST`, or to the default socket.
+    /// Connects to the engine in `DOCKER_HOST`, or to the usual socket of Docker or else of Podman.
     ///
     /// # Errors
     /// Returns a [`ClusterError::Environment`] if there is no engine, or if it refuses the
     /// connection, is too old, or runs on another machine.
     pub async fn connect() -> Result<Engine, ClusterError> {
         let host = std::env::var("DOCKER_HOST").ok().filter(|host| !host.is_empty());
-        Engine::connect_to(host.as_deref().unwrap_or(SOCKET)).await
+        let of_user = std::env::var("XDG_RUNTIME_DIR").ok();
+        let usual = || usual_host(of_user.as_deref(), &|path| std::path::Path::new(path).exists());
+        Engine::connect_to(&host.unwrap_or_else(usual)).await
     }
 
     /// As [`Engine::connect`], but to the address `host`.
@@ -51,7 +57,8 @@ impl Engine {
             docker.negotiate_version().await.map_err(|error| cannot_reach(host, &error))?;
         let answer = docker.version().await.map_err(|error| cannot_reach(host, &error))?;
         let api = answer.api_version.unwrap_or_default();
-        let version = answer.version.unwrap_or_default();
+        let is_podman = answer.components.iter().flatten().any(|it| it.name.starts_with("Podman"));
+        let version = answer.version.unwrap_or_default() + if is_podman { " (Podman)" } else { "" };
         if parse_api(&api).is_none_or(|api| api < API_MIN) {
             return Err(ClusterError::Environment {
                 what: format!("the Docker engine at {host} is {version} (API {api}), too old"),
@@ -59,7 +66,7 @@ impl Engine {
             });
         }
         let kernel = answer.kernel_version.unwrap_or_default();
-        Ok(Engine { docker, version, api, kernel })
+        Ok(Engine { docker, is_podman, version, api, kernel })
     }
 
     /// Client for requests whose answer begins within [`ANSWER_TIMEOUT`].
@@ -84,6 +91,14 @@ impl Engine {
     }
 }
 
+/// Address of the first usual socket that exists; Docker's if none does.
+fn usual_host(runtime_folder: Option<&str>, exists: &dyn Fn(&str) -> bool) -> String {
+    let of_podman =
+        runtime_folder.into_iter().chain(["/run"]).map(|it| format!("{it}/{PODMAN_SOCKET}"));
+    let found = [DOCKER_SOCKET.to_owned()].into_iter().chain(of_podman).find(|path| exists(path));
+    format!("unix://{}", found.as_deref().unwrap_or(DOCKER_SOCKET))
+}
+
 fn dial(host: &str) -> Result<Docker, ClusterError> {
     let version = bollard::API_DEFAULT_VERSION;
     let seconds = ANSWER_TIMEOUT.as_secs();
@@ -91,8 +106,8 @@ fn dial(host: &str) -> Result<Docker, ClusterError> {
         if !std::path::Path::new(path).exists() {
             return Err(ClusterError::Environment {
                 what: format!("no Docker engine: {path} does not exist"),
-                remedy: "install and start Docker 20.10 or newer, set DOCKER_HOST, \
-                         or use --cluster process"
+                remedy: "install and start Docker 20.10 or newer, or Podman's socket (systemctl \
+                         start podman.socket); set DOCKER_HOST; or use --cluster process"
                     .into(),
             });
         }
@@ -126,7 +141,9 @@ fn not_local(host: &str) -> ClusterError {
 
 fn cannot_reach(host: &str, error: &Error) -> ClusterError {
     let all = with_causes(error);
-    let remedy = if all.contains("ermission denied") {
+    let remedy = if host.ends_with(PODMAN_SOCKET) {
+        "start it (systemctl start podman.socket) and run as its owner, or use --cluster process"
+    } else if all.contains("ermission denied") {
         "join the group docker (newgrp docker) or run as root, or use --cluster process"
     } else {
         "start it (systemctl start docker), check DOCKER_HOST, or use --cluster process"
@@ -211,6 +228,15 @@ mod tests {
         std::fs::write(&path, "").unwrap();
         let text = refusal(&format!("unix://{}", path.display())).await;
         assert!(text.contains("does not answer"), "{text}");
+    }
+
+    #[test]
+    fn podman_is_found_if_docker_has_no_socket() {
+        let host = |part: &str| usual_host(Some("/run/user/7"), &|path| path.contains(part));
+        assert_eq!(host("sock"), "unix:///var/run/docker.sock");
+        assert_eq!(host("podman"), "unix:///run/user/7/podman/podman.sock");
+        assert_eq!(host("/run/podman"), "unix:///run/podman/podman.sock");
+        assert_eq!(host("nothing"), "unix:///var/run/docker.sock");
     }
 
     #[tokio::test]

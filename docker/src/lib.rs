@@ -22,6 +22,7 @@ mod links;
 mod network;
 mod process;
 pub mod protocol;
+mod settings;
 #[doc(hidden)]
 pub mod shared;
 mod supported;
@@ -33,6 +34,8 @@ pub use agent_client::AgentClient;
 pub use containers::TOKEN_VARIABLE;
 #[doc(hidden)]
 pub use disk_keeper::{DISK_KEEPER_COMMAND, run_disk_keeper};
+#[doc(hidden)]
+pub use docker_host::docker_cluster_of;
 pub use docker_host::{DockerCluster, DockerHost, DockerOptions, docker_cluster};
 pub use engine::{API_MIN, Engine};
 pub use image::{Image, ObjectsError, REPOSITORY, remove_images};

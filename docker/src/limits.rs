@@ -2,6 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_cluster::container::{
+    ContainerSettings, ParseLimit, parse_cpus, parse_memory, parse_pids,
+};
+
 /// Names of the options that set limits, as in `--option NAME=VALUE`.
 pub const LIMIT_OPTIONS: &[&str] = &["container-memory", "container-cpus", "container-pids"];
 
@@ -37,54 +41,40 @@ impl Limits {
     /// # Errors
     /// If a value is not a number, or out of range.
     pub fn read(options: &BTreeMap<String, String>) -> Result<Limits, LimitError> {
-        let mut limits = Limits::default();
-        if let Some(value) = options.get("container-memory") {
-            limits.memory = memory(value).ok_or_else(|| LimitError {
-                name: "container-memory",
+        let read = |name: &'static str, parse: ParseLimit| {
+            let Some(value) = options.get(name) else { return Ok(None) };
+            parse(value).map(Some).map_err(|reason| LimitError {
+                name,
                 value: value.clone(),
-                reason: "give 16MiB to 1TiB, such as 256MiB or 2GiB",
-            })?;
-        }
-        if let Some(value) = options.get("container-cpus") {
-            limits.nano_cpus = Some(cpus(value).ok_or_else(|| LimitError {
-                name: "container-cpus",
-                value: value.clone(),
-                reason: "give 0.05 to 256 processors, such as 0.5",
-            })?);
-        }
-        if let Some(value) = options.get("container-pids") {
-            limits.pids =
-                value.parse().ok().filter(|pids| (16..=100_000).contains(pids)).ok_or_else(
-                    || LimitError {
-                        name: "container-pids",
-                        value: value.clone(),
-                        reason: "give 16 to 100000",
-                    },
-                )?;
-        }
-        Ok(limits)
+                reason,
+            })
+        };
+        let usual = Limits::default();
+        Ok(Limits {
+            memory: read("container-memory", parse_memory)?.unwrap_or(usual.memory),
+            nano_cpus: read("container-cpus", parse_cpus)?,
+            pids: read("container-pids", parse_pids)?.unwrap_or(usual.pids),
+        })
     }
-}
 
-fn memory(text: &str) -> Option<i64> {
-    let units = [("KiB", 10), ("MiB", 20), ("GiB", 30), ("TiB", 40)];
-    let (number, shift) = units
-        .iter()
-        .find_map(|(unit, shift)| Some((text.strip_suffix(unit)?, *shift)))
-        .unwrap_or((text, 0));
-    let bytes = number.trim().parse::<i64>().ok()?.checked_mul(1_i64 << shift)?;
-    ((16 << 20)..=(1 << 40)).contains(&bytes).then_some(bytes)
-}
-
-fn cpus(text: &str) -> Option<i64> {
-    let (whole, part) = text.split_once('.').unwrap_or((text, ""));
-    let is_number = |text: &str| text.chars().all(|c| c.is_ascii_digit());
-    if whole.is_empty() || part.len() > 9 || !is_number(whole) || !is_number(part) {
-        return None;
+    /// These limits, replaced by those that `settings` have.
+    pub(crate) fn with(self, settings: Option<&ContainerSettings>) -> Limits {
+        let Some(settings) = settings else { return self };
+        Limits {
+            memory: settings.memory.unwrap_or(self.memory),
+            nano_cpus: settings.nano_cpus.or(self.nano_cpus),
+            pids: settings.pids.unwrap_or(self.pids),
+        }
     }
-    let nanos: i64 = format!("{part:0<9}").parse().ok()?;
-    let cpus = whole.parse::<i64>().ok()?.checked_mul(1_000_000_000)?.checked_add(nanos)?;
-    (50_000_000..=256_000_000_000).contains(&cpus).then_some(cpus)
+
+    /// Text for reports.
+    pub(crate) fn describe(self) -> String {
+        let cpus = self.nano_cpus.map_or_else(String::new, |nanos| {
+            let hundredths = nanos / 10_000_000;
+            format!(", {}.{:02} processors", hundredths / 100, hundredths % 100)
+        });
+        format!("{} MiB{cpus}, {} tasks", self.memory >> 20, self.pids)
+    }
 }
 
 #[cfg(test)]

@@ -140,7 +140,8 @@ pub(crate) async fn free_subnets(engine: &Engine) -> Result<usize, ClusterError>
 
 /// Whether the engine's message says that a subnet is in use.
 fn is_overlap(error_text: &str) -> bool {
-    error_text.to_ascii_lowercase().contains("overlap")
+    // The second text is Podman's.
+    ["overlap", "is already used"].iter().any(|it| error_text.to_ascii_lowercase().contains(it))
 }
 
 fn candidates<'a>(run_id: &str, taken: &'a [Block]) -> impl Iterator<Item = Subnet> + use<'a> {

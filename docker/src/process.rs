@@ -92,11 +92,10 @@ impl ContainerLauncher {
         stopped.map_err(|reason| failed(format!("its container: {reason}")))?;
         // An image that the system names has no data directory for the node's user, so the
         // directory is uploaded with the files.
-        let has_no_data = self.user_image.is_some();
-        let files =
-            pack_data(&spec.files, has_no_data).map_err(|error| failed(error.to_string()))?;
+        let data = self.user_image.as_deref().map(UserImage::data);
+        let files = pack_data(&spec.files, data).map_err(|error| failed(error.to_string()))?;
         let uploaded =
-            upload(&self.engine, &id, if has_no_data { "/" } else { DATA }, files.into());
+            upload(&self.engine, &id, if data.is_some() { "/" } else { DATA }, files.into());
         uploaded.await.map_err(|error| refused("its files cannot be written", &error))?;
         let disk = equipment.filter(|it| it.has_disk);
         disk.map(|disk| write_files(spec, &disk.files, node)).transpose()?;
@@ -170,8 +169,8 @@ impl ContainerLauncher {
         };
         let image = image.map_err(|error| failed(error.to_string()))?;
         let (engine, ledger, client_port) = (&self.engine, &self.ledger, self.client_port);
-        let has_own_paths = self.user_image.is_some();
-        let maker = ContainerMaker { engine, ledger, image: &image, client_port, has_own_paths };
+        let user_image = self.user_image.as_deref();
+        let maker = ContainerMaker { engine, ledger, image: &image, client_port, user_image };
         let added = match equipment {
             Some(equipment) => Some(ContainerEquipment::pack(equipment).await.map_err(failed)?),
             None => None,
@@ -187,10 +186,10 @@ impl ContainerLauncher {
         let id = made.map_err(|error| {
             failed(format!("its container cannot be made: {}", error_text(&error)))
         })?;
-        if let Some(files) = self.user_image.as_ref().and_then(|image| image.files.clone()) {
-            let uploaded = upload(&self.engine, &id, "/", files).await;
+        for files in user_image.iter().flat_map(|it| it.files.iter().chain(&it.copies)) {
+            let uploaded = upload(&self.engine, &id, "/", files.clone()).await;
             uploaded.map_err(|error| {
-                failed(format!("the system's folder cannot be copied: {}", error_text(&error)))
+                failed(format!("the system's files cannot be copied: {}", error_text(&error)))
             })?;
         }
         if let Some(added) = added {

@@ -13,7 +13,7 @@ use tribunal_cluster::{ClusterError, Controller, RunOwner};
 
 use crate::containers::{self, TUN, lacks_tun};
 use crate::engine::{Engine, cannot};
-use crate::image::Image;
+use crate::image::{Image, PROGRAM, library_path};
 use crate::protocol::Abilities;
 use crate::{labels, network};
 
@@ -84,6 +84,8 @@ async fn abilities(
     let body = ContainerCreateBody {
         image: Some(image.to_owned()),
         user: Some("0".into()),
+        entrypoint: Some(vec![PROGRAM.into()]),
+        env: Some(vec![library_path()]),
         cmd: Some(vec!["agent".into(), "probe".into()]),
         // Set the labels of a run, so that `clean` finds the container if it is not removed below.
         labels: Some(labels::of_run(&mark)),

@@ -42,13 +42,14 @@ fn folders<'a>(files: impl Iterator<Item = &'a Path>) -> SortedSet<&'a Path> {
     files.flat_map(|path| path.ancestors().skip(1)).filter(|path| !is_root(path)).collect()
 }
 
-/// Packs the files for a node's data directory, and the directory itself if `with_folder`. The
-/// node's user owns the files and their folders.
-pub(crate) fn pack_data(files: &[(String, Vec<u8>)], with_folder: bool) -> io::Result<Vec<u8>> {
+/// Packs the files for a node's data directory, and the directory itself if `folder` has its path.
+/// In [`DATA`], only the node's user has access; elsewhere that user is not known, and all have.
+pub(crate) fn pack_data(files: &[(String, Vec<u8>)], folder: Option<&str>) -> io::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
-    let folder = Path::new(if with_folder { DATA } else { "" });
+    let mode = if folder.is_none_or(|it| it == DATA) { 0o700 } else { 0o777 };
+    let (with_folder, folder) = (folder.is_some(), Path::new(folder.unwrap_or_default()));
     if with_folder {
-        append(&mut archive, folder, tar::EntryType::Directory, (0o700, NOBODY), &[])?;
+        append(&mut archive, folder, tar::EntryType::Directory, (mode, NOBODY), &[])?;
     }
     for (name, _) in files {
         let is_inside =
@@ -60,19 +61,19 @@ pub(crate) fn pack_data(files: &[(String, Vec<u8>)], with_folder: bool) -> io::R
     }
     for inner in folders(files.iter().map(|(name, _)| Path::new(name))) {
         let kind = tar::EntryType::Directory;
-        append(&mut archive, &folder.join(inner), kind, (0o700, NOBODY), &[])?;
+        append(&mut archive, &folder.join(inner), kind, (mode, NOBODY), &[])?;
     }
     for (name, content) in files {
         let path = Path::new(name);
         let kind = tar::EntryType::Regular;
-        append(&mut archive, &folder.join(path), kind, (0o600, NOBODY), content)?;
+        append(&mut archive, &folder.join(path), kind, (mode & 0o666, NOBODY), content)?;
     }
     archive.into_inner()
 }
 
 /// Appends a file or folder. Its modification time is zero, so that the archive depends only on its
 /// content.
-fn append(
+pub(super) fn append(
     archive: &mut tar::Builder<Vec<u8>>,
     path: &Path,
     kind: tar::EntryType,
@@ -120,12 +121,12 @@ mod tests {
     #[test]
     fn a_file_outside_the_data_directory_is_refused() {
         let file = |name: &str| [(name.to_owned(), b"x".to_vec())];
-        let nested = names(&pack_data(&file("a/b.json"), false).unwrap());
+        let nested = names(&pack_data(&file("a/b.json"), None).unwrap());
         assert_eq!(nested, [("a".to_owned(), NOBODY), ("a/b.json".to_owned(), NOBODY)]);
-        let with_folder = names(&pack_data(&file("a"), true).unwrap());
+        let with_folder = names(&pack_data(&file("a"), Some(DATA)).unwrap());
         assert_eq!(with_folder, [("data".to_owned(), NOBODY), ("data/a".to_owned(), NOBODY)]);
         for name in ["../x", "/etc/x", "", "a/../../x"] {
-            assert!(pack_data(&file(name), false).is_err(), "{name}");
+            assert!(pack_data(&file(name), None).is_err(), "{name}");
         }
     }
 }

@@ -6,6 +6,7 @@
 //! image.
 
 mod archive;
+mod copies;
 mod objects;
 mod user_image;
 
@@ -131,17 +132,24 @@ pub(crate) fn pack_below(program: &Path, root: &str) -> std::io::Result<(Vec<Str
     Ok((loader.into_iter().flatten().chain([below(PROGRAM)]).collect(), archive::pack(&files)?))
 }
 
+/// Entry of the environment with which [`PROGRAM`] finds its shared objects.
+pub(crate) fn library_path() -> String {
+    format!("LD_LIBRARY_PATH={}", objects::LIBRARIES)
+}
+
 async fn import(engine: &Engine, tag: &str, content: Vec<u8>) -> Result<(), ClusterError> {
+    let mut changes = vec![format!("LABEL {IMAGE_LABEL}={tag}")];
+    // The library joins changes with line breaks, and Podman takes them for one instruction. So
+    // containers do not rely on the other two.
+    if !engine.is_podman {
+        changes.extend([format!("ENTRYPOINT [\"{PROGRAM}\"]"), format!("ENV {}", library_path())]);
+    }
     let options = CreateImageOptionsBuilder::default()
         .from_src("-")
         .repo(REPOSITORY)
         .tag(tag)
         .message("tribunal: the program and its shared objects")
-        .changes(vec![
-            format!("ENTRYPOINT [\"{PROGRAM}\"]"),
-            format!("ENV LD_LIBRARY_PATH={}", objects::LIBRARIES),
-            format!("LABEL {IMAGE_LABEL}={tag}"),
-        ])
+        .changes(changes)
         .build();
     let body = bollard::body_full(content.into());
     let import_client = engine.import_client();
@@ -175,7 +183,10 @@ pub async fn remove_images(engine: &Engine) -> Result<(Vec<String>, Vec<String>)
     for image in images {
         // If two runs create the same image at the same time, one of the two has no name.
         let tag = image.repo_tags.iter().find(|tag| *tag != NO_TAG);
-        if tag.is_some_and(|tag| !tag.starts_with(&format!("{REPOSITORY}:"))) {
+        // Podman lists names with the registry that it assumes.
+        let short = tag
+            .map(|it| it.trim_start_matches("localhost/").trim_start_matches("docker.io/library/"));
+        if short.is_some_and(|tag| !tag.starts_with(&format!("{REPOSITORY}:"))) {
             // A user gave the image another name, so leave it to the user.
             continue;
         }

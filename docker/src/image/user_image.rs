@@ -4,16 +4,22 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
+use tribunal_cluster::container::ContainerSettings;
 use tribunal_cluster::{ClusterError, SystemImage};
 
+use super::DATA;
 use super::archive::pack_files;
+use super::copies::pack_copies;
 use crate::engine::{Engine, cannot, status};
 
 /// Maximum total size of the files that are copied into a container, in bytes.
 const FILES_BYTES_MAX: u64 = 64 << 20;
 
+/// Data directory in a container with settings, whose image may have its own use for [`DATA`].
+const DATA_BESIDE_IMAGE: &str = "/tribunal-data";
+
 /// Image that a system names for its nodes, and that the engine has.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone)]
 pub(crate) struct UserImage {
     pub(crate) name: String,
     /// Id of the image. All nodes of a run are created from this id, so they have the same image
@@ -22,6 +28,11 @@ pub(crate) struct UserImage {
     /// Tar file with the system's files, which is unpacked at the root of each node's container;
     /// `None` if the system has no files.
     pub(crate) files: Option<Bytes>,
+    pub(crate) entry_point: Vec<String>,
+    pub(crate) command: Vec<String>,
+    /// Settings of one node's container, and the tar file with their copies.
+    pub(crate) settings: Option<ContainerSettings>,
+    pub(crate) copies: Option<Bytes>,
 }
 
 impl UserImage {
@@ -44,7 +55,34 @@ impl UserImage {
             true => None,
             false => Some(pack_system_files(&image.files)?.into()),
         };
-        Ok(UserImage { name, id, files })
+        let config = found.config.unwrap_or_default();
+        let (entry_point, command) =
+            (config.entrypoint.unwrap_or_default(), config.cmd.unwrap_or_default());
+        Ok(UserImage { name, id, files, entry_point, command, settings: None, copies: None })
+    }
+
+    /// This image for a node with these settings.
+    ///
+    /// # Errors
+    /// If a file cannot be copied.
+    pub(crate) fn with(
+        self,
+        settings: Option<&ContainerSettings>,
+    ) -> Result<UserImage, ClusterError> {
+        let with_files = settings.filter(|it| it.copies.len() + it.texts.len() > 0);
+        let copies = with_files.map(pack_copies).transpose()?.map(Bytes::from);
+        Ok(UserImage { settings: settings.cloned(), copies, ..self })
+    }
+
+    /// Data directory of the node.
+    pub(crate) const fn data(&self) -> &'static str {
+        if self.settings.is_some() { DATA_BESIDE_IMAGE } else { DATA }
+    }
+
+    /// Text for reports.
+    pub(crate) fn describe(&self) -> String {
+        let id: String = self.id.trim_start_matches("sha256:").chars().take(12).collect();
+        format!("{}, id {id}", self.name)
     }
 }
 
@@ -103,7 +141,7 @@ mod tests {
     #[tokio::test]
     async fn a_missing_image_is_reported_with_a_remedy() {
         let (engine, requests) = fake::connected(Vec::new()).await;
-        let error = UserImage::find(&engine, &image("shop:2", Vec::new())).await.unwrap_err();
+        let error = UserImage::find(&engine, &image("shop:2", Vec::new())).await.err().unwrap();
         let text = error.to_string();
         assert!(text.contains("no image 'shop:2', which system.toml names"), "{text}");
         assert!(text.contains("`docker build -t shop:2 FOLDER`"), "{text}");

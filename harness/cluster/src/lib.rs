@@ -6,6 +6,8 @@ mod cluster;
 mod command;
 #[doc(hidden)]
 pub mod commands;
+#[doc(hidden)]
+pub mod container;
 mod control_groups;
 mod driver_event;
 mod error;
