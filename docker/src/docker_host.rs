@@ -183,9 +183,9 @@ impl DockerHost {
                 self.user_images.push(None);
                 continue;
             };
-            let mut earlier = self.containers.iter().zip(&self.user_images);
-            let found = match earlier.find(|(it, _)| it.image == container.image) {
-                Some((_, Some(found))) => UserImage::clone(found),
+            let first = self.containers.iter().position(|it| it.image == container.image);
+            let found = match first.and_then(|slot| self.user_images.get(slot)) {
+                Some(Some(found)) => UserImage::clone(found),
                 _ => UserImage::find(engine, image).await?,
             };
             self.user_images.push(Some(Arc::new(found.with(container.settings.as_ref())?)));

@@ -186,8 +186,8 @@ impl ContainerLauncher {
         let id = made.map_err(|error| {
             failed(format!("its container cannot be made: {}", error_text(&error)))
         })?;
-        for files in user_image.iter().flat_map(|it| it.files.iter().chain(&it.copies)) {
-            let uploaded = upload(&self.engine, &id, "/", files.clone()).await;
+        for files in user_image.map(UserImage::archives).unwrap_or_default() {
+            let uploaded = upload(&self.engine, &id, "/", files).await;
             uploaded.map_err(|error| {
                 failed(format!("the system's files cannot be copied: {}", error_text(&error)))
             })?;

@@ -74,6 +74,11 @@ impl UserImage {
         Ok(UserImage { settings: settings.cloned(), copies, ..self })
     }
 
+    /// Tar files that are unpacked at the root of a new container.
+    pub(crate) fn archives(&self) -> Vec<Bytes> {
+        self.files.iter().chain(&self.copies).cloned().collect()
+    }
+
     /// Data directory of the node.
     pub(crate) const fn data(&self) -> &'static str {
         if self.settings.is_some() { DATA_BESIDE_IMAGE } else { DATA }

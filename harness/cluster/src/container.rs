@@ -61,6 +61,12 @@ pub struct ContainerSettings {
     pub ulimits: Vec<(String, [i64; 2])>,
 }
 
+/// Whether a hosts file can have this name.
+pub fn is_host_name(name: &str) -> bool {
+    (1..=253).contains(&name.len())
+        && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+}
+
 /// Reads the value of a limit. The error says which values are possible.
 pub type ParseLimit = fn(&str) -> Result<i64, &'static str>;
 

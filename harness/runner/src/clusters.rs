@@ -172,10 +172,20 @@ impl ClusterKind {
             );
             return Some((reason, "use --cluster process or --cluster docker"));
         }
+        let folder = system.programs().and_then(Foreign::folder);
+        let needs_containers = folder.is_some_and(|it| it.needs_containers());
+        if needs_containers && !matches!(self.driver, Driver::Containers) {
+            let reason =
+                format!("system '{system_name}' has [group.container], so it needs containers");
+            return Some((reason, "use --cluster docker"));
+        }
         let reason = system.programs().and_then(Foreign::not_in_containers);
         if let Some(reason) = reason.filter(|_| matches!(self.driver, Driver::Containers)) {
             let reason = format!("system '{system_name}' cannot run in containers: {reason}");
-            return Some((reason, "use --cluster process"));
+            return Some((
+                reason,
+                if needs_containers { "see docs/compose.md" } else { "use --cluster process" },
+            ));
         }
         let programs = system.programs().filter(|_| matches!(self.driver, Driver::Namespaces))?;
         let reason = match (programs.existing(), programs.messages()) {

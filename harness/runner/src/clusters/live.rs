@@ -4,11 +4,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
+use tribunal_cluster::container::NodeContainer;
 use tribunal_cluster::{
     Cluster, ClusterError, ExistingCluster, ExistingNodes, ExistingOptions, Ledger, MessageNetwork,
     ProcessCluster, ProcessOptions, ProxiedLinks, SystemImage, SystemPorts,
 };
-use tribunal_docker::{DockerOptions, Limits, docker_cluster};
+use tribunal_docker::{DockerOptions, Limits, docker_cluster_of};
 use tribunal_engine::{Access, ClusterWithSpec, RunFolder};
 use tribunal_history::{FaultFamily, Plan, Status};
 use tribunal_namespace::{ClientRoute, NamespaceOptions, namespace_cluster};
@@ -43,6 +44,8 @@ pub struct LiveParts<'a> {
     existing: Option<ExistingNodes>,
     /// Image that the system specifies for its containers.
     image: Option<SystemImage>,
+    /// Container of each node, if a folder describes the system.
+    containers: Vec<NodeContainer>,
     /// Whether the clients can connect to addresses in network namespaces.
     reaches_private_networks: bool,
 }
@@ -91,7 +94,7 @@ fn namespaces(parts: LiveParts<'_>) -> Box<dyn Cluster> {
 fn containers(parts: LiveParts<'_>) -> Box<dyn Cluster> {
     let LiveParts { plan, folder, ledger, token, agent_token, lossy, origin, .. } = parts;
     let limits = Limits::read(&plan.options);
-    Box::new(docker_cluster(DockerOptions {
+    let options = DockerOptions {
         folder,
         ledger,
         token,
@@ -104,7 +107,8 @@ fn containers(parts: LiveParts<'_>) -> Box<dyn Cluster> {
         seed: plan.seed.child("docker"),
         ports: parts.ports,
         image: parts.image,
-    }))
+    };
+    Box::new(docker_cluster_of(options, parts.containers))
 }
 
 fn no_tls(error: TlsError) -> ClusterError {
@@ -160,6 +164,12 @@ pub(crate) fn cluster_and_access(
         messages: prepared.system.programs().and_then(Foreign::messages),
         existing: prepared.system.programs().and_then(Foreign::existing),
         image: prepared.system.programs().and_then(Foreign::image),
+        containers: prepared
+            .system
+            .programs()
+            .and_then(Foreign::folder)
+            .map(|it| it.containers(plan))
+            .unwrap_or_default(),
         reaches_private_networks: prepared
             .system
             .programs()

@@ -50,6 +50,9 @@ impl PreparedTest {
             _ if !is_of_disk => return None,
             _ if programs.messages().is_some() => "programs for Maelstrom get no disk of their own",
             Driver::Namespaces => return None,
+            Driver::Containers if programs.folder().is_some_and(|it| it.needs_containers()) => {
+                "with [group.container], the data is in volumes, which take no such faults"
+            }
             Driver::Containers if self.disk_option("disk-faults") == Some("on") => return None,
             Driver::Containers => {
                 "power cuts and disk faults need --cluster namespace, or --option disk-faults=on, \

@@ -96,8 +96,7 @@ impl Command {
         let values = &Values { here: outside.unwrap_or(values.here), ..*values };
         let mut command = NodeCommand::default();
         command.name.clone_from(&self.name);
-        command.program =
-            program(&self.program.fill(values), values.here, matches!(site, Site::Image));
+        command.program = program(&self.program.fill(values), values, matches!(site, Site::Image));
         command.args = self.args.iter().map(|text| text.fill(values)).collect();
         command.env =
             self.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect();

@@ -80,6 +80,8 @@ pub(super) struct Process {
 pub(super) enum Ready {
     /// The port for clients accepts connections.
     ClientPort,
+    /// The process runs.
+    Started,
     Line(String),
     /// The process prints this text anywhere on standard output or error.
     Printed(String),
@@ -185,7 +187,7 @@ pub(super) enum Place {
 /// Checks and converts the parts of `system.toml`.
 #[derive(Clone, Copy)]
 pub(super) struct Reader<'a> {
-    source: Source<'a>,
+    pub(super) source: Source<'a>,
     pub(super) names: Names<'a>,
     /// Position of the group whose texts are read.
     pub(super) group: usize,

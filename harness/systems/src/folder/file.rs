@@ -151,7 +151,8 @@ pub(super) struct ExistingNode {
 #[serde(deny_unknown_fields)]
 pub(super) struct Process {
     pub(super) name: Option<Text>,
-    pub(super) program: Text,
+    /// `None` for the entry point of the image.
+    pub(super) program: Option<Text>,
     #[serde(default)]
     pub(super) args: Vec<Text>,
     #[serde(default)]

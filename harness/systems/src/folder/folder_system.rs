@@ -61,7 +61,17 @@ impl FolderSystem {
 
     /// Whether the nodes run in containers whose image the system names.
     pub(super) fn uses_image(&self, plan: &Plan) -> bool {
-        plan.cluster == "docker" && self.described.image.is_some()
+        plan.cluster == "docker" && self.described.groups.iter().all(|it| it.image.is_some())
+    }
+
+    /// An image, with the files of the folder if the nodes need them.
+    pub(super) fn image_named(&self, name: String) -> SystemImage {
+        let files = if self.nodes_need_folder() { files_of(&self.here) } else { Vec::new() };
+        let target = |source: PathBuf| {
+            let inner = source.strip_prefix(&self.here).unwrap_or(&source).to_path_buf();
+            (source, Path::new(HERE_IN_CONTAINER).join(inner))
+        };
+        SystemImage { name, files: files.into_iter().map(target).collect() }
     }
 
     /// Folder of `system.toml`, as the nodes see it.
@@ -212,13 +222,7 @@ impl Foreign for FolderSystem {
     }
 
     fn image(&self) -> Option<SystemImage> {
-        let name = self.described.image.clone()?;
-        let files = if self.nodes_need_folder() { files_of(&self.here) } else { Vec::new() };
-        let target = |source: PathBuf| {
-            let inner = source.strip_prefix(&self.here).unwrap_or(&source).to_path_buf();
-            (source, Path::new(HERE_IN_CONTAINER).join(inner))
-        };
-        Some(SystemImage { name, files: files.into_iter().map(target).collect() })
+        self.described.image.clone().map(|name| self.image_named(name))
     }
 
     fn start_timeout(&self) -> Nanos {
@@ -272,10 +276,14 @@ impl Foreign for FolderSystem {
         if self.described.processes.len() > self.described.groups.len() {
             return Some("its nodes have several processes, and a container runs one");
         }
+        let images = self.described.groups.iter().filter(|it| it.image.is_some()).count();
+        if (1..self.described.groups.len()).contains(&images) {
+            return Some("only some of its groups have an `image`");
+        }
         if !self.nodes_need_folder() {
             return None;
         }
-        if self.described.image.is_none() {
+        if images == 0 {
             return Some("system.toml names no image (see `tribunal help own-system`, Containers)");
         }
         let is_large = files_of(&self.here).len() >= FILES_MAX;
@@ -337,7 +345,8 @@ impl Foreign for FolderSystem {
 
 fn process_line(process: &Process, values: &Values<'_>) -> String {
     let args: Vec<String> = process.args.iter().map(|text| text.fill(values)).collect();
-    let line = command_line(&process.program.fill(values), &args);
+    let program = process.program.fill(values);
+    let line = command_line(if program.is_empty() { "ENTRYPOINT" } else { &program }, &args);
     match (&*values.groups[process.group].name, process.name.as_deref()) {
         ("", None) => line,
         ("", Some(name)) | (name, None) => format!("{name}: {line}"),

@@ -24,6 +24,7 @@ pub(super) struct Group {
     pub(super) after: Vec<usize>,
     /// Image for containers: the group's own, or else that of the system.
     pub(super) image: Option<String>,
+    pub(super) container: Option<super::container::Container>,
     pub(super) ports: Vec<(String, u16)>,
     /// Port at which the nodes of a named group are asked for their roles.
     pub(super) role_port: Option<u16>,

@@ -2,6 +2,7 @@
 
 mod claim;
 mod command;
+mod container;
 mod description;
 mod example_context;
 mod existing_nodes;

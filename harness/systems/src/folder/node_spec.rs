@@ -1,9 +1,10 @@
 //! Specification of a node from the description of its system.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use tribunal_cluster::{Companion, Control, NodeSpec, Probe};
 
+use super::container::Container;
 use super::description::{Client, Description, Process, Ready};
 use super::file::On;
 use super::ready;
@@ -18,7 +19,7 @@ pub(super) fn node_spec(
 ) -> NodeSpec {
     let own = described.processes.iter().filter(|process| process.group == values.group());
     let mut processes = own.map(|process| Companion {
-        program: program(&process.program.fill(values), values.here, uses_image),
+        program: program(&process.program.fill(values), values, uses_image),
         args: process.args.iter().map(|text| text.fill(values)).collect(),
         env: process.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect(),
         ready: ready::probe(&process.ready, values),
@@ -53,7 +54,7 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
             Ready::Tcp(address) | Ready::Ask { address, .. } => Some(address),
             Ready::Command(_) => None,
             Ready::Http { url, .. } => Some(url),
-            Ready::ClientPort | Ready::Line(_) | Ready::Printed(_) => None,
+            Ready::ClientPort | Ready::Started | Ready::Line(_) | Ready::Printed(_) => None,
         };
         let texts = env.chain(&process.args).chain([&process.program]).chain(ready);
         texts.cloned().collect::<Vec<_>>()
@@ -67,11 +68,16 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
     let commands = described.commands().flat_map(|command| command.texts().cloned());
     let texts: Vec<Template> =
         described.processes.iter().flat_map(process).chain(client).chain(commands).collect();
-    let names = texts.iter().flat_map(Template::placeholders).filter_map(|it| match it {
+    let containers = described.groups.iter().filter_map(|group| group.container.as_ref());
+    let texts = texts.iter().chain(containers.clone().flat_map(Container::templates));
+    let names = texts.flat_map(Template::placeholders).filter_map(|it| match it {
         Placeholder::Environment(name) => Some(name),
         _ => None,
     });
-    names.filter_map(|name| std::env::var(name).ok()).collect()
+    names
+        .filter_map(|name| std::env::var(name).ok())
+        .chain(containers.flat_map(|it| it.secrets.clone()))
+        .collect()
 }
 
 /// Files to write before this start. Texts for the same path are joined.
@@ -99,9 +105,13 @@ fn files(described: &Description, values: &Values<'_>) -> Vec<(String, Vec<u8>)>
 /// Path of a program. A name with a slash is relative to the folder of `system.toml`, because the
 /// node works in its data directory. Any other name is searched in PATH, by the container if the
 /// system has an image.
-pub(super) fn program(name: &str, here: &Path, uses_image: bool) -> PathBuf {
+pub(super) fn program(name: &str, values: &Values<'_>, uses_image: bool) -> PathBuf {
+    if uses_image && values.groups[values.group()].container.is_some() {
+        // A relative path begins in the image's working directory.
+        return name.into();
+    }
     if name.contains('/') {
-        return here.join(name);
+        return values.here.join(name);
     }
     in_path(name).filter(|_| !uses_image).unwrap_or_else(|| name.into())
 }

@@ -20,6 +20,7 @@ impl Reader<'_> {
     pub(super) fn processes(
         &self,
         processes: &Spanned<Vec<file::Process>>,
+        has_container: bool,
     ) -> Result<Vec<Process>, FolderError> {
         if processes.get_ref().is_empty() {
             let table = if are_named(self.names.groups) { "group.process" } else { "process" };
@@ -34,15 +35,22 @@ impl Reader<'_> {
             }
         }
         let read = |process: &file::Process| {
+            let entry_point = Spanned::new(processes.span(), String::new());
+            let program = process.program.as_ref().or(has_container.then_some(&entry_point));
+            let program = program.ok_or_else(|| {
+                let help = "add it to each process; only [group.container] runs an entry point";
+                self.error(processes.span(), "missing field `program`", help)
+            })?;
             Ok(Process {
                 group: self.group,
                 name: process.name.as_ref().map(|name| name.get_ref().clone()),
-                program: self.template(&process.program, Place::Node)?,
+                program: self.template(program, Place::Node)?,
                 args: self.templates(&process.args, Place::Node)?,
                 env: self.environment(&process.env, Place::Node)?,
                 ready: match &process.ready {
                     Some(ready) => self.ready(ready)?,
-                    None => self.usual_ready(process)?,
+                    None if has_container && self.names.ports.is_empty() => Ready::Started,
+                    None => self.usual_ready(program)?,
                 },
             })
         };
@@ -50,7 +58,7 @@ impl Reader<'_> {
     }
 
     /// Sign for a process without `ready`: the port of the clients, or the only port of its group.
-    fn usual_ready(&self, process: &file::Process) -> Result<Ready, FolderError> {
+    fn usual_ready(&self, program: &file::Text) -> Result<Ready, FolderError> {
         let group = &self.names.groups[self.group];
         match &group.ports[..] {
             _ if group.serves => Ok(Ready::ClientPort),
@@ -58,7 +66,7 @@ impl Reader<'_> {
             _ => {
                 let help = "add ready = { tcp = \"{listen.PORT}\" } or { contains = \"…\" }";
                 let message = "nothing says when the process is ready";
-                Err(self.error(process.program.span(), message, help))
+                Err(self.error(program.span(), message, help))
             }
         }
     }

@@ -24,6 +24,7 @@ const ANSWER_BYTES_MAX: u64 = 64 << 10;
 pub(super) fn probe(ready: &Ready, values: &Values<'_>) -> Probe {
     match ready {
         Ready::ClientPort => Probe::ClientPort,
+        Ready::Started => question(|| Box::pin(std::future::ready(true))),
         Ready::Line(line) => Probe::Line(line.clone()),
         Ready::Printed(text) => Probe::printed(text),
         // The cluster gets the command with the steps.

@@ -4,6 +4,7 @@ use serde::Deserialize;
 use toml::Spanned;
 use tribunal_history::sorted::SortedMap;
 
+use crate::folder::container::ContainerTable;
 use crate::folder::file::{File, Nodes, Process, Text};
 
 /// Nodes of one kind.
@@ -18,6 +19,7 @@ pub(in crate::folder) struct GroupTable {
     #[serde(default)]
     pub(super) after: Vec<Text>,
     pub(super) image: Option<String>,
+    pub(super) container: Option<Spanned<ContainerTable>>,
     #[serde(default)]
     pub(super) ports: SortedMap<String, Spanned<u16>>,
     #[serde(rename = "role-port")]

@@ -8,6 +8,7 @@ use tribunal_nodes::NodeCount;
 
 use super::format::{GroupTable, Size};
 use super::{Group, are_named, total};
+use crate::folder::container;
 use crate::folder::description::{Description, NODES_MAX, Reader};
 use crate::folder::file::{self, SystemFile, Text};
 use crate::folder::problem::FolderError;
@@ -87,6 +88,7 @@ impl Reader<'_> {
             harmed: true,
             after: Vec::new(),
             image: file.image.clone(),
+            container: None,
             role_port: None,
         })
     }
@@ -121,6 +123,7 @@ impl Reader<'_> {
             harmed: table.harmed.unwrap_or(true),
             after: Vec::new(),
             image: table.image.clone().or_else(|| file.image.clone()),
+            container: None,
             ports: self.port_numbers(&table.ports)?,
             role_port: None,
         };
@@ -221,9 +224,15 @@ impl Reader<'_> {
         for (index, (name, files, processes)) in named.chain(only).enumerate() {
             let (reader, none) = (self.for_group(index), Spanned::new(name.span(), Vec::new()));
             let processes = processes.as_ref().unwrap_or(&none);
+            let container = file.groups.get(index).and_then(|it| it.container.as_ref());
+            if let Some(table) = container {
+                described.groups[index].container = Some(reader.container(table)?);
+                described.start_timeout = described.start_timeout.max(container::START_TIMEOUT);
+                described.cluster.get_or_insert_with(|| "docker".into());
+            }
             described.files.extend(reader.files(files)?);
             if file.existing.is_empty() {
-                described.processes.extend(reader.processes(processes)?);
+                described.processes.extend(reader.processes(processes, container.is_some())?);
             }
             described.fatal.extend(processes.get_ref().iter().flat_map(|it| it.fatal.clone()));
             described.start_timeout = described.start_timeout.max(reader.start_timeout(processes)?);

@@ -1,0 +1,239 @@
+//! `[group.container]`: nodes that run their image as `docker run` would.
+
+use std::io::Read;
+use std::path::{Component, Path, PathBuf};
+
+use serde::Deserialize;
+use toml::Spanned;
+use tribunal_cluster::container::{
+    ContainerSettings, NodeContainer, ParseLimit, is_host_name, parse_cpus, parse_memory,
+    parse_pids,
+};
+use tribunal_history::sorted::SortedMap;
+use tribunal_history::{Nanos, NodeId, Plan};
+
+use super::FolderSystem;
+use super::description::{Place, Reader};
+use super::example_context::example_context;
+use super::file::{OptionValue, Text};
+use super::problem::FolderError;
+use super::template::{Placeholder, Template, Values};
+
+/// Default time limit for a start. Images often set up a database at their first.
+pub(super) const START_TIMEOUT: Nanos = Nanos::from_secs(120);
+
+/// Number of bytes of a secret file that are masked.
+const SECRET_BYTES_MAX: u64 = 64 << 10;
+
+/// Format of the table. See [`ContainerSettings`] for the meanings.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(super) struct ContainerTable {
+    user: Option<String>,
+    workdir: Option<Text>,
+    hostname: Option<Text>,
+    hosts: Vec<Text>,
+    volumes: Vec<Text>,
+    tmpfs: Vec<Text>,
+    copy: SortedMap<String, Text>,
+    /// As `copy`, and the content is masked.
+    secrets: SortedMap<String, Text>,
+    texts: SortedMap<String, Text>,
+    memory: Option<Spanned<OptionValue>>,
+    cpus: Option<Spanned<OptionValue>>,
+    pids: Option<Spanned<OptionValue>>,
+    shm: Option<Spanned<OptionValue>>,
+    ulimits: SortedMap<String, Spanned<Vec<i64>>>,
+}
+
+/// Checked content of the table.
+#[derive(Clone)]
+pub(super) struct Container {
+    /// Settings that are the same for all nodes and runs.
+    fixed: ContainerSettings,
+    hostname: Option<Template>,
+    hosts: Vec<Template>,
+    texts: Vec<(String, Template)>,
+    /// Contents of the secret files.
+    pub(super) secrets: Vec<String>,
+}
+
+impl std::fmt::Debug for Container {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Container")
+    }
+}
+
+impl Reader<'_> {
+    pub(super) fn container(
+        &self,
+        table: &Spanned<ContainerTable>,
+    ) -> Result<Container, FolderError> {
+        if self.names.groups[self.group].image.is_none() {
+            return Err(self.error(
+                table.span(),
+                "the container has no image",
+                "add `image` to its group",
+            ));
+        }
+        let table = table.get_ref();
+        let mut fixed = self.limits(table)?;
+        let path = |text: &Text| self.inner_path(text.get_ref(), text, &[]);
+        fixed.user.clone_from(&table.user);
+        fixed.workdir = table.workdir.as_ref().map(path).transpose()?;
+        fixed.volumes = table.volumes.iter().map(path).collect::<Result<_, _>>()?;
+        fixed.tmpfs = table.tmpfs.iter().map(path).collect::<Result<_, _>>()?;
+        for (target, source) in table.copy.iter().chain(&table.secrets) {
+            fixed
+                .copies
+                .push((self.inner_path(target, source, &fixed.tmpfs)?, self.outer_path(source)?));
+        }
+        let mut texts = Vec::new();
+        for (target, text) in &table.texts {
+            texts.push((self.inner_path(target, text, &fixed.tmpfs)?, self.early_text(text)?));
+        }
+        Ok(Container {
+            fixed,
+            hostname: table.hostname.as_ref().map(|it| self.host(it)).transpose()?,
+            hosts: table.hosts.iter().map(|it| self.host(it)).collect::<Result<_, _>>()?,
+            texts,
+            secrets: table.secrets.values().map(|it| self.secret(it)).collect::<Result<_, _>>()?,
+        })
+    }
+
+    fn limits(&self, table: &ContainerTable) -> Result<ContainerSettings, FolderError> {
+        let limit = |value: &Option<Spanned<OptionValue>>, parse: ParseLimit| {
+            let Some(value) = value else { return Ok(None) };
+            let refuse = |help| self.error(value.span(), "this limit is not possible", help);
+            parse(&value.get_ref().to_text()).map(Some).map_err(refuse)
+        };
+        let mut settings = ContainerSettings::default();
+        settings.memory = limit(&table.memory, parse_memory)?;
+        settings.nano_cpus = limit(&table.cpus, parse_cpus)?;
+        settings.pids = limit(&table.pids, parse_pids)?;
+        settings.shm = limit(&table.shm, parse_memory)?;
+        for (name, limit) in &table.ulimits {
+            let [soft, hard] = limit.get_ref()[..] else {
+                return Err(self.error(
+                    limit.span(),
+                    "a ulimit has two numbers",
+                    "write [SOFT, HARD]",
+                ));
+            };
+            settings.ulimits.push((name.clone(), [soft, hard]));
+        }
+        Ok(settings)
+    }
+
+    /// Path in the container that none of the folders in `tmpfs` hides.
+    fn inner_path(&self, path: &str, at: &Text, tmpfs: &[String]) -> Result<String, FolderError> {
+        if !path.starts_with('/')
+            || Path::new(path).components().any(|it| it == Component::ParentDir)
+        {
+            let message = format!("'{path}' is no path in a container");
+            return Err(self.error(at.span(), message, "begin it with '/', and leave out '..'"));
+        }
+        if let Some(folder) = tmpfs.iter().find(|it| Path::new(path).starts_with(it)) {
+            let message = format!("the tmpfs at {folder} would hide {path}");
+            return Err(self.error(at.span(), message, "remove this folder from `tmpfs`"));
+        }
+        Ok(path.into())
+    }
+
+    /// Path on this machine, from one that is relative to the system's folder.
+    fn outer_path(&self, path: &Text) -> Result<PathBuf, FolderError> {
+        let found = self.source.path.with_file_name("").join(path.get_ref()).canonicalize();
+        found.map_err(|error| self.unreadable(path, &error))
+    }
+
+    fn secret(&self, path: &Text) -> Result<String, FolderError> {
+        let (source, mut bytes) = (self.outer_path(path)?, Vec::new());
+        if !source.is_file() {
+            return Err(self.unreadable(path, &std::io::Error::other("it is not a file")));
+        }
+        let read = std::fs::File::open(source)
+            .and_then(|it| it.take(SECRET_BYTES_MAX).read_to_end(&mut bytes));
+        read.map_err(|error| self.unreadable(path, &error))?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+
+    fn unreadable(&self, path: &Text, error: &std::io::Error) -> FolderError {
+        let message = format!("cannot read {}: {error}", path.get_ref());
+        self.error(path.span(), message, "give an absolute path, or one from the system's folder")
+    }
+
+    /// Text that is filled before the nodes have addresses.
+    fn early_text(&self, text: &Text) -> Result<Template, FolderError> {
+        use Placeholder::{Environment, Group, GroupIndex, GroupNodes, Index, Node, Option};
+        let template = self.template(text, Place::Node)?;
+        let is_known = |it: &Placeholder| {
+            matches!(
+                it,
+                Node | Index | Group | GroupIndex | GroupNodes | Environment(_) | Option(_)
+            )
+        };
+        if !template.placeholders().all(is_known) {
+            let message =
+                "only {node}, {index}, {group…}, {env.…} and {option.…} have a value here";
+            return Err(self.error(text.span(), message, "use host names, or a [[group.file]]"));
+        }
+        Ok(template)
+    }
+
+    fn host(&self, text: &Text) -> Result<Template, FolderError> {
+        if !is_host_name(&text.get_ref().replace(['{', '}'], "")) {
+            let message = format!("'{}' is no host name", text.get_ref());
+            return Err(self.error(text.span(), message, "use letters, digits, '-', '_' and '.'"));
+        }
+        self.early_text(text)
+    }
+}
+
+impl FolderSystem {
+    /// Whether a group has `[group.container]`, so that the system runs in containers only.
+    pub fn needs_containers(&self) -> bool {
+        self.described.groups.iter().any(|group| group.container.is_some())
+    }
+
+    /// Container of each node.
+    pub fn containers(&self, plan: &Plan) -> Vec<NodeContainer> {
+        let context = example_context(&self.described.ports, plan.nodes);
+        let options = self.option_values(plan);
+        let of_node = |node| {
+            let values = Values {
+                here: &self.here,
+                context: &context,
+                node,
+                lists: &self.described.lists,
+                groups: &self.described.groups,
+                options: &options,
+                with_environment: true,
+            };
+            let (group, mut made) = (&values.groups[values.group()], NodeContainer::default());
+            made.image = group.image.clone().map(|name| self.image_named(name));
+            made.settings = group.container.as_ref().map(|it| it.settings(&values, plan));
+            made
+        };
+        NodeId::all(plan.nodes).map(of_node).collect()
+    }
+}
+
+impl Container {
+    /// All texts with placeholders.
+    pub(super) fn templates(&self) -> impl Iterator<Item = &Template> {
+        self.texts.iter().map(|(_, text)| text).chain(&self.hosts).chain(&self.hostname)
+    }
+
+    fn settings(&self, values: &Values<'_>, plan: &Plan) -> ContainerSettings {
+        let mut settings = self.fixed.clone();
+        settings.hostname = self.hostname.as_ref().map(|it| it.fill(values));
+        settings.hosts = self.hosts.iter().map(|it| it.fill(values)).collect();
+        settings.texts =
+            self.texts.iter().map(|(path, it)| (path.clone(), it.fill(values))).collect();
+        // The user's options come before the folder's limits.
+        settings.memory.take_if(|_| plan.options.contains_key("container-memory"));
+        settings.nano_cpus.take_if(|_| plan.options.contains_key("container-cpus"));
+        settings.pids.take_if(|_| plan.options.contains_key("container-pids"));
+        settings
+    }
+}
