@@ -193,6 +193,10 @@ impl DockerHost {
         Ok(())
     }
 
+    fn published_port(&self, node: NodeId) -> u16 {
+        self.containers[node.slot()].port.unwrap_or(link_ports(self.options.ports.as_ref()).client)
+    }
+
     fn limits(&self, image: Option<&UserImage>) -> Limits {
         self.options.limits.with(image.and_then(|it| it.settings.as_ref()))
     }
@@ -212,7 +216,7 @@ impl DockerHost {
     ) -> Result<Agent, ClusterError> {
         let token = &self.options.agent_token;
         let failed = |reason: String| ClusterError::Start { node, reason };
-        let client_port = link_ports(self.options.ports.as_ref()).client;
+        let client_port = self.published_port(node);
         let ledger = &self.options.ledger;
         let settings: Vec<_> = self.containers.iter().map(|it| it.settings.as_ref()).collect();
         let place = (network, &HostNames::of(node, network.subnet, &settings));
@@ -273,7 +277,7 @@ impl DockerHost {
             limits: self.limits(user_image.as_deref()),
             logs: Logs::with_times(&folder, self.options.origin)?,
             client: agent.published.client,
-            client_port: link_ports(self.options.ports.as_ref()).client,
+            client_port: self.published_port(node),
             container: None,
         };
         Ok(NodePlacement {

@@ -26,6 +26,8 @@ pub struct NodeContainer {
     pub image: Option<SystemImage>,
     /// `None` if the image only supplies programs, which run without privileges.
     pub settings: Option<ContainerSettings>,
+    /// Port at which the harness reaches the node, instead of the port for clients.
+    pub port: Option<u16>,
 }
 
 /// Settings of a container that runs its image as `docker run` would. If the node's program is

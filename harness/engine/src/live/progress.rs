@@ -21,7 +21,7 @@ pub struct Progress {
     pub info: u64,
     /// Faults in force, followed by what the run waits for.
     pub faults: Vec<String>,
-    /// Current leader.
+    /// Current leader; `None` also if several groups can have one.
     pub leader: Option<NodeId>,
     /// First violation that a monitor reported.
     pub violation: Option<OnlineViolation>,

@@ -146,6 +146,12 @@ impl Run {
         })
     }
 
+    /// The leader, unless several groups have roles. Their terms cannot be compared.
+    pub(crate) fn only_leader(&self) -> Option<NodeId> {
+        let groups = self.topology().groups().iter().filter(|group| group.has_roles).count();
+        self.roles().leader().filter(|_| groups == 1)
+    }
+
     /// Makes a live run ask for the roles regularly, from the start of the load.
     pub(crate) fn sample_roles(&mut self) {
         if let Some(live) = &mut self.live {

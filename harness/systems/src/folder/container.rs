@@ -211,6 +211,7 @@ impl FolderSystem {
             };
             let (group, mut made) = (&values.groups[values.group()], NodeContainer::default());
             made.image = group.image.clone().map(|name| self.image_named(name));
+            made.port = group.role_port.filter(|_| !group.serves);
             made.settings = group.container.as_ref().map(|it| it.settings(&values, plan));
             made
         };

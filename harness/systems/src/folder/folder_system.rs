@@ -276,6 +276,13 @@ impl Foreign for FolderSystem {
         if self.described.processes.len() > self.described.groups.len() {
             return Some("its nodes have several processes, and a container runs one");
         }
+        let client = &self.described.ports.client;
+        let mut serving = self.described.groups.iter().filter(|it| it.serves);
+        if serving.any(|it| it.role_port.is_some() && it.role_port != it.port(client)) {
+            return Some(
+                "a group that serves has a `role-port` other than the port of its clients",
+            );
+        }
         let images = self.described.groups.iter().filter(|it| it.image.is_some()).count();
         if (1..self.described.groups.len()).contains(&images) {
             return Some("only some of its groups have an `image`");
