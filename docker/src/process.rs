@@ -2,6 +2,7 @@
 
 use std::io;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -19,7 +20,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tribunal_cluster::commands::CommandHost;
-use tribunal_cluster::launching::write_files;
+use tribunal_cluster::launching::{empty_folder, write_files};
 use tribunal_cluster::tasks;
 use tribunal_cluster::{
     BoxFuture, ClusterError, End, Equipment, Launcher, Ledger, LogCapture, Logs, NodeContext,
@@ -260,6 +261,16 @@ impl Launcher for ContainerLauncher {
     fn commands(&self) -> Option<Arc<dyn CommandHost>> {
         let (engine, ledger) = (self.engine.clone(), Arc::clone(&self.ledger));
         Some(Arc::new(ContainerCommands { engine, ledger, count: 0.into() }))
+    }
+
+    fn wipe<'a>(&'a mut self, files: &'a Path) -> BoxFuture<'a, io::Result<()>> {
+        Box::pin(async move {
+            if let Some((id, _)) = self.container.take() {
+                containers::remove(&self.engine, &id).await.map_err(io::Error::other)?;
+            }
+            // Only a node with a disk has files outside its container.
+            if files.is_dir() { empty_folder(files).await } else { Ok(()) }
+        })
     }
 
     fn logs(&self) -> Option<&Logs> {

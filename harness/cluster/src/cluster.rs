@@ -5,9 +5,10 @@ use std::path::Path;
 use std::pin::Pin;
 
 use tokio::sync::mpsc;
-use tribunal_history::{Check, Fault, Nanos, NodeId};
+use tribunal_history::{Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 
 use crate::commands::{StepRunner, Steps};
+use crate::own_faults::SystemFaults;
 use crate::{ClusterError, Command, DriverEvent, MachineOptions, NodeContext, NodeSpec};
 
 /// Boxed future, which methods of trait objects can return.
@@ -48,6 +49,18 @@ pub trait Cluster: Send {
     /// [`Cluster::set_up`].
     fn equip(&mut self, options: MachineOptions) {
         let _ = options;
+    }
+
+    /// Gives the names in the aims of faults their meaning.
+    #[doc(hidden)]
+    fn define_faults(&mut self, faults: SystemFaults) {
+        let _ = faults;
+    }
+
+    /// Tells the aim of a fault, before any question or command about it.
+    #[doc(hidden)]
+    fn aim(&mut self, id: FaultId, aim: &FaultAim) {
+        let _ = (id, aim);
     }
 
     /// Creates everything except the nodes' processes, which [`Command::StartNode`] starts.

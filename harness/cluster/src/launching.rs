@@ -2,8 +2,9 @@
 
 pub use crate::clean::sweep_own;
 pub use crate::process::child::end_of;
+pub use crate::process::offspring::{Offspring, signal_for};
 pub use crate::process::output::ProcessOutput;
-pub use crate::process::preparation::{ProcessSpec, make_folder, write_files};
+pub use crate::process::preparation::{ProcessSpec, empty_folder, make_folder, write_files};
 pub use crate::process::recorded::RecordedProcess;
 pub use crate::process::spawner::Spawner;
 pub use crate::procfs::{Stat, every_pid, is_tracer, name as process_name};

@@ -49,6 +49,8 @@ pub use existing::{
 };
 pub use interpreter::Interpreter;
 pub use ledger::{LEDGER_FILE, Ledger, LedgerContent, LedgerEntry};
+#[doc(hidden)]
+pub use live::own_faults;
 pub use live::{
     DISK_IS_FULL, End, Equipment, Host, HostSetup, Launcher, Links, LiveCluster, LiveOptions,
     LogCapture, Logs, MachineOptions, NodePlacement, NodeProcess, Secrets, live_clusters_support,

@@ -72,6 +72,12 @@ pub(crate) enum Request {
     Kill,
     /// Stops or continues the processes that have not got this signal yet.
     SetStopped(bool),
+    /// Sends the signal with this number to the program at this position.
+    SignalProgram(usize, i32),
+    /// Asks again whether that signal has had its effect.
+    ConfirmSignal,
+    /// Starts the killed program at this position; the answer is [`Report::Started`].
+    RestartProgram(usize),
 }
 
 /// Message of an init.

@@ -1,5 +1,6 @@
 //! Tests of the nemeses through their public interface.
 
+mod aims;
 mod catalogue;
 mod groups;
 mod members;

@@ -22,6 +22,7 @@ mod manual;
 mod members;
 mod models;
 mod namespace;
+mod own_faults;
 mod own_system;
 mod planted_bugs;
 #[path = "../prerequisites/mod.rs"]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tokio::time::Instant;
@@ -12,7 +12,10 @@ use tribunal_history::{Check, Fault, Link, Nanos, NodeId};
 use super::equipment::Equipment;
 use super::logs::Logs;
 use crate::commands::CommandHost;
-use crate::{Addresses, BoxFuture, ClusterError, LinkState, NodeContext, NodeSpec, Unsupported};
+use crate::process::preparation::empty_folder;
+use crate::{
+    Addresses, BoxFuture, ClusterError, LinkState, NodeContext, NodeOutage, NodeSpec, Unsupported,
+};
 
 /// A place where nodes run: processes on this machine, or containers.
 ///
@@ -120,6 +123,12 @@ pub trait Launcher: Send {
         None
     }
 
+    /// Deletes the data of the node, which is down. `files` is the folder `data` of the node in the
+    /// run's folder.
+    fn wipe<'a>(&'a mut self, files: &'a Path) -> BoxFuture<'a, io::Result<()>> {
+        Box::pin(empty_folder(files))
+    }
+
     /// Logs that store the output of the node's processes.
     fn logs(&self) -> Option<&Logs> {
         None
@@ -156,6 +165,27 @@ pub trait NodeProcess: Send {
         stopped: bool,
         by: Instant,
     ) -> BoxFuture<'_, io::Result<Option<String>>>;
+
+    /// Kills, pauses or continues only the program at `position` of the node's specification, with
+    /// the processes that it started. Waits for their new state, and returns their number. The end
+    /// of a killed program does not end the node.
+    fn signal_program(
+        &mut self,
+        position: usize,
+        to: NodeOutage,
+    ) -> BoxFuture<'_, io::Result<u64>> {
+        let _ = (position, to);
+        Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
+    }
+
+    /// Starts a killed program again. Returns a future that completes when it is ready.
+    fn restart_program(
+        &mut self,
+        position: usize,
+    ) -> BoxFuture<'_, io::Result<BoxFuture<'static, ()>>> {
+        let _ = position;
+        Box::pin(async { Err(io::ErrorKind::Unsupported.into()) })
+    }
 
     /// Last lines of standard error so far.
     fn lines_so_far(&self) -> String;

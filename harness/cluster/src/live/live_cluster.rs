@@ -11,14 +11,18 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tribunal_history::sorted::SortedMap;
-use tribunal_history::{Check, Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
+use tribunal_history::{
+    Check, Fault, FaultAim, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState,
+};
 
+use super::aimed_faults::AimedFaults;
 use super::host::{Host, NodePlacement};
 use super::link_supervisor::LinkSupervisor;
 use super::logs::Logs;
 use super::machine::{Machine, MachineOptions, unfollowed_calls};
 use super::node_request::{NodeOutcome, RequestKind, merge};
 use super::node_supervisor::{NodeStatus, NodeSupervisor, NodeSupervisorOptions};
+use super::own_faults::SystemFaults;
 use super::running::{Pending, Running, SupervisorHandle, collect, forget};
 use super::{observe, supported};
 use crate::commands::{StepRunner, Steps};
@@ -66,6 +70,7 @@ pub struct LiveCluster<H> {
     host: H,
     options: LiveOptions,
     active_faults: Arc<Mutex<ActiveFaults>>,
+    aimed: AimedFaults,
     running: Option<Running>,
     steps: Option<Arc<Steps>>,
     /// Texts whose lines stay in a log that is cut.
@@ -83,6 +88,7 @@ impl<H: Host> LiveCluster<H> {
         LiveCluster {
             host,
             options,
+            aimed: AimedFaults::new(&active_faults),
             active_faults,
             running: None,
             steps: None,
@@ -171,10 +177,13 @@ impl<H: Host> LiveCluster<H> {
             let _ = running.driver_events.send(event);
             return;
         }
-        let transitions = self.active_faults().install(&fault);
         let at_latest = self.before(by, SUPERVISOR_MARGIN);
         let (deadline, driver_events) =
             (self.before(by, REPORT_MARGIN), running.driver_events.clone());
+        if self.aimed.covers(&fault) {
+            return self.aimed.install(running, fault, (at_latest, deadline));
+        }
+        let transitions = self.active_faults().install(&fault);
         if !fault.links.is_empty() {
             let answered = running.links.install(fault, &transitions, at_latest);
             tasks::spawn(async move {
@@ -220,6 +229,9 @@ impl<H: Host> LiveCluster<H> {
         let at_latest = self.before(by, SUPERVISOR_MARGIN);
         let (deadline, driver_events) =
             (self.before(by, REPORT_MARGIN), running.driver_events.clone());
+        if self.aimed.covers(&fault) {
+            return self.aimed.heal(running, &fault, (at_latest, deadline));
+        }
         if !fault.links.is_empty() {
             let answered = running.links.heal(fault, &transitions, at_latest);
             tasks::spawn(async move {
@@ -298,6 +310,7 @@ impl<H: Host> LiveCluster<H> {
     }
 
     async fn release_all(&mut self) -> HostState {
+        self.aimed.cancel().await;
         let ids: Vec<FaultId> = self.active_faults().active().map(|fault| fault.id).collect();
         for id in ids {
             self.active_faults().heal(id);
@@ -313,10 +326,12 @@ impl<H: Host> LiveCluster<H> {
         if let Some(cleared) = cleared {
             left.extend(links_answer(by + SUPERVISOR_MARGIN, cleared).await.err());
         }
+        left.extend(self.aimed.release(HEAL_TIMEOUT).await);
         if left.is_empty() { HostState::Healed } else { HostState::Left(left) }
     }
 
     async fn end(&mut self) -> Result<(), ClusterError> {
+        self.aimed.cancel().await;
         if let Some(running) = &self.running {
             running.ending.send_replace(true);
         }
@@ -370,6 +385,14 @@ impl<H: Host> Cluster for LiveCluster<H> {
         self.machine_options = Some(options);
     }
 
+    fn define_faults(&mut self, faults: SystemFaults) {
+        self.aimed.system = faults;
+    }
+
+    fn aim(&mut self, id: FaultId, aim: &FaultAim) {
+        self.aimed.aims.insert(id, aim.clone());
+    }
+
     fn set_up<'a>(
         &'a mut self,
         nodes: u16,
@@ -398,7 +421,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
         let nodes = self.running.as_ref().map(|running| running.nodes);
         supported::check_with(fault, nodes, self.options.lossy, self.machine_options.as_ref())?;
-        self.host.supports(fault)
+        if self.aimed.recipe(fault.id).is_some() { Ok(()) } else { self.host.supports(fault) }
     }
 
     fn start(&mut self, command: Command) {

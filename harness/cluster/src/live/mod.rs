@@ -6,6 +6,7 @@
 //! nodes.
 
 mod admin;
+mod aimed_faults;
 mod awaited_text;
 mod bounded_log;
 mod clocks;
@@ -20,6 +21,7 @@ mod machine;
 mod node_request;
 mod node_supervisor;
 mod observe;
+pub mod own_faults;
 mod running;
 mod secrets;
 mod start_hints;

@@ -4,6 +4,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 use tribunal_history::{FaultId, FaultKind, Injection, NodeReading, NodeState};
 
+use super::node_supervisor::{OwnStep, ProgramFault};
 use crate::{Cause, ClockOffset, NodeOutage};
 
 /// One request. The supervisor answers each request once. If the answer channel closes without an
@@ -38,6 +39,12 @@ pub(super) enum RequestKind {
     Member(bool),
     /// Tell the node to pass the leadership to another member.
     HandOver,
+    /// Kill or pause one program of the node.
+    ProgramFault(ProgramFault),
+    /// Heal such a fault.
+    ProgramHeal(FaultId),
+    /// Take a step of an own fault.
+    Own(OwnStep),
     /// Heal everything. A node that is down stays down, unless it ran before the test.
     Release,
 }

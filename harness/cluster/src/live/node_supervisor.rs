@@ -27,12 +27,17 @@ mod disk_faults;
 mod machine_faults;
 mod membership;
 mod outages;
+mod own_faults;
 mod power_cuts;
+mod program_faults;
 mod steps;
 
 use disk_faults::Files;
 use machine_faults::MachineFault;
+use own_faults::OwnState;
+pub(super) use own_faults::OwnStep;
 use power_cuts::{Power, cut_is_due};
+pub(super) use program_faults::ProgramFault;
 use steps::Data;
 
 /// Time limit for correcting the clocks of a node that became ready late.
@@ -102,6 +107,8 @@ pub(super) struct NodeSupervisor {
     leaves: bool,
     machine_faults: Vec<MachineFault>,
     power: Power,
+    own: OwnState,
+    program_faults: Vec<ProgramFault>,
     files: Files,
 }
 
@@ -128,6 +135,8 @@ impl NodeSupervisor {
             leaves: false,
             machine_faults: Vec::new(),
             power: Power::default(),
+            own: OwnState::default(),
+            program_faults: Vec::new(),
             files: Files::Intact,
         }
     }
@@ -173,6 +182,9 @@ impl NodeSupervisor {
             RequestKind::MachineHeal(id) => self.heal_on_machine(id, by).await,
             RequestKind::Member(joins) => self.change_membership(joins, by).await,
             RequestKind::HandOver => self.hand_over(by).await,
+            RequestKind::ProgramFault(fault) => self.harm_program(fault, by).await,
+            RequestKind::ProgramHeal(id) => self.heal_program(id, by).await,
+            RequestKind::Own(step) => self.take_own_step(step, by).await,
             RequestKind::Release => self.release(by).await,
         }
     }
@@ -181,8 +193,8 @@ impl NodeSupervisor {
     async fn handle_event(&mut self, event: IncarnationEvent) {
         match event {
             IncarnationEvent::Ready => {
+                let is_planned = !self.machine_faults.is_empty() || self.own.is_awaited;
                 self.set_ready();
-                let is_planned = !self.machine_faults.is_empty();
                 let detail = if is_planned { "ready" } else { "ready after the deadline" };
                 self.report(NodeState::Running, Cause::Asked, detail);
                 if self.are_clocks_unsure {
@@ -223,7 +235,7 @@ impl NodeSupervisor {
         let context = self.context();
         self.incarnation += 1;
         self.are_clocks_unsure = false;
-        let mut spec = (self.options.spec)(&context);
+        let mut spec = self.spec(&context);
         self.prepare_data(&spec, by).await?;
         if std::mem::replace(&mut self.data, Data::Used) == Data::Prepared {
             spec.files.clear();
@@ -301,6 +313,7 @@ impl NodeSupervisor {
     }
 
     fn set_ready(&mut self) {
+        self.own.set_ready();
         if let Some(current) = &mut self.current {
             let admin = match &current.control {
                 Control::AdminChannel(handshake) => Some(Admin::open(AdminOptions {
@@ -348,6 +361,7 @@ impl NodeSupervisor {
         let Some(mut current) = self.current.take() else {
             return (Cause::Unasked, "it had no process".into());
         };
+        self.program_faults.clear();
         let name = current.process.name();
         // If an exit or a signal other than SIGKILL ended the process, it ended by itself before
         // the kill.
@@ -362,7 +376,11 @@ impl NodeSupervisor {
         let last_lines = current.process.last_lines().await;
         let settled = self.settle_disk().await;
         let is_excused = self.is_harmed() && !blames_host;
-        if !is_end_requested && is_excused {
+        let unasked = end.as_ref().ok().filter(|_| !is_end_requested && !blames_host);
+        let explained = unasked.and_then(|end| self.own.explain(end));
+        if let Some((_, why)) = &explained {
+            detail = format!("{detail} {why}{}", quoted(&last_lines));
+        } else if !is_end_requested && is_excused {
             let discarded = &self.power.discarded;
             detail =
                 format!("{detail} after a fault of its disk{discarded}{}", quoted(&last_lines));
@@ -385,7 +403,7 @@ impl NodeSupervisor {
             (false, true) => Cause::Harness,
             (false, false) => Cause::Unasked,
         };
-        (cause, detail)
+        (explained.map_or(cause, |(cause, _)| cause), detail)
     }
 
     fn state(&self) -> NodeState {

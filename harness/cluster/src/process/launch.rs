@@ -22,9 +22,10 @@ use crate::procfs::Stat;
 use crate::{BoxFuture, ClusterError, NodeContext, NodeSpec};
 
 /// Interval between checks of the state of a process after a signal.
-const STATE_CHECK_INTERVAL: Duration = Duration::from_millis(1);
+pub(super) const STATE_CHECK_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Starts a node as a process.
+#[derive(Clone)]
 pub(super) struct ProcessLauncher {
     /// Value of [`crate::RUN_VARIABLE`] in the environment of the process.
     pub(super) mark: String,
@@ -36,7 +37,7 @@ pub(super) struct ProcessLauncher {
 }
 
 impl ProcessLauncher {
-    async fn start(
+    pub(super) async fn start(
         &self,
         spec: &ProcessSpec,
         mut output: ProcessOutput,
@@ -68,15 +69,17 @@ impl Launcher for ProcessLauncher {
         Box::pin(async move {
             write_files(spec, &context.data, context.node)?;
             let (mut started, client) = (Vec::new(), context.addresses.client);
+            let mut programs = Vec::new();
             for (process, ready) in ProcessSpec::all(spec, context, &self.mark)? {
                 let output = ProcessOutput::new(&self.logs, ready, &spec.secrets, client);
                 started.push(self.start(&process, output, context).await?);
+                programs.push(process);
             }
             if spec.companions.is_empty() && !spec.has_children {
                 return Ok(Box::new(started.remove(0)) as Box<dyn NodeProcess>);
             }
-            let trees = Arc::clone(&self.trees);
-            Ok(Box::new(NodeProcesses { node: context.node, started, trees }))
+            let (launcher, context, killed) = (self.clone(), context.clone(), Vec::new());
+            Ok(Box::new(NodeProcesses { launcher, context, programs, started, killed }))
         })
     }
 
@@ -93,13 +96,13 @@ impl Launcher for ProcessLauncher {
 /// A started process and its captured output.
 pub(super) struct Launched {
     process: RecordedProcess,
-    output: ProcessOutput,
+    pub(super) output: ProcessOutput,
     /// Path of the program, for messages.
     program: String,
 }
 
 impl Launched {
-    fn pid(&self) -> u32 {
+    pub(super) fn pid(&self) -> u32 {
         self.process.pid()
     }
 

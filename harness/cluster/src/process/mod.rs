@@ -15,6 +15,7 @@ mod memory_kills;
 mod named_ports;
 mod network;
 mod node_processes;
+pub(crate) mod offspring;
 pub(crate) mod output;
 pub(crate) mod preparation;
 mod process_host;

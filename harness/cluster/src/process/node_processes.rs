@@ -6,27 +6,30 @@ use std::sync::Arc;
 use futures_util::future::{join_all, select_all};
 use nix::sys::signal::Signal;
 use tokio::task::spawn_blocking;
-use tokio::time::Instant;
-use tribunal_history::NodeId;
+use tokio::time::{Instant, sleep};
 
-use super::launch::Launched;
-use super::trees::ProcessTrees;
-use crate::BoxFuture;
+use super::launch::{Launched, ProcessLauncher, STATE_CHECK_INTERVAL};
+use super::offspring::{Offspring, signal_for};
+use super::preparation::ProcessSpec;
 use crate::live::{End, NodeProcess, quantity};
+use crate::{BoxFuture, NodeContext, NodeOutage};
 
 /// Processes of one incarnation of a node. The node ends when the first of them ends.
 pub(super) struct NodeProcesses {
-    pub(super) node: NodeId,
+    pub(super) launcher: ProcessLauncher,
+    pub(super) context: NodeContext,
+    pub(super) programs: Vec<ProcessSpec>,
     /// Processes that the cluster started; at least one.
     pub(super) started: Vec<Launched>,
-    pub(super) trees: Arc<ProcessTrees>,
+    /// Positions of the programs that a fault has killed on their own.
+    pub(super) killed: Vec<usize>,
 }
 
 impl NodeProcesses {
     /// Sends each of `signals`, in order, to every process of the node. Returns the last signal and
     /// the number of processes as text. Sends all signals even if the caller stops waiting.
     async fn signal(&self, signals: &'static [Signal]) -> io::Result<String> {
-        let (trees, node) = (Arc::clone(&self.trees), self.node);
+        let (trees, node) = (Arc::clone(&self.launcher.trees), self.context.node);
         let send = move || -> io::Result<String> {
             let mut text = String::new();
             for signal in signals {
@@ -36,6 +39,12 @@ impl NodeProcesses {
             Ok(text)
         };
         spawn_blocking(send).await.map_err(io::Error::other)?
+    }
+
+    /// Started processes whose end is the end of the node.
+    fn watched(&mut self) -> Vec<&mut Launched> {
+        let all = self.started.iter_mut().enumerate();
+        all.filter(|(position, _)| !self.killed.contains(position)).map(|(_, it)| it).collect()
     }
 
     /// Kills the other processes of the node after one has ended.
@@ -65,7 +74,10 @@ impl NodeProcess for NodeProcesses {
 
     fn ended(&mut self) -> BoxFuture<'_, io::Result<End>> {
         Box::pin(async {
-            let all = self.started.iter_mut().map(|process| process.ended());
+            if self.watched().is_empty() {
+                return std::future::pending().await;
+            }
+            let all = self.watched().into_iter().map(|process| process.ended());
             let (end, first, others) = select_all(all).await;
             drop(others);
             let end = end?;
@@ -73,7 +85,7 @@ impl NodeProcess for NodeProcesses {
             self.end_others().await?;
             let words = match self.started.len() {
                 1 => end.words,
-                _ => format!("{}: {}", self.started[first].program(), end.words),
+                _ => format!("{}: {}", self.watched()[first].program(), end.words),
             };
             Ok(End { words, ..end })
         })
@@ -81,7 +93,7 @@ impl NodeProcess for NodeProcesses {
 
     fn try_ended(&mut self) -> BoxFuture<'_, io::Result<Option<End>>> {
         Box::pin(async {
-            for process in &mut self.started {
+            for process in self.watched() {
                 if let Some(end) = process.try_ended().await? {
                     self.end_others().await?;
                     return Ok(Some(end));
@@ -93,6 +105,7 @@ impl NodeProcess for NodeProcesses {
 
     fn kill(&mut self) -> BoxFuture<'_, io::Result<String>> {
         Box::pin(async {
+            self.killed.clear();
             self.started.iter_mut().for_each(Launched::expect_kill);
             // Stop the processes first, so that they cannot start others. SIGKILL also ends stopped
             // processes.
@@ -108,9 +121,52 @@ impl NodeProcess for NodeProcesses {
         Box::pin(async move {
             let signal = if stopped { &[Signal::SIGSTOP] } else { &[Signal::SIGCONT] };
             let sent = self.signal(signal).await?;
-            let states = self.started.iter().map(|process| process.wait_for_state(stopped, by));
+            let watched = self.watched();
+            let states = watched.iter().map(|process| process.wait_for_state(stopped, by));
             let seen: Option<Vec<String>> = join_all(states).await.into_iter().collect();
             Ok(seen.map(|seen| format!("{sent}; {}", seen.join(", "))))
+        })
+    }
+
+    fn signal_program(
+        &mut self,
+        position: usize,
+        to: NodeOutage,
+    ) -> BoxFuture<'_, io::Result<u64>> {
+        Box::pin(async move {
+            let (trees, node) = (Arc::clone(&self.launcher.trees), self.context.node);
+            let process = self.started.get_mut(position).ok_or(io::ErrorKind::NotFound)?;
+            let (program, signal) = ((position, process.pid()), signal_for(to));
+            if to.is_down() {
+                process.expect_kill();
+                self.killed.push(position);
+            }
+            let send = move || Offspring::signal(program, &|| trees.pids(node), signal);
+            let offspring = spawn_blocking(send).await.map_err(io::Error::other)??;
+            if to.is_down() && !process.ended().await?.is_killed {
+                self.killed.pop();
+                return Err(io::Error::other("it had ended by itself"));
+            }
+            loop {
+                match offspring.confirmed(signal) {
+                    Some(count) => return Ok(count),
+                    None => sleep(STATE_CHECK_INTERVAL).await,
+                }
+            }
+        })
+    }
+
+    fn restart_program(
+        &mut self,
+        position: usize,
+    ) -> BoxFuture<'_, io::Result<BoxFuture<'static, ()>>> {
+        Box::pin(async move {
+            let process = self.started.get_mut(position).ok_or(io::ErrorKind::NotFound)?;
+            let output = process.output.renewed();
+            let started = self.launcher.start(&self.programs[position], output, &self.context);
+            *process = started.await.map_err(io::Error::other)?;
+            self.killed.retain(|killed| *killed != position);
+            Ok(process.ready())
         })
     }
 

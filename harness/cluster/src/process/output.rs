@@ -33,13 +33,29 @@ pub struct ProcessOutput {
     captures: JoinSet<()>,
     probe: Probe,
     client: SocketAddr,
+    logs: Logs,
+    secrets: Vec<String>,
 }
 
 impl ProcessOutput {
     /// Output that goes to `logs` without `secrets`. `client` is the node's port for clients.
     pub fn new(logs: &Logs, probe: &Probe, secrets: &[String], client: SocketAddr) -> Self {
         let [stdout, stderr] = logs.captures(probe, secrets);
-        ProcessOutput { stdout, stderr, captures: JoinSet::new(), probe: probe.clone(), client }
+        ProcessOutput {
+            stdout,
+            stderr,
+            captures: JoinSet::new(),
+            probe: probe.clone(),
+            client,
+            logs: logs.clone(),
+            secrets: secrets.to_vec(),
+        }
+    }
+
+    /// Output for another start of the same program.
+    #[must_use]
+    pub fn renewed(&self) -> ProcessOutput {
+        ProcessOutput::new(&self.logs, &self.probe, &self.secrets, self.client)
     }
 
     /// Starts to read the pipes of standard output and error.

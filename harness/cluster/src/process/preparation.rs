@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use tribunal_history::NodeId;
 
+use super::offspring::PROGRAM_VARIABLE;
 use super::trees::NODE_VARIABLE;
 use crate::commands::NodeCommand;
 use crate::ledger::file_error;
@@ -29,6 +30,25 @@ pub fn make_folder(
     std::fs::create_dir_all(&data).map_err(file_error("create", &data))?;
     let data = data.canonicalize().map_err(file_error("find", &data))?;
     Ok((data, Logs::with_times(&folder, origin)?))
+}
+
+/// Deletes the contents of a folder, without following links.
+///
+/// # Errors
+/// If an entry cannot be deleted.
+pub async fn empty_folder(folder: &Path) -> std::io::Result<()> {
+    let entries = std::fs::read_dir(folder)?;
+    let delete = move || {
+        for entry in entries {
+            let entry = entry?;
+            match entry.file_type()?.is_dir() {
+                true => std::fs::remove_dir_all(entry.path())?,
+                false => std::fs::remove_file(entry.path())?,
+            }
+        }
+        Ok(())
+    };
+    tokio::task::spawn_blocking(delete).await.map_err(std::io::Error::other)?
 }
 
 /// Writes the files of `spec` into the data directory.
@@ -79,6 +99,7 @@ impl ProcessSpec {
             let (args, mut env, data) = (args.clone(), env.clone(), context.data.clone());
             env.push((RUN_VARIABLE.into(), mark.into()));
             env.push((NODE_VARIABLE.into(), context.node.to_string()));
+            env.push((PROGRAM_VARIABLE.into(), all.len().to_string()));
             all.push((ProcessSpec { program: program(path)?, args, env, data }, ready));
         }
         Ok(all)

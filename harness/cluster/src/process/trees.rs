@@ -21,7 +21,7 @@ pub(super) const NODE_VARIABLE: &str = "TRIBUNAL_NODE";
 
 /// Maximum number of scans for processes that a node started while its other processes were being
 /// signalled.
-const SCANS_MAX: u32 = 20;
+pub(super) const SCANS_MAX: u32 = 20;
 
 /// Owner of a process or a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -95,6 +95,11 @@ impl ProcessTrees {
             }
         }
         Err(io::Error::other(format!("{node} keeps starting processes")))
+    }
+
+    /// Ids of the living processes of `node`.
+    pub(super) fn pids(&self, node: NodeId) -> Vec<u32> {
+        self.scan().into_iter().filter(|(_, owner)| *owner == node).map(|(it, _)| it.pid).collect()
     }
 
     /// Finds new processes of nodes, removes ended ones, and returns all living ones.
@@ -220,7 +225,7 @@ fn processes() -> SortedMap<u32, Stat> {
 }
 
 /// Sends a signal to exactly this process. Succeeds if it has ended.
-fn send(process: Identity, signal: Signal) -> io::Result<()> {
+pub(super) fn send(process: Identity, signal: Signal) -> io::Result<()> {
     // The handle is opened before the check, so it cannot refer to a later process with this id.
     let Ok(handle) = PidFd::open(process.pid) else { return Ok(()) };
     if process.is_running() { handle.signal(signal) } else { Ok(()) }

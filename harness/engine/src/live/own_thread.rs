@@ -13,7 +13,7 @@ use tribunal_cluster::commands::StepRunner;
 use tribunal_cluster::{
     BoxFuture, Cluster, ClusterError, Command, DriverEvents, HostState, SpecFn, Unsupported,
 };
-use tribunal_history::{Check, Fault, Nanos, NodeId};
+use tribunal_history::{Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 
 use super::{ClusterWithSpec, LiveOptions, RunOutput, drive_with};
 use crate::Fitting;
@@ -75,6 +75,10 @@ fn within<'a, T: 'a>(
 impl Cluster for Background {
     fn keep_log_lines_with(&mut self, texts: Vec<String>) {
         self.cluster.keep_log_lines_with(texts);
+    }
+
+    fn aim(&mut self, id: FaultId, aim: &FaultAim) {
+        self.cluster.aim(id, aim);
     }
 
     fn set_up<'a>(

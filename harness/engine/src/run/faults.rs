@@ -166,7 +166,6 @@ impl FaultTracker {
     /// Start time of a waiting fault, if it is known.
     fn begins(&self, entry: &FaultEntry, load: Nanos) -> Option<Nanos> {
         match entry.record.planned.at {
-            _ if self.must_wait(entry) => None,
             At::Time(offset) => Some(load + offset),
             At::After { fault, delay } => {
                 let other = self.entries.iter().find(|other| other.record.planned.id == fault)?;
@@ -195,6 +194,7 @@ impl FaultTracker {
             let entry = &self.entries[index];
             if entry.stage != Stage::Waiting
                 || self.begins(entry, load).is_none_or(|begins| begins > now)
+                || self.must_wait(entry)
             {
                 continue;
             }
@@ -385,7 +385,7 @@ impl FaultTracker {
             return (until < Nanos::MAX).then_some(until);
         }
         let times = self.entries.iter().filter_map(|entry| match entry.stage {
-            Stage::Waiting => self.begins(entry, load),
+            Stage::Waiting => self.begins(entry, load).filter(|_| !self.must_wait(entry)),
             Stage::Active(heal_at) => heal_at,
             Stage::Observing | Stage::Installing | Stage::Healing | Stage::Done => None,
         });

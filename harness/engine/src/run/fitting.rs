@@ -28,6 +28,8 @@ pub struct Fitting {
     pub overlap: bool,
     /// Whether the load may last longer than planned.
     pub is_open_ended: bool,
+    /// Longest time that an own fault takes to start and heal without other faults.
+    pub own_fault_time: Nanos,
     /// Inputs of the run besides its plan.
     pub test: TestFile,
 }

@@ -231,7 +231,8 @@ impl Run {
         self.pace(now, began);
         if now >= self.phases.deadline || self.interrupted || self.enough {
             self.phases.enter(now, Phase::Heal);
-            self.phases.deadline = now + self.set_up.start_timeout + HEAL_MARGIN;
+            let own = self.live.as_ref().map_or(Nanos::ZERO, |live| live.fitting.own_fault_time);
+            self.phases.deadline = now + self.set_up.start_timeout + HEAL_MARGIN + own;
             self.faults.end_of_load(now, out);
             return;
         }

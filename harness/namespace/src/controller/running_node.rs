@@ -11,8 +11,8 @@ use futures_util::future::join_all;
 use tokio::io::Interest;
 use tokio::net::UnixStream;
 use tokio::time::{Instant, sleep};
-use tribunal_cluster::launching::{ProcessOutput, RecordedProcess, end_of};
-use tribunal_cluster::{BoxFuture, End, NodeProcess, quantity};
+use tribunal_cluster::launching::{ProcessOutput, RecordedProcess, end_of, signal_for};
+use tribunal_cluster::{BoxFuture, End, NodeOutage, NodeProcess, quantity};
 use tribunal_history::{Nanos, NodeId};
 
 use crate::channel;
@@ -95,10 +95,11 @@ impl RunningNode {
     async fn answer(&mut self) -> io::Result<Option<u64>> {
         let mut latest = None;
         while self.unanswered > 0 {
-            let Some((Report::Signalled(count), _)) = self.next_report().await? else {
+            let Some((report, _)) = self.next_report().await? else {
                 let lost = || io::Error::other("the init of its namespaces has ended");
                 return self.end.as_ref().map(|_| None).ok_or_else(lost);
             };
+            let count = if let Report::Signalled(count) = report { count } else { None };
             (latest, self.unanswered) = (count, self.unanswered - 1);
         }
         Ok(latest)
@@ -183,6 +184,44 @@ impl NodeProcess for RunningNode {
                 }
                 sleep(STATE_CHECK_INTERVAL).await;
             }
+        })
+    }
+
+    fn signal_program(
+        &mut self,
+        position: usize,
+        to: NodeOutage,
+    ) -> BoxFuture<'_, io::Result<u64>> {
+        Box::pin(async move {
+            self.send(Request::SignalProgram(position, signal_for(to) as i32))?;
+            loop {
+                match self.answer().await? {
+                    Some(count) => return Ok(count),
+                    None if self.end.is_some() => {
+                        return Err(io::Error::other("its node has ended"));
+                    }
+                    None => sleep(STATE_CHECK_INTERVAL).await,
+                }
+                self.send(Request::ConfirmSignal)?;
+            }
+        })
+    }
+
+    fn restart_program(
+        &mut self,
+        position: usize,
+    ) -> BoxFuture<'_, io::Result<BoxFuture<'static, ()>>> {
+        Box::pin(async move {
+            let mut output = self.outputs.get(position).ok_or(io::ErrorKind::NotFound)?.renewed();
+            self.answer().await?;
+            self.send(Request::RestartProgram(position))?;
+            let Some((Report::Started, pipes)) = self.next_report().await? else {
+                return Err(io::Error::other("its node has ended"));
+            };
+            self.unanswered -= 1;
+            output.read(channel::exactly(pipes)?)?;
+            self.outputs[position] = output;
+            Ok(self.outputs[position].ready())
         })
     }
 

@@ -46,7 +46,7 @@ fn start_init(channel: &OwnedFd) -> io::Result<()> {
         let _ = set_name(c"tribunal-init");
         let mut processes = Processes::of_this_namespace();
         let end = start(&plan, channel, &mut processes)
-            .and_then(|()| supervise(channel, &hub_ended, &mut processes));
+            .and_then(|()| supervise(&plan, channel, &hub_ended, &mut processes));
         processes.kill();
         report_end(channel, end);
         0
@@ -63,15 +63,23 @@ fn start(plan: &InitPlan, channel: &OwnedFd, processes: &mut Processes) -> io::R
         tribunal_disk::mount(folder, data)
             .map_err(|it| io::Error::other(format!("{}; {}", it.what, it.remedy)))?;
     }
-    for spec in &plan.processes {
-        let [stdout, stderr] = processes.start(spec)?;
-        channel::send(channel, &Report::Started, &[stdout.as_fd(), stderr.as_fd()])?;
-    }
-    Ok(())
+    (0..plan.processes.len()).try_for_each(|it| start_program(plan, it, channel, processes))
+}
+
+fn start_program(
+    plan: &InitPlan,
+    position: usize,
+    channel: &OwnedFd,
+    processes: &mut Processes,
+) -> io::Result<()> {
+    let spec = plan.processes.get(position).ok_or(io::ErrorKind::NotFound)?;
+    let [stdout, stderr] = processes.start(position, spec)?;
+    channel::send(channel, &Report::Started, &[stdout.as_fd(), stderr.as_fd()])
 }
 
 /// Handles requests until the node ends. Returns the name and status of the process that ended it.
 fn supervise(
+    plan: &InitPlan,
     channel: &OwnedFd,
     hub_ended: &OwnedFd,
     processes: &mut Processes,
@@ -101,6 +109,14 @@ fn supervise(
             Request::SetStopped(stopped) => {
                 channel::send(channel, &Report::Signalled(processes.set_stopped(stopped)), &[])?;
             }
+            Request::SignalProgram(position, signal) => {
+                processes.signal_program(position, signal.try_into()?)?;
+                channel::send(channel, &Report::Signalled(processes.confirmed()), &[])?;
+            }
+            Request::ConfirmSignal => {
+                channel::send(channel, &Report::Signalled(processes.confirmed()), &[])?;
+            }
+            Request::RestartProgram(position) => start_program(plan, position, channel, processes)?,
             Request::Kill => {
                 processes.kill();
                 // Answer first: a process may wait in a call that the controller holds.

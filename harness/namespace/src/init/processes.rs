@@ -6,7 +6,9 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use tribunal_cluster::launching::{ProcessSpec, Stat, every_pid, is_tracer, process_name};
+use tribunal_cluster::launching::{
+    Offspring, ProcessSpec, Stat, every_pid, is_tracer, process_name,
+};
 
 use super::commands::Commands;
 use crate::unsafe_calls::reap;
@@ -24,16 +26,18 @@ type Ended = (String, i32);
 /// All processes of a pid namespace.
 pub(super) struct Processes {
     pub(super) commands: Commands,
-    /// Number of programs that the init started.
+    /// Number of programs that the init started, and that no fault has killed.
     programs: usize,
-    /// Ids and programs of the started processes that are not reaped yet.
-    started: Vec<(u32, String)>,
+    /// Ids, programs and positions of the started processes that are not reaped yet.
+    started: Vec<(u32, String, usize)>,
     /// First recent failure of an adopted process.
     failure: Option<(Instant, Ended)>,
     /// Whether the latest request was to stop.
     is_stopping: bool,
     /// Processes that got the signal of that request.
     signalled: Vec<u32>,
+    /// Latest signal to one program, and the processes that got it.
+    aimed: Option<(Signal, Offspring)>,
 }
 
 impl Processes {
@@ -48,15 +52,20 @@ impl Processes {
             failure: None,
             is_stopping: false,
             signalled,
+            aimed: None,
         }
     }
 
     /// Starts a program, and returns the pipes of its standard output and error.
-    pub(super) fn start(&mut self, spec: &ProcessSpec) -> io::Result<[OwnedFd; 2]> {
+    pub(super) fn start(
+        &mut self,
+        position: usize,
+        spec: &ProcessSpec,
+    ) -> io::Result<[OwnedFd; 2]> {
         let program = spec.program.display().to_string();
         let child = spec.command().spawn();
         let child = child.map_err(|error| io::Error::other(format!("{program}: {error}")))?;
-        self.started.push((child.id(), program));
+        self.started.push((child.id(), program, position));
         self.programs += 1;
         let (stdout, stderr) = child.stdout.zip(child.stderr).ok_or(io::ErrorKind::BrokenPipe)?;
         Ok([stdout.into(), stderr.into()])
@@ -76,7 +85,11 @@ impl Processes {
             }
             let (name, is_tracer) = (process_name(pid), is_tracer(pid));
             let Some((_, status)) = reap(pid.cast_signed(), libc::WNOHANG) else { continue };
+            let is_aimed = |(signal, all): &(Signal, Offspring)| {
+                *signal == Signal::SIGKILL && all.contains(pid)
+            };
             match self.take_started(pid) {
+                _ if status == libc::SIGKILL && self.aimed.as_ref().is_some_and(is_aimed) => {}
                 Some(program) if status != 0 => return Some((program, status)),
                 Some(program) => last = Some((program, status)),
                 None if is_tracer => {}
@@ -98,8 +111,30 @@ impl Processes {
     }
 
     fn take_started(&mut self, pid: u32) -> Option<String> {
-        let at = self.started.iter().position(|(started, _)| *started == pid)?;
+        let at = self.started.iter().position(|(started, ..)| *started == pid)?;
         Some(self.started.remove(at).1)
+    }
+
+    /// Sends a signal to the processes of one program.
+    pub(super) fn signal_program(&mut self, position: usize, signal: Signal) -> io::Result<()> {
+        // The first process of a daemon has ended.
+        let first = self.started.iter().find(|it| it.2 == position).map_or(0, |it| it.0);
+        let others = || every_pid().into_iter().filter(|pid| *pid != INIT).collect();
+        let all = Offspring::signal((position, first), &others, signal)?;
+        if signal == Signal::SIGKILL && children().any(|(pid, _)| all.contains(pid)) {
+            self.programs = self.programs.saturating_sub(1);
+        }
+        self.aimed = Some((signal, all));
+        Ok(())
+    }
+
+    /// Number of processes that got this signal, once it has had its effect.
+    pub(super) fn confirmed(&self) -> Option<u64> {
+        let (signal, all) = self.aimed.as_ref()?;
+        // The next signal makes the init forget that it has killed them.
+        let must_reap =
+            *signal == Signal::SIGKILL && every_pid().into_iter().any(|it| all.contains(it));
+        all.confirmed(*signal).filter(|_| !must_reap)
     }
 
     /// Sends SIGKILL to all processes. The kernel allows no fork meanwhile.

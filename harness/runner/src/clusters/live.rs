@@ -177,6 +177,7 @@ pub(crate) fn cluster_and_access(
     });
     let steps = prepared.system.programs().and_then(|it| it.folder()?.steps(plan));
     steps.into_iter().for_each(|steps| cluster.set_steps(steps));
+    prepared.system.folder().inspect(|folder| cluster.define_faults(folder.faults(plan)));
     machines.into_iter().for_each(|machines| cluster.equip(machines));
     Ok((Some(ClusterWithSpec { cluster, spec }), access))
 }

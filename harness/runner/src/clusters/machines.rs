@@ -23,7 +23,15 @@ impl PreparedTest {
         let mut reasons = self.system.refused(&self.plan);
         for fault in &self.plan.schedule.faults {
             let kind = fault.kind.installed();
+            let own = self.test().aim(fault.id).own.as_deref();
             let reason = match self.system.programs() {
+                Some(programs) if own.is_some() => {
+                    reasons.remove(&fault.id);
+                    programs
+                        .folder()
+                        .zip(own)
+                        .and_then(|(it, name)| it.refuses_own(name, &self.plan))
+                }
                 Some(programs) if matches!(fault.family, Clock | Power | Disk | DiskLoss) => {
                     reasons.remove(&fault.id);
                     self.lack(programs, kind)

@@ -20,7 +20,9 @@ impl PreparedTest {
         let has_messages = programs.and_then(Foreign::messages).is_some();
         let machines = self.machines().ok().flatten();
         let supports = |fault: &Fault| {
-            if machines.as_ref().is_some_and(|it| it.covers(fault.kind)) {
+            if machines.as_ref().is_some_and(|it| it.covers(fault.kind))
+                || self.test().aim(fault.id).own.is_some()
+            {
                 return Ok(());
             }
             let on_host = match (&self.cluster.driver, &existing) {

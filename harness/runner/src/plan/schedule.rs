@@ -44,6 +44,7 @@ pub(super) fn schedule(
     let kept = given.or_else(|| stored(sources, plan).filter(|_| !is_nemesis_given));
     let mut fitting = fault_times::fitting(sources, plan, system);
     let names = system.fault_names(plan);
+    require_free_names(&names)?;
     if let Some(schedule) = kept {
         if fault_times::are_given(sources) {
             let message = "--fault-interval and --fault-length do not change a given schedule";
@@ -96,6 +97,13 @@ fn require_harmed(schedule: &Schedule, topology: &Topology) -> Result<(), Failur
         }
     }
     Ok(())
+}
+
+/// Refuses an own fault that `--nemesis` could not tell from a built-in one.
+fn require_free_names(names: &FaultNames) -> Result<(), Failure> {
+    let Some(taken) = NEMESES.iter().find(|it| names.own(it.name).is_some()) else { return Ok(()) };
+    let message = format!("the [[fault]] '{}' has the name of a built-in nemesis", taken.name);
+    Err(usage(message, "rename it in system.toml"))
 }
 
 /// Nemesis of a plan whose faults are not drawn.

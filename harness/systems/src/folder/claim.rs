@@ -1,7 +1,7 @@
 //! The `[[claim]]` tables of `system.toml`.
 
 use toml::Spanned;
-use tribunal_history::{ClaimLevel, FaultFamily, Promise};
+use tribunal_history::{ClaimLevel, FaultAim, FaultFamily, Promise};
 
 use super::file::{self, SystemFile};
 use super::problem::{FolderError, Source};
@@ -22,6 +22,8 @@ const USUAL_FAULTS: &[FaultFamily] = &[
 #[derive(Clone, Debug)]
 pub(super) struct Level {
     pub(super) level: ClaimLevel,
+    /// Own faults under which it holds.
+    pub(super) own: Vec<String>,
     /// Options, with the values for which this level applies. All other options may have any value.
     pub(super) options: Vec<(String, String)>,
     /// Workloads that this level is about; all if there are none.
@@ -45,7 +47,9 @@ pub(super) fn levels(
 ) -> Result<Vec<Level>, FolderError> {
     if file.claims.is_empty() {
         let level = ClaimLevel::new(USUAL_FAULTS.to_vec(), Promise::Linearizable);
-        return Ok(vec![Level { level, options: Vec::new(), workloads: Vec::new() }]);
+        let own = file.faults.iter().filter(|fault| !fault.loses_data());
+        let own = own.map(|fault| fault.name.get_ref().clone()).collect();
+        return Ok(vec![Level { level, own, options: Vec::new(), workloads: Vec::new() }]);
     }
     let own = file.own_workloads.iter().map(|workload| &workload.get_ref().name);
     let served: Vec<&Spanned<String>> = file.workloads.iter().chain(own).collect();
@@ -65,11 +69,10 @@ pub(super) fn levels(
                 format!("it serves {}", names.join(", ")),
             ));
         }
+        let (families, own) = named_faults(faults, file, source)?;
         Ok(Level {
-            level: ClaimLevel {
-                allows: allows.clone(),
-                ..ClaimLevel::new(faults.clone(), *promise)
-            },
+            own,
+            level: ClaimLevel { allows: allows.clone(), ..ClaimLevel::new(families, *promise) },
             options: options.iter().map(|(name, value)| (name.clone(), value.to_text())).collect(),
             workloads: workloads.iter().map(|name| name.get_ref().clone()).collect(),
         })
@@ -82,4 +85,30 @@ pub(super) fn levels(
         }
         None => Ok(levels),
     }
+}
+
+/// Families and own faults with these names.
+fn named_faults(
+    names: &[file::Text],
+    file: &SystemFile,
+    source: Source<'_>,
+) -> Result<(Vec<FaultFamily>, Vec<String>), FolderError> {
+    let defined = file.faults.iter().map(|fault| fault.name.get_ref().as_str());
+    // Own faults count only by name, so that a new one is not claimed by accident.
+    let usable =
+        FaultFamily::ALL.iter().filter(|it| file.faults.is_empty() || **it != FaultAim::OWN_FAMILY);
+    let (mut families, mut own) = (Vec::new(), Vec::new());
+    for name in names {
+        let text = name.get_ref().as_str();
+        if defined.clone().any(|it| it == text) {
+            own.push(text.to_owned());
+        } else if let Some(family) = usable.clone().find(|it| it.as_str() == text) {
+            families.push(*family);
+        } else {
+            let known: Vec<&str> = usable.map(|it| it.as_str()).chain(defined).collect();
+            let help = format!("write one of: {}", known.join(", "));
+            return Err(source.error(name.span(), format!("unknown fault '{text}'"), help));
+        }
+    }
+    Ok((families, own))
 }

@@ -115,7 +115,9 @@ impl Description {
             Ready::Command(command) => Some(command),
             _ => None,
         });
-        probes.chain(self.steps.iter().map(|step| &step.command))
+        probes
+            .chain(self.steps.iter().map(|step| &step.command))
+            .chain(self.faults.iter().flat_map(|fault| fault.commands()))
     }
 }
 

@@ -45,6 +45,7 @@ pub(super) struct Description {
     pub(super) steps: Vec<Step>,
     pub(super) client: Client,
     pub(super) fatal: Vec<String>,
+    pub(super) faults: Vec<super::faults::Fault>,
     /// Levels of the claim, strongest first.
     pub(super) claim: Vec<Level>,
     pub(super) start_timeout: Nanos,
@@ -156,6 +157,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         steps: reader.steps(&file)?,
         client: reader.client(&file)?,
         fatal: Vec::new(),
+        faults: Vec::new(),
         claim: claim::levels(&file, source, &options)?,
         start_timeout: Nanos::ZERO,
         times: super::times::read(&file.times, source)?,
@@ -163,6 +165,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         options: options.clone(),
     };
     reader.add_node_parts(&file, &mut described)?;
+    reader.add_faults(&file.faults, &mut described)?;
     Ok(described)
 }
 

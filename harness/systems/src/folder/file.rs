@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_history::sorted::SortedMap;
-use tribunal_history::{FaultFamily, Function, Object, Promise};
+use tribunal_history::{Function, Object, Promise};
 
 pub(super) use from_toml::from_toml;
 
@@ -46,6 +46,8 @@ pub(super) struct SystemFile {
     pub(super) groups: Vec<super::groups::GroupTable>,
     #[serde(default, rename = "step")]
     pub(super) steps: Vec<super::steps::StepTable>,
+    #[serde(default, rename = "fault")]
+    pub(super) faults: Vec<super::faults::FaultTable>,
     pub(super) client: Client,
     #[serde(default, rename = "workload")]
     pub(super) own_workloads: Vec<Spanned<OwnWorkload>>,
@@ -229,7 +231,7 @@ pub(super) struct OwnWorkload {
 #[serde(deny_unknown_fields)]
 pub(super) struct Claim {
     #[serde(default)]
-    pub(super) faults: Vec<FaultFamily>,
+    pub(super) faults: Vec<Text>,
     pub(super) promise: Promise,
     #[serde(default)]
     pub(super) allows: Vec<String>,

@@ -26,7 +26,7 @@ use crate::program::{command_line, in_path};
 const HERE_IN_CONTAINER: &str = "/system";
 
 /// System that a folder describes.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct FolderSystem {
     pub(super) described: Arc<Description>,
     /// Absolute path of the folder.
@@ -48,7 +48,18 @@ impl FolderSystem {
     pub fn test_file(&self, plan: &Plan) -> TestFile {
         let mut test = TestFile::default();
         test.groups = groups::stored(&self.described.groups, plan.nodes);
+        test.claimed =
+            self.levels(plan).iter().map(|it| (it.level.clone(), it.own.clone())).collect();
         test
+    }
+
+    /// Levels of the claim that apply to a plan.
+    fn levels(&self, plan: &Plan) -> Vec<&Level> {
+        let values = self.option_values(plan);
+        let holds = |level: &&Level| {
+            level.is_about(&plan.workload) && level.options.iter().all(|it| values.contains(it))
+        };
+        self.described.claim.iter().filter(holds).collect()
     }
 
     /// Value of each option: from the plan or, if the plan does not set it, the default.
@@ -191,12 +202,7 @@ impl Foreign for FolderSystem {
     }
 
     fn claim_of(&self, plan: &Plan) -> Claim {
-        let values = self.option_values(plan);
-        let holds = |level: &&Level| {
-            level.is_about(&plan.workload) && level.options.iter().all(|it| values.contains(it))
-        };
-        let levels = self.described.claim.iter().filter(holds);
-        Claim { rungs: levels.map(|it| it.level.clone()).collect() }
+        Claim { rungs: self.levels(plan).iter().map(|it| it.level.clone()).collect() }
     }
 
     fn ports(&self) -> Option<SystemPorts> {
@@ -346,6 +352,7 @@ impl Foreign for FolderSystem {
         if let Some(ClientProgram { program, args, .. }) = self.client_program(plan, false) {
             lines.push(format!("client  {}", command_line(&program, &args)));
         }
+        lines.extend(self.fault_lines(plan));
         lines
     }
 }

@@ -28,7 +28,13 @@ impl NodeSupervisor {
         }
         let lives = self.current.is_some();
         let part = match to {
-            NodeOutage::Free if lives => self.set_stopped(false, by).await,
+            NodeOutage::Free if lives => {
+                let part = self.set_stopped(false, by).await;
+                self.restore_programs(part, by).await
+            }
+            NodeOutage::Free if self.own.is_held => {
+                NodeOutcome::unchanged(format!("{node} is still stopped by another fault"))
+            }
             NodeOutage::Free => self.restart(by).await,
             NodeOutage::Paused if lives => self.set_stopped(true, by).await,
             NodeOutage::Paused if from.is_down() => {
@@ -88,6 +94,11 @@ impl NodeSupervisor {
             Start::Ended(Cause::Asked, text) if self.is_harmed() => {
                 self.report(NodeState::Down, Cause::Asked, &text);
                 NodeOutcome::done(format!("{node} refuses its disk: {text}"))
+            }
+            // An own fault has excused this end, and starts the node again.
+            Start::Ended(Cause::Asked, text) if self.own.is_held => {
+                self.report(NodeState::Down, Cause::Asked, &text);
+                NodeOutcome::done(format!("{node}: {text}"))
             }
             Start::NotReady(text) => NodeOutcome::unsure(format!("{node}: {text}")),
             Start::Ended(cause, text) => {
@@ -201,12 +212,15 @@ impl NodeSupervisor {
 
     pub(super) async fn release(&mut self, by: Instant) -> NodeOutcome {
         self.release_machine();
+        self.program_faults.retain(|fault| fault.outage == NodeOutage::Paused);
+        self.program_faults.iter_mut().for_each(|fault| fault.id = None);
         let had_clocks = !self.clocks.is_empty() || self.are_clocks_unsure;
         self.clocks = Vec::new();
         if self.leaves {
             self.change_membership(true, by).await;
         }
-        let must_run = self.options.place.launcher.node_stays() && self.outage != NodeOutage::Free;
+        let is_stopped = std::mem::take(&mut self.own.is_held) || self.outage != NodeOutage::Free;
+        let must_run = self.options.place.launcher.node_stays() && is_stopped;
         if self.current.is_none() && !must_run {
             self.outage = NodeOutage::Free;
             return NodeOutcome::skipped(format!("{} is down", self.options.node));

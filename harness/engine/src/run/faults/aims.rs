@@ -44,6 +44,12 @@ impl FaultTracker {
 }
 
 impl Run {
+    /// Aim of a fault.
+    pub(crate) fn aim(&self, id: FaultId) -> &FaultAim {
+        let entry = self.faults.entries.iter().find(|entry| entry.record.planned.id == id);
+        entry.map_or(FaultAim::NONE, |entry| &entry.aim)
+    }
+
     /// Aims of the faults that have one, including the faults that the run has added.
     pub(crate) fn aims(&self) -> BTreeMap<FaultId, FaultAim> {
         let aimed = self.faults.entries.iter().filter(|entry| entry.aim != *FaultAim::NONE);

@@ -57,7 +57,7 @@ impl FaultTracker {
         self.idle_until = None;
     }
 
-    /// Adds a fault with a new id. It has the aim and the spared nodes of the fault at position `like`.
+    /// Adds a fault with a new id, and the aim and spared nodes of the one at `like`.
     pub(in crate::run) fn add(&mut self, like: usize, fault: PlannedFault) {
         let id = FaultId(self.entries.last().map_or(0, |last| last.record.planned.id.0) + 1);
         if let Some(spared) = self.spared.get(&self.entries[like].record.planned.id) {

@@ -1,0 +1,87 @@
+//! Faults that a system defines, and the names of its processes. No promise to users.
+
+mod conduct;
+mod patience;
+
+use std::fmt;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::Deserialize;
+
+pub(super) use conduct::{Conduct, Progress};
+
+use crate::commands::CommandFn;
+use crate::{NodeContext, NodeSpec};
+
+/// Exit status of a command that may have had an effect, or may succeed later: `EX_TEMPFAIL`.
+pub(super) const UNSURE_STATUS: i32 = 75;
+
+/// Effect of an own fault on its target.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum NodeFate {
+    /// The node goes on serving.
+    #[default]
+    Runs,
+    /// The node need not serve, and may exit. The heal then starts it.
+    Leaves,
+    /// The node is killed, and the heal starts it.
+    Stops,
+    /// The node is restarted with other options, and at the heal with its former ones.
+    Restarts,
+}
+
+/// Options by name. Later ones take precedence.
+type Options = [(String, String)];
+type SpecWithOptionsFn = dyn Fn(&NodeContext, &Options) -> NodeSpec + Send + Sync;
+
+/// Makes the specification of a node for which some options differ from those of the run.
+#[derive(Clone)]
+pub struct SpecWithOptions(pub(super) Arc<SpecWithOptionsFn>);
+
+impl SpecWithOptions {
+    /// Wraps the function.
+    pub fn new(make: Arc<SpecWithOptionsFn>) -> SpecWithOptions {
+        SpecWithOptions(make)
+    }
+}
+
+impl fmt::Debug for SpecWithOptions {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("SpecWithOptions")
+    }
+}
+
+/// Steps of an own fault.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct FaultRecipe {
+    /// Name of the fault.
+    pub name: String,
+    /// Effect on the target.
+    pub fate: NodeFate,
+    /// Command that begins the fault.
+    pub start: Option<CommandFn>,
+    /// Command that ends it, before the target is started.
+    pub heal: Option<CommandFn>,
+    /// Last command of the heal, when the target is ready.
+    pub when_ready: Option<CommandFn>,
+    /// Whether the heal first deletes the target's data.
+    pub wipe: bool,
+    /// Options with which the target is started.
+    pub options: Option<(Vec<(String, String)>, SpecWithOptions)>,
+    /// Time limit for a start of the target.
+    pub start_timeout: Duration,
+}
+
+/// Meaning of the names in the aims of faults.
+#[derive(Clone, Default)]
+#[non_exhaustive]
+pub struct SystemFaults {
+    /// Own faults.
+    pub recipes: Vec<FaultRecipe>,
+    /// For each node, the names of its processes in the order of its specification.
+    pub processes: Vec<Vec<Option<String>>>,
+}

@@ -1,0 +1,252 @@
+//! Start and heal of an own fault on one node.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::sync::{mpsc, oneshot};
+use tokio::time::Instant;
+use tribunal_history::{FaultId, Nanos, NodeId, NodeState};
+
+use super::patience::{LOOK_INTERVAL, Patience};
+use super::{FaultRecipe, NodeFate, UNSURE_STATUS};
+use crate::commands::{CommandEnd, CommandFn, CommandRunner};
+use crate::live::node_request::{NodeOutcome, NodeRequest, RequestKind};
+use crate::live::node_supervisor::{NodeStatus, OwnStep};
+use crate::{ActiveFaults, Cause, DriverEvent, DriverEvents};
+
+/// Pause before a command or a start is repeated.
+const REPEAT_PAUSE: Duration = Duration::from_millis(500);
+/// Exit statuses by which a shell says that it cannot execute a program.
+const NOT_EXECUTED: [i32; 2] = [126, 127];
+/// Number of characters from the end of a command's output in the evidence.
+const OUTPUT_CHARS_MAX: usize = 300;
+
+/// State of an own fault on one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(in crate::live) enum Progress {
+    /// There is nothing to heal.
+    Absent,
+    /// The command `start` may have had an effect.
+    Unsure,
+    InForce,
+    /// The heal has failed.
+    Stuck,
+}
+
+/// An own fault on one node.
+pub(in crate::live) struct Conduct {
+    pub(in crate::live) id: FaultId,
+    pub(in crate::live) node: NodeId,
+    pub(in crate::live) recipe: FaultRecipe,
+    pub(in crate::live) progress: Mutex<Progress>,
+    pub(in crate::live) commands: Arc<CommandRunner>,
+    /// Weak, because a supervisor ends with its last sender.
+    pub(in crate::live) requests: mpsc::WeakUnboundedSender<NodeRequest>,
+    pub(in crate::live) status: Arc<Mutex<NodeStatus>>,
+    pub(in crate::live) others: Arc<Mutex<ActiveFaults>>,
+    pub(in crate::live) driver_events: DriverEvents,
+}
+
+/// Reason why the steps ended early.
+enum Halt {
+    /// The system has refused the fault, and nothing has changed.
+    Refused,
+    Unsure,
+}
+
+/// Results of the steps so far.
+type Evidence = Vec<String>;
+
+impl Conduct {
+    pub(in crate::live) fn progress(&self) -> Progress {
+        *self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn reach(&self, progress: Progress) {
+        *self.progress.lock().unwrap_or_else(PoisonError::into_inner) = progress;
+    }
+
+    fn state(&self) -> NodeState {
+        self.status.lock().unwrap_or_else(PoisonError::into_inner).state
+    }
+
+    pub(in crate::live) async fn start(&self) -> NodeOutcome {
+        let mut evidence = Evidence::new();
+        let result = self.start_steps(&mut evidence).await;
+        if let Err(Halt::Refused) = result {
+            self.reach(Progress::Absent);
+            if self.recipe.fate != NodeFate::Runs {
+                // This step cannot fail while the run goes on.
+                let _ = self.step(OwnStep::Refuse, &mut evidence).await;
+            }
+        }
+        self.outcome(&result, evidence)
+    }
+
+    pub(in crate::live) async fn heal(&self) -> NodeOutcome {
+        let mut evidence = Evidence::new();
+        let result = self.heal_steps(&mut evidence).await;
+        self.reach(if result.is_ok() { Progress::Absent } else { Progress::Stuck });
+        self.outcome(&result, evidence)
+    }
+
+    /// Runs `heal` once, if the run ends without the usual heal. Returns the reason of a failure.
+    pub(in crate::live) async fn release(&self, within: Duration) -> Option<String> {
+        let is_open = matches!(self.progress(), Progress::Unsure | Progress::InForce);
+        let mut command = self.commands.fill(self.recipe.heal.as_ref().filter(|_| is_open)?);
+        command.within = command.within.min(within);
+        self.commands.run(command).await.success().err()
+    }
+
+    fn outcome(&self, result: &Result<(), Halt>, mut evidence: Evidence) -> NodeOutcome {
+        evidence.retain(|part| !part.is_empty());
+        // A gate quotes only the beginning, so the failure comes first.
+        if result.is_err() && evidence.len() > 1 {
+            evidence[0].insert_str(0, "before that: ");
+            evidence.rotate_right(1);
+        }
+        let parts =
+            if evidence.is_empty() { "nothing to undo".into() } else { evidence.join("; ") };
+        let text = format!("{}: {parts}", self.node);
+        match result {
+            Ok(()) => NodeOutcome::done(text),
+            Err(Halt::Refused) => NodeOutcome::skipped(text),
+            Err(Halt::Unsure) => NodeOutcome::unsure(text),
+        }
+    }
+
+    async fn start_steps(&self, evidence: &mut Evidence) -> Result<(), Halt> {
+        let recipe = &self.recipe;
+        if recipe.fate != NodeFate::Runs {
+            self.step(OwnStep::Excuse(recipe.name.clone()), evidence).await?;
+        }
+        self.run(recipe.start.as_ref(), true, evidence).await?;
+        self.reach(Progress::InForce);
+        if matches!(recipe.fate, NodeFate::Stops | NodeFate::Restarts) {
+            self.step(OwnStep::Stop, evidence).await?;
+        }
+        if recipe.fate == NodeFate::Restarts {
+            self.set_options(true, evidence).await?;
+            self.bring_back(evidence).await?;
+        }
+        Ok(())
+    }
+
+    async fn heal_steps(&self, evidence: &mut Evidence) -> Result<(), Halt> {
+        let recipe = &self.recipe;
+        match (self.progress(), recipe.fate) {
+            (Progress::Absent, _) => return Ok(()),
+            (_, NodeFate::Runs) => return self.run(recipe.heal.as_ref(), false, evidence).await,
+            // To wipe a node that is still a member would be a fault that nobody asked for.
+            (Progress::Unsure, _) if recipe.wipe => {
+                evidence.push("not wiped and not healed, because `start` never succeeded".into());
+                return Err(Halt::Unsure);
+            }
+            (Progress::InForce, fate) if recipe.wipe || recipe.options.is_some() => {
+                self.step(OwnStep::Stop, evidence).await?;
+                self.set_options(fate != NodeFate::Restarts, evidence).await?;
+            }
+            _ => {}
+        }
+        if recipe.wipe {
+            self.step(OwnStep::Wipe, evidence).await?;
+        }
+        self.run(recipe.heal.as_ref(), false, evidence).await?;
+        self.bring_back(evidence).await?;
+        self.run(recipe.when_ready.as_ref(), false, evidence).await
+    }
+
+    /// Gives later starts the options of the fault, or takes them away.
+    async fn set_options(&self, are_on: bool, evidence: &mut Evidence) -> Result<(), Halt> {
+        let Some((mut options, spec)) = self.recipe.options.clone() else { return Ok(()) };
+        options.retain(|_| are_on);
+        evidence.extend(options.iter().map(|(name, value)| format!("option {name}={value}")));
+        self.step(OwnStep::Options(self.id, options, spec), evidence).await
+    }
+
+    async fn step(&self, step: OwnStep, evidence: &mut Evidence) -> Result<(), Halt> {
+        let (answer, answered) = oneshot::channel();
+        // The supervisor may first have to finish a start for another fault.
+        let by = Instant::now() + self.recipe.start_timeout * 2;
+        let request = NodeRequest { kind: RequestKind::Own(step), by, answer };
+        // If the supervisor has ended, the answer's channel closes.
+        let _ = self.requests.upgrade().map(|requests| requests.send(request).is_ok());
+        let part =
+            answered.await.unwrap_or_else(|_| NodeOutcome::unsure("its supervisor has ended"));
+        let text = part.injection.text();
+        evidence.push(text.trim_start_matches(&format!("{}: ", self.node)).to_owned());
+        if part.injection.is_installed() { Ok(()) } else { Err(Halt::Unsure) }
+    }
+
+    /// Starts the node if it is down, and waits until it is ready.
+    async fn bring_back(&self, evidence: &mut Evidence) -> Result<(), Halt> {
+        let (began, limit) = (Instant::now(), self.recipe.start_timeout);
+        let mut patience = Patience::new(&self.others, limit);
+        self.step(OwnStep::Start, evidence).await?;
+        while self.state() != NodeState::Running {
+            if patience.is_over() {
+                let (state, limit) = (self.state(), Nanos::from(limit));
+                evidence.push(format!("still {state} after {limit} without other faults"));
+                return Err(Halt::Unsure);
+            }
+            patience.pause(LOOK_INTERVAL).await;
+            if self.state() == NodeState::Down {
+                patience.pause(REPEAT_PAUSE).await;
+                self.step(OwnStep::Start, &mut Evidence::new()).await?;
+            }
+        }
+        evidence.push(format!("ready in {}", Nanos::from(began.elapsed())));
+        Ok(())
+    }
+
+    /// Runs a command, and repeats it if it must succeed.
+    async fn run(
+        &self,
+        command: Option<&CommandFn>,
+        is_start: bool,
+        evidence: &mut Evidence,
+    ) -> Result<(), Halt> {
+        let Some(command) = command.map(|it| self.commands.fill(it)) else { return Ok(()) };
+        let (mut patience, mut attempt) = (Patience::new(&self.others, command.within), 1);
+        loop {
+            let (end, was_disturbed) = patience.watch(self.commands.run(command.clone())).await;
+            let result = match end.code.filter(|code| !NOT_EXECUTED.contains(code)) {
+                Some(0) => Ok(()),
+                // Another fault may block or kill a command.
+                None if !was_disturbed => {
+                    let (node, state, cause, detail) =
+                        (self.node, self.state(), Cause::Harness, end.text());
+                    let _ =
+                        self.driver_events.send(DriverEvent::Node { node, state, cause, detail });
+                    Err(Halt::Unsure)
+                }
+                // A later refusal says nothing about the attempt that was unsure.
+                Some(code) if is_start && attempt == 1 && code != UNSURE_STATUS => {
+                    Err(Halt::Refused)
+                }
+                _ if patience.is_over() || is_start && self.recipe.fate == NodeFate::Runs => {
+                    Err(Halt::Unsure)
+                }
+                _ => {
+                    patience.pause(REPEAT_PAUSE).await;
+                    attempt += 1;
+                    continue;
+                }
+            };
+            evidence.push(one_line(&end, attempt));
+            return result;
+        }
+    }
+}
+
+/// End of a command, and the end of its output.
+fn one_line(end: &CommandEnd, attempt: u32) -> String {
+    let output = end.last_lines.replace('\n', " | ");
+    let output = match output.char_indices().nth_back(OUTPUT_CHARS_MAX) {
+        Some((cut, _)) => format!(": …{}", &output[cut..]),
+        None if output.is_empty() => output,
+        None => format!(": {output}"),
+    };
+    let attempt = if attempt > 1 { format!(" in attempt {attempt}") } else { String::new() };
+    format!("{}{attempt}{output}", end.words)
+}

@@ -1,0 +1,172 @@
+//! `[[fault]]` in `system.toml`.
+
+use serde::Deserialize;
+use toml::Spanned;
+use tribunal_cluster::own_faults::NodeFate;
+use tribunal_history::sorted::SortedMap;
+use tribunal_history::{FaultFamily, Nanos, OwnFault, PlannedKind, Targets};
+
+use super::Fault;
+use crate::folder::command::Command;
+use crate::folder::description::{Description, Place, Reader};
+use crate::folder::file::{OptionValue, Text};
+use crate::folder::problem::FolderError;
+use crate::folder::template::{Placeholder, Template};
+
+/// Maximum number of own faults of a system.
+const FAULTS_MAX: usize = 32;
+/// Default time limit of a command.
+const WITHIN: Nanos = Nanos::from_secs(30);
+
+type Words = Option<Spanned<Vec<Text>>>;
+
+/// Table `[[fault]]`.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields, rename_all = "kebab-case")]
+pub(in crate::folder) struct FaultTable {
+    pub(in crate::folder) name: Text,
+    group: Option<Text>,
+    target: Option<Text>,
+    #[serde(default)]
+    node: NodeFate,
+    start: Words,
+    heal: Words,
+    when_ready: Words,
+    #[serde(default)]
+    env: SortedMap<String, Text>,
+    within: Option<Text>,
+    outside: Option<bool>,
+    #[serde(default)]
+    wipe: bool,
+    options: Option<Spanned<SortedMap<String, OptionValue>>>,
+}
+
+impl FaultTable {
+    /// Whether a node loses its data although nobody has told the system.
+    pub(in crate::folder) const fn loses_data(&self) -> bool {
+        self.wipe && self.start.is_none()
+    }
+
+    /// Reason why the keys do not fit together, and the remedy.
+    fn flaw(&self, described: &Description) -> Option<(&'static str, &'static str)> {
+        use NodeFate::{Leaves, Restarts, Runs, Stops};
+        let (name, existing) = (self.name.get_ref().as_str(), &described.existing);
+        let changes_node = self.wipe || self.options.is_some();
+        let is_taken = ["none", "schedule"].contains(&name)
+            || FaultFamily::ALL.iter().any(|family| family.as_str() == name)
+            || described.faults.iter().any(|other| other.own.name == name);
+        Some(match self.node {
+            _ if is_taken => ("has a name that is taken", "rename it"),
+            _ if described.faults.len() >= FAULTS_MAX => ("is one too many", "keep at most 32"),
+            Runs if changes_node || self.when_ready.is_some() => (
+                "never starts its target, so `wipe`, `options` and `when-ready` do not apply",
+                "add node = \"stops\", \"leaves\" or \"restarts\"",
+            ),
+            Runs | Leaves if self.start.is_none() => ("does nothing", "add a command `start`"),
+            Restarts if self.wipe || self.options.is_none() => (
+                "restarts its target, which needs `options` and allows no `wipe`",
+                "write node = \"stops\"",
+            ),
+            _ if changes_node && !existing.is_empty() => (
+                "cannot wipe a node that runs already, or change its options",
+                "do that in `start` and `heal`",
+            ),
+            Stops if existing.iter().any(|(_, commands)| commands.kill.is_none()) => {
+                ("cannot stop every node", "give each [[node]] the commands `kill` and `start`")
+            }
+            _ => return None,
+        })
+    }
+}
+
+impl Reader<'_> {
+    pub(in crate::folder) fn add_faults(
+        &self,
+        tables: &[FaultTable],
+        described: &mut Description,
+    ) -> Result<(), FolderError> {
+        for table in tables {
+            let name = self.word(&table.name, "fault")?;
+            let refuse = |flaw: &str, help: &str| {
+                self.error(table.name.span(), format!("the fault '{name}' {flaw}"), help)
+            };
+            if let Some((flaw, help)) = table.flaw(described) {
+                return Err(refuse(flaw, help));
+            }
+            let only = table.group.as_ref().map(|name| self.group_named(name)).transpose()?;
+            // The placeholders must exist in each group that can have the fault.
+            let mut fault = None;
+            for (position, group) in self.names.groups.iter().enumerate() {
+                if group.harmed && only.is_none_or(|only| only == position) {
+                    fault = Some(self.for_group(position).fault(table)?);
+                }
+            }
+            let unharmed =
+                || refuse("is for nodes that are never harmed", "remove `harmed = false`");
+            described.faults.push(fault.ok_or_else(unharmed)?);
+        }
+        Ok(())
+    }
+
+    fn fault(&self, table: &FaultTable) -> Result<Fault, FolderError> {
+        let name = table.name.get_ref();
+        let command = |key: &str, words: &Words| -> Result<Option<Command>, FolderError> {
+            let Some(words) = words else { return Ok(None) };
+            let mut command =
+                self.command(format!("{key} of '{name}'"), words, table.within.as_ref())?;
+            command.env = self.environment(&table.env, Place::Node)?;
+            // At its target, a command would be cut off with it, and end with it.
+            command.is_outside = table.outside.unwrap_or(true);
+            if table.within.is_none() {
+                command.within = WITHIN;
+            }
+            Ok(Some(command))
+        };
+        let kind =
+            if table.node == NodeFate::Runs { PlannedKind::HandOver } else { PlannedKind::Leave };
+        let mut own = OwnFault::new(name.clone(), self.fault_targets(table)?, kind);
+        own.group = table.group.as_ref().map(|group| group.get_ref().clone());
+        Ok(Fault {
+            own,
+            fate: table.node,
+            commands: [
+                command("start", &table.start)?,
+                command("heal", &table.heal)?,
+                command("when-ready", &table.when_ready)?,
+            ],
+            wipe: table.wipe,
+            options: self.fault_options(table)?,
+        })
+    }
+
+    fn fault_targets(&self, table: &FaultTable) -> Result<Targets, FolderError> {
+        let Some(word) = &table.target else { return Ok(Targets::One) };
+        OwnFault::targets_named(word.get_ref()).ok_or_else(|| {
+            let help = format!("write one of: {}", OwnFault::TARGETS.map(|it| it.0).join(", "));
+            self.error(word.span(), format!("'{}' is no target", word.get_ref()), help)
+        })
+    }
+
+    fn fault_options(&self, table: &FaultTable) -> Result<Vec<(String, Template)>, FolderError> {
+        let Some(options) = &table.options else { return Ok(Vec::new()) };
+        let mut all = Vec::new();
+        for (name, value) in options.get_ref().iter() {
+            if self.names.options.iter().all(|(known, _)| known != name) {
+                let message = format!("the fault changes the option '{name}', which is missing");
+                return Err(self.error(options.span(), message, "add it to [options]"));
+            }
+            let value =
+                self.template(&Spanned::new(options.span(), value.to_text()), Place::Node)?;
+            if !value.placeholders().all(|it| matches!(it, Placeholder::Option(_))) {
+                let message = format!("the value of '{name}' can contain only {{option.NAME}}");
+                return Err(self.error(
+                    options.span(),
+                    message,
+                    "put other placeholders where the option is used",
+                ));
+            }
+            all.push((name.clone(), value));
+        }
+        Ok(all)
+    }
+}
