@@ -1,123 +1,74 @@
-// Client in Go for the system that `tribunal new system` writes. Use it in system.toml as
+// Client for Tribunal. tribunal_client.go has the loop and the deadline. After each change:
 //
-//	[client]
-//	port = "http"
-//	program = "go"
-//	args = ["run", "{here}/client.go"]
+//	go build -o _build/client client.go tribunal_client.go
 package main
 
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net"
 	"net/http"
-	"os"
-	"time"
 )
 
-type message struct {
-	ID        int             `json:"id"`
-	Type      string          `json:"type"`
-	Endpoint  string          `json:"endpoint,omitempty"`
-	F         string          `json:"f,omitempty"`
-	Key       json.RawMessage `json:"key,omitempty"`
-	Value     json.RawMessage `json:"value,omitempty"`
-	TimeoutMS int             `json:"timeout_ms,omitempty"`
+// registers is a connection to one node. It does not use http.Client, which may repeat a request.
+type registers struct {
+	net.Conn
+	reader *bufio.Reader
 }
 
-type answer struct {
-	ID    int             `json:"id"`
-	Type  string          `json:"type"`
-	Value json.RawMessage `json:"value,omitempty"`
-	Error string          `json:"error,omitempty"`
+func open(ctx context.Context, node Node) (Client, error) {
+	connection, err := new(net.Dialer).DialContext(ctx, "tcp", node.Endpoint)
+	if err != nil {
+		return nil, err
+	}
+	r := registers{connection, bufio.NewReader(connection)}
+	// A fault may accept connections for a dead node, so wait for an answer of the node itself.
+	if _, err := r.call(ctx, "GET", "/ready", nil); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
 }
 
-// client is a connection to one node. It does not use http.Client, which may repeat a request.
-type client struct {
-	connection net.Conn
-	reader     *bufio.Reader
+func (r registers) Invoke(ctx context.Context, operation Operation) (any, error) {
+	body, err := json.Marshal(operation)
+	if err != nil {
+		return nil, err
+	}
+	return r.call(ctx, "POST", "/", body)
 }
 
-func (c *client) send(method, path string, body []byte) (int, []byte, error) {
+func (r registers) call(ctx context.Context, method, path string, body []byte) (any, error) {
+	deadline, _ := ctx.Deadline()
+	r.SetDeadline(deadline)
 	request, err := http.NewRequest(method, "http://node"+path, bytes.NewReader(body))
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
-	if err := request.Write(c.connection); err != nil {
-		return 0, nil, err
+	if err := request.Write(r); err != nil {
+		return nil, err
 	}
-	response, err := http.ReadResponse(c.reader, request)
+	response, err := http.ReadResponse(r.reader, request)
 	if err != nil {
-		return 0, nil, err
+		return nil, err
 	}
 	defer response.Body.Close()
 	result, err := io.ReadAll(response.Body)
-	return response.StatusCode, result, err
-}
-
-func (c *client) open(m message) answer {
-	if c.connection != nil {
-		c.connection.Close()
-		c.connection = nil
-	}
-	timeout := time.Duration(m.TimeoutMS) * time.Millisecond
-	connection, err := net.DialTimeout("tcp", m.Endpoint, timeout)
-	if err != nil {
-		return answer{Type: "fail", Error: err.Error()}
-	}
-	connection.SetDeadline(time.Now().Add(timeout))
-	c.connection, c.reader = connection, bufio.NewReader(connection)
-	// A fault may accept connections for a dead node, so wait for an answer of the node itself.
-	if _, _, err := c.send("GET", "/ready", nil); err != nil {
-		return answer{Type: "fail", Error: err.Error()}
-	}
-	return answer{Type: "ok"}
-}
-
-func (c *client) invoke(m message) answer {
-	if c.connection == nil {
-		return answer{Type: "fail", Error: "no connection"}
-	}
-	c.connection.SetDeadline(time.Now().Add(time.Duration(m.TimeoutMS) * time.Millisecond))
-	body, err := json.Marshal(m)
-	if err != nil {
-		return answer{Type: "fail", Error: err.Error()}
-	}
-	status, result, err := c.send("POST", "/", body)
-	switch {
-	case err != nil:
-		return answer{Type: "info", Error: err.Error()}
-	case status == http.StatusOK:
-		return answer{Type: "ok", Value: result}
-	case status == http.StatusServiceUnavailable:
-		return answer{Type: "fail", Error: string(result)}
+	switch response.StatusCode {
+	case http.StatusOK:
+		return json.RawMessage(result), err
+	case http.StatusServiceUnavailable:
+		// Only here does the server say that the operation did not happen and never will.
+		return nil, Fail(result)
 	default:
-		return answer{Type: "info", Error: string(result)}
+		return nil, fmt.Errorf("%s: %s", response.Status, result)
 	}
 }
 
 func main() {
-	c := client{}
-	messages := json.NewDecoder(os.Stdin)
-	answers := json.NewEncoder(os.Stdout)
-	for {
-		var m message
-		if err := messages.Decode(&m); err == io.EOF {
-			return
-		} else if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		var a answer
-		if m.Type == "open" {
-			a = c.open(m)
-		} else {
-			a = c.invoke(m)
-		}
-		a.ID = m.ID
-		answers.Encode(a)
-	}
+	Serve(open)
 }

@@ -4,82 +4,108 @@ import base64
 import contextlib
 import http.client
 import json
-import sys
 import threading
+import time
 from typing import Any
 
-Json = dict[str, Any]
-ERRORS = (OSError, ValueError, http.client.HTTPException)
-# Seconds between two renewals of a lease, and time limit of each request.
+from tribunal_client import Client, Fail, Http, Node, no_effect, serve
+
+# Seconds between two renewals of a lease, and time limit of each.
 INTERVAL = 0.5
 
 
-def post(endpoint: str, path: str, body: Json) -> Json:
+def post(connection: Http, path: str, **body: Any) -> Any:
     """Sends one request to the JSON gateway."""
-    with contextlib.closing(http.client.HTTPConnection(endpoint, timeout=INTERVAL)) as connection:
-        connection.request("POST", f"/v3/{path}", json.dumps(body))
-        response = connection.getresponse()
-        answer: Json = json.load(response)
-    if response.status != 200:
-        raise OSError(f"{path}: {answer.get('error')}")
+    status, answer = connection.call("POST", f"/v3/{path}", body)
+    if status != 200:
+        raise OSError(f"{path}: {answer}")
     return answer
 
 
-class Locks:
-    """Locks of one client."""
+def encode(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
 
-    def __init__(self) -> None:
-        self.endpoint, self.ttl = "", 0
+
+class Locks(Client):
+    """Locks of one client. After `close` they end with their leases."""
+
+    def __init__(self, node: Node) -> None:
+        self.node, self.http = node, Http(node)
         self.leases: dict[str, str] = {}
+        self.closed = threading.Event()
+        post(self.http, "maintenance/status")
         threading.Thread(target=self.renew, daemon=True).start()
 
     def renew(self) -> None:
-        while not threading.Event().wait(INTERVAL):
-            for lease in list(self.leases.values()):
-                with contextlib.suppress(*ERRORS):
-                    post(self.endpoint, "lease/keepalive", {"ID": lease})
+        with contextlib.closing(Http(self.node, INTERVAL)) as connection:
+            while not self.closed.wait(INTERVAL):
+                for lease in list(self.leases.values()):
+                    try:
+                        post(connection, "lease/keepalive", ID=lease)
+                    except (OSError, http.client.HTTPException):
+                        connection.close()
 
-    def acquire(self, name: str) -> int | bool:
+    def invoke(self, f: str, key: Any, value: Any) -> Any:
+        lock, name = encode(f"lock-{key}"), encode(f"set-{key}")
+        if f == "acquire":
+            return self.acquire(lock)
+        if f == "release":
+            return self.release(lock)
+        if f == "add":
+            self.add(lock, name, value)
+            return value
+        return value in self.read(name) if f == "contains" else self.read(name)
+
+    def put_if(self, lock: str, token: int, **put: str) -> int | bool:
+        """Writes if the lock has this token, 0 if it is free. Returns the revision, or false."""
+        condition = {"key": lock, "target": "CREATE", "create_revision": token}
+        answer = post(self.http, "kv/txn", compare=[condition], success=[{"request_put": put}])
+        return int(answer["header"]["revision"]) if answer.get("succeeded") else False
+
+    def acquire(self, lock: str) -> int | bool:
         """Returns the fencing token, or false if the lock is taken."""
-        key = base64.b64encode(name.encode()).decode()
-        lease = post(self.endpoint, "lease/grant", {"TTL": self.ttl})["ID"]
-        is_free = {"key": key, "target": "CREATE", "create_revision": 0}
-        take = {"request_put": {"key": key, "lease": lease}}
-        answer = post(self.endpoint, "kv/txn", {"compare": [is_free], "success": [take]})
-        if not answer.get("succeeded"):
-            return False
-        self.leases[name] = lease
-        return int(answer["header"]["revision"])
+        lease = post(self.http, "lease/grant", TTL=int(self.node.options["ttl"]))["ID"]
+        token = self.put_if(lock, 0, key=lock, lease=lease)
+        if token:
+            self.leases[lock] = lease
+        return token
 
-    def release(self, name: str) -> bool | None:
+    def release(self, lock: str) -> bool | None:
         """Returns false if the client does not hold the lock."""
-        if name not in self.leases:
+        if lock not in self.leases:
             return False
-        post(self.endpoint, "lease/revoke", {"ID": self.leases.pop(name)})
+        post(self.http, "lease/revoke", ID=self.leases.pop(lock))
         return None
 
+    def read(self, name: str) -> Any:
+        found = post(self.http, "kv/range", key=name).get("kvs")
+        return json.loads(base64.b64decode(found[0]["value"])) if found else []
 
-def main() -> None:
-    locks = Locks()
-    for line in sys.stdin:
-        message = json.loads(line)
-        answer: Json = {"type": "ok"}
-        try:
-            if message["type"] == "role":
-                status = post(message["endpoint"], "maintenance/status", {})
-                leads = status.get("leader") == status["header"]["member_id"]
-                answer.update(role="leader" if leads else "follower", term=int(status["raftTerm"]))
-            elif message["type"] == "open":
-                # The locks of the last client end with their leases.
-                locks.leases.clear()
-                locks.endpoint, locks.ttl = message["endpoint"], int(message["options"]["ttl"])
-            else:
-                call = locks.acquire if message["f"] == "acquire" else locks.release
-                answer["value"] = call(f"lock-{message['key']}")
-        except ERRORS as error:
-            answer = {"type": "info", "error": str(error)}
-        print(json.dumps({"id": message["id"], **answer}), flush=True)
+    def add(self, lock: str, name: str, element: Any) -> None:
+        """Reads a set and writes it back with one more element, under its lock."""
+        with no_effect():
+            token = self.acquire(lock)
+            if not token:
+                raise Fail("the lock is taken")
+            elements = encode(json.dumps([*self.read(name), element]))
+            time.sleep(int(self.node.options["hold-ms"]) / 1000)
+        if self.node.options["fencing"] == "0":
+            post(self.http, "kv/put", key=name, value=elements)
+        elif not self.put_if(lock, token, key=name, value=elements):
+            del self.leases[lock]
+            raise Fail("the lease has ended")
+        # The element is written. The lease may be over already, so the answer does not matter.
+        self.http.call("POST", "/v3/lease/revoke", {"ID": self.leases.pop(lock)})
+
+    def role(self) -> tuple[str, int]:
+        status = post(self.http, "maintenance/status")
+        leads = status.get("leader") == status["header"]["member_id"]
+        return "leader" if leads else "follower", int(status["raftTerm"])
+
+    def close(self) -> None:
+        self.closed.set()
+        self.http.close()
 
 
 if __name__ == "__main__":
-    main()
+    serve(Locks)

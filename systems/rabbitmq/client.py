@@ -6,13 +6,10 @@ message and acknowledges it; if the server does not hear this, it delivers the m
 
 import json
 import select
-import socket
 import struct
-import sys
-import time
 from typing import Any
 
-Message = dict[str, Any]
+from tribunal_client import Client, Fail, Node, Tcp, serve
 
 # Frames, and methods by class and number.
 METHOD, HEADER, BODY, END = 1, 2, 3, b"\xce"
@@ -31,7 +28,7 @@ KEYS = range(-1, 32)
 SILENCE = 0.1
 
 
-class NoQueueError(Exception):
+class NoQueueError(Fail):
     """The server returned a message, because it belongs to no queue."""
 
 
@@ -47,17 +44,14 @@ def long(data: bytes) -> bytes:
     return struct.pack(">I", len(data)) + data
 
 
-class Connection:
+class Connection(Client):
     """Connection to one server, with one channel."""
 
-    def __init__(self, endpoint: str, timeout: float) -> None:
-        host, port = endpoint.rsplit(":", 1)
-        self.deadline = time.monotonic() + timeout
+    def __init__(self, node: Node) -> None:
+        self.tcp, self.options = Tcp(node), node.options
         # The server numbers the messages of a channel from 1, and confirms them by number.
         self.published = 0
-        self.socket = socket.create_connection((host, int(port)), timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.socket.sendall(b"AMQP\0\0\x09\x01")
+        self.tcp.send(b"AMQP\0\0\x09\x01")
         self.expect(START)
         login = long(b"") + short("PLAIN") + long(b"\0guest\0guest") + short("en_US")
         self.send(START_OK, login, channel=0)
@@ -69,19 +63,9 @@ class Connection:
         self.call(CHANNEL_OPEN, short(""), CHANNEL_OPEN_OK)
         self.call(CONFIRM, b"\0", CONFIRM_OK)
 
-    def exactly(self, length: int) -> bytes:
-        data = b""
-        while len(data) < length:
-            self.socket.settimeout(max(0.001, self.deadline - time.monotonic()))
-            part = self.socket.recv(length - len(data))
-            if not part:
-                raise ConnectionError("the server closed the connection")
-            data += part
-        return data
-
     def frame(self) -> tuple[int, bytes]:
-        kind, _, length = struct.unpack(">BHI", self.exactly(7))
-        return kind, self.exactly(length + 1)[:-1]
+        kind, _, length = struct.unpack(">BHI", self.tcp.receive(7))
+        return kind, self.tcp.receive(length + 1)[:-1]
 
     def method(self) -> tuple[tuple[int, int], bytes]:
         """Next method with its arguments."""
@@ -108,7 +92,7 @@ class Connection:
             struct.pack(">BHI", kind, channel, len(part)) + part + END
             for kind, part in zip((METHOD, HEADER, BODY), parts, strict=False)
         ]
-        self.socket.sendall(b"".join(frames))
+        self.tcp.send(b"".join(frames))
 
     def call(self, method: tuple[int, int], arguments: bytes, answer: tuple[int, int]) -> bytes:
         self.send(method, arguments)
@@ -136,7 +120,7 @@ class Connection:
             else:
                 raise ServerError(f"unexpected method {method}")
         if is_returned:
-            raise NoQueueError
+            raise NoQueueError("there is no such queue")
         if method != ACK:
             raise ServerError("the server did not take the message")
 
@@ -166,7 +150,7 @@ class Connection:
         self.call(CONSUME, b"\0\0" + short(queue) + consumer + b"\0" + long(b""), CONSUME_OK)
         is_cancelled = False
         while True:
-            if not is_cancelled and not select.select([self.socket], [], [], SILENCE)[0]:
+            if not is_cancelled and not select.select([self.tcp.socket], [], [], SILENCE)[0]:
                 self.send(CANCEL, consumer + b"\0")
                 is_cancelled = True
             method, arguments = self.method()
@@ -180,69 +164,34 @@ class Connection:
         """Acknowledges all messages up to this one."""
         self.send(ACK, tag + b"\x01")
 
+    def invoke(self, f: str, key: Any, value: Any) -> Any:
+        queue = f"queue-{key}"
+        if f == "enqueue":
+            self.publish(queue, json.dumps(value).encode())
+            return value
+        # Only an empty answer shows that a drain has got all messages.
+        found = self.consume(queue) if f == "drain" else []
+        while received := self.get(queue):
+            found.append(received)
+            if f == "dequeue":
+                break
+        if found:
+            self.acknowledge(found[-1][0])
+        values = [value for _, value in found]
+        if f == "drain":
+            return values
+        return values[0] if values else None
 
-def perform(connection: Connection, message: Message) -> Any:
-    """Result of an operation."""
-    queue = f"queue-{message['key']}"
-    if message["f"] == "enqueue":
-        connection.publish(queue, json.dumps(message["value"]).encode())
-        return message["value"]
-    # Only an empty answer shows that a drain has got all messages.
-    found = connection.consume(queue) if message["f"] == "drain" else []
-    while received := connection.get(queue):
-        found.append(received)
-        if message["f"] == "dequeue":
-            break
-    if found:
-        connection.acknowledge(found[-1][0])
-    values = [value for _, value in found]
-    if message["f"] == "drain":
-        return values
-    return values[0] if values else None
+    def setup(self) -> None:
+        settings = {"x-queue-type": "quorum", "x-queue-leader-locator": "balanced"}
+        if self.options["queue"] == "mirrored":
+            settings = {"x-queue-type": "classic", "x-queue-master-locator": "min-masters"}
+        for key in KEYS:
+            self.declare(f"queue-{key}", settings)
 
-
-class Client:
-    """Answers the messages of Tribunal."""
-
-    def __init__(self) -> None:
-        self.connection: Connection | None = None
-
-    def answer(self, message: Message) -> Message:
-        timeout = message["timeout_ms"] / 1000
-        if message["type"] == "invoke":
-            if not self.connection:
-                return {"type": "fail", "error": "no connection"}
-            self.connection.deadline = time.monotonic() + timeout
-            return {"type": "ok", "value": perform(self.connection, message)}
-        if self.connection:
-            self.connection.socket.close()
-            self.connection = None
-        self.connection = Connection(message["endpoint"], timeout)
-        if message["type"] == "setup":
-            settings = {"x-queue-type": "quorum", "x-queue-leader-locator": "balanced"}
-            if message["options"]["queue"] == "mirrored":
-                settings = {"x-queue-type": "classic", "x-queue-master-locator": "min-masters"}
-            for key in KEYS:
-                self.connection.declare(f"queue-{key}", settings)
-        return {"type": "ok"}
-
-
-def main() -> None:
-    client = Client()
-    for line in sys.stdin:
-        message: Message = json.loads(line)
-        try:
-            answer = client.answer(message)
-        except NoQueueError:
-            answer = {"type": "fail", "error": "there is no such queue"}
-        except (OSError, ServerError, struct.error) as error:
-            # Without a connection, nothing was sent.
-            answer = {
-                "type": "fail" if message["type"] != "invoke" else "info",
-                "error": repr(error),
-            }
-        print(json.dumps({"id": message["id"], **answer}), flush=True)
+    def close(self) -> None:
+        self.tcp.close()
 
 
 if __name__ == "__main__":
-    main()
+    serve(Connection)

@@ -2,7 +2,8 @@
 
 import struct
 
-from transactions import Connection, ServerError, isolation_level, serve
+from transactions import Connection, ServerError, isolation_level
+from tribunal_client import serve
 
 # Errors that roll a transaction back: a row that changed after the snapshot, and a deadlock.
 # Galera reports a failed certification as a deadlock.

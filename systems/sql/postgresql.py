@@ -2,7 +2,8 @@
 
 import struct
 
-from transactions import Connection, ServerError, isolation_level, serve
+from transactions import Connection, ServerError, isolation_level
+from tribunal_client import serve
 
 # Errors that roll a transaction back: a serialization failure and a deadlock.
 ABORTS = ("40001", "40P01")

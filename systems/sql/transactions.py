@@ -4,14 +4,10 @@ A transaction sends BEGIN, one statement for each step, and COMMIT, and waits fo
 COMMIT can make it take effect, so everything that goes wrong earlier is a `fail`.
 """
 
-import json
-import socket
-import sys
-import time
 from abc import ABC, abstractmethod
-from typing import Any
+from typing import Any, NoReturn
 
-Message = dict[str, Any]
+from tribunal_client import Client, Fail, Node, Tcp, no_effect
 
 ACCOUNTS = range(5)
 OPENING_BALANCE = 100
@@ -37,22 +33,16 @@ class Overdraft(Exception):
     """A transfer would make a balance negative."""
 
 
-class Connection(ABC):
+class Connection(Tcp, Client, ABC):
     """Connection to one server. A subclass speaks the protocol and the dialect of a database."""
 
     # End of an INSERT that changes the row if it exists. `val = ` and the new value follow.
     ON_CONFLICT: str
 
-    def __init__(self, endpoint: str, deadline: float, options: dict[str, str]) -> None:
-        self.deadline = deadline
-        host, port = endpoint.rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), self.time_left())
-        try:
-            self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-            self.start_session(options)
-        except (OSError, ServerError):
-            self.socket.close()
-            raise
+    def __init__(self, node: Node) -> None:
+        super().__init__(node)
+        self.workload = node.workload
+        self.start_session(node.options)
 
     @abstractmethod
     def start_session(self, options: dict[str, str]) -> None:
@@ -62,25 +52,33 @@ class Connection(ABC):
     def query(self, statement: str) -> str | None:
         """Executes a statement that returns at most one value. Raises `ServerError` or `OSError`."""
 
-    def time_left(self) -> float:
-        left = self.deadline - time.monotonic()
-        if left <= 0:
-            raise TimeoutError("timed out")
-        return left
+    def setup(self) -> None:
+        for table in TABLES:
+            self.query(f"create table if not exists {table}")
+        rows = ", ".join(f"({account}, {OPENING_BALANCE})" for account in ACCOUNTS)
+        self.query(f"insert into accounts values {rows} {self.ON_CONFLICT} id = accounts.id")
 
-    def send(self, data: bytes) -> None:
-        self.socket.settimeout(self.time_left())
-        self.socket.sendall(data)
+    def invoke(self, f: str, key: Any, value: Any) -> Any:
+        """Performs an operation as one transaction."""
+        with no_effect():
+            try:
+                self.query("begin")
+                result = perform(self, self.workload, f, value)
+            except (Overdraft, ServerError) as error:
+                self.abort(str(error))
+        try:
+            self.query("commit")
+        except ServerError as error:
+            if not error.is_abort:
+                raise
+            self.abort(f"commit: {error}")
+        return result
 
-    def receive(self, length: int) -> bytes:
-        data = b""
-        while len(data) < length:
-            self.socket.settimeout(self.time_left())
-            part = self.socket.recv(length - len(data))
-            if not part:
-                raise ConnectionError("the server closed the connection")
-            data += part
-        return data
+    def abort(self, reason: str) -> NoReturn:
+        """Ends the transaction or else the connection, because in MariaDB the next BEGIN commits."""
+        with no_effect():
+            self.query("rollback")
+        raise Fail(reason)
 
 
 def isolation_level(options: dict[str, str]) -> str:
@@ -90,15 +88,6 @@ def isolation_level(options: dict[str, str]) -> str:
         levels = "read-committed, repeatable-read or serializable"
         raise ValueError(f"there is no isolation level '{level}'; give {levels}")
     return level.replace("-", " ")
-
-
-def create_tables(connection: Connection) -> None:
-    for table in TABLES:
-        connection.query(f"create table if not exists {table}")
-    rows = ", ".join(f"({account}, {OPENING_BALANCE})" for account in ACCOUNTS)
-    connection.query(
-        f"insert into accounts values {rows} {connection.ON_CONFLICT} id = accounts.id"
-    )
 
 
 def step(connection: Connection, has_lists: bool, kind: str, key: int, value: Any) -> Any:
@@ -146,85 +135,3 @@ def perform(connection: Connection, workload: str, function: str, value: Any) ->
         transfer(connection, fields["from"], fields["to"], fields["amount"])
         return value
     return [[account, balance(connection, account)] for account in ACCOUNTS]
-
-
-class Client:
-    """Answers the messages of Tribunal."""
-
-    def __init__(self, database: type[Connection]) -> None:
-        self.database = database
-        self.connection: Connection | None = None
-        # Last `open` or `setup`, which names the node and the workload.
-        self.opened: Message = {}
-
-    def answer(self, message: Message) -> Message:
-        deadline = time.monotonic() + message["timeout_ms"] / 1000
-        if message["type"] == "invoke":
-            return self.transact(message, deadline)
-        self.close()
-        self.opened = message
-        try:
-            connection = self.connect(deadline)
-            if message["type"] == "setup":
-                create_tables(connection)
-        except (OSError, ServerError, ValueError) as error:
-            self.close()
-            return {"type": "fail", "error": str(error)}
-        return {"type": "ok"}
-
-    def connect(self, deadline: float) -> Connection:
-        """Connects to the client's node, unless it is connected.
-
-        No `open` follows a `fail`, so the next operation replaces a connection that broke.
-        """
-        if not self.connection:
-            endpoint, options = self.opened["endpoint"], self.opened["options"]
-            self.connection = self.database(endpoint, deadline, options)
-        self.connection.deadline = deadline
-        return self.connection
-
-    def transact(self, message: Message, deadline: float) -> Message:
-        """Performs an operation as one transaction."""
-        is_commit_sent = False
-        try:
-            connection = self.connect(deadline)
-            connection.query("begin")
-            value = perform(connection, self.opened["workload"], message["f"], message["value"])
-            # Without time left, COMMIT is not sent, and the outcome is still certain.
-            connection.time_left()
-            is_commit_sent = True
-            connection.query("commit")
-        except Overdraft as error:
-            self.roll_back()
-            return {"type": "fail", "error": str(error)}
-        except ServerError as error:
-            self.roll_back()
-            is_certain, text = error.is_abort or not is_commit_sent, str(error)
-        except OSError as error:
-            self.close()
-            is_certain, text = not is_commit_sent, str(error)
-        else:
-            return {"type": "ok", "value": value}
-        text = f"commit: {text}" if is_commit_sent else text
-        return {"type": "fail" if is_certain else "info", "error": text}
-
-    def roll_back(self) -> None:
-        """Ends the transaction or else the connection, because in MariaDB the next BEGIN commits."""
-        try:
-            if self.connection:
-                self.connection.query("rollback")
-        except (OSError, ServerError):
-            self.close()
-
-    def close(self) -> None:
-        if self.connection:
-            self.connection.socket.close()
-        self.connection = None
-
-
-def serve(database: type[Connection]) -> None:
-    """Answers the messages on standard input until it ends."""
-    client = Client(database)
-    for line in sys.stdin:
-        message: Message = json.loads(line)
-        print(json.dumps({"id": message["id"], **client.answer(message)}), flush=True)

@@ -5,14 +5,12 @@ over this version.
 """
 
 import json
-import socket
 import struct
-import sys
 import threading
 import time
 from typing import Any
 
-Message = dict[str, Any]
+from tribunal_client import Client, Fail, Node, Tcp, serve
 
 CREATE, GET_DATA, SET_DATA, SYNC = 1, 4, 5, 9
 NO_NODE, BAD_VERSION, NODE_EXISTS = -101, -103, -110
@@ -25,7 +23,7 @@ PING = struct.pack(">ii", -2, 11)
 OPEN_ACL = struct.pack(">ii", 1, 31)
 
 
-class ServerError(Exception):
+class Refused(Fail):
     """The server refused a request."""
 
     def __init__(self, code: int) -> None:
@@ -41,15 +39,13 @@ def buffer(value: bytes) -> bytes:
     return struct.pack(">i", len(value)) + value
 
 
-class Session:
+class Session(Client):
     """Connection to one server."""
 
-    def __init__(self, endpoint: str, timeout: float) -> None:
-        host, port = endpoint.rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), timeout)
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    def __init__(self, node: Node) -> None:
+        self.tcp = Tcp(node)
+        self.sync = node.options["sync"] != "0"
         self.last = 0
-        self.deadline = time.monotonic() + timeout
         hello = struct.pack(">iqiq", 0, 0, SESSION_TIMEOUT, 0) + buffer(bytes(16)) + b"\0"
         self.sending = threading.Lock()
         self.send(hello)
@@ -58,11 +54,11 @@ class Session:
 
     def send(self, packet: bytes) -> None:
         with self.sending:
-            self.socket.sendall(buffer(packet))
+            self.tcp.send(buffer(packet))
 
     def close(self) -> None:
         with self.sending:
-            self.socket.close()
+            self.tcp.close()
 
     def keep_alive(self) -> None:
         """Pings until the connection ends. The next request skips the answers."""
@@ -74,18 +70,8 @@ class Session:
                 return
 
     def receive(self) -> bytes:
-        (length,) = struct.unpack(">i", self.exactly(4))
-        return self.exactly(length)
-
-    def exactly(self, length: int) -> bytes:
-        data = b""
-        while len(data) < length:
-            self.socket.settimeout(max(0.001, self.deadline - time.monotonic()))
-            part = self.socket.recv(length - len(data))
-            if not part:
-                raise ConnectionError("the server closed the connection")
-            data += part
-        return data
+        (length,) = struct.unpack(">i", self.tcp.receive(4))
+        return self.tcp.receive(length)
 
     def request(self, kind: int, body: bytes) -> bytes:
         self.last += 1
@@ -95,15 +81,17 @@ class Session:
             number, _, error = struct.unpack(">iqi", reply[:16])
             if number == self.last:
                 break
+        if error in (NO_NODE, BAD_VERSION, NODE_EXISTS):
+            raise Refused(error)
         if error:
-            raise ServerError(error)
+            raise OSError(f"error {error}")
         return reply[16:]
 
     def read(self, path: str) -> tuple[Any, int]:
         """Value and version of a node. A missing one has the version -1."""
         try:
             reply = self.request(GET_DATA, text(path) + b"\0")
-        except ServerError as error:
+        except Refused as error:
             if error.code == NO_NODE:
                 return None, -1
             raise
@@ -121,84 +109,43 @@ class Session:
         owner = text("world") + text("anyone")
         self.request(CREATE, text(path) + data + OPEN_ACL + owner + struct.pack(">i", 0))
 
-
-def perform(session: Session, message: Message, sync: bool) -> Any:
-    """Result of an operation. A refused request has no effect."""
-    function, value = message["f"], message["value"]
-    path = f"/register-{message['key']}"
-    if function == "read":
-        if sync:
-            session.request(SYNC, text(path))
-        return session.read(path)[0]
-    if function == "write":
-        try:
-            session.write(path, value, -1)
-        except ServerError as error:
-            if error.code != NO_NODE:
-                raise
-            session.create(path, value)
+    def invoke(self, f: str, key: Any, value: Any) -> Any:
+        path = f"/register-{key}"
+        if f == "read":
+            if self.sync:
+                self.request(SYNC, text(path))
+            return self.read(path)[0]
+        if f == "write":
+            try:
+                self.write(path, value, -1)
+            except Refused as error:
+                if error.code != NO_NODE:
+                    raise
+                self.create(path, value)
+            return value
+        expected, new = value
+        seen, version = self.read(path)
+        if seen != expected:
+            # The server may be behind, so this does not say what the register holds.
+            raise Refused(BAD_VERSION)
+        if version < 0:
+            self.create(path, new)
+        else:
+            self.write(path, new, version)
         return value
-    expected, new = value
-    seen, version = session.read(path)
-    if seen != expected:
-        # The server may be behind, so this does not say what the register holds.
-        raise ServerError(BAD_VERSION)
-    if version < 0:
-        session.create(path, new)
-    else:
-        session.write(path, new, version)
-    return value
 
 
-def role(endpoint: str, timeout: float) -> Message:
-    """Role of a server, from its answer to the command srvr."""
-    host, port = endpoint.rsplit(":", 1)
-    with socket.create_connection((host, int(port)), timeout) as connection:
-        connection.sendall(b"srvr")
-        answer = b""
-        while part := connection.recv(4096):
-            answer += part
-    return {"type": "ok", "role": "leader" if b"Mode: leader" in answer else "follower", "term": 0}
+class Roles(Client):
+    """Asks a server for its role with the command srvr, after which it closes the connection."""
 
+    def __init__(self, node: Node) -> None:
+        self.node = node
 
-class Client:
-    """Answers the messages of Tribunal."""
-
-    def __init__(self) -> None:
-        self.session: Session | None = None
-        self.sync = True
-
-    def answer(self, message: Message) -> Message:
-        timeout = message["timeout_ms"] / 1000
-        if message["type"] == "role":
-            return role(message["endpoint"], timeout)
-        if message["type"] == "open":
-            if self.session:
-                self.session.close()
-                self.session = None
-            self.sync = message["options"]["sync"] != "0"
-            self.session = Session(message["endpoint"], timeout)
-            return {"type": "ok"}
-        if not self.session:
-            return {"type": "fail", "error": "no connection"}
-        self.session.deadline = time.monotonic() + timeout
-        return {"type": "ok", "value": perform(self.session, message, self.sync)}
-
-
-def main() -> None:
-    client = Client()
-    for line in sys.stdin:
-        message: Message = json.loads(line)
-        try:
-            answer = client.answer(message)
-        except ServerError as error:
-            certain = error.code in (NO_NODE, BAD_VERSION, NODE_EXISTS)
-            answer = {"type": "fail" if certain else "info", "error": str(error)}
-        except (OSError, struct.error) as error:
-            # Nothing was sent if there was no connection.
-            answer = {"type": "fail" if message["type"] == "open" else "info", "error": repr(error)}
-        print(json.dumps({"id": message["id"], **answer}), flush=True)
+    def role(self) -> tuple[str, int]:
+        with Tcp(self.node).socket as connection, connection.makefile("rb") as answer:
+            connection.sendall(b"srvr")
+            return "leader" if b"Mode: leader" in answer.read() else "follower", 0
 
 
 if __name__ == "__main__":
-    main()
+    serve(Session, Roles)

@@ -1,5 +1,7 @@
 //! `tribunal new`: writes a folder with a small system, as a template for the user's own system.
 
+mod language;
+
 use std::fs;
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -10,12 +12,12 @@ use tribunal_cluster::THIS_PROGRAM;
 
 use crate::exit::{Exit, Failure};
 use crate::output;
+use language::Language;
 
-/// Files of the new folder, with their contents.
-const FILES: [(&str, &str); 3] = [
+/// Files of the new folder besides the client, with their contents.
+const FILES: [(&str, &str); 2] = [
     ("system.toml", include_str!("new/system/system.toml")),
     ("server.py", include_str!("new/system/server.py")),
-    ("client.py", include_str!("new/system/client.py")),
 ];
 
 /// Flags of `new`.
@@ -32,6 +34,9 @@ enum New {
     System {
         /// Name of the system, and of the folder.
         name: String,
+        /// Language of the client.
+        #[arg(long, value_enum, default_value = "python")]
+        language: Language,
     },
 }
 
@@ -40,14 +45,14 @@ enum New {
 /// # Errors
 /// If the folder exists or cannot be written.
 pub(crate) fn command(args: &NewArgs) -> Result<Exit, Failure> {
-    let New::System { name } = &args.what;
+    let New::System { name, language } = &args.what;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
     if name.is_empty() || name.len() > 60 || !name.chars().all(is_plain) {
         let message = format!("'{name}' is no name of a system");
         return Err(Failure::new(Exit::Usage, message, "use 1 to 60 letters, digits, '-' and '_'"));
     }
     let has_namespaces = tribunal_namespace::probe(THIS_PROGRAM.as_ref()).is_ok();
-    write(Path::new(name), name, has_namespaces).map_err(|error| {
+    write(Path::new(name), name, *language, has_namespaces).map_err(|error| {
         let is_there = error.kind() == std::io::ErrorKind::AlreadyExists;
         let message = format!("cannot write the folder {name}: {error}");
         let help = if is_there { "choose another name" } else { "choose another folder" };
@@ -55,22 +60,28 @@ pub(crate) fn command(args: &NewArgs) -> Result<Exit, Failure> {
     })?;
     let program = output::program();
     output::line(format!("{name}/ has a small system that runs:"));
+    if let Some((build, _)) = language.build() {
+        output::line(format!("  (cd ./{name} && {build})"));
+    }
     // The default nemeses include kills. If all of them hit n1, nobody is served under a kill, and
     // the first run is unknown.
     let run = format!("{program} run --system ./{name} --nemesis partition");
     output::line(format!("  {run}"));
     output::line(format!("  {run} --option local-reads=1    finds a stale read"));
-    output::line("Replace server.py and client.py by your own; see `tribunal help own-system`.");
+    output::line(format!("  {program} doctor --system ./{name}    examines the client"));
+    let (client, _) = language.files()[0];
+    output::line(format!("Replace server.py and {client} by your own; see `tribunal help own-system`."));
     Ok(Exit::Valid)
 }
 
 /// Writes the template into a new folder. Returns an error if the folder exists.
-fn write(folder: &Path, name: &str, has_namespaces: bool) -> std::io::Result<()> {
+fn write(folder: &Path, name: &str, language: Language, has_namespaces: bool) -> std::io::Result<()> {
     fs::create_dir(folder)?;
-    for (file, text) in FILES {
+    for (file, text) in FILES.iter().chain(language.files()) {
         let mut file = OpenOptions::new().write(true).create_new(true).open(folder.join(file))?;
+        let text = language.describe(text);
         let text =
-            if has_namespaces { text.replace("# cluster =", "cluster =") } else { text.into() };
+            if has_namespaces { text.replace("# cluster =", "cluster =") } else { text };
         file.write_all(text.replace("NAME\"", &format!("{name}\"")).as_bytes())?;
     }
     Ok(())
@@ -84,9 +95,9 @@ mod tests {
     fn the_new_folder_describes_a_system_with_its_name() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("mine");
-        write(&path, "mine", false).unwrap();
+        write(&path, "mine", Language::Python, false).unwrap();
         let system = tribunal_systems::load(&path).unwrap();
         assert_eq!(system.name, "mine");
-        assert!(write(&path, "mine", false).is_err());
+        assert!(write(&path, "mine", Language::Python, false).is_err());
     }
 }

@@ -161,7 +161,7 @@ fn a_fatal_line_about_a_full_disk_is_no_violation() {
     let ends = [
         "import os, sys, threading",
         "def end():",
-        "    print('Traceback: No space left on device', file=sys.stderr, flush=True)",
+        "    print('Traceback: No space left on device', file=sys.stderr, file=answers, flush=True)",
         "    os._exit(1)",
         "threading.Timer(2.5, end).start()\n",
     ];
@@ -201,17 +201,17 @@ fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
     }
-    let answer = "print(json.dumps({\"id\": message[\"id\"], **answer}), flush=True)";
+    let answer = "print(json.dumps({\"id\": message[\"id\"], **answer}), file=answers, flush=True)";
     let broken = [
         ("raise RuntimeError(\"out of ideas\")", "out of ideas"),
-        ("print(\"hello\", flush=True)", "which is no answer"),
-        ("print(json.dumps({\"id\": 77, **answer}), flush=True)", "it answered message 77"),
+        ("print(\"hello\", file=answers, flush=True)", "which is no answer"),
+        ("print(json.dumps({\"id\": 77, **answer}), file=answers, flush=True)", "it answered message 77"),
         ("__import__(\"time\").sleep(60)", "did not answer its first message `open` within 30 s"),
     ];
     for (line, expected) in broken {
         let tribunal = Tribunal::new();
         let folder = new_system(&tribunal);
-        replace(&folder, "client.py", answer, line);
+        replace(&folder, "tribunal_client.py", answer, line);
         run(&tribunal, &folder, &["--nemesis", "none"]).exits(3).prints(expected);
     }
 }
@@ -221,14 +221,14 @@ fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
     }
-    let answer = "        print(json.dumps({\"id\": message[\"id\"], **answer}), flush=True)";
+    let answer = "        print(json.dumps({\"id\": message[\"id\"], **answer}), file=answers, flush=True)";
     for (more, expected) in [
         ("        if message[\"id\"] == 9: sys.exit(\"tired\")", "tired"),
         (answer, "it answered message"),
     ] {
         let tribunal = Tribunal::new();
         let folder = new_system(&tribunal);
-        replace(&folder, "client.py", answer, &format!("{answer}\n{more}"));
+        replace(&folder, "tribunal_client.py", answer, &format!("{answer}\n{more}"));
         run(&tribunal, &folder, &["--nemesis", "none", "--recovery-limit", "3s"])
             .exits(3)
             .prints(expected);

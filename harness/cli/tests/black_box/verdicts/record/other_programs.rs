@@ -126,7 +126,7 @@ for count, message in enumerate(map(json.loads, sys.stdin)):
 
 /// Runs a Python script that can import the programs of an included system.
 fn python(system: &str, script: &str) -> Ended {
-    let folder = format!("{}/../../systems/{system}", env!("CARGO_MANIFEST_DIR"));
+    let folder = format!("{0}/../../systems/{system}:{0}/../../systems/clients", env!("CARGO_MANIFEST_DIR"));
     Ended::of(Command::new("python3").args(["-B", "-c", script]).env("PYTHONPATH", folder))
 }
 
@@ -138,11 +138,13 @@ fn a_message_that_rabbitmq_returns_is_never_confirmed() {
     let script = r#"
 import socket, struct, threading
 from client import *
+socket.setdefaulttimeout(30)
 listener = socket.create_server(("127.0.0.1", 0))
 def broker():
     peer = Connection.__new__(Connection)
-    peer.socket, peer.deadline = listener.accept()[0], time.monotonic() + 30
-    peer.exactly(8)
+    peer.tcp = Tcp.__new__(Tcp)
+    peer.tcp.socket = listener.accept()[0]
+    peer.tcp.receive(8)
     peer.send(START, b"")
     answers = {START_OK: TUNE, OPEN: OPEN_OK, CHANNEL_OPEN: CHANNEL_OPEN_OK, CONFIRM: CONFIRM_OK}
     published = 0
@@ -156,7 +158,7 @@ def broker():
                 peer.send(RETURN, b"", bytes(14), b"1")
             peer.send(NACK if b"full" in arguments else ACK, struct.pack(">QB", published, 0))
 threading.Thread(target=broker, daemon=True).start()
-connection = Connection("127.0.0.1:%d" % listener.getsockname()[1], 30)
+connection = Connection(Node({"endpoint": "127.0.0.1:%d" % listener.getsockname()[1]}))
 for queue in ("missing", "missing", "there", "missing", "full", "there"):
     try:
         connection.publish(queue, b"1")

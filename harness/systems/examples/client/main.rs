@@ -1,0 +1,1 @@
+../../../../systems/clients/client.rs
