@@ -54,7 +54,7 @@ class Locks(Client):
         if f == "add":
             self.add(lock, name, value)
             return value
-        return value in self.read(name) if f == "contains" else self.read(name)
+        return self.read(name)
 
     def put_if(self, lock: str, token: int, **put: str) -> int | bool:
         """Writes if the lock has this token, 0 if it is free. Returns the revision, or false."""

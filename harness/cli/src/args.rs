@@ -7,6 +7,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use crate::bench::BenchArgs;
 use crate::campaign::{CampaignArgs, MergeArgs};
 use crate::check::CheckArgs;
+use crate::doctor::DoctorArgs;
 use crate::explore::ExploreArgs;
 use crate::list::ListArgs;
 use crate::manual::{HelpArgs, ManArgs};
@@ -113,8 +114,8 @@ pub(crate) enum Command {
     New(NewArgs),
     /// List systems, workloads, nemeses, models, bugs and runs.
     List(ListArgs),
-    /// Report which features this machine supports, and the effect of each missing one.
-    Doctor,
+    /// Report which features this machine supports, or examine the client of a system.
+    Doctor(DoctorArgs),
     /// Remove the remains of killed runs, or old runs.
     Clean(CleanArgs),
     /// Write one page, JUnit file and summary for all runs of some stores.

@@ -2,7 +2,10 @@
 //! missing one.
 
 mod docker;
+mod system;
 mod unmodified;
+
+pub(crate) use system::DoctorArgs;
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
@@ -35,7 +38,10 @@ struct Finding {
 }
 
 /// Runs `tribunal doctor`.
-pub(crate) fn command(cli: &Cli) -> Result<Exit, Failure> {
+pub(crate) fn command(cli: &Cli, args: &DoctorArgs) -> Result<Exit, Failure> {
+    if args.system.is_some() {
+        return system::command(cli, args);
+    }
     let mut findings = vec![
         loopback(),
         proc_file_system(),

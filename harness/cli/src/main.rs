@@ -161,7 +161,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
         Command::Replay(args) => replay::command(cli, args),
         Command::New(args) => new::command(args),
         Command::List(args) => list::command(cli, args),
-        Command::Doctor => doctor::command(cli),
+        Command::Doctor(args) => doctor::command(cli, args),
         Command::Clean(args) => clean::command(cli, args),
         Command::Index(args) => index::command(cli, args),
         Command::Serve(args) => serve::command(cli, args),
@@ -188,13 +188,13 @@ fn starts_threads(command: &Command) -> bool {
         | Command::Replay(_)
         | Command::Serve(_)
         | Command::Bench(_) => true,
+        Command::Doctor(args) => args.system.is_some(),
         // `check` starts threads only for a large history, and trying them takes longer than a
         // small one. It reports a missing thread when it needs it.
         Command::Check(_)
         | Command::Report(_)
         | Command::Show(_)
         | Command::List(_)
-        | Command::Doctor
         | Command::Clean(_)
         | Command::Index(_)
         | Command::Merge(_)

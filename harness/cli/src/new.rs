@@ -70,18 +70,24 @@ pub(crate) fn command(args: &NewArgs) -> Result<Exit, Failure> {
     output::line(format!("  {run} --option local-reads=1    finds a stale read"));
     output::line(format!("  {program} doctor --system ./{name}    examines the client"));
     let (client, _) = language.files()[0];
-    output::line(format!("Replace server.py and {client} by your own; see `tribunal help own-system`."));
+    output::line(format!(
+        "Replace server.py and {client} by your own; see `tribunal help own-system`."
+    ));
     Ok(Exit::Valid)
 }
 
 /// Writes the template into a new folder. Returns an error if the folder exists.
-fn write(folder: &Path, name: &str, language: Language, has_namespaces: bool) -> std::io::Result<()> {
+fn write(
+    folder: &Path,
+    name: &str,
+    language: Language,
+    has_namespaces: bool,
+) -> std::io::Result<()> {
     fs::create_dir(folder)?;
     for (file, text) in FILES.iter().chain(language.files()) {
         let mut file = OpenOptions::new().write(true).create_new(true).open(folder.join(file))?;
         let text = language.describe(text);
-        let text =
-            if has_namespaces { text.replace("# cluster =", "cluster =") } else { text };
+        let text = if has_namespaces { text.replace("# cluster =", "cluster =") } else { text };
         file.write_all(text.replace("NAME\"", &format!("{name}\"")).as_bytes())?;
     }
     Ok(())

@@ -23,6 +23,7 @@ mod check;
 mod clusters;
 mod commands;
 mod context;
+mod doctor;
 mod environment;
 mod failure;
 mod input;

@@ -152,6 +152,7 @@ pub(crate) fn prepare_aimed(
         context: context.clone(),
         stop_on_violation,
         judges_prefixes: true,
+        timetable: None,
         verify,
         leaders,
         thresholds,

@@ -36,6 +36,11 @@ pub mod check {
     };
 }
 
+/// Examination of a folder.
+pub mod doctor {
+    pub use crate::doctor::{Diagnosis, Judged, Row, Tried, diagnose};
+}
+
 /// Limits of the machine.
 pub mod environment {
     pub use crate::environment::{

@@ -1,6 +1,7 @@
 //! Systems that a folder describes, from `tribunal new` to the verdict. The clients and servers are
 //! Python programs, so these tests skip on a machine without Python.
 
+mod doctor;
 mod first_tries;
 
 use std::fs;
@@ -197,6 +198,22 @@ fn a_killed_server_restarts_with_its_data() {
 }
 
 #[test]
+fn a_client_in_python_needs_no_copy_of_the_module_and_may_print() {
+    if !has_program("python3") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let folder = new_system(&tribunal);
+    fs::remove_file(Path::new(&folder).join("tribunal_client.py")).unwrap();
+    replace(&folder, "client.py", "return result", "print(f, flush=True); return result");
+    let flags = "run --nemesis none --concurrency 3 --time-limit 1s --fail-on invalid,harness";
+    let args: Vec<_> = flags.split(' ').chain(["--system", &folder]).collect();
+    tribunal.call(&args).exits(0);
+    replace(&folder, "client.py", "self.http.call(\"GET", "self.htp.call(\"GET");
+    tribunal.call(&args).exits(3).prints("no attribute 'htp'");
+}
+
+#[test]
 fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
@@ -205,7 +222,10 @@ fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
     let broken = [
         ("raise RuntimeError(\"out of ideas\")", "out of ideas"),
         ("print(\"hello\", file=answers, flush=True)", "which is no answer"),
-        ("print(json.dumps({\"id\": 77, **answer}), file=answers, flush=True)", "it answered message 77"),
+        (
+            "print(json.dumps({\"id\": 77, **answer}), file=answers, flush=True)",
+            "it answered message 77",
+        ),
         ("__import__(\"time\").sleep(60)", "did not answer its first message `open` within 30 s"),
     ];
     for (line, expected) in broken {
@@ -221,7 +241,8 @@ fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
     }
-    let answer = "        print(json.dumps({\"id\": message[\"id\"], **answer}), file=answers, flush=True)";
+    let answer =
+        "        print(json.dumps({\"id\": message[\"id\"], **answer}), file=answers, flush=True)";
     for (more, expected) in [
         ("        if message[\"id\"] == 9: sys.exit(\"tired\")", "tired"),
         (answer, "it answered message"),

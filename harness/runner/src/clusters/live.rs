@@ -129,7 +129,9 @@ pub(crate) fn cluster_and_access(
     let (plan, object) = (&prepared.plan, prepared.workload.object);
     let authority = prepared.system.uses_tls(plan).then(Authority::new).transpose();
     let authority = authority.map_err(no_tls)?;
-    let access = match prepared.system.clients(plan, object) {
+    let examined = prepared.timetable.as_ref();
+    let told = examined.map(|it| Plan { operation_timeout: it.client_timeout, ..plan.clone() });
+    let access = match prepared.system.clients(told.as_ref().unwrap_or(plan), object) {
         Clients::InProcess(make) => return Ok((None, Access::Adapter(Arc::from(make(object))))),
         Clients::Frames(client) => {
             let security = authority.as_ref().map(ClientSecurity::new).transpose();

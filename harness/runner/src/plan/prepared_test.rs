@@ -39,6 +39,8 @@ pub struct PreparedTest {
     /// Whether `stop_on_violation` also judges the record so far. False only in the replay of a run
     /// that was made without that.
     pub(crate) judges_prefixes: bool,
+    /// Times that the load follows, if the run examines the client.
+    pub(crate) timetable: Option<crate::doctor::Timetable>,
     /// Whether to simulate the plan again and compare the runs.
     pub verify: bool,
     /// Leaders of the recorded run, each with the start of its leadership since the load began.

@@ -21,6 +21,9 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     if prepared.system.programs().is_some() {
         generator.expect_waiting();
     }
+    if let Some(timetable) = &prepared.timetable {
+        generator = Box::new(crate::doctor::AimedLoad::new(generator, timetable));
+    }
     RunOptions {
         plan: plan.clone(),
         object: prepared.workload.object,

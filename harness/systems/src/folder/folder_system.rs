@@ -110,6 +110,11 @@ impl FolderSystem {
             || programs.filter_map(Template::as_text).any(is_relative)
     }
 
+    /// Whether the client is a program of the user, and not built in.
+    pub fn has_client_program(&self) -> bool {
+        matches!(self.described.client, Client::Program { .. })
+    }
+
     /// Program of the clients; `None` if the client is built in. `with_environment` replaces
     /// environment variables by their values, which may be secret.
     fn client_program(&self, plan: &Plan, with_environment: bool) -> Option<ClientProgram> {

@@ -126,7 +126,8 @@ for count, message in enumerate(map(json.loads, sys.stdin)):
 
 /// Runs a Python script that can import the programs of an included system.
 fn python(system: &str, script: &str) -> Ended {
-    let folder = format!("{0}/../../systems/{system}:{0}/../../systems/clients", env!("CARGO_MANIFEST_DIR"));
+    let folder =
+        format!("{0}/../../systems/{system}:{0}/../../systems/clients", env!("CARGO_MANIFEST_DIR"));
     Ended::of(Command::new("python3").args(["-B", "-c", script]).env("PYTHONPATH", folder))
 }
 
