@@ -100,6 +100,46 @@ jobs:
           retention-days: 30
           if-no-files-found: error
 
+  folder:
+    name: ${{ matrix.folder }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 70
+    strategy:
+      fail-fast: false
+      matrix:
+        folder:
+          - consul
+          - etcd-lock
+          - etcd-membership
+          - etcd-upgrade
+          - mongodb
+          - mongodb-sharded
+          - postgresql-12
+          - postgresql-12-transactions
+          - seats
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+      # Ubuntu forbids user namespaces, in which Consul runs.
+      - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: install and test the system
+        timeout-minutes: 60
+        env:
+          FOLDER: ${{ matrix.folder }}
+        run: exec .ci/nightly --folder "$FOLDER" --runs 5 --night "$NIGHT"
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
+        with:
+          name: folder-${{ matrix.folder }}
+          path: |
+            store/
+            !store/latest
+            !store/latest/**
+          retention-days: 30
+          if-no-files-found: ignore
+
   canary:
     runs-on: ubuntu-latest
     timeout-minutes: 30
