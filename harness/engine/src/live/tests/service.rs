@@ -8,7 +8,6 @@ use tribunal_history::{
 use tribunal_systems::MemoryAdapter;
 
 use super::*;
-use crate::run::is_settled;
 
 /// Answer of a cluster to the query for roles with this number, counted from 1.
 type Answers = fn(u32) -> DriverEvent;
@@ -123,10 +122,11 @@ async fn run(answers: Answers, prepare_clients: bool) -> (RunOutput, Check, u32)
 #[tokio::test]
 async fn the_load_waits_until_every_node_leads_or_follows() {
     let (leader, follower) = (Some(Role::Leader), Some(Role::Follower));
-    assert!(!is_settled(&Roles::unknown(3)));
+    let unstarted = Run::new(options(plan("none")));
+    assert!(!unstarted.is_settled(&Roles::unknown(3)));
     for last in [None, Some(Role::Candidate)] {
         let DriverEvent::Roles(roles) = roles([leader, follower, last]) else { unreachable!() };
-        assert!(!is_settled(&roles));
+        assert!(!unstarted.is_settled(&roles));
     }
     let answers: Answers = |query| {
         let first = if query < 3 { Role::Follower } else { Role::Leader };
