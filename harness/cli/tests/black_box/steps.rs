@@ -59,7 +59,7 @@ fn run(tribunal: &Tribunal, cluster: &str, nodes: &str, steps: &[String]) -> Com
     let file = tribunal.file("system.toml", &[HEAD, nodes, &steps.concat()].concat());
     let mut command =
         tribunal.command(&["run", "--nemesis=none", "--time-limit=1s", "--cluster", cluster]);
-    command.arg("--system").arg(file.parent().unwrap()).env("PASSWORD", SECRET);
+    command.args(["--seed=1", "--system"]).arg(file.parent().unwrap()).env("PASSWORD", SECRET);
     command
 }
 
@@ -68,8 +68,7 @@ fn clusters() -> impl Iterator<Item = &'static str> {
 }
 
 fn stored(tribunal: &Tribunal, file: &str) -> String {
-    let run = fs::read_dir(tribunal.store().join("runs")).unwrap().next().unwrap().unwrap();
-    fs::read_to_string(run.path().join(file)).unwrap()
+    fs::read_to_string(tribunal.store().join("latest").join(file)).unwrap()
 }
 
 #[test]
@@ -101,13 +100,14 @@ fn steps_run_in_order_at_their_places_and_save_their_output() {
 }
 
 #[test]
-fn the_stated_status_of_a_check_is_a_violation_that_the_stored_run_keeps() {
+fn a_failed_check_is_a_violation_that_the_stored_run_keeps() {
     if !has_program("redis-server") {
         return;
     }
     let (tribunal, steps) =
         (Tribunal::new(), [check("index", "echo page $((6*7)) is torn; exit 3")]);
     let ran = Ended::of(&mut run(&tribunal, "process", GROUPS, &steps));
+    assert!(stored(&tribunal, "report-register-none-1.html").contains("page 42 is torn"));
     for ended in [ran, tribunal.call(&["check", "latest"])] {
         ended.exits(1).prints("failed check").prints("page 42 is torn");
     }

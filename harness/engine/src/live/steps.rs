@@ -14,8 +14,8 @@ impl Driver {
         }
     }
 
-    /// Runs the last steps if the run came to its end, and stops all others. Returns the findings of
-    /// the checks; errors and an interrupt go into `summary`.
+    /// Runs the last steps if the run came to its end, and stops all others. Returns the findings
+    /// of the checks; errors and an interrupt go into `summary`.
     pub(super) async fn finish_steps(&mut self, summary: &mut RunSummary) -> Vec<Finding> {
         let (mut findings, mut errors) = (Vec::new(), Vec::new());
         let is_healed = matches!(self.run.phase(), Phase::Recovery | Phase::FinalReads);

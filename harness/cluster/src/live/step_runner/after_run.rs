@@ -26,7 +26,7 @@ const CRASH_TEXTS: [&str; 5] = [
 pub type StepResult = Result<Finding, String>;
 
 impl StepRunner {
-    /// Starts the checks, and then the other steps after the run. The channel closes after the last.
+    /// Starts the checks, then the other steps after the run. The channel closes after the last.
     pub fn finish(&mut self) -> mpsc::UnboundedReceiver<StepResult> {
         let (cluster, _entered) = (Arc::clone(&self.cluster), self.runtime.enter());
         let (results, received) = mpsc::unbounded_channel();
