@@ -5,8 +5,9 @@ use std::process::{Command, Stdio};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use tribunal_docker::{Engine, Image};
 
-use crate::prerequisites::has_namespaces;
+use crate::prerequisites::{has_docker, has_namespaces};
 use crate::support::{Ended, Tribunal, has_program, nodes_of, wait_until};
 
 const SECRET: &str = "open-sesame";
@@ -181,4 +182,26 @@ fn no_step_outlives_an_interrupt_or_the_kill_of_tribunal() {
         assert_eq!(child.wait().unwrap().code(), (signal == Signal::SIGINT).then_some(130));
         wait_until("all processes end", || nodes_of(&tribunal.store()).is_empty());
     }
+}
+
+#[tokio::test]
+async fn steps_in_containers_share_the_data_of_their_node() {
+    if !has_docker().await {
+        return;
+    }
+    let engine = Engine::connect().await.unwrap();
+    let image = Image::ensure(&engine, "/bin/bash".as_ref()).await.unwrap().name;
+    let node = IDLE
+        .replace("[\"1000\"]", "['-c', 'kill -STOP $$']")
+        .replace("\"true\"", "'sh', '-c', ':'");
+    let text = [
+        format!("image = '{image}'\n{}", node.replace("\"sleep\"", "'sh'")),
+        step("a", "before-start", "echo {here}/*.toml >made", ""),
+        step("b", "ready", "echo $HOSTNAME $PWD $(<made); exit 7", ""),
+    ];
+    // Such an image has its only program under this name.
+    let (tribunal, text) = (Tribunal::new(), text.concat().replace("'sh'", "'/tribunal'"));
+    Ended::of(&mut run(&tribunal, "docker", &text, &[]))
+        .exits(3)
+        .prints("n1 /data /system/system.toml");
 }
