@@ -1,5 +1,6 @@
 //! `tribunal new`: writes a folder with a small system, as a template for the user's own system.
 
+mod compose;
 mod language;
 
 use std::fs;
@@ -12,6 +13,7 @@ use tribunal_cluster::THIS_PROGRAM;
 
 use crate::exit::{Exit, Failure};
 use crate::output;
+use compose::{ComposeArgs, Translation};
 use language::Language;
 
 /// Files of the new folder besides the client, with their contents.
@@ -37,27 +39,37 @@ enum New {
         /// Language of the client.
         #[arg(long, value_enum, default_value = "python")]
         language: Language,
+        #[command(flatten)]
+        compose: ComposeArgs,
     },
 }
 
 /// Runs `tribunal new`.
 ///
 /// # Errors
-/// If the folder exists or cannot be written.
+/// If the folder exists or cannot be written, or a Compose file cannot be translated.
 pub(crate) fn command(args: &NewArgs) -> Result<Exit, Failure> {
-    let New::System { name, language } = &args.what;
+    let New::System { name, language, compose } = &args.what;
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_".contains(c);
     if name.is_empty() || name.len() > 60 || !name.chars().all(is_plain) {
         let message = format!("'{name}' is no name of a system");
         return Err(Failure::new(Exit::Usage, message, "use 1 to 60 letters, digits, '-' and '_'"));
     }
-    let has_namespaces = tribunal_namespace::probe(THIS_PROGRAM.as_ref()).is_ok();
-    write(Path::new(name), name, *language, has_namespaces).map_err(|error| {
+    let unwritable = |error: std::io::Error| {
         let is_there = error.kind() == std::io::ErrorKind::AlreadyExists;
         let message = format!("cannot write the folder {name}: {error}");
         let help = if is_there { "choose another name" } else { "choose another folder" };
         Failure::new(if is_there { Exit::Usage } else { Exit::Environment }, message, help)
-    })?;
+    };
+    if !compose.from_compose.is_empty() {
+        let translation = Translation::read(compose)?;
+        let files = [("system.toml", translation.to_toml(name))];
+        write_with_client(Path::new(name), &files, *language).map_err(unwritable)?;
+        translation.advice(name, *language).iter().for_each(output::line);
+        return Ok(Exit::Valid);
+    }
+    let has_namespaces = tribunal_namespace::probe(THIS_PROGRAM.as_ref()).is_ok();
+    write(Path::new(name), name, *language, has_namespaces).map_err(unwritable)?;
     let program = output::program();
     output::line(format!("{name}/ has a small system that runs:"));
     if let Some((build, _)) = language.build() {
@@ -83,12 +95,23 @@ fn write(
     language: Language,
     has_namespaces: bool,
 ) -> std::io::Result<()> {
+    let files = FILES.map(|(file, text)| {
+        let text = text.replace("NAME\"", &format!("{name}\""));
+        (file, if has_namespaces { text.replace("# cluster =", "cluster =") } else { text })
+    });
+    write_with_client(folder, &files, language)
+}
+
+fn write_with_client(
+    folder: &Path,
+    files: &[(&str, String)],
+    language: Language,
+) -> std::io::Result<()> {
     fs::create_dir(folder)?;
-    for (file, text) in FILES.iter().chain(language.files()) {
+    let client = language.files().iter().map(|(file, text)| (*file, (*text).to_owned()));
+    for (file, text) in files.iter().cloned().chain(client) {
         let mut file = OpenOptions::new().write(true).create_new(true).open(folder.join(file))?;
-        let text = language.describe(text);
-        let text = if has_namespaces { text.replace("# cluster =", "cluster =") } else { text };
-        file.write_all(text.replace("NAME\"", &format!("{name}\"")).as_bytes())?;
+        file.write_all(language.describe(&text).as_bytes())?;
     }
     Ok(())
 }

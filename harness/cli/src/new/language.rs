@@ -5,7 +5,7 @@
 use clap::ValueEnum;
 
 /// Lines of `[client]` that start the client in Python.
-const PYTHON_PROGRAM: &str = "program = \"python3\"\nargs = [\"{here}/client.py\"]";
+pub(super) const PYTHON_PROGRAM: &str = "program = \"python3\"\nargs = [\"{here}/client.py\"]";
 
 const MANIFEST: &str = r#"[package]
 name = "client"

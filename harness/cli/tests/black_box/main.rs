@@ -7,6 +7,7 @@ mod campaign;
 mod cap;
 mod causes;
 mod check;
+mod compose;
 mod docker;
 #[path = "../ended/mod.rs"]
 mod ended;

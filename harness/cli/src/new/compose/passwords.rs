@@ -1,0 +1,142 @@
+//! Recognises passwords by the text around them.
+
+use std::ops::Range;
+
+use super::text::WORD_END;
+
+/// Endings of a word in the name of a secret, as in `PGPASSWORD` or `--requirepass`.
+const SECRET_WORDS: &str = "password passwd passphrase pass pwd pw secret token key credential credentials cookie auth salt";
+
+/// Words in a name whose value only describes a secret, or is no secret despite its ending.
+const OTHER_WORDS: &str = "file path dir method mode type plugin converter enabled user username \
+                           host port url uri ttl timeout length bypass valkey";
+
+/// Values that are a choice, as in `ALLOW_EMPTY_PASSWORD=yes`.
+const SWITCHES: &str = "yes no true false on off 0 1 none";
+
+/// Programs, each with its short flag for a password.
+const SHORT_FLAGS: [(&str, &str); 7] = [
+    ("redis-cli", "-a"),
+    ("valkey-cli", "-a"),
+    ("mysql", "-p"),
+    ("mariadb", "-p"),
+    ("mongo", "-p"),
+    ("sqlcmd", "-P"),
+    ("curl", "-u"),
+];
+
+fn is_listed(list: &str, word: &str) -> bool {
+    list.split(' ').any(|it| it.eq_ignore_ascii_case(word))
+}
+
+/// Whether a variable or flag with this name and value holds a secret.
+pub(super) fn is_secret_name(name: &str, value: &str) -> bool {
+    let name = name.to_ascii_lowercase();
+    let words = name.rsplit(|c: char| !c.is_ascii_alphabetic());
+    // The last telling word decides: `USER_PASSWORD`, but not `PASSWORD_FILE`.
+    let is_named = words
+        .take_while(|word| !is_listed(OTHER_WORDS, word))
+        .any(|word| SECRET_WORDS.split(' ').any(|it| word.ends_with(it)));
+    let is_path =
+        value.starts_with("/run/") || [".key", ".pem"].iter().any(|it| value.ends_with(it));
+    is_named && !value.is_empty() && !is_listed(SWITCHES, value) && !is_path
+}
+
+/// Places of passwords: in URLs, after `NAME=` or `NAME:`, and after flags.
+pub(super) fn find_passwords(text: &str) -> Vec<Range<usize>> {
+    let is_of_name = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
+    let flags: Vec<_> =
+        SHORT_FLAGS.iter().filter(|it| text.contains(it.0)).map(|it| it.1).collect();
+    let (mut found, mut at) = (Vec::new(), 0);
+    while let Some(skipped) = text[at..].find(is_of_name) {
+        let start = at + skipped;
+        at = text[start..].find(|c| !is_of_name(c)).map_or(text.len(), |it| start + it);
+        let (name, after) = (&text[start..at], text[at..].trim_start_matches(['"', '\'']));
+        let is_assigned = after.trim_start().starts_with('=')
+            || after.starts_with(": ")
+            || text[at..].starts_with("\":");
+        // A flag, or a line of a configuration file.
+        let takes_word = name.starts_with('-') || start == 0 || text[..start].ends_with('\n');
+        let place = if text[at..].starts_with("://") {
+            in_address(text, at + 3)
+        } else if flags.iter().any(|flag| name.starts_with(flag)) {
+            value_at(text, start + 2)
+        } else if name == "Bearer" || name == "Basic" {
+            value_at(text, at)
+        } else if is_assigned || takes_word && after.starts_with([' ', WORD_END]) {
+            let sign = if is_assigned { after.find(['=', ':']).map_or(0, |it| it + 1) } else { 0 };
+            let value = value_at(text, text.len() - after.len() + sign);
+            let value = value.filter(|it| is_assigned || !text[it.start..].starts_with('-'));
+            value.filter(|it| is_secret_name(name, &text[it.clone()]))
+        } else if start == 0 && !text.contains("@sha256") && !text.contains("://") {
+            in_address(text, 0)
+        } else {
+            None
+        };
+        // A shell in the container reads the password from somewhere else.
+        if let Some(place) =
+            place.filter(|it| !it.is_empty() && !text[it.start..].starts_with(['$', '`']))
+        {
+            at = at.max(place.end);
+            found.push(place);
+        }
+    }
+    found
+}
+
+/// Password of `USER:PASSWORD@HOST`, which begins at `start`.
+fn in_address(text: &str, start: usize) -> Option<Range<usize>> {
+    let address = text[start..].split(['/', ' ', '\n', ',', WORD_END]).next()?;
+    let (user, _) = address.rsplit_once('@')?;
+    Some(start + user.find(':')? + 1..start + user.len())
+}
+
+/// The next word or quoted text.
+fn value_at(text: &str, at: usize) -> Option<Range<usize>> {
+    let rest = text[at..].trim_start_matches(' ');
+    let start = text.len() - rest.len();
+    let (start, ends) = match rest.chars().next()? {
+        WORD_END if text[..at].ends_with('=') => return None,
+        first @ ('"' | '\'' | WORD_END) => (start + 1, vec![first, WORD_END]),
+        _ => (start, vec![' ', '\n', ';', '&', '"', '\'', WORD_END]),
+    };
+    Some(start..text[start..].find(&ends[..]).map_or(text.len(), |it| start + it))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passwords_are_found_in_their_usual_places() {
+        for text in [
+            "postgres://me:s3@é@db:5432/shop",
+            "redis://:s3@é@db",
+            "root:s3@é@tcp(db:3306)/shop",
+            "Server=db;Password=s3@é;Port=1",
+            "jdbc:mysql://db/shop?user=me&password=s3@é&ssl=0",
+            "redis-server\0--requirepass\0s3@é\0--port\x001\0",
+            "port 1\nmasterauth s3@é\n",
+            "mysqladmin ping -ps3@é",
+            "redis-cli -a 's3@é' ping",
+            r#"{"apiKey":"s3@é"}"#,
+        ] {
+            let found: Vec<_> = find_passwords(text).into_iter().map(|it| &text[it]).collect();
+            assert_eq!(found, ["s3@é"], "{text}");
+        }
+    }
+
+    #[test]
+    fn texts_about_passwords_are_left_alone() {
+        for text in [
+            "mongod --auth --keyFile /etc/k",
+            "http://auth:8080/token",
+            "1@kafka1:9093,2@kafka2:9093",
+            "mysqladmin --password=\"$(cat /run/secrets/db)\"",
+            "PASSWORD_FILE=/etc/pw ALLOW_EMPTY_PASSWORD=yes",
+            "--password=\0next\0",
+        ] {
+            assert_eq!(find_passwords(text), [], "{text}");
+        }
+    }
+}

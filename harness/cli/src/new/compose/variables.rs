@@ -1,0 +1,194 @@
+//! Turns texts of a Compose file into texts of `system.toml`: a variable with a default becomes an
+//! option, and everything that may be secret a variable of the environment.
+
+use std::ops::Range;
+
+use serde_json::Value;
+
+use super::config::{entries, items, scalar};
+use super::passwords::{find_passwords, is_secret_name};
+use super::text::{Text, VARIABLE, Variable, WORD_END};
+
+/// Minimum length of a password that is also looked for where nothing announces it.
+const SEARCHED_BYTES_MIN: usize = 4;
+
+/// Option that stands for a variable with a default.
+pub(super) struct SystemOption {
+    pub(super) name: String,
+    pub(super) variable: String,
+    pub(super) default: String,
+}
+
+/// Variable that the user must set for a run.
+pub(super) struct Needed {
+    pub(super) name: String,
+    /// Place at which the user finds the value.
+    pub(super) place: String,
+    /// `None` if it is a variable in the Compose file too.
+    value: Option<String>,
+}
+
+/// Options and variables of the texts so far.
+#[derive(Default)]
+pub(super) struct Variables {
+    pub(super) options: Vec<SystemOption>,
+    pub(super) needed: Vec<Needed>,
+    /// Values of all passwords, each with a name for its variable.
+    passwords: Vec<(String, String)>,
+    /// Names of users, databases, services and images. A password such as `postgres` stays there.
+    public: Vec<String>,
+    /// The whole project with its variables, whose names are taken.
+    written: String,
+}
+
+impl Variables {
+    /// Collects the passwords first, because a service may repeat that of a later one.
+    pub(super) fn new(resolved: &Value, written: &Value) -> Variables {
+        let mut all =
+            Variables { written: written.to_string().replace("$$", ""), ..Variables::default() };
+        let mut texts = Vec::new();
+        for (service, keys) in entries(&resolved["services"]) {
+            all.public.extend([service, "password", "secret"].map(String::from));
+            all.public.extend(scalar(&keys["image"]).split(['/', ':']).map(String::from));
+            for (name, value) in entries(&keys["environment"]) {
+                let value = scalar(value).replace("$$", "$");
+                if is_secret_name(name, &value) {
+                    all.passwords.push((value, name.into()));
+                } else if ["USER", "NAME", "DB", "DATABASE"].iter().any(|it| name.ends_with(it)) {
+                    all.public.push(value);
+                } else {
+                    texts.push((service, value));
+                }
+            }
+            texts.push((service, joined(&keys["command"]).replace("$$", "$")));
+        }
+        for (service, text) in texts {
+            for place in find_passwords(&text) {
+                all.passwords.push((text[place].into(), format!("{service}_PASSWORD")));
+            }
+        }
+        all
+    }
+
+    /// Text with placeholders. `key` is the variable or key whose value it is.
+    pub(super) fn template(&mut self, text: &Text, key: &str, place: &str) -> String {
+        let plain = &text.plain;
+        let secret = self.secret_places(text, key);
+        let (mut out, mut variables, mut at) = (String::new(), text.variables.iter(), 0);
+        while let Some(next) = plain[at..].chars().next() {
+            let secret_end = secret.iter().filter(|it| it.contains(&at)).map(|it| it.end).max();
+            let mut length = next.len_utf8();
+            if next == VARIABLE {
+                out.extend(
+                    variables.next().map(|it| self.variable(it, secret_end.is_some(), place)),
+                );
+            } else if let Some(end) = secret_end {
+                length = plain[at..end].find(VARIABLE).unwrap_or(end - at);
+                let value = &plain[at..at + length];
+                let known = self.passwords.iter().find(|it| it.0 == value);
+                let name = known.map_or_else(|| format!("{key}_SECRET"), |it| it.1.clone());
+                out += &self.hidden(&name.to_ascii_uppercase(), value, place);
+            } else {
+                out.extend(begins_placeholder(&plain[at..]).then_some('{'));
+                out.push(next);
+            }
+            at += length;
+        }
+        out
+    }
+
+    fn secret_places(&self, text: &Text, key: &str) -> Vec<Range<usize>> {
+        let plain = &text.plain;
+        let value = match &text.variables[..] {
+            [Variable { default: Some(default), .. }] if plain.len() == 1 => default,
+            _ => plain,
+        };
+        let mut places = find_passwords(plain);
+        places.extend(is_secret_name(key, value).then_some(0..plain.len()));
+        for (password, _) in &self.passwords {
+            if password.len() < SEARCHED_BYTES_MIN || self.public.contains(password) {
+                continue;
+            }
+            for (start, _) in plain.match_indices(password.as_str()) {
+                let end = start + password.len();
+                let is_of_word = |c: char| c.is_alphanumeric() || "-_.".contains(c);
+                if !plain[..start].ends_with(is_of_word) && !plain[end..].starts_with(is_of_word) {
+                    places.push(start..end);
+                }
+            }
+        }
+        places
+    }
+
+    fn variable(&mut self, variable: &Variable, is_secret: bool, place: &str) -> String {
+        let is_password = |it: &String| {
+            self.passwords.iter().any(|known| known.0 == *it) && !self.public.contains(it)
+        };
+        let Some(default) = variable.default.clone().filter(|it| !is_secret && !is_password(it))
+        else {
+            return self.passed(&variable.name, place);
+        };
+        let (variable, options) = (variable.name.clone(), &mut self.options);
+        let name = free_name(&variable.to_ascii_lowercase().replace('_', "-"), '-', &|name| {
+            options
+                .iter()
+                .any(|it| it.name == name && (it.variable != variable || it.default != default))
+        });
+        if !options.iter().any(|it| it.name == name) {
+            options.push(SystemOption { name: name.clone(), variable, default });
+        }
+        format!("{{option.{name}}}")
+    }
+
+    /// Placeholder for a variable that Compose takes from the environment too.
+    pub(super) fn passed(&mut self, name: &str, place: &str) -> String {
+        self.need(name.into(), None, place)
+    }
+
+    /// Placeholder for a value that must stay out of the folder. Its variable is called `name`,
+    /// unless that has another value somewhere.
+    pub(super) fn hidden(&mut self, name: &str, value: &str, place: &str) -> String {
+        let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+        let name = free_name(&name, '_', &|name| {
+            self.needed.iter().any(|it| it.name == name && it.value.as_deref() != Some(value))
+                || std::env::var(name).is_ok_and(|it| it != value)
+                || ['}', ':'].iter().any(|end| self.written.contains(&format!("${{{name}{end}")))
+        });
+        self.need(name, Some(value.into()), place)
+    }
+
+    fn need(&mut self, name: String, value: Option<String>, place: &str) -> String {
+        let placeholder = format!("{{env.{name}}}");
+        if !self.needed.iter().any(|it| it.name == name) {
+            self.needed.push(Needed { name, value, place: place.into() });
+        }
+        placeholder
+    }
+}
+
+/// The words of a list as one text.
+pub(super) fn joined(words: &Value) -> String {
+    items(words).iter().map(|word| format!("{}{WORD_END}", scalar(word))).collect()
+}
+
+/// `name`, with the lowest number that makes it free if it is taken.
+pub(super) fn free_name(name: &str, separator: char, is_taken: &dyn Fn(&str) -> bool) -> String {
+    let (mut free, mut number) = (name.to_owned(), 1);
+    while is_taken(&free) {
+        number += 1;
+        free = format!("{name}{separator}{number}");
+    }
+    free
+}
+
+/// Whether this character can be in the word of a placeholder.
+pub(super) fn is_of_placeholder(character: char) -> bool {
+    character.is_ascii_alphanumeric() || "._-".contains(character)
+}
+
+fn begins_placeholder(text: &str) -> bool {
+    text.strip_prefix('{').is_some_and(|word| {
+        word.starts_with(|c: char| c.is_ascii_lowercase())
+            && word.trim_start_matches(is_of_placeholder).starts_with('}')
+    })
+}
