@@ -81,7 +81,7 @@ pub(super) struct Process {
 pub(super) enum Ready {
     /// The port for clients accepts connections.
     ClientPort,
-    /// The process runs.
+    /// The process has run for a moment.
     Started,
     Line(String),
     /// The process prints this text anywhere on standard output or error.

@@ -17,6 +17,10 @@ use crate::http;
 /// Time limit for one question.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
+/// Time for which a process without a sign must run. One that refuses its settings has then failed
+/// to start, and has not crashed.
+const SETTLING_TIME: Duration = Duration::from_secs(1);
+
 /// Maximum number of bytes that are read from an answer.
 const ANSWER_BYTES_MAX: u64 = 64 << 10;
 
@@ -24,7 +28,7 @@ const ANSWER_BYTES_MAX: u64 = 64 << 10;
 pub(super) fn probe(ready: &Ready, values: &Values<'_>) -> Probe {
     match ready {
         Ready::ClientPort => Probe::ClientPort,
-        Ready::Started => question(|| Box::pin(std::future::ready(true))),
+        Ready::Started => Probe::Question(ReadyQuestion(Arc::new(|| Box::pin(has_settled())))),
         Ready::Line(line) => Probe::Line(line.clone()),
         Ready::Printed(text) => Probe::printed(text),
         // The cluster gets the command with the steps.
@@ -57,6 +61,11 @@ async fn connect(address: &str) -> std::io::Result<TcpStream> {
         Ok(address) => private_network::connect(Dialler::Controller, address).await,
         Err(_) => TcpStream::connect(address).await,
     }
+}
+
+async fn has_settled() -> bool {
+    tokio::time::sleep(SETTLING_TIME).await;
+    true
 }
 
 async fn accepts(address: String) -> bool {
