@@ -43,6 +43,10 @@ impl Finding {
     /// wrong when it was verified. The program then exits with code 70.
     pub const DEFECT: &str = "defect of the checker";
 
+    /// Anomaly of an *unknown* verdict whose cause is a user's model or checker that failed. It
+    /// becomes an error of the harness.
+    pub const BROKEN: &str = "broken model or checker";
+
     /// Start of a line in [`Finding::details`] that says what the checker did not judge. The
     /// summary of a result shows these lines, unless it is *invalid*.
     pub const NOT_JUDGED: &str = "not judged: ";

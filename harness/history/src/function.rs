@@ -1,21 +1,23 @@
 //! Functions of operations, such as `read` and `cas`.
 
+mod own;
+
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::ValueId;
+use crate::{ValueId, Values};
 
 macro_rules! functions {
     ($($(#[$doc:meta])* $name:ident = $text:literal),* $(,)?) => {
-        /// Function of an operation. Histories of Tribunal contain only the functions with a name
-        /// here; [`Function::Other`] occurs in histories of other tools.
+        /// Function of an operation.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(rename_all = "kebab-case")]
         pub enum Function {
             $($(#[$doc])* $name,)*
-            /// A function of another tool's history; the id is its name, interned in that history.
-            #[serde(skip)]
+            /// A result of [`Function::named`]; or a function of another tool's history, whose id
+            /// is its name, interned in that history.
+            #[serde(rename = "own", with = "own")]
             Other(ValueId),
         }
 
@@ -100,6 +102,34 @@ impl Function {
         Function::from_bytes(name.as_bytes())
     }
 
+    /// Function with this name, which may be a workload's own.
+    ///
+    /// # Panics
+    /// If [`Function::try_named`] refuses the name.
+    pub fn named(name: &str) -> Function {
+        Function::try_named(name).unwrap_or_else(|why| panic!("function {name:?}: {why}"))
+    }
+
+    /// As [`Function::named`].
+    ///
+    /// # Errors
+    /// Unless the name has 1 to 40 letters, digits, `-`, `_` and `.`; or after 1,000 other names.
+    pub fn try_named(name: &str) -> Result<Function, &'static str> {
+        Function::from_name(name).map_or_else(|| own::id(name).map(Function::Other), Ok)
+    }
+
+    /// Name of a built-in function or of a workload's own; `other` for one of another tool.
+    pub fn as_str(self) -> &'static str {
+        let name = if let Function::Other(id) = self { own::name(id) } else { self.name() };
+        name.unwrap_or("other")
+    }
+
+    /// Name of any function of the history that has these values.
+    pub fn name_in(self, values: &Values) -> &str {
+        let name = if let Function::Other(id) = self { values.text(id) } else { None };
+        name.unwrap_or_else(|| self.as_str())
+    }
+
     /// Returns true for [`Function::Read`] and [`Function::Get`].
     pub const fn is_read(self) -> bool {
         matches!(self, Function::Read | Function::Get)
@@ -108,6 +138,6 @@ impl Function {
 
 impl fmt::Display for Function {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name().unwrap_or("other"))
+        f.write_str(self.as_str())
     }
 }

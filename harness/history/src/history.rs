@@ -170,7 +170,8 @@ impl History {
 
     /// Returns a history without events, but with the same values and time base.
     pub(crate) fn emptied(&self) -> History {
-        History { values: self.values.clone(), clock: self.clock, ..History::default() }
+        let test = self.test.clone();
+        History { values: self.values.clone(), clock: self.clock, test, ..History::default() }
     }
 
     /// Unit of the events' times.
@@ -423,10 +424,13 @@ impl History {
 
     /// Name of a function, including functions of other tools.
     pub fn function_name(&self, function: Function) -> &str {
-        match function {
-            Function::Other(name) => self.values.text(name).unwrap_or("other"),
-            known => known.name().unwrap_or("other"),
-        }
+        function.name_in(&self.values)
+    }
+
+    /// Whether the operations are on none of Tribunal's objects. Their values are then any JSON
+    /// (see [`Value::from_json`]), and names of functions mean nothing.
+    pub const fn has_own_object(&self) -> bool {
+        self.test.own.object
     }
 
     /// Returns the value with this id, which must come from this history.

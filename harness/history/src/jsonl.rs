@@ -11,6 +11,11 @@ use crate::{History, NodeId, Value};
 /// First line of a history file, including its line end.
 pub const HEADER: &str = "{\"tribunal_history\":1}\n";
 
+/// First line of this history's file. That of a user's object says that values are any JSON.
+pub const fn header(history: &History) -> &'static str {
+    if history.has_own_object() { "{\"tribunal_history\":1,\"own_object\":true}\n" } else { HEADER }
+}
+
 /// Version of the format that this code writes and reads.
 pub const VERSION: u64 = 1;
 
@@ -52,13 +57,21 @@ pub fn write_event(history: &History, position: u32, out: &mut Vec<u8>) {
         error_text: history.values().text(history.error_text(position)),
         answered_by: history.answered_by(position),
     };
-    serde_json::to_writer(&mut *out, &line).expect("invariant: memory takes every line");
+    if history.has_own_object() {
+        // `serde_json` cannot write every number, so the values replace two nulls.
+        let values = format!(r#""key":{},"value":{}"#, line.key.to_json(), line.value.to_json());
+        let line = WrittenLine { key: &Value::Nil, value: &Value::Nil, ..line };
+        let line = serde_json::to_string(&line).expect("invariant: memory takes every line");
+        out.extend(line.replacen(r#""key":null,"value":null"#, &values, 1).bytes());
+    } else {
+        serde_json::to_writer(&mut *out, &line).expect("invariant: memory takes every line");
+    }
     out.push(b'\n');
 }
 
 /// Returns the whole history as the bytes of a file.
 pub fn to_bytes(history: &History) -> Vec<u8> {
-    let mut out = HEADER.as_bytes().to_vec();
+    let mut out = header(history).as_bytes().to_vec();
     for position in 0..history.len() as u32 {
         write_event(history, position, &mut out);
     }

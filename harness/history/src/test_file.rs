@@ -24,6 +24,29 @@ pub struct TestFile {
     /// own fault.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub claimed: Vec<(ClaimLevel, Vec<String>)>,
+    /// Parts of the workload that only its user has.
+    #[serde(skip_serializing_if = "OwnParts::is_empty")]
+    pub own: OwnParts,
+}
+
+/// Parts of a workload that a stored run lacks, because they are programs or code of its user.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct OwnParts {
+    /// The object is none of Tribunal's.
+    pub object: bool,
+    /// A model of the user judges linearizability.
+    pub model: bool,
+    /// A checker of the user judges the history.
+    pub checker: bool,
+}
+
+impl OwnParts {
+    /// Whether Tribunal can judge the history alone.
+    pub fn is_empty(&self) -> bool {
+        *self == OwnParts::default()
+    }
 }
 
 impl TestFile {

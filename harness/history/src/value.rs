@@ -1,5 +1,7 @@
 //! Values in operations, replies and files.
 
+mod json;
+
 use std::fmt;
 use std::sync::Arc;
 
@@ -63,6 +65,7 @@ impl fmt::Display for Value {
             Value::Nil => f.write_str("nil"),
             Value::Int(number) => number.fmt(f),
             Value::Text(text) => write!(f, "\"{}\"", text.escape_debug()),
+            Value::List(_) if self.is_marked() => self.fmt_marked(f),
             Value::List(items) => {
                 f.write_str("[")?;
                 for (position, item) in items.iter().enumerate() {

@@ -16,7 +16,7 @@ pub(super) fn echoed(answer: ValueId, values: &Values) -> ValueId {
 /// Returns true if an `ok` of this function carries no result, only the argument again. Such a
 /// completion without a value gets the value of its invocation. Returns false for functions of
 /// other tools, because a missing value may be their result.
-pub(super) const fn repeats_its_argument(function: Function) -> bool {
+pub const fn repeats_its_argument(function: Function) -> bool {
     match function {
         Function::Write
         | Function::Put

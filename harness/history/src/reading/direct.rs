@@ -128,7 +128,8 @@ fn read_name<const JSON: bool>(scanner: &mut Scanner<'_, JSON>) -> Option<Field>
                 $($name => Some(Field::$field),)*
                 b"error_text" => Some(Field::ErrorText),
                 b"answered_by" => Some(Field::AnsweredBy),
-                b"final?" | b"seek-to-beginning?" | b"rebalance-log" | b"tribunal_history" => None,
+                b"final?" | b"seek-to-beginning?" | b"rebalance-log" => None,
+                b"tribunal_history" | b"own_object" => None,
                 _ => Some(Field::Ignored),
             }
         }};

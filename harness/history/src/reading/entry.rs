@@ -36,6 +36,8 @@ pub(super) struct Entry {
     pub(super) consumer_mark: Option<ConsumerMark>,
     /// Format version in the header of Tribunal's own files.
     pub(super) version: Option<i64>,
+    /// Whether Tribunal's header says that the object is a user's.
+    pub(super) has_own_object: bool,
 }
 
 impl Entry {
@@ -59,6 +61,7 @@ impl Entry {
             is_final: false,
             consumer_mark: None,
             version: None,
+has_own_object: false,
         }
     }
 
@@ -126,8 +129,15 @@ pub(super) fn function(name: &str, values: &mut Values) -> Function {
     }
 }
 
+/// Function that the last token names. That of a user's object gets the id that it had in its run.
+fn function_of(forms: &Forms<'_>, values: &mut Values) -> Function {
+    let name = forms.text.trim_start_matches(':');
+    let own = forms.has_own_object.then(|| Function::try_named(name).ok()).flatten();
+    own.unwrap_or_else(|| function(name, values))
+}
+
 /// Names of all fields that are read.
-const FIELD_NAMES: [&str; 15] = [
+const FIELD_NAMES: [&str; 16] = [
     "process",
     "type",
     "f",
@@ -143,6 +153,7 @@ const FIELD_NAMES: [&str; 15] = [
     "seek-to-beginning?",
     "rebalance-log",
     "tribunal_history",
+    "own_object",
 ];
 
 /// Reads an entry after its opening brace. Fields with unknown names are skipped.
@@ -250,7 +261,8 @@ fn field(
             forms.skip(first)?;
         }
         ("type", Token::Text(_)) => entry.kind = Kind::of(&forms.text),
-        ("f", Token::Text(_)) => entry.function = Some(function(&forms.text, values)),
+        ("f", Token::Text(_)) => entry.function = Some(function_of(forms, values)),
+        ("own_object", Token::Text(_)) => entry.has_own_object = forms.text == "true",
         ("time", Token::Int(number)) => entry.time = Some(TimeField::Whole(number)),
         ("time", Token::Text(_)) => entry.time = TimeField::parse(&forms.text),
         ("index", Token::Int(number)) => entry.index = Some(number),

@@ -9,7 +9,7 @@ use super::edn::PRINTED_OBJECT;
 use super::lexer::{Lexer, TextKind, Token};
 use super::source::{ReadFailure, Source, SyntaxProblem};
 use super::{number, text};
-use crate::{ValueId, Values};
+use crate::{Value, ValueId, Values};
 
 /// Maximum depth of nested lists in a value. Deeper values could not be written to a file and read
 /// again.
@@ -21,6 +21,8 @@ pub(super) struct Forms<'a> {
     pub(super) lexer: Lexer,
     /// Text of the last token.
     pub(super) text: String,
+    /// Whether maps, truth values and numbers become those of [`Value::from_json`].
+    pub(super) has_own_object: bool,
     /// Members of the open lists.
     members: Vec<ValueId>,
     frames: Vec<Frame>,
@@ -46,6 +48,7 @@ impl<'a> Forms<'a> {
             source,
             lexer,
             text: String::new(),
+has_own_object: false,
             members: Vec::new(),
             frames: Vec::new(),
             skipped: Vec::new(),
@@ -187,6 +190,12 @@ impl<'a> Forms<'a> {
     /// Interns the text of the last token. A key of a JSON object that contains an integer, such as
     /// `"7"`, becomes an integer, because JSON allows only strings as keys.
     fn text_value(&self, kind: TextKind, values: &mut Values) -> ValueId {
+        if self.has_own_object {
+            return match kind {
+                TextKind::Other => values.intern(&Value::word(&self.text)),
+                _ => values.intern_text(&self.text),
+            };
+        }
         let is_name = self.lexer.has_only_text_keys()
             && kind == TextKind::String
             && self.frames.last().is_some_and(|frame| {
@@ -207,6 +216,15 @@ impl<'a> Forms<'a> {
             return Err(self.mismatch(byte, Some(&frame.closes)));
         }
         self.frames.pop();
+        // Sets, and maps with other names than those of JSON, are lists as in every history.
+        if self.has_own_object && (frame.is_map || byte != b'}') {
+            let all: Vec<_> = self.members[frame.began..].iter().map(|id| values.get(*id)).collect();
+            let value = if frame.is_map { Value::of_map(&all) } else { Some(Value::array(all)) };
+            if let Some(value) = value {
+                self.members.truncate(frame.began);
+                return Ok(values.intern(&value));
+            }
+        }
         intern_members(&mut self.members, frame.began, (frame.closes, frame.is_map), values)
             .ok_or_else(|| self.source.bad("the last key of this map has no value"))
     }

@@ -38,7 +38,7 @@ mod log;
 mod nemesis;
 mod nemesis_action;
 mod notes;
-mod number;
+pub(crate) mod number;
 mod options;
 mod read;
 mod scanner;
@@ -51,13 +51,15 @@ mod unnamed;
 mod unpack;
 
 pub use answers::{Answers, Written, fill_in_elements};
+#[doc(hidden)]
+pub use completion::repeats_its_argument;
 pub use detect::Format;
 pub use encoding::{TextError, decode_text};
 pub use error::ReadError;
 pub use keys::{KeysInValues, split_keys};
 pub use notes::Notes;
 pub use options::ReadOptions;
-pub use read::{Parsed, read, read_literally};
+pub use read::{Parsed, read, read_literally, read_own_object};
 pub use source::FORM_BYTES_MAX;
 pub use steps::are_steps;
 pub use unpack::Packing;

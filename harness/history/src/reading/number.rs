@@ -9,7 +9,7 @@ use super::decimal::{Decimal, from_radix};
 
 /// A number.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Number<'a> {
+pub(crate) enum Number<'a> {
     /// A 64-bit integer.
     Int(i64),
     /// Any other number, as text that is the same for equal numbers.
@@ -17,7 +17,7 @@ pub(super) enum Number<'a> {
 }
 
 /// Parses a JSON number (RFC 8259, section 6); `None` for other words.
-pub(super) fn parse_json(word: &str) -> Option<Number<'_>> {
+pub(crate) fn parse_json(word: &str) -> Option<Number<'_>> {
     if word.starts_with('+') {
         return None;
     }

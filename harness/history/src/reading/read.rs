@@ -59,7 +59,20 @@ pub fn read_literally(
     options: &ReadOptions,
     stop: &dyn Fn() -> bool,
 ) -> Result<Parsed, ReadError> {
-    assemble(None, Readers::Both, (&mut from, stop), options, Invocations::Optional)
+    assemble(None, Readers::Both, (&mut from, stop), options, Invocations::Optional, false)
+}
+
+/// As [`read_literally`], for a model or checker of the user: values are any JSON, and no function
+/// has a meaning. Tribunal's own files say in their header whether that is so.
+///
+/// # Errors
+/// As [`read_literally`].
+pub fn read_own_object(
+    mut from: impl Read,
+    options: &ReadOptions,
+    stop: &dyn Fn() -> bool,
+) -> Result<Parsed, ReadError> {
+    assemble(None, Readers::Both, (&mut from, stop), options, Invocations::Required, true)
 }
 
 /// Reads a history that is known to be in JSON lines, as those of runs are.
@@ -75,7 +88,7 @@ pub(super) fn read_as(
     options: &ReadOptions,
 ) -> Result<Parsed, ReadError> {
     let mut parsed =
-        assemble(format, readers, (&mut from, &|| false), options, Invocations::Required)?;
+        assemble(format, readers, (&mut from, &|| false), options, Invocations::Required, false)?;
     if parsed.is_ours {
         return Ok(parsed);
     }
@@ -115,6 +128,7 @@ fn assemble(
     (from, stop): (&mut dyn Read, &dyn Fn() -> bool),
     options: &ReadOptions,
     invocations: Invocations,
+    has_own_object: bool,
 ) -> Result<Parsed, ReadError> {
     let (bytes, unpacking) = unpack(from, options.unpacked_bytes_max)?;
     // After unpacking, because a few compressed bytes can take long to read.
@@ -135,6 +149,7 @@ fn assemble(
     };
     let mut assembler = Assembler::new(*options, Notes::new(format, unpacking.packing));
     assembler.invocations = invocations;
+    assembler.history.test.own.object = has_own_object && format != Format::Log;
     match format {
         Format::JsonLines | Format::JsonArray => {
             let lexer = Lexer::Json(JsonState::new(has_lines && format == Format::JsonLines));

@@ -57,8 +57,9 @@ pub(super) fn read_forms<'a>(
     let mut members = Vec::new();
     let result = loop {
         let is_between = !progress.is_first && progress.place != StreamPosition::After;
-        if let Some(layout) =
-            forms.lexer.layout().filter(|_| is_between && readers == Readers::Both)
+        forms.has_own_object = assembler.history.has_own_object();
+        let is_direct = is_between && readers == Readers::Both && !forms.has_own_object;
+        if let Some(layout) = forms.lexer.layout().filter(|_| is_direct)
         {
             direct::read_entries(&mut forms.source, layout, &mut members, assembler)?;
         }
@@ -135,6 +136,7 @@ fn step(
         return Ok(match u64::try_from(version) {
             Ok(crate::jsonl::VERSION) => {
                 assembler.mark_as_ours();
+assembler.history.test.own.object = entry.has_own_object;
                 Ok(Step::Read)
             }
             other => Err(ReadError::Version(other.unwrap_or(0))),

@@ -117,7 +117,7 @@ impl Assembler {
             Ok((key, value)) => Ok((key.unwrap_or(invocation.key), value)),
             Err(reason) => Err(reason),
         };
-        let is_repeated = kind != EventKind::Ok || repeats_its_argument(function);
+        let is_repeated = kind != EventKind::Ok || self.repeats_its_argument(function);
         let (key, value, wrong) = match split {
             _ if function != invocation.function => {
                 let what = HistoryError::Mismatch(client.file, "the function differs");
@@ -165,6 +165,10 @@ impl Assembler {
         self.push(line, Event { time, process, node, kind, function, key, value, error })?;
         self.history.add_remark(entry.error_text, entry.answered_by);
         Ok(())
+    }
+
+    const fn repeats_its_argument(&self, function: Function) -> bool {
+        repeats_its_argument(function) && !self.history.has_own_object()
     }
 
     /// Returns true if the file has had no invocation so far, and needs none.
@@ -259,7 +263,7 @@ impl Assembler {
                 Some((key, value)) => Ok((Some(key), Some(value))),
                 // An error or an acknowledgement, such as "OK", need not repeat the key.
                 None if !is_invocation && !is_ok => Ok((None, None)),
-                None if is_ok && entry.function.is_some_and(repeats_its_argument) => {
+                None if is_ok && entry.function.is_some_and(|it| self.repeats_its_argument(it)) => {
                     Ok((None, value))
                 }
                 None => Err("the value is not a pair of key and value; omit the option keyed"),
