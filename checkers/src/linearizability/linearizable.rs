@@ -301,14 +301,14 @@ impl Judge<'_> {
         finding.anomaly = explained.class.to_owned();
         finding.summary = verdicts.invalid_summary(bad, explained.headline);
         finding.cost.states += explained.states;
-        finding.details.splice(0..0, caveats);
+        finding.details.splice(0..0, [caveats, explained.notes].concat());
         finding.details.extend(self.ladder(bad, verdicts));
     }
 
     /// Line about the strongest consistency model that a bad key satisfies; `None` if the key has
     /// too many operations, or others than reads and writes.
     fn ladder(&self, bad: &KeyVerdict, verdicts: &Verdicts<'_>) -> Option<String> {
-        if bad.members.len() > LADDER_OPERATIONS_MAX {
+        if bad.members.len() > LADDER_OPERATIONS_MAX || self.model.is_own() {
             return None;
         }
         let members = &bad.members[self.start.steps.len()..];

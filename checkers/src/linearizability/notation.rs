@@ -3,7 +3,7 @@
 
 use tribunal_history::{Call, Cause, UnsupportedOperation, Values};
 
-use crate::{Interval, Model, Speaker, Stream, WhyNot};
+use crate::{Budget, Interval, Model, Speaker, Stream, WhyNot};
 
 /// Model that can judge recorded histories: it decodes their calls, and describes operations and
 /// states as text.
@@ -77,6 +77,23 @@ pub trait Notation: Model + Clone + 'static {
     fn classes(&self) -> &'static [&'static str] {
         &[]
     }
+
+    /// Counterexample among operations without a legal order; `None` for the usual reductions.
+    #[doc(hidden)]
+    fn shrunk(&self, _all: &[Interval<Self>], _budget: &Budget<'_>) -> Option<Shrunk<Self>> {
+        None
+    }
+}
+
+/// Counterexample that a model has shrunk itself. No other crate can name this type.
+pub struct Shrunk<N: Model> {
+    /// The model, with the state in which the counterexample begins.
+    pub(crate) model: N,
+    pub(crate) operations: Vec<Interval<N>>,
+    pub(crate) is_minimal: bool,
+    pub(crate) states: u64,
+    /// Lines about what is left out.
+    pub(crate) notes: Vec<String>,
 }
 
 /// Kind of a contradiction, which determines how a finding explains it.

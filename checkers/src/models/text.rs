@@ -1,6 +1,6 @@
 //! Functions with which models read calls and print them, and anomaly classes without an argument.
 
-use tribunal_history::{Call, Completion, Function, ValueId, Values};
+use tribunal_history::{Call, Completion, ValueId, Values};
 
 use crate::{Interval, Kind, Malformed, Notation, Speaker};
 
@@ -8,10 +8,7 @@ use crate::{Interval, Kind, Malformed, Notation, Speaker};
 const SHOWN_MAX: usize = 48;
 
 pub(crate) fn function_name(call: &Call, values: &Values) -> String {
-    match call.function {
-        Function::Other(name) => shorten(values.text(name).unwrap_or("other")),
-        known => known.to_string(),
-    }
+    shorten(call.function.name_in(values))
 }
 
 /// Name of the call's function, and the key if there is one.

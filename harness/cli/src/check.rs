@@ -10,7 +10,7 @@ use std::path::Path;
 use tribunal_history::reading::ReadOptions;
 use tribunal_reports::render_html;
 use tribunal_runner::unstable::check::{
-    Judge, Judged, ModelFlags, Subject, Target, model_named, refuse_overwrite, targets,
+    Judge, Judged, ModelFlags, Programs, Subject, Target, model_named, refuse_overwrite, targets,
 };
 use tribunal_runner::unstable::{parse_time, without_controls};
 
@@ -36,6 +36,11 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
         written: args.written.map(Into::into),
         is_initial_shown: args.initial_from_history,
         model,
+        programs: Programs::of(
+            args.model_program.as_deref(),
+            args.checker_program.as_deref(),
+            args.system.as_deref(),
+        )?,
         flags,
         limit,
         states,

@@ -279,7 +279,9 @@ impl RunFolder {
             Err(error) => return Err(error),
         };
         let mut record = Record { history, ..Record::default() };
-        record.set_test(self.test_file()?);
+        let mut test = self.test_file()?;
+        test.own.object |= record.history.has_own_object();
+        record.set_test(test);
         let faults: Vec<FaultRecord> = self.lines("faults.jsonl", &mut warnings)?;
         // A live run appends each change of a fault, so the last line of a fault is its current
         // state.

@@ -224,6 +224,11 @@ impl Values {
         }
     }
 
+    /// Whether the value is a list that stands for other JSON; see [`Value::from_json`].
+    pub fn is_marked(&self, id: ValueId) -> bool {
+        self.list(id).and_then(|list| self.text(*list.first()?)).is_some_and(Value::is_mark)
+    }
+
     /// Formats the value for a report.
     pub fn show(&self, id: ValueId) -> String {
         self.get(id).to_string()

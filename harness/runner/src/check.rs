@@ -8,6 +8,7 @@ mod guess;
 mod infer;
 mod jepsen;
 mod judge;
+mod programs;
 mod recorded;
 mod row;
 mod settings;
@@ -26,6 +27,7 @@ use crate::suggest;
 
 pub use destination::{refuse_overwrite, would_damage_run};
 pub use judge::{Judge, Judged};
+pub use programs::Programs;
 pub use row::Row;
 pub use settings::{ModelFlags, flags};
 pub use subject::Subject;

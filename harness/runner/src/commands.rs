@@ -10,6 +10,9 @@ use crate::context::Context;
 use crate::run::failure_kinds;
 use crate::text::quoted;
 
+/// Title of the command that checks a run.
+pub(crate) const CHECK_AGAIN: &str = "check it again";
+
 /// Next step after a run, as `tribunal shrink latest`. `name` identifies the run in the store.
 ///
 /// After a violation in a simulation this is `shrink`, because a small run explains the violation
@@ -19,6 +22,10 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
     let command = |verb: &str, flags: &str| {
         format!("{} {verb} {name}{flags}{}", context.command, store_flag(&context.store))
     };
+    let system = system_flag(&trial.settings);
+    let needs_programs =
+        trial.commands.iter().any(|it| it.0 == CHECK_AGAIN && it.1.contains(&system));
+    let programs = if needs_programs { &*system } else { "" };
     match (trial.verdict, trial.state) {
         (Verdict::Invalid, RunState::Interrupted) if is_simulated(trial) => {
             command("run --plan", "")
@@ -31,7 +38,7 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
         }
         (Verdict::Invalid, _) => {
             let shown = trial.findings.iter().any(|it| it.witness.is_some());
-            if shown { command("check", "") } else { command("report", " --open") }
+            if shown { command("check", programs) } else { command("report", " --open") }
         }
         // With the user's own programs, the cause is more often in them than in the machine.
         (_, RunState::HarnessError) if !system_flag(&trial.settings).is_empty() => {
@@ -45,7 +52,7 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
         }
         (Verdict::Unknown, _) => match remedy(trial) {
             Some(remedy) => format!("{remedy}, and run it again"),
-            None if ran_out(trial) => command("check", " --time-limit 10m"),
+            None if ran_out(trial) => command("check", &format!("{programs} --time-limit 10m")),
             None => command("show", ""),
         },
         (Verdict::Valid, _) if is_simulated(trial) && !trial.expected.is_empty() => {
@@ -54,7 +61,7 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
         (Verdict::Valid, _) if trial.thresholds.iter().any(|it| it.passed == Some(false)) => {
             command("report", " --open")
         }
-        (Verdict::Valid, _) => command("check", ""),
+        (Verdict::Valid, _) => command("check", programs),
     }
 }
 

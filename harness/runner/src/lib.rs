@@ -55,6 +55,7 @@ pub use interrupts::Interrupt;
 pub use observer::{Activity, BatchPosition, Observer};
 pub use system::{Client, ClientError, Io, Node, Servers, SimulatedNodes};
 pub use test::{ClusterChoice, Run, Runs, SystemChoice, Test, WorkloadChoice};
+pub use tribunal_checkers::{Next, OwnModel};
 pub use tribunal_cluster::NodeContext;
 pub use tribunal_history::{
     Claim, ErrorClass, FaultFamily, Function, NodeId, Object, Operation, Outcome, Promise, Role,

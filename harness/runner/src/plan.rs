@@ -18,6 +18,7 @@ pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
 pub(crate) use schedule::aimed_spec;
 pub use schedule::{spec, spec_for_any_folder};
+pub(crate) use system::load;
 pub use system::served_by;
 pub(crate) use written_schedule::{Aims, WrittenSchedule};
 
@@ -143,7 +144,7 @@ pub(crate) fn prepare_aimed(
     decided.extend(thresholds.iter().map(Threshold::setting));
     settings.origins.restate(&mut decided);
     let (leaders, shares_gates) = (Vec::new(), false);
-    let prepared = PreparedTest {
+    let mut prepared = PreparedTest {
         plan,
         settings: decided,
         system: shared,
@@ -159,6 +160,7 @@ pub(crate) fn prepare_aimed(
         shares_gates,
         fitting,
     };
+    prepared.fitting.test.own = prepared.judges().parts;
     prepared.machines()?;
     Ok(prepared)
 }

@@ -1,6 +1,11 @@
-//! Workloads that a caller brings.
+//! Workloads that a caller or the programs of a folder bring.
 
+mod checker_program;
 mod drawn;
+mod generator_program;
+mod json_form;
+pub(crate) mod judges;
+mod model_program;
 
 pub use drawn::Draw;
 
@@ -8,24 +13,27 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use tribunal_checkers::Checker;
-use tribunal_history::{Function, Object, Operation, UserMix};
-use tribunal_workloads::{Generator, GeneratorOptions, WORKLOADS, Workload};
+use tribunal_checkers::{Checker, OwnLinearizable, OwnModel, find_checker};
+use tribunal_history::{Function, Object, Operation, OwnParts, UserMix};
+use tribunal_systems::WorkloadPrograms;
+use tribunal_workloads::{Generator, GeneratorOptions, MixError, WORKLOADS, Workload};
 
 use crate::failure::{Failure, usage};
 use crate::system::SystemUnderTest;
 use drawn::Drawn;
+use generator_program::GeneratorProgram;
+use judges::Judges;
 
 type MakeGenerator = dyn Fn(&GeneratorOptions) -> Box<dyn Generator> + Send + Sync;
-type MakeChecker = dyn Fn() -> Box<dyn Checker> + Send + Sync;
 
-/// Operations of the clients on one of Tribunal's objects. The system's claim selects the checkers.
+/// Operations of the clients, on one of Tribunal's objects or on the caller's. The system's claim
+/// selects the checkers.
 #[derive(Clone)]
 #[must_use]
 pub struct OwnWorkload {
     pub(crate) info: Workload,
     generator: Arc<MakeGenerator>,
-    checkers: Vec<Arc<MakeChecker>>,
+    pub(crate) judges: Judges,
 }
 
 impl OwnWorkload {
@@ -57,8 +65,34 @@ impl OwnWorkload {
         OwnWorkload {
             info: Workload { name, functions, required: functions, ..of_object(object) },
             generator: Arc::new(move |options| Box::new(make(options))),
-            checkers: Vec::new(),
+            judges: Judges::default(),
         }
+    }
+
+    /// Workload on an object of the caller, which needs a [model](OwnWorkload::model) or a
+    /// [checker](OwnWorkload::checker). Functions are any of [`Function::named`], and values any
+    /// JSON. A run is conclusive only if an operation of each of `functions` ends `ok`.
+    ///
+    /// # Panics
+    /// As [`Function::named`].
+    pub fn on_own_object<G: Generator + 'static>(
+        name: &'static str,
+        functions: &[&str],
+        make: impl Fn(&GeneratorOptions) -> G + Send + Sync + 'static,
+    ) -> OwnWorkload {
+        let mut workload = OwnWorkload::with_generator(name, WorkloadPrograms::STAND_IN, &[], make);
+        workload.info.required =
+            Vec::leak(functions.iter().map(|it| Function::named(it)).collect());
+        workload.judges.parts.object = true;
+        workload
+    }
+
+    /// Judges the promise `linearizable` by this model, for each key.
+    pub fn model(mut self, model: impl OwnModel + 'static) -> OwnWorkload {
+        let checker = OwnLinearizable::new(Arc::new(model));
+        self.judges.model = Some(Arc::new(move || Box::new(checker.clone())));
+        self.judges.parts.model = true;
+        self
     }
 
     /// Adds a checker to those that the claim selects.
@@ -66,7 +100,8 @@ impl OwnWorkload {
         mut self,
         make: impl Fn() -> C + Send + Sync + 'static,
     ) -> OwnWorkload {
-        self.checkers.push(Arc::new(move || Box::new(make())));
+        self.judges.checkers.push(Arc::new(move || Box::new(make())));
+        self.judges.parts.checker |= self.judges.parts.object;
         self
     }
 
@@ -74,8 +109,17 @@ impl OwnWorkload {
         (self.generator)(options)
     }
 
-    pub(crate) fn checkers(&self) -> Vec<Box<dyn Checker>> {
-        self.checkers.iter().map(|make| make()).collect()
+    /// Workload of a folder, of which `info` has the parts that are no programs.
+    pub(crate) fn of_programs(info: Workload, programs: WorkloadPrograms) -> OwnWorkload {
+        let mut parts = OwnParts::default();
+        parts.object = programs.has_own_object;
+        let judges = Judges::of_programs(&programs, parts);
+        let object = (!parts.object).then_some(info.object);
+        let generator: Arc<MakeGenerator> = Arc::new(move |options| match &programs.generator {
+            Some(program) => Box::new(GeneratorProgram::start(program, object, options)),
+            None => (info.generator)(options),
+        });
+        OwnWorkload { info, generator, judges }
     }
 
     /// Object and functions for the plan, by which `check` finds the checkers again.
@@ -97,7 +141,11 @@ impl OwnWorkload {
     /// If the object lacks a function, the system lacks the object, or no checker fits its claim.
     pub(crate) fn for_system(&self, system: &dyn SystemUnderTest) -> Result<Workload, Failure> {
         let Workload { name, object, functions, .. } = self.info;
-        if functions.is_empty() || functions.iter().any(|it| !object.functions().contains(it)) {
+        if self.judges.parts.object {
+            self.check_own_object(system)?;
+        } else if functions.is_empty()
+            || functions.iter().any(|it| !object.functions().contains(it))
+        {
             let known: Vec<_> = object.functions().iter().map(ToString::to_string).collect();
             let message = format!("workload '{name}' must list functions of the object '{object}'");
             return Err(usage(message, format!("choose from: {}", known.join(", "))));
@@ -112,6 +160,20 @@ impl OwnWorkload {
             return Err(usage(message, "choose other promises; see docs/own-system.md"));
         }
         Ok(self.info)
+    }
+
+    fn check_own_object(&self, system: &dyn SystemUnderTest) -> Result<(), Failure> {
+        let OwnParts { model, checker, .. } = self.judges.parts;
+        let (why, help) = if system.registered().is_some() {
+            ("has an object that the system lacks", "test `Servers` or `SimulatedNodes`")
+        } else if self.info.required.is_empty() {
+            ("lists no function", "name those that must succeed")
+        } else if !model && !checker {
+            ("has nothing that judges it", "give it a model or a checker")
+        } else {
+            return Ok(());
+        };
+        Err(usage(format!("workload '{}' {why}", self.info.name), help))
     }
 }
 
@@ -133,4 +195,12 @@ pub(crate) fn of_object(object: Object) -> Workload {
         generator: |_options| unreachable!("invariant: `OwnWorkload` has the generator"),
         model: WORKLOADS.iter().filter(is_transactions).find_map(|it| it.model),
     }
+}
+
+/// Description of a workload whose operations do not come from its mix.
+pub(crate) fn of_generator(name: &str, mix: &UserMix) -> Result<Workload, MixError> {
+    let base = of_object(mix.object);
+    let named = |name: &String| find_checker(name).ok_or_else(|| MixError::Model(name.clone()));
+    let model = mix.model.as_ref().map(named).transpose()?.map(|it| it.name).or(base.model);
+    Ok(Workload { name: name.to_owned().leak(), model, ..base })
 }

@@ -86,7 +86,10 @@ impl Partitions {
             installed().filter(|fault| fault.family == FaultFamily::Partition).peekable();
         let Some(first) = cuts.peek().and_then(|cut| cut.began) else { return all };
         let calls = record.history.calls();
-        let ages = staleness(&calls, record.history.values());
+        let ages = match record.history.has_own_object() {
+            true => vec![None; calls.len()],
+            false => staleness(&calls, record.history.values()),
+        };
         let about_data = trial.violations().filter(|it| !ABOUT_TIME.contains(&&*it.anomaly));
         let violated = about_data.map(|it| it.at.unwrap_or(Nanos::MAX)).min();
         all.totals.violations = violated.is_some_and(|at| at >= first).into();

@@ -9,9 +9,10 @@ use super::{Ground, Judge};
 use crate::linearizability::decide::{Decided, decide_spaced, decide_spaced_with};
 use crate::linearizability::engine::Aim;
 use crate::linearizability::interval::moment;
+use crate::linearizability::notation::Shrunk;
 use crate::linearizability::operations::Typed;
 use crate::linearizability::witness::evidence::Evidence;
-use crate::linearizability::witness::shrink::conflict;
+use crate::linearizability::witness::shrink::{Conflict, conflict};
 use crate::{Budget, Confirmation, Interval, Malformed, NEVER, Notation, confirm_within};
 
 /// Operations of a `Proof::Core`, as a `Vec<Interval<N>>`.
@@ -20,6 +21,9 @@ pub(super) type Core = Box<dyn Any + Send + Sync>;
 /// A [`Notation`] as [`Judge`] uses it. `members` are positions among the calls of the judge.
 pub(super) trait KeyModel: Sync {
     fn describe(&self, call: &Call, values: &Values) -> String;
+
+    /// Whether the model is a user's, whose reads and writes need not be those of a register.
+    fn is_own(&self) -> bool;
 
     /// Decides a key. The positions in the result count the members that did not fail.
     fn decide(
@@ -49,9 +53,14 @@ pub(super) struct Explained {
     pub confirmation: Confirmation,
     /// Number of states that shrinking explored.
     pub states: u64,
+    pub notes: Vec<String>,
 }
 
 impl<N: Notation> KeyModel for N {
+    fn is_own(&self) -> bool {
+        (self as &dyn Any).is::<crate::own::StateSets>()
+    }
+
     fn describe(&self, call: &Call, values: &Values) -> String {
         self.describe_op(call, values)
     }
@@ -79,15 +88,22 @@ impl<N: Notation> KeyModel for N {
     ) -> Result<Option<Explained>, Malformed> {
         let all = decode(self, judge, &bad.members)?;
         let core: &Vec<Interval<N>> = core.downcast_ref().expect("invariant: this model decided");
-        let conflict = conflict(self, &all, (proof, core), bad.cost.states, judge.budget);
-        let confirmation = confirm_within(self, &conflict.operations, judge.budget);
+        let usual = || conflict(self, &all, (proof, core), bad.cost.states, judge.budget);
+        let (late, conflict, notes) = match self.shrunk(&all, judge.budget) {
+            Some(Shrunk { model, operations, is_minimal: minimal, states, notes }) => {
+                (Some(model), Conflict { operations, minimal, states }, notes)
+            }
+            None => (None, usual(), Vec::new()),
+        };
+        let model = late.as_ref().unwrap_or(self);
+        let confirmation = confirm_within(model, &conflict.operations, judge.budget);
         if confirmation == Confirmation::Refuted {
             return Ok(None);
         }
         let kind = self.classify(&conflict.operations, &all);
         let (class, headline) = (kind.class(), kind.headline());
         let evidence = Evidence {
-            model: self,
+            model,
             calls: judge.calls,
             values: judge.values,
             clock: judge.clock,
@@ -98,7 +114,16 @@ impl<N: Notation> KeyModel for N {
         let (witness, impossible) = evidence.witness(judge.budget);
         let at = impossible.and_then(|position| evidence.call(position).completed_at);
         let (is_minimal, states) = (conflict.minimal, conflict.states);
-        Ok(Some(Explained { witness, at, class, headline, is_minimal, confirmation, states }))
+        Ok(Some(Explained {
+            witness,
+            at,
+            class,
+            headline,
+            is_minimal,
+            confirmation,
+            states,
+            notes,
+        }))
     }
 }
 

@@ -5,6 +5,17 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use tribunal_history::reading::Written;
 
+/// Flags that only built-in models have.
+const BUILT_IN: [&str; 7] = [
+    "model",
+    "consistency_model",
+    "infer",
+    "initial",
+    "initial_from_history",
+    "options",
+    "written",
+];
+
 /// Flags of `check`.
 #[derive(Debug, Args)]
 #[command(
@@ -40,6 +51,15 @@ pub(crate) struct CheckArgs {
     /// Model to check against [default: inferred from the operations]
     #[arg(long, value_name = "NAME")]
     pub model: Option<String>,
+    /// Model of your own, as 'python3 model.py'; see `tribunal help own-operations`
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = BUILT_IN)]
+    pub model_program: Option<String>,
+    /// Checker of your own, which gets the whole history.
+    #[arg(long, value_name = "COMMAND", conflicts_with_all = BUILT_IN)]
+    pub checker_program: Option<String>,
+    /// Folder of a run's system, whose workload names these programs.
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = BUILT_IN)]
+    pub system: Option<String>,
     /// Isolation level of transactions, as snapshot-isolation [default: strict-serializable]
     #[arg(long, value_name = "LEVEL", alias = "consistency-models")]
     pub consistency_model: Option<String>,

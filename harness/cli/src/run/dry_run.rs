@@ -55,8 +55,11 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
     for command in commands {
         output::line(format!("  {command}"));
     }
-    output::line("\nfirst events against a correct system");
-    let history = &prepared.first_operations(DRY_OPERATIONS);
+    let history = &prepared.first_operations(DRY_OPERATIONS)?;
+    output::line(match history.has_own_object() {
+        true => "\nfirst events against a system that does not have the object",
+        false => "\nfirst events against a correct system",
+    });
     for position in 0..history.len() as u32 {
         let mut line = Vec::new();
         jsonl::write_event(history, position, &mut line);

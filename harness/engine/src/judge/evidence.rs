@@ -1,7 +1,7 @@
 //! Judges a finished run by all its evidence.
 
 use tribunal_checkers::Budget;
-use tribunal_history::{Cost, Finding, Record, Trial, Verdict};
+use tribunal_history::{Cost, Finding, Record, RunState, Trial, Verdict};
 use tribunal_systems::RIGHTS;
 
 use super::gates::GateKind;
@@ -51,6 +51,11 @@ pub fn judge_run(
         let expected = trial.expected.iter().map(|expected| &expected.finding);
         let defect = checker_defect(trial.findings.iter().chain(expected), evidence.alarm.as_ref());
         trial.findings.extend(defect);
+    }
+    for broken in trial.findings.extract_if(.., |finding| finding.anomaly == Finding::BROKEN) {
+        let earlier = trial.harness_error.take().map(|it| it + "; ").unwrap_or_default();
+        trial.harness_error = Some(earlier + &broken.summary);
+        trial.state = RunState::HarnessError;
     }
     // Such a call can cause a violation, but it hides none from the clients.
     if trial.findings.iter().any(|finding| finding.verdict == Verdict::Invalid) {

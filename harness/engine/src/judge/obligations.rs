@@ -94,6 +94,18 @@ impl Obligations {
         self
     }
 
+    /// Lets `model` judge linearizability instead of the workload's checker; with `None` nothing
+    /// does. If the claim never promises linearizability, the model is a further checker.
+    #[must_use]
+    pub fn with_model(mut self, mut model: Option<Box<dyn Checker>>) -> Self {
+        self.checkers.retain_mut(|(promise, checker)| {
+            *promise != Some(Promise::Linearizable)
+                || model.take().map(|it| *checker = it).is_some()
+        });
+        let is_promised = self.claim.rungs.iter().any(|it| it.promise == Promise::Linearizable);
+        self.with_checkers(model.filter(|_| !is_promised))
+    }
+
     /// Shape that this claim requires of the load of this workload.
     pub fn load(claim: &Claim, workload: &Workload) -> Load {
         let is_eventual = |promise| matches!(promise, Promise::Convergent | Promise::NothingLost);

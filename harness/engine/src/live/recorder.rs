@@ -71,16 +71,14 @@ impl Recorder {
             }
         };
         let mut history = open("history.jsonl");
-        history.buffer.extend_from_slice(jsonl::HEADER.as_bytes());
         let (fault_lines, node_lines) = (open("faults.jsonl"), open("nodes.jsonl"));
-        Recorder {
-            record: Record::default(),
-            faults: SortedMap::new(),
-            history,
-            fault_lines,
-            node_lines,
-            error,
+        let mut record = Record::default();
+        match folder.test_file() {
+            Ok(test) => record.set_test(test),
+            Err(problem) => error = Some(problem),
         }
+        history.buffer.extend_from_slice(jsonl::header(&record.history).as_bytes());
+        Recorder { record, faults: SortedMap::new(), history, fault_lines, node_lines, error }
     }
 
     /// Returns true if a write has failed.

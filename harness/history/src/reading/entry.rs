@@ -61,7 +61,7 @@ impl Entry {
             is_final: false,
             consumer_mark: None,
             version: None,
-has_own_object: false,
+            has_own_object: false,
         }
     }
 

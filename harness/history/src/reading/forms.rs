@@ -48,7 +48,7 @@ impl<'a> Forms<'a> {
             source,
             lexer,
             text: String::new(),
-has_own_object: false,
+            has_own_object: false,
             members: Vec::new(),
             frames: Vec::new(),
             skipped: Vec::new(),
@@ -218,7 +218,8 @@ has_own_object: false,
         self.frames.pop();
         // Sets, and maps with other names than those of JSON, are lists as in every history.
         if self.has_own_object && (frame.is_map || byte != b'}') {
-            let all: Vec<_> = self.members[frame.began..].iter().map(|id| values.get(*id)).collect();
+            let all: Vec<_> =
+                self.members[frame.began..].iter().map(|id| values.get(*id)).collect();
             let value = if frame.is_map { Value::of_map(&all) } else { Some(Value::array(all)) };
             if let Some(value) = value {
                 self.members.truncate(frame.began);

@@ -59,8 +59,7 @@ pub(super) fn read_forms<'a>(
         let is_between = !progress.is_first && progress.place != StreamPosition::After;
         forms.has_own_object = assembler.history.has_own_object();
         let is_direct = is_between && readers == Readers::Both && !forms.has_own_object;
-        if let Some(layout) = forms.lexer.layout().filter(|_| is_direct)
-        {
+        if let Some(layout) = forms.lexer.layout().filter(|_| is_direct) {
             direct::read_entries(&mut forms.source, layout, &mut members, assembler)?;
         }
         match step(&mut forms, &mut progress, assembler) {
@@ -136,7 +135,7 @@ fn step(
         return Ok(match u64::try_from(version) {
             Ok(crate::jsonl::VERSION) => {
                 assembler.mark_as_ours();
-assembler.history.test.own.object = entry.has_own_object;
+                assembler.history.test.own.object = entry.has_own_object;
                 Ok(Step::Read)
             }
             other => Err(ReadError::Version(other.unwrap_or(0))),

@@ -47,7 +47,11 @@ impl Value {
 
     /// JSON array.
     pub fn array(members: Vec<Value>) -> Value {
-        if mark_of(&members).is_some() { marked(ARRAY, members) } else { Value::List(members.into()) }
+        if mark_of(&members).is_some() {
+            marked(ARRAY, members)
+        } else {
+            Value::List(members.into())
+        }
     }
 
     /// JSON's `true` or `false`. Tribunal's own objects have the texts of these words instead.
@@ -99,6 +103,10 @@ impl Value {
     /// Content of [`Value::Text`].
     pub fn as_text(&self) -> Option<&str> {
         if let Value::Text(text) = self { Some(text) } else { None }
+    }
+
+    pub(crate) fn is_mark(text: &str) -> bool {
+        [OBJECT, WORD, ARRAY].contains(&text)
     }
 
     pub(super) fn is_marked(&self) -> bool {
@@ -160,7 +168,7 @@ fn marked(mark: &str, mut members: Vec<Value>) -> Value {
 }
 
 fn mark_of(members: &[Value]) -> Option<&str> {
-    members.first()?.as_text().filter(|text| [OBJECT, WORD, ARRAY].contains(text))
+    members.first()?.as_text().filter(|text| Value::is_mark(text))
 }
 
 /// Takes the next value from text whose syntax is correct. `serde_json` would round its numbers.

@@ -11,6 +11,7 @@ use tribunal_workloads::{Workload, user_workload};
 use super::dialect::Dialect;
 use super::guess::{Guess, worst};
 use super::infer::{Evidence, infer};
+use super::programs::Programs;
 use super::row::Row;
 use super::settings::ModelFlags;
 use super::subject::Subject;
@@ -21,8 +22,8 @@ use super::warnings::Warnings;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::input::TimeLimit;
-use crate::run::claims::obligations;
 use crate::workload;
+use crate::workload::judges::Judges;
 
 /// Largest number of corrections of one history, each for an operation that does not fit the model.
 /// If the model does not support a function, one correction removes all its operations.
@@ -42,6 +43,8 @@ pub struct Judge<'a> {
     pub is_initial_shown: bool,
     /// Model given with `--model`.
     pub model: Option<&'static Named>,
+    /// Model and checker of the user.
+    pub programs: Programs,
     /// Settings of the model, from `--initial` and `--option`.
     pub flags: ModelFlags,
     /// Longest time for reading and checking each history.
@@ -85,18 +88,14 @@ impl Judge<'_> {
     fn judge(&self, target: &Target, warnings: &mut Warnings<'_>) -> Result<Judged, Failure> {
         let began = Instant::now();
         let limit = TimeLimit { began, length: self.limit.to_duration() };
-        let mut subject = Subject::read(target, self.context, (&self.options, limit), warnings)?;
+        let reading = (&self.options, limit, self.programs.are_given());
+        let mut subject = Subject::read(target, self.context, reading, warnings)?;
         let (mut model, mut found) = (None, Vec::new());
         if !subject.record.history.is_empty() {
             let stop = move || limit.is_over();
             let budget = Budget { states: self.states, bytes: self.bytes, stop: &stop };
             let name;
-            (name, found) = match self.workload(&subject)? {
-                Some(workload) => {
-                    (workload.name, self.against_claim(&mut subject, &workload, &budget, warnings)?)
-                }
-                None => self.against_model(&mut subject, &budget, warnings)?,
-            };
+            (name, found) = self.check(&mut subject, &budget, warnings)?;
             if let Some(folder) = &subject.folder {
                 record_recheck(folder, &found, warnings);
             }
@@ -107,6 +106,30 @@ impl Judge<'_> {
         let status = Status::of_trial(&subject.trial);
         let status = subject.status.map_or(status, |least| status.merge(least));
         Ok(Judged { subject, model, status })
+    }
+
+    /// Findings, and the name of the workload or model that gave them.
+    fn check(
+        &self,
+        subject: &mut Subject,
+        budget: &Budget<'_>,
+        warnings: &mut Warnings<'_>,
+    ) -> Result<(&'static str, Vec<Finding>), Failure> {
+        let (judges, absent) = self.programs.judges(subject, warnings)?;
+        let (name, found) = match self.workload(subject)? {
+            Some(it) => (it.name, self.against_claim(subject, (&it, &judges), budget, warnings)?),
+            None if judges.parts.object || self.programs.are_given() => (
+                "own",
+                judges.all().iter().flat_map(|it| it.check(&subject.record, budget)).collect(),
+            ),
+            None => self.against_model(subject, budget, warnings)?,
+        };
+        match found.iter().find(|finding| finding.anomaly == Finding::BROKEN) {
+            Some(it) => {
+                Err(Failure::new(Status::Harness, &it.summary, "see docs/own-operations.md"))
+            }
+            None => Ok((name, [absent, found].concat())),
+        }
     }
 
     /// Runs the checkers. An operation that does not fit the model is an error that names its line,
@@ -152,7 +175,11 @@ impl Judge<'_> {
         }
         let plan = &subject.trial.plan;
         let own = plan.mix.as_ref().map(|mix| {
-            user_workload(&plan.workload, mix).map_or(workload::of_object(mix.object), |it| *it)
+            let described = match mix.functions.is_empty() {
+                true => workload::of_generator(&plan.workload, mix),
+                false => user_workload(&plan.workload, mix).copied(),
+            };
+            described.unwrap_or(workload::of_object(mix.object))
         });
         let workload = own.or_else(|| tribunal_workloads::find(&plan.workload).copied());
         if workload.is_some() && !self.flags.is_empty() {
@@ -203,13 +230,13 @@ impl Judge<'_> {
     fn against_claim(
         &self,
         subject: &mut Subject,
-        workload: &Workload,
+        (workload, judges): (&Workload, &Judges),
         budget: &Budget<'_>,
         warnings: &mut Warnings<'_>,
     ) -> Result<Vec<Finding>, Failure> {
         let Subject { trial, record, .. } = &*subject;
         let faults = FaultProfile::recorded(&record.faults);
-        let obligations = obligations(&trial.plan, trial.claim.clone(), workload, faults);
+        let obligations = judges.obligations(&trial.plan, trial.claim.clone(), workload, faults);
         let sorted = self.findings(subject, &|it| obligations.check(it, budget), warnings)?;
         subject.trial.expected = sorted.expected;
         Ok(sorted.findings)

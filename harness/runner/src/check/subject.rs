@@ -28,6 +28,9 @@ use crate::store::find_folder;
 /// Largest number of characters of a name in a message.
 const NAME_MAX: usize = 200;
 
+/// Options of the reader, its time limit, and whether programs of the user get the values.
+type Reading<'a> = (&'a ReadOptions, TimeLimit, bool);
+
 /// History and its origin.
 #[derive(Debug)]
 pub struct Subject {
@@ -139,7 +142,7 @@ impl Subject {
     pub(super) fn read(
         target: &Target,
         context: &Context,
-        reading @ (options, limit): (&ReadOptions, TimeLimit),
+        reading @ (options, limit, _): Reading<'_>,
         warnings: &mut Warnings<'_>,
     ) -> Result<Subject, Failure> {
         let name = clean(&target.name(), NAME_MAX);
@@ -185,7 +188,7 @@ fn unreadable(message: String, help: &str) -> Failure {
 fn of_file(
     path: &Path,
     name: &str,
-    reading @ (_, limit): (&ReadOptions, TimeLimit),
+    reading @ (_, limit, _): Reading<'_>,
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
     let file = input::open_until(path, limit).map_err(|failure| match limit.is_over() {
@@ -209,10 +212,11 @@ fn out_of_time(name: &str) -> Failure {
 fn of_bytes(
     from: impl Read,
     name: &str,
-    (options, limit): (&ReadOptions, TimeLimit),
+    (options, limit, is_for_programs): Reading<'_>,
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
-    let parsed = reading::read_literally(from, options, &|| limit.is_over()).map_err(|error| {
+    let read = if is_for_programs { reading::read_own_object } else { reading::read_literally };
+    let parsed = read(from, options, &|| limit.is_over()).map_err(|error| {
         if matches!(&error, ReadError::Io(error) if error.kind() == ErrorKind::TimedOut)
             && limit.is_over()
         {
@@ -251,7 +255,7 @@ fn of_bytes(
 
 fn of_run(
     folder: RunFolder,
-    reading @ (options, _): (&ReadOptions, TimeLimit),
+    reading @ (options, ..): Reading<'_>,
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
     let mut run = Recorded::of(folder, warnings);
@@ -271,7 +275,8 @@ fn of_run(
         // If the run's other files cannot be read, check the history without faults and node
         // events.
         let record = folder.record().map(|(record, _)| record).unwrap_or_default();
-        let test = record.test().clone();
+        let mut test = folder.test_file().unwrap_or_default();
+        test.own.object |= of_file.record.history.has_own_object();
         let mut record = Record { history: of_file.record.history, ..record };
         record.set_test(test);
         Subject { record, ..of_file }

@@ -5,18 +5,19 @@ use std::sync::Arc;
 use tribunal_checkers::Monitor;
 use tribunal_engine::Obligations;
 use tribunal_history::{
-    Claim, FaultProfile, Function, History, Nanos, NodeId, Plan, Setting, TestFile, UserMix,
+    Claim, FaultProfile, Function, History, Nanos, NodeId, Plan, Setting, Status, TestFile, UserMix,
 };
 use tribunal_nodes::Config;
 use tribunal_workloads::Workload;
 
 use crate::clusters::{ClusterKind, SIM};
 use crate::context::Context;
-use crate::run::claims::obligations;
+use crate::failure::Failure;
 use crate::run::run_options;
 use crate::run::threshold::Threshold;
 use crate::system::SystemUnderTest;
 use crate::workload::OwnWorkload;
+use crate::workload::judges::Judges;
 
 /// Test that is ready to run.
 #[derive(Clone)]
@@ -92,13 +93,21 @@ impl PreparedTest {
 
     /// Checks that a run with these faults must pass.
     pub(crate) fn obligations(&self, faults: FaultProfile) -> Obligations {
-        let own = self.own_workload().map(OwnWorkload::checkers).unwrap_or_default();
-        obligations(&self.plan, self.claim(), &self.workload, faults).with_checkers(own)
+        self.judges().obligations(&self.plan, self.claim(), &self.workload, faults)
     }
 
-    /// The workload, if the caller brought it.
-    pub(crate) fn own_workload(&self) -> Option<&OwnWorkload> {
-        self.context.own.workload.as_ref().filter(|own| own.info.name == self.workload.name)
+    /// Model and checkers of the user.
+    pub(crate) fn judges(&self) -> Judges {
+        self.own_workload().map(|own| own.judges).unwrap_or_default()
+    }
+
+    /// The workload, if the caller brought it or it has programs.
+    pub(crate) fn own_workload(&self) -> Option<OwnWorkload> {
+        let brought = self.context.own.workload.clone();
+        brought.filter(|own| own.info.name == self.workload.name).or_else(|| {
+            let programs = self.system.folder()?.workload_programs(&self.plan)?;
+            Some(OwnWorkload::of_programs(self.workload, programs))
+        })
     }
 
     /// Commands that start the nodes and clients of another project, with example addresses.
@@ -106,9 +115,16 @@ impl PreparedTest {
         self.system.programs().map(|it| it.commands(&self.plan)).unwrap_or_default()
     }
 
-    /// The first operations, with the answers of a correct system.
-    pub fn first_operations(&self, count: usize) -> History {
+    /// The first operations, with the answers of a correct system. Those on a user's object fail.
+    ///
+    /// # Errors
+    /// If the workload's program fails.
+    pub fn first_operations(&self, count: usize) -> Result<History, Failure> {
         let options = run_options(self, !self.system.is_in_process());
-        tribunal_engine::dry_run_with(options, self.test(), count).record.history
+        let mut dry = tribunal_engine::dry_run_with(options, self.test(), count);
+        dry.record.set_test(self.test().clone());
+        let failed = |error| Failure::new(Status::Harness, error, "see docs/own-operations.md");
+        let error = dry.summary.harness_error.filter(|_| self.own_workload().is_some());
+        error.map_or(Ok(dry.record.history), |error| Err(failed(error)))
     }
 }

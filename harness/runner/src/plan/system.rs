@@ -16,6 +16,7 @@ use crate::failure::{Failure, usage};
 use crate::run::failure_detectors::has_detectors;
 use crate::suggest;
 use crate::system::SystemUnderTest;
+use crate::workload::of_generator;
 
 /// Advice for errors in `[[workload]]`.
 const WORKLOAD_HELP: &str = "see docs/own-system.md and `tribunal list models`";
@@ -203,7 +204,11 @@ fn own_workloads(system: &dyn SystemUnderTest) -> Result<Vec<&'static Workload>,
         let failed = |reason: String| {
             usage(format!("workload '{name}' of system.toml: {reason}"), WORKLOAD_HELP)
         };
-        let workload = user_workload(name, mix).map_err(|error| failed(error.to_string()))?;
+        let workload = match mix.functions.is_empty() {
+            true => of_generator(name, mix).map(|workload| &*Box::leak(Box::new(workload))),
+            false => user_workload(name, mix),
+        };
+        let workload = workload.map_err(|error| failed(error.to_string()))?;
         match workload.can_judge(&system.claim_about(name)) {
             true => Ok(workload),
             false => Err(failed("no checker decides whether it keeps the claim".into())),

@@ -31,6 +31,10 @@ pub(crate) fn obligations(
 /// Warns of each name in the `allows` of another project's system that no checker
 /// reports, and that therefore allows nothing.
 pub(crate) fn warn_of_unknown_anomalies(prepared: &PreparedTest) {
+    // Nobody knows the anomalies of a user's checker in advance.
+    if prepared.test().own.checker {
+        return;
+    }
     let PreparedTest { system, context, .. } = prepared;
     let warnings = system.programs().map(|programs| unknown_anomalies(&programs.claim()));
     warnings.iter().flatten().for_each(|it| context.say(format!("warning: {it}")));

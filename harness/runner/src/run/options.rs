@@ -11,13 +11,15 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     let mut options = GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
         .expect("invariant: preparing the test read these options");
     options.mix = plan.mix.clone();
-    let load = Obligations::load(&prepared.claim(), &prepared.workload);
+    let load =
+        Obligations::load(&prepared.claim(), &prepared.judges().workload(&prepared.workload));
     options.has_one_key = load.has_one_key;
     options.has_stale_polls = load.has_stale_polls;
     let mut generator = match prepared.own_workload() {
         Some(own) => own.generator(&options),
         None => (prepared.workload.generator)(&options),
     };
+    let required = [prepared.workload.required, &generator.required()].concat();
     if prepared.system.programs().is_some() {
         generator.expect_waiting();
     }
@@ -38,7 +40,7 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
             },
             None => SetUp::default(),
         },
-        required: prepared.workload.required.to_vec(),
+        required,
         unsupported: prepared.refused(),
         leaders: prepared.leaders.clone(),
     }

@@ -83,7 +83,9 @@ pub(super) fn judged(
     let mut evidence = Evidence::default();
     evidence.observed = run_output.findings;
     evidence.alarm = run_output.violation;
-    evidence.is_cut_short = !has_load || run_output.cut_short;
+    // A user's checker could take the missing final reads of a broken run for lost data.
+    let is_broken = trial.harness_error.is_some() && prepared.test().own.checker;
+    evidence.is_cut_short = !has_load || run_output.cut_short || is_broken;
     let obligations = prepared.obligations(effective);
     judge_in_time(&mut trial, &record, &obligations, evidence, interrupts);
     (trial, record)

@@ -119,6 +119,7 @@ fn simulate_with(
     let monitors = OnlineMonitors::new(monitors, prepared.stop_on_violation);
     let (mut simulated, monitors) =
         simulate_with_monitors(prepared, monitors, options, &mut run, interrupts);
+    simulated.record.set_test(prepared.test().clone());
     let wall = Nanos::from(began.elapsed());
     let details = SimDetails {
         trace: simulated.trace.clone(),

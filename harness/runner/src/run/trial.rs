@@ -3,7 +3,7 @@
 use tribunal_history::{Environment, RunState, Trial, Verdict};
 
 use crate::clusters;
-use crate::commands::{rust_call, store_flag, system_flag};
+use crate::commands::{CHECK_AGAIN, rust_call, store_flag, system_flag};
 use crate::plan::PreparedTest;
 use crate::run::threshold::Threshold;
 
@@ -65,6 +65,7 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
             ),
         ],
     };
-    let others = [command("check it again", "check", ""), command("show it as text", "show", "")];
+    let programs = if prepared.test().own.is_empty() { "" } else { &system };
+    let others = [command(CHECK_AGAIN, "check", programs), command("show it as text", "show", "")];
     repeat.into_iter().chain(others).collect()
 }

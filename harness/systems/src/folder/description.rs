@@ -35,6 +35,7 @@ pub(super) struct Description {
     pub(super) groups: Vec<Group>,
     pub(super) workloads: Vec<String>,
     pub(super) own_workloads: Vec<(String, UserMix)>,
+    pub(super) workload_commands: Vec<super::workloads::WorkloadCommands>,
     pub(super) ports: SystemPorts,
     pub(super) options: Vec<(String, String)>,
     pub(super) lists: SortedMap<String, NodeList>,
@@ -149,7 +150,8 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         nodes: groups::total(&groups),
         groups: groups.clone(),
         workloads: file.workloads.iter().map(|name| name.get_ref().clone()).collect(),
-        own_workloads: reader.own_workloads(&file.own_workloads)?,
+        own_workloads: reader.own_workloads(&file)?,
+        workload_commands: reader.workload_commands(&file)?,
         lists: lists.clone(),
         files: Vec::new(),
         processes: Vec::new(),
@@ -267,7 +269,7 @@ impl Reader<'_> {
         Ok(template)
     }
 
-    fn name(&self, name: &file::Text) -> Result<String, FolderError> {
+    pub(super) fn name(&self, name: &file::Text) -> Result<String, FolderError> {
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
         let text = name.get_ref();
         if text.is_empty() || text.len() > 60 || !text.chars().all(is_plain) {
@@ -303,25 +305,6 @@ impl Reader<'_> {
                 Err(self.error(port.span(), message, help))
             }
         }
-    }
-
-    fn own_workloads(
-        &self,
-        workloads: &[Spanned<file::OwnWorkload>],
-    ) -> Result<Vec<(String, UserMix)>, FolderError> {
-        let read = |workload: &Spanned<file::OwnWorkload>| {
-            let file::OwnWorkload { name, object, functions, values, operations, model } =
-                workload.get_ref();
-            let mix = UserMix {
-                object: *object,
-                functions: functions.clone(),
-                values: *values,
-                operations: operations.unwrap_or(UserMix::OPERATIONS),
-                model: model.clone(),
-            };
-            Ok((self.name(name)?, mix))
-        };
-        workloads.iter().map(read).collect()
     }
 
     fn lists(

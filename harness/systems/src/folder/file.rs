@@ -218,12 +218,23 @@ pub(super) struct Client {
 #[serde(deny_unknown_fields)]
 pub(super) struct OwnWorkload {
     pub(super) name: Text,
-    pub(super) object: Object,
+    pub(super) object: Option<Object>,
     /// Functions, each with its share of the operations.
-    pub(super) functions: BTreeMap<Function, u32>,
+    pub(super) functions: Option<BTreeMap<Function, u32>>,
     pub(super) values: Option<u32>,
     pub(super) operations: Option<u32>,
-    pub(super) model: Option<String>,
+    pub(super) model: Option<Spanned<Model>>,
+    pub(super) generator: Option<Vec<Text>>,
+    pub(super) checker: Option<Vec<Text>>,
+    pub(super) within: Option<Text>,
+}
+
+/// Model of a workload.
+#[derive(Debug, Deserialize)]
+#[serde(untagged, expecting = "expected the name of a model, or a command as a list of texts")]
+pub(super) enum Model {
+    Named(String),
+    Program(Vec<String>),
 }
 
 /// Level of the claim: a promise, and the faults under which the system keeps it.

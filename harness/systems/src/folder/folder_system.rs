@@ -17,6 +17,7 @@ use super::new_keys::NewKeys;
 use super::node_spec::{node_spec, secrets};
 use super::steps::Step;
 use super::template::{Placeholder, Template, Values};
+use super::workloads::{WorkloadCommands, WorkloadPrograms};
 use super::{FILES_MAX, files_of, groups};
 use crate::foreign::{Callers, Foreign, usual_nemesis};
 use crate::json_client::{ClientProgram, JsonCallers, role_source};
@@ -60,6 +61,17 @@ impl FolderSystem {
             level.is_about(&plan.workload) && level.options.iter().all(|it| values.contains(it))
         };
         self.described.claim.iter().filter(holds).collect()
+    }
+
+    /// Programs of the plan's workload; `None` if it has none.
+    pub fn workload_programs(&self, plan: &Plan) -> Option<WorkloadPrograms> {
+        let commands = self.workload_commands(&plan.workload)?;
+        let fill = |text: &Template| self.fill_for_client(text, plan, true);
+        Some(commands.programs(&fill, &self.here, &secrets(&self.described)))
+    }
+
+    fn workload_commands(&self, workload: &str) -> Option<&WorkloadCommands> {
+        self.described.workload_commands.iter().find(|it| it.name == workload)
     }
 
     /// Value of each option: from the plan or, if the plan does not set it, the default.
@@ -115,12 +127,8 @@ impl FolderSystem {
         matches!(self.described.client, Client::Program { .. })
     }
 
-    /// Program of the clients; `None` if the client is built in. `with_environment` replaces
-    /// environment variables by their values, which may be secret.
-    fn client_program(&self, plan: &Plan, with_environment: bool) -> Option<ClientProgram> {
-        let Client::Program { program, args, env, setup, .. } = &self.described.client else {
-            return None;
-        };
+    /// Text for a program that belongs to no node.
+    fn fill_for_client(&self, text: &Template, plan: &Plan, with_environment: bool) -> String {
         let context = example_context(&self.described.ports, plan.nodes);
         let options = self.option_values(plan);
         let values = Values {
@@ -132,14 +140,26 @@ impl FolderSystem {
             options: &options,
             with_environment,
         };
-        let fill = |text: &Template| text.fill(&values);
+        text.fill(&values)
+    }
+
+    /// Program of the clients; `None` if the client is built in. `with_environment` replaces
+    /// environment variables by their values, which may be secret.
+    fn client_program(&self, plan: &Plan, with_environment: bool) -> Option<ClientProgram> {
+        let Client::Program { program, args, env, setup, .. } = &self.described.client else {
+            return None;
+        };
+        let fill = |text: &Template| self.fill_for_client(text, plan, with_environment);
         Some(ClientProgram {
             program: fill(program),
             args: args.iter().map(fill).collect(),
             env: env.iter().map(|(name, text)| (name.clone(), fill(text))).collect(),
             folder: self.here.clone(),
             workload: plan.workload.clone(),
-            options: options.clone(),
+            options: self.option_values(plan),
+            has_own_object: self
+                .workload_commands(&plan.workload)
+                .is_some_and(|it| it.has_own_object),
             clients: plan.concurrency,
             operation_timeout: plan.operation_timeout,
             has_setup: *setup,
@@ -358,6 +378,9 @@ impl Foreign for FolderSystem {
             lines.push(format!("client  {}", command_line(&program, &args)));
         }
         lines.extend(self.fault_lines(plan));
+        let own = self.workload_programs(plan).unwrap_or_default();
+        let own = [own.generator, own.model, own.checker].into_iter().flatten();
+        lines.extend(own.map(|program| format!("{}  {}", program.kind, program.line())));
         lines
     }
 }

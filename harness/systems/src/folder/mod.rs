@@ -18,6 +18,7 @@ mod ready;
 mod steps;
 mod template;
 mod times;
+mod workloads;
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
@@ -27,6 +28,7 @@ use tribunal_history::{Digest, Object};
 
 pub use folder_system::FolderSystem;
 pub use problem::FolderError;
+pub use workloads::WorkloadPrograms;
 
 use crate::System;
 

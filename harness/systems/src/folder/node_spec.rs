@@ -66,6 +66,8 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
         Client::Builtin(_) => Vec::new(),
     };
     let commands = described.commands().flat_map(|command| command.texts().cloned());
+    let of_workloads = described.workload_commands.iter().flat_map(|it| it.templates());
+    let commands = commands.chain(of_workloads.cloned());
     let texts: Vec<Template> =
         described.processes.iter().flat_map(process).chain(client).chain(commands).collect();
     let containers = described.groups.iter().filter_map(|group| group.container.as_ref());

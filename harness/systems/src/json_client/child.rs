@@ -15,7 +15,7 @@ use super::ClientProgram;
 use super::message::{Answer, Request};
 
 /// Maximum number of bytes of an answer.
-const ANSWER_BYTES_MAX: usize = 16 << 20;
+pub(super) const ANSWER_BYTES_MAX: usize = 16 << 20;
 
 /// Time limit for a child to end after its input was closed.
 const END_TIMEOUT: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ const LAST_LINES_TIMEOUT: Duration = Duration::from_millis(200);
 const LAST_LINES: usize = 2;
 
 /// Maximum number of characters that an error message quotes from an answer.
-const SHOWN_CHARS_MAX: usize = 200;
+pub(super) const SHOWN_CHARS_MAX: usize = 200;
 
 /// Progress of the latest request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,6 +52,7 @@ pub(super) struct Child {
     last_id: u64,
     exchange: Exchange,
     has_answered: bool,
+    has_own_object: bool,
     secrets: Secrets,
     errors: LogCapture,
     reading_errors: tokio::task::JoinHandle<()>,
@@ -110,6 +111,7 @@ impl Child {
             last_id: 0,
             exchange: Exchange::Done,
             has_answered: false,
+            has_own_object: program.has_own_object,
             secrets: Secrets::new(&program.secrets),
             errors,
             reading_errors,
@@ -137,7 +139,7 @@ impl Child {
     ) -> std::io::Result<Answer> {
         self.last_id += 1;
         let request = request(self.last_id);
-        let mut line = serde_json::to_vec(&request)?;
+        let mut line = request.to_json()?;
         line.push(b'\n');
         self.exchange = Exchange::Sending;
         let input = self.input.as_mut().ok_or(ErrorKind::BrokenPipe)?;
@@ -154,7 +156,7 @@ impl Child {
     /// As [`Child::ask`].
     pub(super) async fn answer(&mut self) -> std::io::Result<Answer> {
         let line = self.line().await?;
-        let answer: Answer = serde_json::from_slice(&line).map_err(|error| {
+        let answer = Answer::read(&line, self.has_own_object).map_err(|error| {
             // The driver masks this error, but would not recognise a secret that is cut off.
             let masked = self.secrets.mask(&String::from_utf8_lossy(&line));
             let shown: String = masked.chars().take(SHOWN_CHARS_MAX).collect();

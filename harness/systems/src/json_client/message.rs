@@ -34,6 +34,17 @@ pub(super) enum Request<'a> {
     Role { id: u64, endpoint: SocketAddr, timeout_ms: u64, options: Options<'a> },
 }
 
+impl Request<'_> {
+    pub(super) fn to_json(&self) -> serde_json::Result<Vec<u8>> {
+        let Request::Invoke { id, f, key, value, timeout_ms } = self else {
+            return serde_json::to_vec(self);
+        };
+        // Serde has other forms for own functions and for JSON objects.
+        let operation = format!(r#""f":"{f}","key":{},"value":{}"#, key.to_json(), value.to_json());
+        Ok(format!(r#"{{"type":"invoke","id":{id},{operation},"timeout_ms":{timeout_ms}}}"#).into())
+    }
+}
+
 /// Options by name.
 pub(super) type Options<'a> = SortedMap<&'a str, &'a str>;
 
@@ -56,6 +67,20 @@ pub(super) struct Answer {
     pub(super) role: Option<Role>,
     #[serde(default)]
     pub(super) term: u64,
+}
+
+impl Answer {
+    /// Reads an answer, whose value may be any JSON if the object is the user's.
+    pub(super) fn read(line: &[u8], has_own_object: bool) -> Result<Answer, String> {
+        if !has_own_object {
+            return serde_json::from_slice(line).map_err(|error| error.to_string());
+        }
+        let all = Value::from_json(str::from_utf8(line).map_err(|error| error.to_string())?)?;
+        let others = all.fields().filter(|(name, _)| *name != "value");
+        let others: Vec<_> = others.map(|(name, value)| (name, value.clone())).collect();
+        let answer = Answer::read(Value::object(&others).to_json().as_bytes(), false)?;
+        Ok(Answer { value: all.field("value").cloned(), ..answer })
+    }
 }
 
 /// Outcome of a request.

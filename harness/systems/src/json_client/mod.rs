@@ -4,6 +4,7 @@
 mod callers;
 mod child;
 mod message;
+mod own_program;
 mod python_module;
 mod roles;
 
@@ -12,6 +13,7 @@ use std::path::PathBuf;
 use tribunal_history::Nanos;
 
 pub(crate) use callers::JsonCallers;
+pub use own_program::{OwnProgram, RunningProgram};
 pub(crate) use roles::role_source;
 
 /// Program of the clients, with the settings that it needs.
@@ -29,6 +31,8 @@ pub(crate) struct ClientProgram {
     pub(crate) operation_timeout: Nanos,
     /// Whether one client prepares the system before the load.
     pub(crate) has_setup: bool,
+    /// Whether results are any JSON, because the object is the user's.
+    pub(crate) has_own_object: bool,
     /// Texts in the output of the program that must not be stored.
     pub(crate) secrets: Vec<String>,
 }

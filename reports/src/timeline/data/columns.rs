@@ -155,7 +155,9 @@ pub(crate) fn value_text(values: &Values, id: ValueId) -> String {
 }
 
 fn push_value(out: &mut String, values: &Values, id: ValueId, is_first: bool) {
-    if let Some(items) = values.list(id) {
+    if values.is_marked(id) {
+        out.push_str(&values.show(id));
+    } else if let Some(items) = values.list(id) {
         out.push('[');
         for (position, item) in items.iter().enumerate() {
             if out.len() > 4 * VALUE_CHARS_MAX {

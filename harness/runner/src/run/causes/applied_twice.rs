@@ -23,6 +23,10 @@ const OPEN_COPIES: u32 = 12;
 
 /// Adds a line to each violation that a repeated operation explains.
 pub(crate) fn note_applied_twice(trial: &mut Trial, record: &Record, prepared: &PreparedTest) {
+    // The experiments assume Tribunal's functions, and each would start the user's program.
+    if !prepared.test().own.is_empty() {
+        return;
+    }
     for position in 0..trial.findings.len() {
         let finding = &trial.findings[position];
         if finding.verdict == Verdict::Invalid

@@ -1,0 +1,1 @@
+../../../../systems/clients/tribunal_operations.py
