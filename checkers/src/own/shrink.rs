@@ -71,7 +71,7 @@ pub(super) fn shrink(
 ) -> Option<Shrunk<StateSets>> {
     let mut judge = Judge { budget, states: 0, left: TOTAL_COST, gave_up: false };
     let (prefix, last) = judge.shortest_prefix(model, all)?;
-    let visits = judge.visits(model, &prefix)?;
+    let visits = judge.visits(model, &prefix, last)?;
     let mut notes = Vec::new();
     let late = judge.late_start(model, &prefix, &visits);
     if late.is_some() {
@@ -145,7 +145,9 @@ impl Judge<'_> {
         ends.get(first).map(|end| (cut(all, *end), *end))
     }
 
-    fn visits(&mut self, model: &StateSets, prefix: &[Operation]) -> Option<Visits> {
+    /// Steps of the prefix, and of a legal order up to its `last` end. Every candidate keeps that
+    /// order and that operation, so that no earlier result gets the blame.
+    fn visits(&mut self, model: &StateSets, prefix: &[Operation], last: u64) -> Option<Visits> {
         let mut named = prefix.to_vec();
         for Operation { output, end, .. } in &mut named {
             output.iter_mut().for_each(|reply| reply.end = *end);
@@ -153,7 +155,10 @@ impl Judge<'_> {
         let visits = Arc::new(Mutex::default());
         let watched = StateSets { visits: Some(Arc::clone(&visits)), ..model.clone() };
         let answer = self.search(&watched, &named, self.budget.states);
-        let visits = std::mem::take(&mut *visits.lock().unwrap_or_else(PoisonError::into_inner));
+        self.search(&watched, &cut(&named, last - 1), self.budget.states);
+        let mut visits: Visits =
+            std::mem::take(&mut *visits.lock().unwrap_or_else(PoisonError::into_inner));
+        visits.changing.insert(last);
         matches!(answer, Answer::Impossible(_)).then_some(visits)
     }
 

@@ -24,6 +24,7 @@ mod members;
 mod models;
 mod namespace;
 mod own_faults;
+mod own_operations;
 mod own_system;
 mod planted_bugs;
 #[path = "../prerequisites/mod.rs"]

@@ -7,6 +7,9 @@ macro_rules! env {
     };
 }
 
+mod own_model;
+#[path = "../../example/tests/own_object.rs"]
+mod own_object;
 #[path = "../../example/tests/own_protocol.rs"]
 mod own_protocol;
 #[path = "../../example/tests/own_server.rs"]

@@ -130,12 +130,7 @@ impl Reader<'_> {
 
     fn answer_limit(&self, text: Option<&file::Text>) -> Result<Duration, FolderError> {
         let Some(text) = text else { return Ok(OwnProgram::WITHIN) };
-        let possible = Duration::from_millis(10)..=Duration::from_secs(3_600);
-        let time = humantime::parse_duration(text.get_ref()).ok();
-        time.filter(|time| possible.contains(time)).ok_or_else(|| {
-            let message = format!("'{}' is no time from 10ms to 1h", text.get_ref());
-            self.error(text.span(), message, "write it as \"10s\"")
-        })
+        Ok(self.time_limit(text, "an answer")?.to_duration())
     }
 }
 

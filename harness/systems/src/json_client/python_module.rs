@@ -17,7 +17,7 @@ const MODULES: [(&[u8], &[u8]); 2] = [
 ];
 const VARIABLE: &str = "PYTHONPATH";
 
-/// Adds the modules to the end of the command's search path, so that a copy of the user comes first.
+/// Adds the modules to the end of the command's search path, so that a user's copy comes first.
 /// The result must live until the command has started.
 pub(super) fn offer(command: &mut Command) -> std::io::Result<File> {
     let mut file = File::from(memfd_create(c"tribunal_client", MFdFlags::empty())?);
