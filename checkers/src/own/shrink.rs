@@ -137,7 +137,9 @@ impl Judge<'_> {
         let blocked = all[stuck.blocked?].end;
         let open =
             all.iter().filter(|it| !it.is_pending() && (it.begin..=it.end).contains(&blocked));
-        let mut ends: Vec<u64> = open.map(|it| it.end).collect();
+        let possible = blocked..=open.map(|it| it.end).max()?;
+        let mut ends: Vec<u64> = all.iter().map(|it| it.end).collect();
+        ends.retain(|end| possible.contains(end));
         ends.sort_ascending();
         let first = ends.partition_point(|end| {
             !matches!(self.search(model, &cut(all, *end), most), Answer::Impossible(_))

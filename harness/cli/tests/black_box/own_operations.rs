@@ -90,7 +90,7 @@ fn the_planted_bug_ends_the_load_and_is_found_again() {
     run(&tribunal, SEATS, &flags).exits(1).prints("confirm \"").prints("{by: ");
     let trial = fs::read_to_string(tribunal.store().join("latest/run.json")).unwrap();
     assert!(trial.contains("violation at "));
-    tribunal.call(&["check", "latest"]).exits(1);
+    tribunal.call(&["check", "latest"]).exits(1).prints("needs its own model");
     tribunal.call(&["replay", "latest", "--times", "1", "--system", SEATS]).prints("1 of 1");
 }
 

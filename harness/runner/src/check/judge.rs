@@ -116,6 +116,10 @@ impl Judge<'_> {
         warnings: &mut Warnings<'_>,
     ) -> Result<(&'static str, Vec<Finding>), Failure> {
         let (judges, absent) = self.programs.judges(subject, warnings)?;
+        // The result of an invalid run shows only its violation.
+        if subject.trial.verdict == Verdict::Invalid {
+            subject.notes.extend(absent.iter().map(|finding| finding.summary.clone()));
+        }
         let (name, found) = match self.workload(subject)? {
             Some(it) => (it.name, self.against_claim(subject, (&it, &judges), budget, warnings)?),
             None if judges.parts.object || self.programs.are_given() => (

@@ -103,4 +103,8 @@ impl Generator for AimedLoad {
     fn probe(&self) -> Operation {
         self.workload.probe()
     }
+
+    fn failure(&self) -> Option<String> {
+        self.workload.failure()
+    }
 }
