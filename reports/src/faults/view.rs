@@ -134,6 +134,7 @@ fn view<'a>(
         (None, _, _) => None,
     };
     let label = clean(aim.own.as_deref().unwrap_or(planned.family_name()), 40);
+    let process = aim.process.as_ref().map(|it| clean(it, 40) + " of ").unwrap_or_default();
     FaultView {
         record,
         groups,
@@ -153,7 +154,10 @@ fn view<'a>(
         ended,
         actual: actual_words(record, began),
         intended: clean(&aim.targets(planned), 80),
-        resolved: record.resolved.as_ref().map_or("–".into(), |it| targets(it, nodes, groups)),
+        resolved: record
+            .resolved
+            .as_ref()
+            .map_or("–".into(), |it| process + &targets(it, nodes, groups)),
         evidence: evidence(record),
         observation: record.observed.as_ref().map_or("–".into(), |it| leaders(it, groups)),
         recovery: recovery(record),

@@ -106,8 +106,7 @@ impl NodeSupervisor {
                 }
                 self.own.refused = Some((name, Instant::now()));
             }
-            OwnStep::Stop if self.current.is_none() && self.own.is_held && !self.own.has_exited => {
-            }
+            OwnStep::Stop if self.current.is_none() => self.own.is_held = true,
             OwnStep::Stop => {
                 self.own.is_held = true;
                 let part = self.kill(NodeOutage::Killed, by).await;

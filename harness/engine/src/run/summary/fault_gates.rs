@@ -22,7 +22,7 @@ pub(super) fn healing_gate(entries: &[FaultEntry]) -> Option<Check> {
     let healed = begun.iter().filter(is_healed).count();
     let mut figure = format!("{healed} / {}", begun.len());
     if let Some(entry) = begun.iter().find(|entry| entry.aim.own.is_some() && !is_healed(entry)) {
-        let reason = entry.record.healing.as_ref().map_or("", Injection::text);
+        let reason = entry.record.healing.as_ref().map_or("the run ended first", Injection::text);
         figure.push_str(&format!(" ({}: {})", entry.name(), brief(reason)));
     }
     (!begun.is_empty()).then(|| Check {
