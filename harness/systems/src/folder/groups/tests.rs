@@ -93,7 +93,7 @@ fn mutated_groups_give_a_topology_or_an_error() {
     crate::mutator::mutate_text(&[SHOP], 500, |text| {
         let Ok(described) = parse("s.toml".as_ref(), text) else { return false };
         for nodes in described.nodes.min..=described.nodes.max {
-            assert_eq!(super::members(&described.groups, nodes).concat().len(), nodes.into());
+            assert_eq!(super::members(&described.groups, nodes).concat().len(), usize::from(nodes));
         }
         true
     });
