@@ -1,6 +1,6 @@
 //! Live runs that fit their faults and their length to the system.
 
-use tribunal_history::{Check, FaultRecord, Nanos, NodeId, Plan, Record, Seed};
+use tribunal_history::{Check, FaultRecord, Nanos, NodeId, Plan, Record, Seed, Targets};
 use tribunal_nemesis::{generate_with, validate};
 use tribunal_systems::Failover;
 
@@ -166,6 +166,19 @@ fn clients_that_always_fail_under_faults_fail_a_gate() {
         let ended = run(Model { fails_under_faults: true, hides_roles, ..slow() }, (plan, fitting));
         assert_eq!(ended.failed(), ["operations under kill"]);
         assert!(ended.plan.time_limit <= secs(320));
+    }
+}
+
+#[test]
+fn clients_of_the_leader_must_succeed_under_cuts_of_followers() {
+    let following = Model { clients_follow_leader: true, ..slow() };
+    for (fails_under_faults, failed) in [(false, &[][..]), (true, &["operations under client"])] {
+        let (mut plan, _) = drawn("lose-reply", 1, None);
+        for (fault, turn) in plan.schedule.faults.iter_mut().zip(0..) {
+            fault.targets = Targets::Turn(turn);
+        }
+        let model = Model { fails_under_faults, ..following.clone() };
+        assert_eq!(run(model, (plan, Fitting::default())).failed(), failed);
     }
 }
 

@@ -22,6 +22,8 @@ pub(super) struct Model {
     pub(super) stuck: Vec<NodeId>,
     /// Number of the next faults that meet no traffic.
     pub(super) misses: u32,
+    /// Whether all clients go to the leader, so that only a cut of its clients meets traffic.
+    pub(super) clients_follow_leader: bool,
     pub(super) state: State,
 }
 
@@ -43,12 +45,18 @@ impl Model {
         (cut.count() == 2 || fault.nodes.contains(&node)).then_some(*since)
     }
 
+    fn has_cut_leader(&self) -> bool {
+        let mut links = self.state.fault.iter().flat_map(|(_, fault)| &fault.links);
+        links.any(|link| link.touches(self.leader()))
+    }
+
     fn serves(&self, now: Nanos, node: NodeId) -> bool {
         let is_lost = self.lost_since(node).or(self.lost_since(self.leader())).is_some();
         let is_back = |healed| now >= healed + self.recovery && !self.stuck.contains(&node);
         (!is_lost || self.acknowledges_alone)
             && self.state.healed.is_none_or(is_back)
             && (!self.fails_under_faults || self.state.fault.is_none())
+            && !(self.clients_follow_leader && self.has_cut_leader())
             && (!self.followers_refuse || node == self.leader())
     }
 
@@ -76,7 +84,9 @@ impl Model {
                 return silent(command);
             }
             Command::Heal { id, .. } => {
-                let effective = Some(self.misses == 0);
+                let effective = Some(
+                    self.misses == 0 && (!self.clients_follow_leader || self.has_cut_leader()),
+                );
                 self.misses = self.misses.saturating_sub(1);
                 (self.state.fault, self.state.healed) = (None, Some(now));
                 DriverEvent::Healed {
