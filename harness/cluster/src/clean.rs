@@ -91,6 +91,7 @@ fn clean_run(path: &Path, boot_id: &str, report: &mut CleanReport) -> Result<(),
         return Ok(());
     }
     let content = Ledger::read(path)?;
+    path.parent().into_iter().for_each(crate::live::Machine::remove_all);
     let LedgerContent { mark, .. } = &content;
     if mark.controller.boot_id != boot_id {
         // Processes do not survive a reboot.

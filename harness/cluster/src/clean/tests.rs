@@ -212,3 +212,15 @@ fn an_orphan_ends_although_its_node_was_not_entered_yet() {
     end_orphans(ledger.path()).unwrap();
     assert!(!orphan.is_running() && shell_of_user.is_running());
 }
+
+#[test]
+fn the_shared_pages_of_a_run_are_removed_once_it_has_ended() {
+    let store = Store::new();
+    let (ledger, pages) = (store.run("a"), store.folder.path().join("runs/a/machines"));
+    std::fs::create_dir_all(pages.join("n1")).unwrap();
+    store.clean(&[]);
+    assert!(pages.exists());
+    drop(ledger);
+    store.clean(&[]);
+    assert!(!pages.exists());
+}

@@ -25,7 +25,7 @@ use crate::ledger::file_error;
 const FOLDER: &str = "machines";
 
 /// Clocks and disk of a node, for all its starts.
-pub(super) struct Machine {
+pub(crate) struct Machine {
     node: NodeId,
     pub(super) equipment: Equipment,
     pub(super) seed: Seed,
@@ -70,7 +70,7 @@ impl Machine {
     }
 
     /// Removes the sockets and shared pages of a run, which archives cannot store.
-    pub(super) fn remove_all(run: &Path) {
+    pub(crate) fn remove_all(run: &Path) {
         // Most runs have no such folder.
         let _ = fs::remove_dir_all(run.join(FOLDER));
     }

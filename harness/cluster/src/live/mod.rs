@@ -35,6 +35,7 @@ pub use host::{End, Host, HostSetup, Launcher, Links, NodePlacement, NodeProcess
 pub use live_cluster::{LiveCluster, LiveOptions};
 pub(crate) use logs::LogFile;
 pub use logs::{LogCapture, Logs};
+pub(crate) use machine::Machine;
 pub use machine::MachineOptions;
 pub(crate) use node_supervisor::quoted;
 pub use secrets::Secrets;
