@@ -16,7 +16,7 @@ const FATAL_LINE: &str = "fatal log line";
 /// Checker for unexpected exits of nodes and fatal lines in their logs.
 ///
 /// A node that the nemesis kills is expected to exit. A node that panics, exits or aborts by itself
-/// is not. A node whose disk failed may log fatal lines. O(events + faults · fatal lines).
+/// is not. O(events + fatal lines).
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoCrash;
 
@@ -47,8 +47,7 @@ impl Checker for NoCrash {
             };
             lines.push(format!("{node} exited at {seconds}.{millis:03} s unexpectedly{detail}"));
         }
-        let is_harmed = |node| record.faults.iter().any(|fault| fault.harms_disk_of(node));
-        for found in record.log_matches.iter().filter(|found| !is_harmed(found.node)) {
+        for found in &record.log_matches {
             first.get_or_insert((found.node, None, FATAL_LINE));
             let text = shorten(&found.text);
             lines.push(format!("{} logged in {}:{}: {text}", found.node, found.file, found.line));

@@ -292,7 +292,7 @@ impl RunFolder {
         record.faults = latest.into_values().collect();
         record.node_events = self.lines::<NodeEvent>("nodes.jsonl", &mut warnings)?;
         let texts = self.trial().ok().and_then(|trial| trial.fatal_texts);
-        record.log_matches = log_matches(self, texts.as_deref());
+        record.log_matches = self.fatal_lines(texts.as_deref(), &record.faults);
         record.messages = self.messages(&mut warnings);
         Ok((record, warnings))
     }

@@ -111,6 +111,17 @@ fn a_node_may_stop_after_disk_errors() {
 }
 
 #[test]
+fn a_fatal_line_before_a_disk_error_is_a_violation() {
+    if !has_disks() {
+        return;
+    }
+    let (tribunal, system) = (Tribunal::new(), after("echo REDIS BUG REPORT START"));
+    let full = ("disk", json!({ "disk": { "no-space": { "room": 0 } } }));
+    run(&tribunal, &system, &[full], "").exits(1).prints("fatal log line");
+    tribunal.call(&["check", "latest"]).exits(1);
+}
+
+#[test]
 fn refused_damage_is_repaired() {
     if !has_disks() {
         return;

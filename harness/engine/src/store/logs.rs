@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use tribunal_history::{LogExcerpt, LogMatch, Nanos, NodeId};
+use tribunal_history::{FaultRecord, LogExcerpt, LogMatch, Nanos, NodeId};
 
 use super::RunFolder;
 
@@ -21,6 +21,8 @@ const LINE_CHARS_MAX: usize = 500;
 const MATCHES_MAX: usize = 20;
 /// Limit of bytes read per log.
 const LOG_BYTES_MAX: u64 = 64 << 20;
+/// Time by which a line may have arrived later than recorded.
+const TIME_ERROR: Nanos = Nanos::from_millis(1);
 /// Texts that a healthy node never logs.
 const FATAL_TEXTS: &[&str] = &["panicked at", "fatal:", "FATAL", "assertion failed", "SIGSEGV"];
 
@@ -32,6 +34,23 @@ impl RunFolder {
     pub(crate) fn fatal_texts(&self) -> Vec<String> {
         let named = self.trial().ok().and_then(|trial| trial.fatal_texts);
         named.unwrap_or_else(|| FATAL_TEXTS.iter().map(|text| (*text).to_owned()).collect())
+    }
+
+    /// As [`log_matches`], without the lines that a node logged after a fault harmed its disk.
+    pub fn fatal_lines(&self, texts: Option<&[String]>, faults: &[FaultRecord]) -> Vec<LogMatch> {
+        let mut lines = log_matches(self, texts);
+        lines.retain(|found| {
+            let harms = faults.iter().filter(|fault| fault.harms_disk_of(found.node));
+            let Some(harmed) = harms.filter_map(|fault| fault.begun).min() else { return true };
+            let (mut number, mut is_earlier) = (0, false);
+            each_timed_line(&self.path().join(&found.file), &mut |_, time| {
+                number += 1;
+                is_earlier |=
+                    number == found.line && time.is_some_and(|it| it + TIME_ERROR < harmed);
+            });
+            is_earlier
+        });
+        lines
     }
 }
 
@@ -100,25 +119,17 @@ pub fn timed_log_lines(
 ) -> Vec<(Nanos, NodeId, String)> {
     let mut all = Vec::new();
     for (node, file) in logs(nodes.min(TIMED_NODES_MAX)) {
-        let path = folder.path().join(file);
-        let mut times: Vec<(u64, Nanos)> = Vec::new();
-        each_line(&path.with_extension("times"), |line, _| {
-            let Some((position, time)) = line.split_once(' ') else { return };
-            times.extend(position.parse().ok().zip(time.parse().ok().map(Nanos)));
-        });
-        let (mut kept, mut position, mut later) = (VecDeque::new(), 0, 0);
-        each_line(&path, |line, bytes| {
-            let arrived = times[..times.partition_point(|it| it.0 <= position)].last();
-            position += bytes;
-            let Some((_, time)) = arrived.filter(|_| !line.trim_end().is_empty()) else { return };
-            later += usize::from(*time > around);
+        let (mut kept, mut later) = (VecDeque::new(), 0);
+        each_timed_line(&folder.path().join(file), &mut |line, time| {
+            let Some(time) = time.filter(|_| !line.trim_end().is_empty()) else { return };
+            later += usize::from(time > around);
             if kept.len() == TIMED_LINES_MAX {
                 if later > TIMED_LINES_MAX / 2 {
                     return;
                 }
                 kept.pop_front();
             }
-            kept.push_back((*time, node, cut(line)));
+            kept.push_back((time, node, cut(line)));
         });
         all.extend(kept);
     }
@@ -128,6 +139,20 @@ pub fn timed_log_lines(
 fn logs(nodes: u16) -> impl Iterator<Item = (NodeId, String)> {
     NodeId::all(nodes)
         .flat_map(|node| LOGS.iter().map(move |log| (node, format!("nodes/{node}/{log}"))))
+}
+
+/// Gives each line of a log with the time at which it arrived, if that is recorded.
+fn each_timed_line(path: &Path, take: &mut dyn FnMut(&str, Option<Nanos>)) {
+    let mut times: Vec<(u64, Nanos)> = Vec::new();
+    each_line(&path.with_extension("times"), |line, _| {
+        let Some((position, time)) = line.split_once(' ') else { return };
+        times.extend(position.parse().ok().zip(time.parse().ok().map(Nanos)));
+    });
+    let mut position = 0;
+    each_line(path, |line, bytes| {
+        take(line, times[..times.partition_point(|it| it.0 <= position)].last().map(|it| it.1));
+        position += bytes;
+    });
 }
 
 fn each_line(path: &Path, mut take: impl FnMut(&str, u64)) {

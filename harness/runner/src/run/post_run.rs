@@ -8,9 +8,7 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::Budget;
 use tribunal_cluster::{ClusterError, DISK_IS_FULL};
-use tribunal_engine::{
-    Evidence, Obligations, RunFolder, RunOutput, judge_run, log_matches, timed_log_lines,
-};
+use tribunal_engine::{Evidence, Obligations, RunFolder, RunOutput, judge_run, timed_log_lines};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial};
 use tribunal_reports::{junit, render_html_with_logs, summary_markdown};
@@ -41,7 +39,8 @@ pub(super) fn conclude(
     // the disk, and none of them is at fault.
     let error = run_output.summary.harness_error.as_deref().unwrap_or_default();
     if !error.contains(DISK_IS_FULL) {
-        run_output.record.log_matches = log_matches(folder, trial.fatal_texts.as_deref());
+        run_output.record.log_matches =
+            folder.fatal_lines(trial.fatal_texts.as_deref(), &run_output.record.faults);
     }
     let (mut trial, mut record) = judged(trial, prepared, run_output, interrupts);
     crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
