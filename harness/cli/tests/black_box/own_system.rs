@@ -162,7 +162,7 @@ fn a_fatal_line_about_a_full_disk_is_no_violation() {
     let ends = [
         "import os, sys, threading",
         "def end():",
-        "    print('Traceback: No space left on device', file=sys.stderr, file=answers, flush=True)",
+        "    print('Traceback: No space left on device', file=sys.stderr, flush=True)",
         "    os._exit(1)",
         "threading.Timer(2.5, end).start()\n",
     ];

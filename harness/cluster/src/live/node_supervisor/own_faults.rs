@@ -63,7 +63,8 @@ impl OwnState {
     /// Cause and explanation of an end that no signal of the run caused, if an own fault may have.
     /// An end by a signal is a crash in any case.
     pub(super) fn explain(&mut self, end: &End) -> Option<(Cause, String)> {
-        let code = end.code?;
+        // Container engines and shells report a signal as 128 and its number.
+        let code = end.code.filter(|code| !(129..=192).contains(code))?;
         if let Some(name) = &self.excuse {
             (self.has_exited, self.is_held) = (true, true);
             return Some((Cause::Asked, format!("under the fault '{name}'")));
@@ -164,5 +165,19 @@ impl NodeSupervisor {
                 NodeOutcome::unsure(text)
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_removed_node_may_exit_but_not_crash_in_its_container() {
+        let is_excused = |code| {
+            let mut state = OwnState { excuse: Some("remove".into()), ..OwnState::default() };
+            state.explain(&End { code, is_killed: false, words: String::new() }).is_some()
+        };
+        assert_eq!([Some(1), Some(139), None].map(is_excused), [true, false, false]);
     }
 }
