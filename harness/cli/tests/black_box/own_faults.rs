@@ -196,6 +196,21 @@ fn a_fault_of_one_process_spares_the_others() {
 }
 
 #[test]
+fn a_process_that_starts_again_has_no_blocked_signal() {
+    if !has_program("redis-server") || !has_namespaces() {
+        return;
+    }
+    let table = "[[process]]\nname = 'status'\nprogram = 'tail'\n\
+                 args = ['-n99', '-f', '/proc/self/status']\nready = { line = 'SigBlk' }\n";
+    let (tribunal, kill) =
+        (Tribunal::new(), json!([{ "family": "kill", "kind": "kill", "process": "status" }]));
+    run(&tribunal, table, kill, "--cluster namespace").exits(0);
+    let log = stored(&tribunal, "nodes/n1/stdout.log");
+    let masks: Vec<_> = log.lines().filter(|line| line.starts_with("SigBlk")).collect();
+    assert!(masks.len() > 1 && masks.iter().all(|mask| *mask == masks[0]), "{masks:?}");
+}
+
+#[test]
 fn nemeses_take_names_of_the_folder() {
     let (tribunal, tables) = (Tribunal::new(), fault("roll", "node = 'stops'\ntarget = 'each'"));
     let plan =

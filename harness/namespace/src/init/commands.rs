@@ -2,7 +2,7 @@
 
 use std::os::fd::{AsFd, OwnedFd};
 
-use nix::sys::signal::{SigSet, Signal, killpg};
+use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tribunal_cluster::launching::{ProcessSpec, Stat};
 
@@ -30,18 +30,8 @@ impl Command {
 
 impl Commands {
     /// Starts a command. Reports are dropped if its caller has stopped waiting.
-    pub(super) fn start(
-        &mut self,
-        id: u32,
-        spec: &ProcessSpec,
-        reports: OwnedFd,
-    ) -> nix::Result<()> {
-        // The command would inherit the blocked signal. One that comes meanwhile is lost.
-        let blocked = SigSet::from(Signal::SIGCHLD);
-        blocked.thread_unblock()?;
-        let child = spec.command().spawn();
-        blocked.thread_block()?;
-        match child {
+    pub(super) fn start(&mut self, id: u32, spec: &ProcessSpec, reports: OwnedFd) {
+        match super::spawn(spec) {
             Ok(child) => {
                 let pid = child.id();
                 if let Some((stdout, stderr)) = child.stdout.zip(child.stderr) {
@@ -58,7 +48,6 @@ impl Commands {
                 let _ = channel::send(&reports, &Report::Ended(Err(reason)), &[]);
             }
         }
-        nix::sys::signal::raise(Signal::SIGCHLD)
     }
 
     pub(super) fn cancel(&self, id: u32) {

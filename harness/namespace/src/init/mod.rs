@@ -10,9 +10,12 @@ mod processes;
 
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
+use std::process::Child;
 
 use nix::sched::{CloneFlags, setns};
 use nix::sys::prctl::set_name;
+use nix::sys::signal::{SigSet, SigmaskHow, Signal, raise};
+use tribunal_cluster::launching::ProcessSpec;
 
 use crate::channel;
 use crate::protocol::{HUB_ENDED, InitPlan, Report, Request};
@@ -66,6 +69,16 @@ fn start(plan: &InitPlan, channel: &OwnedFd, processes: &mut Processes) -> io::R
     (0..plan.processes.len()).try_for_each(|it| start_program(plan, it, channel, processes))
 }
 
+/// Starts a child that does not inherit the blocked SIGCHLD of the init.
+fn spawn(spec: &ProcessSpec) -> io::Result<Child> {
+    let mask = SigSet::from(Signal::SIGCHLD).thread_swap_mask(SigmaskHow::SIG_UNBLOCK)?;
+    let child = spec.command().spawn();
+    mask.thread_set_mask()?;
+    // A signal that came meanwhile is lost.
+    raise(Signal::SIGCHLD)?;
+    child
+}
+
 fn start_program(
     plan: &InitPlan,
     position: usize,
@@ -103,7 +116,7 @@ fn supervise(
         match request {
             Request::Run(id, spec) => {
                 let [reports] = channel::exactly(files)?;
-                processes.commands.start(id, &spec, reports)?;
+                processes.commands.start(id, &spec, reports);
             }
             Request::Cancel(id) => processes.commands.cancel(id),
             Request::SetStopped(stopped) => {

@@ -63,7 +63,7 @@ impl Processes {
         spec: &ProcessSpec,
     ) -> io::Result<[OwnedFd; 2]> {
         let program = spec.program.display().to_string();
-        let child = spec.command().spawn();
+        let child = super::spawn(spec);
         let child = child.map_err(|error| io::Error::other(format!("{program}: {error}")))?;
         self.started.push((child.id(), program, position));
         self.programs += 1;
