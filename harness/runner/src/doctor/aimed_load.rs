@@ -6,7 +6,7 @@ use tribunal_history::sorted::SortedMap;
 use tribunal_history::{FaultFamily, Nanos, NodeId, Operation, Outcome, Value};
 use tribunal_workloads::Generator;
 
-use super::timetable::{INSTALL, Round, SETTLE, Timetable};
+use super::timetable::{Round, SETTLE, Timetable};
 
 /// Generator that follows a [`Timetable`].
 pub(crate) struct AimedLoad {
@@ -69,7 +69,7 @@ impl Generator for AimedLoad {
         let Some(round) = round.filter(|it| it.fault.family != FaultFamily::Partition) else {
             return self.kept.remove(&thread).or_else(|| self.workload.next(thread, node));
         };
-        if now < round.begin + INSTALL {
+        if now < round.send {
             self.choose(thread, node, now >= round.rest)
         } else if round.fault.family == FaultFamily::Kill {
             // A dead node refuses at once, so its few clients have time for all functions.

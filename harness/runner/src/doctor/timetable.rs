@@ -11,8 +11,10 @@ use crate::plan::PreparedTest;
 const CUTS: usize = 3;
 /// Length of such a cut. It leaves the client time for a retry.
 const CUT: Nanos = Nanos::from_millis(600);
-/// Time in which a cluster installs a fault.
-pub(super) const INSTALL: Nanos = Nanos::from_millis(150);
+/// Time in which a cluster cuts links.
+const INSTALL: Nanos = Nanos::from_millis(150);
+/// Time in which it finds and stops all processes of some nodes.
+const STOP: Nanos = Nanos::from_millis(700);
 /// Time after a heal in which waiting requests take effect, and again for reading their keys.
 pub(super) const SETTLE: Nanos = Nanos::from_millis(250);
 /// Time by which an answer may be late on a busy machine.
@@ -36,7 +38,8 @@ pub(super) struct Round {
     pub(super) choose: Nanos,
     /// From now on they keep back any, so that the fault finds them connected and idle.
     pub(super) rest: Nanos,
-    pub(super) begin: Nanos,
+    /// The fault is in force, and they send what they have kept.
+    pub(super) send: Nanos,
     pub(super) end: Nanos,
     pub(super) fault: PlannedFault,
 }
@@ -64,7 +67,7 @@ impl Timetable {
                 table.add(FaultFamily::Client, kind, replies.clone(), CUT);
             }
         }
-        let outage = table.patience() + INSTALL.times(2);
+        let outage = table.patience() + STOP + INSTALL;
         if !paused.is_empty() {
             table.add(FaultFamily::Pause, PlannedKind::Pause, Targets::Nodes(paused), outage);
         }
@@ -94,7 +97,8 @@ impl Timetable {
         let (rest, begin) = (choose + Nanos(gap.0 / 4 * 3), choose + gap);
         let (id, at) = (FaultId(self.rounds.len() as u32 + 1), At::Time(begin));
         let fault = PlannedFault { id, family, kind, targets, at, lasts: Some(lasts) };
-        self.rounds.push(Round { choose, rest, begin, end: begin + lasts, fault });
+        let send = begin + if family == FaultFamily::Client { INSTALL } else { STOP };
+        self.rounds.push(Round { choose, rest, send, end: begin + lasts, fault });
         self.length = begin + lasts + SETTLE.times(2);
     }
 }
