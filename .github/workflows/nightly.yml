@@ -100,6 +100,25 @@ jobs:
           retention-days: 30
           if-no-files-found: error
 
+  canary:
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: exec .ci/nightly --canary --cluster "$CLUSTER"
+      - uses: actions/upload-artifact@v7
+        if: ${{ failure() }}
+        with:
+          name: canary
+          path: |
+            store/canary/
+            !store/canary/latest
+            !store/canary/latest/**
+          retention-days: 30
+          if-no-files-found: ignore
+
   folder:
     name: ${{ matrix.folder }}
     runs-on: ubuntu-latest
@@ -121,7 +140,6 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: mamba-org/setup-micromamba@v2
       # Ubuntu forbids user namespaces, in which Consul runs.
       - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - name: install and test the system
@@ -137,25 +155,6 @@ jobs:
             store/
             !store/latest
             !store/latest/**
-          retention-days: 30
-          if-no-files-found: ignore
-
-  canary:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v7
-        with:
-          persist-credentials: false
-      - run: exec .ci/nightly --canary --cluster "$CLUSTER"
-      - uses: actions/upload-artifact@v7
-        if: ${{ failure() }}
-        with:
-          name: canary
-          path: |
-            store/canary/
-            !store/canary/latest
-            !store/canary/latest/**
           retention-days: 30
           if-no-files-found: ignore
 

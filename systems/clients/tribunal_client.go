@@ -1,4 +1,4 @@
-// What every client of Tribunal needs: the loop, the deadline and the rule for `info`.
+// Common part of all clients of Tribunal: the loop, the deadline and the rule for `info`.
 // Put this file beside yours, and call Serve.
 
 package main

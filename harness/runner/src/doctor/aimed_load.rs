@@ -12,6 +12,8 @@ use super::timetable::{Round, SETTLE, Timetable};
 pub(crate) struct AimedLoad {
     workload: Box<dyn Generator>,
     rounds: Vec<Round>,
+    /// False for a user's generator, which takes the question for final reads as its end.
+    adds_reads: bool,
     began: Option<Nanos>,
     /// Time since the load began.
     now: Nanos,
@@ -24,10 +26,15 @@ pub(crate) struct AimedLoad {
 }
 
 impl AimedLoad {
-    pub(crate) fn new(workload: Box<dyn Generator>, timetable: &Timetable) -> AimedLoad {
+    pub(crate) fn new(
+        workload: Box<dyn Generator>,
+        timetable: &Timetable,
+        adds_reads: bool,
+    ) -> AimedLoad {
         AimedLoad {
             workload,
             rounds: timetable.rounds.clone(),
+            adds_reads,
             began: None,
             now: Nanos::ZERO,
             kept: SortedMap::new(),
@@ -52,7 +59,7 @@ impl AimedLoad {
 
     /// Read that shows the effect of an operation before another one overwrites it.
     fn look(&mut self) -> Option<Operation> {
-        let key = self.unread.pop()?;
+        let key = self.unread.pop().filter(|_| self.adds_reads)?;
         self.workload.final_reads().into_iter().find(|it| it.key == key && it.function.is_read())
     }
 }

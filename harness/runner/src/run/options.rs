@@ -24,7 +24,8 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
         generator.expect_waiting();
     }
     if let Some(timetable) = &prepared.timetable {
-        generator = Box::new(crate::doctor::AimedLoad::new(generator, timetable));
+        let is_built_in = prepared.own_workload().is_none();
+        generator = Box::new(crate::doctor::AimedLoad::new(generator, timetable, is_built_in));
     }
     RunOptions {
         plan: plan.clone(),
