@@ -2,6 +2,8 @@
 //!
 //! After each change: `cargo build --target-dir _build`
 
+#![allow(clippy::disallowed_methods, reason = "a client needs the clock and threads")]
+
 mod tribunal_client;
 
 use std::io::{BufRead, BufReader, Read, Write};
