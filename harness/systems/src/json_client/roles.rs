@@ -117,6 +117,7 @@ mod tests {
             clients: 1,
             operation_timeout: Nanos::ZERO,
             has_setup: false,
+            has_own_object: false,
             secrets: Vec::new(),
         }
     }
