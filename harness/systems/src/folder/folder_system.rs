@@ -4,14 +4,12 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tribunal_cluster::commands::Moment;
-use tribunal_cluster::{
-    Control, ExistingNodes, NodeCommands, NodeSpec, SpecFn, SystemImage, SystemPorts,
-};
+use tribunal_cluster::{Control, ExistingNodes, NodeSpec, SpecFn, SystemImage, SystemPorts};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, TestFile, UserMix};
 
 use super::claim::Level;
-use super::description::{Client, Description, Process};
+use super::description::{Client, Description};
 use super::example_context::example_context;
 use super::new_keys::NewKeys;
 use super::node_spec::{node_spec, secrets};
@@ -21,7 +19,7 @@ use super::workloads::{WorkloadCommands, WorkloadPrograms};
 use super::{FILES_MAX, files_of, groups};
 use crate::foreign::{Callers, Foreign, usual_nemesis};
 use crate::json_client::{ClientProgram, JsonCallers, role_source};
-use crate::program::{command_line, in_path};
+use crate::program::in_path;
 
 /// Path in a container to the copy of the system's folder, if `system.toml` specifies an image.
 const HERE_IN_CONTAINER: &str = "/system";
@@ -145,7 +143,11 @@ impl FolderSystem {
 
     /// Program of the clients; `None` if the client is built in. `with_environment` replaces
     /// environment variables by their values, which may be secret.
-    fn client_program(&self, plan: &Plan, with_environment: bool) -> Option<ClientProgram> {
+    pub(super) fn client_program(
+        &self,
+        plan: &Plan,
+        with_environment: bool,
+    ) -> Option<ClientProgram> {
         let Client::Program { program, args, env, setup, .. } = &self.described.client else {
             return None;
         };
@@ -350,49 +352,7 @@ impl Foreign for FolderSystem {
     }
 
     fn commands(&self, plan: &Plan) -> Vec<String> {
-        let context = example_context(&self.described.ports, plan.nodes);
-        let (options, here) = (self.option_values(plan), self.folder_seen_by_nodes(plan));
-        let of_node = |node: NodeId| {
-            let values = Values {
-                here: &here,
-                context: &context,
-                node,
-                lists: &self.described.lists,
-                groups: &self.described.groups,
-                options: &options,
-                with_environment: false,
-            };
-            let own = self.described.processes.iter().filter(|it| it.group == values.group());
-            let lines = own.map(|it| process_line(it, &values));
-            lines.map(|line| format!("{node}  {line}")).collect::<Vec<_>>()
-        };
-        let mut lines: Vec<String> = NodeId::all(plan.nodes).flat_map(of_node).collect();
-        for (node, (address, commands)) in NodeId::all(plan.nodes).zip(&self.described.existing) {
-            lines.push(format!("{node}  runs already at {address}"));
-            let NodeCommands { kill, start, pause, resume } = commands;
-            let commands = [kill, start, pause, resume].into_iter().flatten();
-            lines.extend(commands.map(|command| format!("{node}  fault: {}", command.join(" "))));
-        }
-        lines.extend(self.step_lines(plan));
-        if let Some(ClientProgram { program, args, .. }) = self.client_program(plan, false) {
-            lines.push(format!("client  {}", command_line(&program, &args)));
-        }
-        lines.extend(self.fault_lines(plan));
-        let own = self.workload_programs(plan).unwrap_or_default();
-        let own = [own.generator, own.model, own.checker].into_iter().flatten();
-        lines.extend(own.map(|program| format!("{}  {}", program.kind, program.line())));
-        lines
-    }
-}
-
-fn process_line(process: &Process, values: &Values<'_>) -> String {
-    let args: Vec<String> = process.args.iter().map(|text| text.fill(values)).collect();
-    let program = process.program.fill(values);
-    let line = command_line(if program.is_empty() { "ENTRYPOINT" } else { &program }, &args);
-    match (&*values.groups[process.group].name, process.name.as_deref()) {
-        ("", None) => line,
-        ("", Some(name)) | (name, None) => format!("{name}: {line}"),
-        (group, Some(name)) => format!("{group} ({name}): {line}"),
+        self.command_lines(plan)
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod claim;
 mod command;
+mod command_lines;
 mod container;
 mod description;
 mod example_context;
