@@ -231,7 +231,7 @@ mod tests {
         assert_eq!(second, ["kill,isolate-leader"]);
         assert_eq!(offered(&["run", "--bug", "session.n"]), ["session.none"]);
         assert_eq!(offered(&["check", "--consistency-model", "sn"]), ["snapshot-isolation"]);
-        assert_eq!(offered(&["help", "own"]), ["own-system"]);
+        assert_eq!(offered(&["help", "own"]), ["own-faults", "own-operations", "own-system"]);
         assert_eq!(offered(&["help", "doc"]), ["docker", "doctor"]);
     }
 

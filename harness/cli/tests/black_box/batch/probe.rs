@@ -28,7 +28,8 @@ import os, socket, sys
 node, listen, data = sys.argv[1:]
 here = os.path.dirname(__file__)
 open(f"{data}/table", "w").truncate(17 << 20)
-open(f"{here}/{node}", "w").write(listen)
+if not os.path.exists(f"{here}/{node}") or open(f"{here}/{node}").read() != listen:
+    open(f"{here}/{node}", "w").write(listen)
 host, port = listen.split(":")
 with socket.create_server((host, int(port))) as listener:
     listener.settimeout(0.05)
