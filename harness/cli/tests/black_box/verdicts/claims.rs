@@ -5,8 +5,9 @@ use std::path::PathBuf;
 
 use crate::support::{Ended, Tribunal, has_program};
 
-const ENDS: &str = "[[claim]]\npromise = 'ends-within 10s'\n";
-const EXACT: &str = "[[claim]]\npromise = 'linearizable'\n";
+// A stall of a busy machine counts as a pause.
+const ENDS: &str = "[[claim]]\nfaults = ['pause']\npromise = 'ends-within 10s'\n";
+const EXACT: &str = "[[claim]]\nfaults = ['pause']\npromise = 'linearizable'\n";
 
 /// The system of `tribunal new system` with another claim.
 struct Toy {
