@@ -110,7 +110,7 @@ fn a_level_applies_only_to_the_workloads_that_it_names() {
     let trial: serde_json::Value = serde_json::from_str(&ended.stdout).unwrap();
     assert_eq!(
         trial["claim"]["rungs"],
-        serde_json::json!([{"faults": [], "promise": "linearizable"}])
+        serde_json::json!([{"faults": ["pause"], "promise": "linearizable"}])
     );
 }
 
