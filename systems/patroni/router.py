@@ -10,9 +10,11 @@ a line of JSON. The line `own` leads the session to the node's own server instea
 
 import asyncio
 import json
+import os
 import struct
 import sys
 from asyncio import StreamReader, StreamWriter
+from ipaddress import ip_address, ip_network
 from typing import Any
 
 # Seconds between two questions to Patroni.
@@ -23,6 +25,8 @@ TIMEOUT = 2.0
 UNREACHABLE = (OSError, asyncio.TimeoutError)
 # First message of a session with PostgreSQL.
 HELLO = b"user\0postgres\0\0"
+# Network of the clients. The servers see only the router's address, so they cannot check this.
+TRUSTED = ip_network(os.environ.get("TRUSTED", "127.0.0.0/8"))
 
 Address = tuple[str, int]
 
@@ -107,6 +111,11 @@ class Router:
 
     async def serve(self, reader: StreamReader, writer: StreamWriter) -> None:
         """Connects a client."""
+        client = writer.get_extra_info("peername")
+        if not client or ip_address(client[0]) not in TRUSTED:
+            print(f"refused {client}, which is not in the trusted network {TRUSTED}", flush=True)
+            writer.close()
+            return
         session = asyncio.ensure_future(self.connect(reader, writer))
         self.sessions.add(session)
         await asyncio.wait([session])

@@ -2,12 +2,15 @@
 
 Usage: create.py PROGRAMS DATA PRIMARY OWN SYNC, with the folder of PostgreSQL's programs, the node's folder, the
 addresses of the primary and of this node, and the number of replicas for which a commit waits.
+The variable TRUSTED names the network that needs no password.
 """
 
+import os
 import shutil
 import subprocess
 import sys
 import time
+from ipaddress import ip_address, ip_network
 from pathlib import Path
 
 # Seconds between two attempts to copy the database of a primary that is not ready.
@@ -38,8 +41,21 @@ def copy(programs: str, folder: Path, primary: str) -> None:
     (folder / "standby.signal").touch()
 
 
+def require_trust(host: str, trusted: str) -> None:
+    """Ends if the servers would not admit this node."""
+    remedy = "name the network of the nodes and of Tribunal, as in --option trusted=10.0.0.0/28"
+    if not trusted.partition("/")[2].isdigit():
+        sys.exit(f"{trusted} has no prefix length; {remedy}")
+    try:
+        if ip_address(host) not in ip_network(trusted):
+            sys.exit(f"{host} is not in {trusted}, which may log in without a password; {remedy}")
+    except ValueError as error:
+        sys.exit(f"{error}; {remedy}")
+
+
 def main() -> None:
     programs, data, primary, own, sync = sys.argv[1:]
+    require_trust(own.rsplit(":", 1)[0], os.environ.get("TRUSTED", "127.0.0.0/8"))
     if not Path(programs, "postgres").exists():
         sys.exit(f"{programs} has no PostgreSQL; name its folder with --option programs=FOLDER")
     folder = Path(data, "postgres")
