@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from kubernetes_lab import REPOSITORY, Call, Lab, until
+from kubernetes_lab import REPOSITORY, Call, Lab, run_scenarios, until
 
 WORK, RIG, CHOICE = Path(sys.argv[1]), sys.argv[2], sys.argv[3]
 IMAGE = "localhost/job:1"
@@ -159,12 +159,6 @@ def first_shard(lab: Lab) -> str:
     return lab.kubectl(f"get pods {selector} -o name").removeprefix("pod/")
 
 
-def evict(lab: Lab, pod: str) -> None:
-    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
-    path = f"/api/v1/namespaces/{lab.name}/pods/{pod}/eviction"
-    lab.kubectl(f"create --raw {path} -f -", text=json.dumps(eviction))
-
-
 def kubernetes_nights(lab: Lab) -> None:
     install(lab, PASSING, cron="* * * * *")
     until("the CronJob starts a night", lambda: lab.items("jobs"))
@@ -178,7 +172,7 @@ def kubernetes_nights(lab: Lab) -> None:
     install(lab, FAILING)
     start(lab)
     await_slow_run(lab)
-    evict(lab, first_shard(lab))
+    lab.evict(first_shard(lab))
     ends(lab, "Failed", "exit code 1", "session.none")
     seeds.add(whole_night(lab, 1, 9))
     assert "1 of 2 combinations are complete" in lab.kubectl("logs -l job-name --tail -1")
@@ -247,7 +241,7 @@ def jobs_that_end_early(lab: Lab) -> None:
     call.process.terminate()
     was_judged(lab, call.exits(130))
     call, pod = long_job(lab)
-    evict(lab, pod)
+    lab.evict(pod)
     was_judged(lab, call.exits(3, "evicted"))
     # The deadline is moved, so that it comes during the load also on a slow machine.
     call, pod = long_job(lab, "--deadline 1h")
@@ -281,20 +275,4 @@ def refused_jobs(lab: Lab) -> None:
 SCENARIOS = [slurm_nights, slurm_lost_shard, kubernetes_nights, kubernetes_lost_shard]
 SCENARIOS += [runs_in_a_job, jobs_that_end_early, abandoned_jobs, refused_jobs]
 
-
-def main() -> None:
-    known = {scenario.__name__: scenario for scenario in SCENARIOS}
-    names = list(known) if CHOICE == "full" else CHOICE.split(",")
-    if not set(names) <= set(known):
-        sys.exit(f"give full, or some of: {','.join(known)}")
-    for name in names:
-        print(name, flush=True)
-        began, lab = time.monotonic(), Lab(WORK, name)
-        try:
-            known[name](lab)
-        finally:
-            lab.close()
-        print(f"  passed in {time.monotonic() - began:.0f} s", flush=True)
-
-
-main()
+run_scenarios(WORK, SCENARIOS, CHOICE)

@@ -5,9 +5,10 @@ import os
 import select
 import socket
 import subprocess
+import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import Any
@@ -79,7 +80,8 @@ def until(what: str, holds: Callable[[], object], limit: float = 120) -> float:
     began = time.monotonic()
     while not holds():
         assert time.monotonic() - began < limit, f"not within {limit} s: {what}"
-        time.sleep(0.3)
+        # Each call of kubectl takes processor time from the pods.
+        time.sleep(0.3 if limit <= 20 else 1.5)
     return time.monotonic() - began
 
 
@@ -188,6 +190,11 @@ class Lab:
     def shell(self, pod: str, script: str, container: str = "look") -> str:
         return self.kubectl(f"exec {pod} -c {container} -- sh -c", script)
 
+    def evict(self, pod: str) -> None:
+        eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
+        path = f"/api/v1/namespaces/{self.name}/pods/{pod}/eviction"
+        self.kubectl(f"create --raw {path} -f -", text=json.dumps(eviction))
+
     def create_etcd(self, shares_processes: bool = True) -> None:
         members = "".join(MEMBER.replace("POD", pod) for pod in PODS).replace("SPACE", self.name)
         text = STATEFUL_SET.replace("SHARES", json.dumps(shares_processes))
@@ -208,3 +215,19 @@ class Lab:
             file.write_text(json.dumps({"tribunal_schedule": 1, "faults": numbered}))
             flags += f" --schedule {file}"
         return self.call(f"run --cluster kubernetes --agent-image {agent} --rate 100 {flags}")
+
+
+def run_scenarios(work: Path, scenarios: Sequence[Callable[[Lab], None]], choice: str) -> None:
+    """Runs each chosen scenario in a new namespace. The choice is `full`, or NAME,NAME."""
+    known = {scenario.__name__: scenario for scenario in scenarios}
+    names = list(known) if choice == "full" else choice.split(",")
+    if not set(names) <= set(known):
+        sys.exit(f"give full, or some of: {','.join(known)}")
+    for name in names:
+        print(name, flush=True)
+        began, lab = time.monotonic(), Lab(work, name)
+        try:
+            known[name](lab)
+        finally:
+            lab.close()
+        print(f"  passed in {time.monotonic() - began:.0f} s", flush=True)

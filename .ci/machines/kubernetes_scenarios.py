@@ -2,13 +2,13 @@
 
 import json
 import re
+import subprocess
 import sys
-import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
-from kubernetes_lab import ETCD_IMAGE, PODS, REPOSITORY, Call, Lab, until
+from kubernetes_lab import ETCD_IMAGE, PODS, REPOSITORY, Call, Lab, run_scenarios, until
 
 WORK, CHOICE, REPETITIONS = Path(sys.argv[1]), sys.argv[2], int(sys.argv[3])
 NEW = f"--system {REPOSITORY}/systems/etcd --image {ETCD_IMAGE}"
@@ -200,6 +200,7 @@ def losses_in_existing_pods(lab: Lab) -> None:
         lose(lab, run, what, "db-0", "look")
         healed = until("no fault is in force", lambda: inside(lab) == calm, 20)
         print(f"  {what} lost: healed after {healed:.1f} s")
+        assert healed < 20
         await_end(lab, run, what)
         await_agents_end(lab)
         assert state(lab) == before
@@ -213,27 +214,32 @@ def cut_new_pods(lab: Lab) -> tuple[Call, str]:
     return run, pod
 
 
+def have_processes(containers: list[str]) -> bool:
+    """Asks the kernel, because Kubernetes reports the end of a container seconds later."""
+    search = 'grep -qsF "$0" /proc/[0-9]*/cgroup'
+    return subprocess.call(["sh", "-c", search, "\n".join(containers)]) == 0
+
+
 def losses_in_new_pods(lab: Lab) -> None:
     running = "pods --field-selector status.phase=Running"
+    containers: list[str] = []
     for what in ["controller", "link", "agent"] * REPETITIONS:
         run, pod = cut_new_pods(lab)
+        containers[:] = re.findall(r"//(\w+)", lab.kubectl("get pods -o jsonpath={..containerID}"))
+        assert containers and have_processes(containers)
         lose(lab, run, what, pod, "node")
-        ended = until("the pods end", lambda: not lab.items(running), 20)
-        gone = ended + until("no object is left", lambda: not lab.items("jobs,pods"), 70)
-        print(f"  {what} lost: pods ended after {ended:.1f} s, all gone after {gone:.1f} s")
+        ended = until("nodes and agents end", lambda: not have_processes(containers), 20)
+        assert ended < 20
+        known = ended + until("the pods end", lambda: not lab.items(running), 20 - ended)
+        gone = known + until("no object is left", lambda: not lab.items("jobs,pods"), 70)
+        print(f"  {what} lost: processes ended after {ended:.1f} s, all gone after {gone:.1f} s")
         await_end(lab, run, what)
-
-
-def evict(lab: Lab, pod: str) -> None:
-    eviction = {"apiVersion": "policy/v1", "kind": "Eviction", "metadata": {"name": pod}}
-    path = f"/api/v1/namespaces/{lab.name}/pods/{pod}/eviction"
-    lab.kubectl(f"create --raw {path} -f -", text=json.dumps(eviction))
 
 
 def bad_input(lab: Lab) -> None:
     run, pod = cut_new_pods(lab)
     lab.call("clean").exits(0, "nothing to remove")
-    evict(lab, pod)
+    lab.evict(pod)
     run.exits(3, pod, "evicted")
     run, _ = cut_new_pods(lab)
     run.process.kill()
@@ -280,7 +286,7 @@ def bad_existing_pods(lab: Lab) -> None:
     lab.run(EXISTING, agent="localhost/absent:1").exits(69, "cannot pull the image")
     run = lab.run(f"{EXISTING} --time-limit 100s", fault(CUT, "n1", 0, 90))
     run.await_faults(1)
-    evict(lab, "db-0")
+    lab.evict("db-0")
     run.exits(3, "db-0", "evicted")
     assert "drop" not in lab.shell("db-1", NETWORK)
 
@@ -289,20 +295,4 @@ SCENARIOS = [short, new_pods, clocks_and_disks, existing_pods, kills_last, delet
 SCENARIOS += [guards, bad_input, bad_existing_pods, crash_and_interrupt]
 SCENARIOS += [deletion_during_outages, losses_in_existing_pods, losses_in_new_pods]
 
-
-def main() -> None:
-    known = {scenario.__name__: scenario for scenario in SCENARIOS}
-    names = list(known) if CHOICE == "full" else CHOICE.split(",")
-    if not set(names) <= set(known):
-        sys.exit(f"give full, or some of: {','.join(known)}")
-    for name in names:
-        print(name, flush=True)
-        began, lab = time.monotonic(), Lab(WORK, name)
-        try:
-            known[name](lab)
-        finally:
-            lab.close()
-        print(f"  passed in {time.monotonic() - began:.0f} s", flush=True)
-
-
-main()
+run_scenarios(WORK, SCENARIOS, CHOICE)

@@ -96,7 +96,8 @@ def remains(hosts: list[str]) -> str:
 def odd_hosts() -> None:
     hosts = ["n1", "n2", "behind"]
     before = rig("state", *hosts)
-    flags = "--nemesis partition,kill,pause --time-limit 8 --rate 50"
+    # Without a time limit, so that on a busy machine the faults can wait for elections.
+    flags = "--nemesis partition,kill,pause --rate 50"
     run(["bare@n1", "csh@n2", "behind"], flags).ends(0)
     assert (rig("state", *hosts), remains(hosts)) == (before, "")
     Call("clean --hosts csh@n2").ends(0, "removed")
@@ -128,6 +129,14 @@ def bad_hosts() -> None:
         run([host], f"--ssh-config {config} --nemesis none").ends(ENVIRONMENT, text)
     doctor.ends(ENVIRONMENT, *errors.values())
     assert known == (WORK / "ssh-rig/known_hosts").read_text()
+
+
+def postgresql() -> None:
+    """It asks for no password, so the user must name the network that it trusts."""
+    flags = "--system ./systems/postgresql --nemesis partition:one --rate 20"
+    flags += f" --option programs={max(Path('/usr/lib/postgresql').glob('*/bin'))}"
+    run(HOSTS[:3], flags).ends(HARNESS, "--option trusted=")
+    run(HOSTS[:3], f"{flags} --option trusted=10.77.0.0/28").ends(0)
 
 
 def disaster(kind: str, hosts: list[str]) -> float:
@@ -267,6 +276,7 @@ def main(mode: str = "", repetitions: str = "10", *chosen: str) -> None:
     if mode == "full":
         scenarios["disasters"] = lambda: disasters(int(repetitions))
         others = [clusters, clocks_and_disks, repeats, running_already, sizes]
+        others += [postgresql]
         scenarios |= {it.__name__: it for it in others}
     else:
         scenarios["controller_killed"] = lambda: disaster("controller killed", HOSTS[:3])
