@@ -1,12 +1,13 @@
-//! Names that a system gives to its faults and their targets.
+//! Aims of faults, and the names that a system gives to its faults and their targets.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{FaultFamily, PlannedFault, PlannedKind, Targets};
+use crate::{FaultFamily, Place, PlannedFault, PlannedKind, Targets, Trigger};
 
-/// Parts of a planned fault that only its system can interpret.
+/// Parts of a planned fault that a plan has no place for: names of its system, and its ties to
+/// events and to other faults.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct FaultAim {
@@ -20,11 +21,31 @@ pub struct FaultAim {
     /// The only process of each target that is killed or paused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<String>,
+    /// Event that starts the fault. Only events from the planned time on count.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on: Option<Trigger>,
+    /// Event that ends the fault before its planned time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub until: Option<Trigger>,
+    /// Targets that take precedence over the planned ones.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub place: Option<Place>,
+    /// Whether the fault is also installed if it leaves no majority together with others.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub overlaps: bool,
 }
 
 impl FaultAim {
     /// Aim of a built-in fault of whole nodes in any group.
-    pub const NONE: &FaultAim = &FaultAim { own: None, group: None, process: None };
+    pub const NONE: &FaultAim = &FaultAim {
+        own: None,
+        group: None,
+        process: None,
+        on: None,
+        until: None,
+        place: None,
+        overlaps: false,
+    };
 
     /// Family of all own faults. Their systems get no built-in fault of this family.
     pub const OWN_FAMILY: FaultFamily = FaultFamily::Membership;
@@ -45,10 +66,24 @@ impl FaultAim {
 
     /// Targets as text, such as `leader of shard-a`.
     pub fn targets(&self, fault: &PlannedFault) -> String {
-        match &self.group {
-            Some(group) => format!("{} of {group}", fault.targets),
+        let targets = match self.place {
             None => fault.targets.to_string(),
+            Some(Place::Node) => "the event's node".to_owned(),
+            Some(Place::Peer) => "the event's peer".to_owned(),
+            Some(Place::Link) => "the event's link".to_owned(),
+            Some(Place::SameAs(id)) => format!("as fault {id}"),
+            Some(Place::OtherThan(id)) => format!("{} outside fault {id}", fault.targets),
+        };
+        match &self.group {
+            Some(group) => format!("{targets} of {group}"),
+            None => targets,
         }
+    }
+
+    /// The aim for a plan that has the real times and targets of the fault.
+    #[must_use]
+    pub fn recorded(&self) -> FaultAim {
+        FaultAim { on: None, until: None, place: None, overlaps: false, ..self.clone() }
     }
 }
 

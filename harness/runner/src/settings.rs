@@ -17,10 +17,11 @@ pub use layers::Entry;
 pub use origins::Origins;
 pub use sites::SiteSettings;
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use tribunal_history::{Nanos, Schedule};
+use tribunal_history::{FaultAim, FaultId, Nanos, Schedule};
 
 /// Settings as they were given. Their ranges are checked when the test is prepared.
 #[derive(Clone, Debug, Default)]
@@ -85,6 +86,8 @@ pub struct Settings {
     pub open: bool,
     /// Fault schedule as a value, instead of a file.
     pub faults: Option<Schedule>,
+    /// Aims of these faults.
+    pub aims: BTreeMap<FaultId, FaultAim>,
     /// Settings that name other machines.
     pub sites: SiteSettings,
     /// Settings of batches.

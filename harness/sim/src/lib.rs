@@ -30,6 +30,7 @@ mod membership;
 mod message_log;
 mod network;
 mod nodes;
+mod observations;
 mod packet_faults;
 mod queue;
 mod reached_marks;

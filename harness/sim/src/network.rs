@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use tribunal_cluster::LinkState;
-use tribunal_history::{LinkHeal, MessageFate, Nanos, NodeId};
+use tribunal_history::{Action, LinkHeal, MessageFate, Nanos, NodeId};
 use tribunal_nodes::erased::AnyMessage;
 use tribunal_nodes::{
     CLIENT_PROTOCOL, ClientId, Event, Hello, Request, decode_frame, encode_frame,
@@ -241,7 +241,11 @@ impl World<'_> {
 
     pub(crate) fn deliver_peer(&mut self, link: usize, message: AnyMessage) {
         let (from, to) = self.links[link].ends;
+        let label = self.wanted.receives.then(|| message.describe());
         self.event(usize::from(to) - 1, Event::Message { from: NodeId(from), message });
+        if let Some(label) = label {
+            self.observe(NodeId(to), Action::Receives, Some(NodeId(from)), label);
+        }
     }
 
     /// Returns true for a reply to an outstanding request.

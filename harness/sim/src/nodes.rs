@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use bytes::Bytes;
 use tribunal_cluster::{Cause, DriverEvent, NodeOutage};
-use tribunal_history::{Nanos, NodeId, NodeState, Note, Role};
+use tribunal_history::{Action, Nanos, NodeId, NodeState, Note, Role};
 use tribunal_nodes::erased::{AnyMessage, ReadyEffect};
 use tribunal_nodes::{
     Answer, ClientId, Event, Invariant, Response, encode_frame_into, guarded, words_of,
@@ -246,6 +246,9 @@ impl World<'_> {
     pub(crate) fn synced(&mut self, slot: usize, incarnation: u32) {
         if self.nodes[slot].incarnation == incarnation {
             self.act(slot, |running, now, entropy, output| running.synced(now, entropy, output));
+            if self.wanted.syncs {
+                self.observe(self.nodes[slot].node, Action::Syncs, None, (String::new(), None));
+            }
         }
     }
 
@@ -392,6 +395,9 @@ impl World<'_> {
 
     fn send_to_peer(&mut self, from: NodeId, to: NodeId, message: AnyMessage) {
         self.messages += 1;
+        if self.wanted.sends {
+            self.observe(from, Action::Sends, Some(to), message.describe());
+        }
         // Measuring takes time, so it is done only where traffic is the price of agreement.
         if self.options.config.object.is_eventual() {
             self.message_bytes += message.size() as u64;

@@ -17,6 +17,7 @@ use crate::draw_seeds::DrawSeeds;
 use crate::event::SimEvent;
 use crate::faults::Healing;
 use crate::message_log::MessageLog;
+use crate::observations::Wanted;
 use crate::queue::Queue;
 use crate::reached_marks::ReachedMarks;
 use crate::running_node::NodeOutput;
@@ -67,7 +68,8 @@ pub(crate) struct World<'a> {
     pub(crate) strobes: SortedMap<FaultId, Strobe>,
     /// Damage of all disks; decides which further disk faults are permitted.
     pub(crate) atlas: Atlas,
-    interpreter: &'a mut dyn Interpreter,
+    pub(crate) wanted: Wanted,
+    pub(crate) interpreter: &'a mut dyn Interpreter,
     watch: &'a mut dyn Watch,
     driver_events: VecDeque<DriverEvent>,
     commands: Vec<Command>,
@@ -132,6 +134,7 @@ impl<'a> World<'a> {
             healing: SortedMap::new(),
             strobes: SortedMap::new(),
             atlas: Atlas::new(endpoints as u16 - 1, Limits::WithinClaims),
+            wanted: Wanted::by(interpreter),
             interpreter,
             watch,
             driver_events: VecDeque::from([DriverEvent::Woke]),

@@ -4,7 +4,11 @@ mod absence;
 mod aims;
 mod changes;
 mod counting;
+mod places;
 mod targets;
+mod triggers;
+
+pub use places::hit_nodes;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,6 +71,9 @@ pub(super) struct Installation {
 pub(super) struct FaultEntry {
     pub(super) record: FaultRecord,
     pub(super) aim: FaultAim,
+    /// Waits for the events that start and end the fault.
+    start: Option<triggers::Wait>,
+    end: Option<triggers::Wait>,
     pub(super) stage: Stage,
     /// True if the fault was skipped because the cluster does not support it.
     pub(super) unsupported: bool,
@@ -95,6 +102,8 @@ impl FaultEntry {
         FaultEntry {
             record: FaultRecord::planned(planned),
             aim: FaultAim::default(),
+            start: None,
+            end: None,
             stage: Stage::Waiting,
             unsupported: false,
             invoked: 0,
@@ -165,6 +174,14 @@ impl FaultTracker {
 
     /// Start time of a waiting fault, if it is known.
     fn begins(&self, entry: &FaultEntry, load: Nanos) -> Option<Nanos> {
+        match &entry.start {
+            Some(wait) => wait.event.map(|event| event.due),
+            None => self.earliest(entry, load),
+        }
+    }
+
+    /// Planned time of a waiting fault, if it is known. Its event may come later.
+    fn earliest(&self, entry: &FaultEntry, load: Nanos) -> Option<Nanos> {
         match entry.record.planned.at {
             At::Time(offset) => Some(load + offset),
             At::After { fault, delay } => {
@@ -208,7 +225,7 @@ impl FaultTracker {
                     entry.skip(reason, out);
                 }
                 // These targets do not depend on roles.
-                None if entry.record.planned.targets.are_named() || entry.is_absent() => {
+                None if !entry.needs_roles() => {
                     self.resolve_one(index, now, (roles, node_mapping), out);
                 }
                 None => {
@@ -324,7 +341,7 @@ impl FaultTracker {
             if matches!(entry.stage, Stage::Waiting | Stage::Observing) {
                 // The gate would take a fault that has begun for one that the cluster refused.
                 entry.record.begun = None;
-                entry.skip("the load ended before the fault was due", out);
+                entry.skip(entry.never_due(), out);
             }
         }
         self.heal_all(now, out);

@@ -1,12 +1,14 @@
 //! Freedom of a live run to depart from its plan, and the state that it needs for that.
 
+use std::sync::{Arc, OnceLock};
+
 use tribunal_history::{Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
 use tribunal_nemesis::NemesisInfo;
 use tribunal_systems::{Failover, SystemTimes};
 
-use super::Run;
 use super::pacer::Pacer;
 use super::role_watch::RoleWatch;
+use super::{Run, RunOptions, Timeline};
 
 /// Longest wait for a failover of a system whose times are unknown.
 pub(super) const FAILOVER_MAX: Nanos = Nanos::from_secs(60);
@@ -34,6 +36,9 @@ pub struct Fitting {
     pub quiet_time: Nanos,
     /// Inputs of the run besides its plan.
     pub test: TestFile,
+    /// Place where the run leaves its observations when it ends; `None` if it keeps none.
+    #[doc(hidden)]
+    pub timeline: Option<Arc<OnceLock<Timeline>>>,
 }
 
 impl Fitting {
@@ -65,9 +70,18 @@ pub(super) struct Live {
 }
 
 impl Run {
+    /// Creates a run in virtual time, which takes only the inputs and the timeline of `fitting`.
+    #[doc(hidden)]
+    pub fn simulated(options: RunOptions, fitting: &Fitting) -> Run {
+        let mut run = Run::with_test(options, &fitting.test);
+        run.observing.keep_timeline(fitting.timeline.clone());
+        run
+    }
+
     /// Makes this a live run.
     pub(crate) fn fitted(mut self, fitting: Fitting) -> Run {
         self.faults.has_programs = !fitting.is_own_system;
+        self.observing.keep_timeline(fitting.timeline.clone());
         let roles = RoleWatch::new(self.plan.nodes);
         self.live =
             Some(Box::new(Live { fitting, pacer: Pacer::default(), roles, has_idle_links: false }));

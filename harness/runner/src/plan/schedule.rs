@@ -41,7 +41,11 @@ pub(super) fn schedule(
     };
     let given = match &sources.settings.schedule {
         Some(path) => Some(read_schedule(path)?),
-        None => sources.settings.faults.as_ref().map(|it| WrittenSchedule::new(it, &Aims::new())),
+        None => sources
+            .settings
+            .faults
+            .as_ref()
+            .map(|it| WrittenSchedule::new(it, &sources.settings.aims)),
     };
     let from_file = given.is_some().then(|| NEMESIS_FROM_FILE.to_owned());
     let flag = from_file.or(nemesis);

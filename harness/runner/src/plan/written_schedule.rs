@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::{
-    At, FaultAim, FaultFamily, FaultId, FaultNames, Nanos, PlannedFault, PlannedKind, Schedule,
-    Targets, TestFile,
+    At, FaultAim, FaultFamily, FaultId, FaultNames, Nanos, Place, PlannedFault, PlannedKind,
+    Schedule, Targets, TestFile, Trigger,
 };
 
 use crate::failure::{Failure, usage};
@@ -34,18 +34,41 @@ struct WrittenFault {
     group: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     process: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    place: Option<Place>,
     at: At,
     #[serde(skip_serializing_if = "Option::is_none")]
+    on: Option<Trigger>,
+    #[serde(skip_serializing_if = "Option::is_none")]
     lasts: Option<Nanos>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    until: Option<Trigger>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    overlaps: bool,
 }
 
 impl WrittenSchedule {
     pub(crate) fn new(schedule: &Schedule, aims: &Aims) -> WrittenSchedule {
         let write = |fault: &PlannedFault| {
             let PlannedFault { id, family, kind, targets, at, lasts } = fault.clone();
-            let FaultAim { own, group, process, .. } = aims.get(&id).cloned().unwrap_or_default();
+            let FaultAim { own, group, process, on, until, place, overlaps, .. } =
+                aims.get(&id).cloned().unwrap_or_default();
             let (family, kind, targets) = (Some(family), Some(kind), Some(targets));
-            WrittenFault { id, own, family, kind, targets, group, process, at, lasts }
+            WrittenFault {
+                id,
+                own,
+                family,
+                kind,
+                targets,
+                group,
+                process,
+                place,
+                at,
+                on,
+                lasts,
+                until,
+                overlaps,
+            }
         };
         let faults = schedule.faults.iter().map(write).collect();
         WrittenSchedule { tribunal_schedule: schedule.tribunal_schedule, faults }
@@ -72,12 +95,15 @@ impl WrittenFault {
     fn read(self, names: &FaultNames, test: &mut TestFile) -> Result<PlannedFault, String> {
         let mut aim = FaultAim::default();
         (aim.own, aim.group, aim.process) = (self.own, self.group, self.process);
+        (aim.on, aim.until) = (self.on, self.until);
+        (aim.place, aim.overlaps) = (self.place, self.overlaps);
         names.complete(&mut aim)?;
         let own = aim.own.as_deref().and_then(|name| names.own(name));
         if own.is_some() && self.family.is_some_and(|it| it != FaultAim::OWN_FAMILY) {
             return Err("an own fault needs no `family` and no `kind`".into());
         }
         let usual = own.map(|it| it.targets.clone()).filter(|it| !matches!(it, Targets::Turn(_)));
+        let usual = usual.or(aim.place.map(|_| Targets::One));
         let fault = PlannedFault {
             id: self.id,
             family: own

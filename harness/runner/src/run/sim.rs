@@ -83,7 +83,12 @@ pub(crate) fn simulate_in_memory(
     interrupts: &AtomicU32,
 ) -> (RunOutput, SimDetails) {
     let sim_options = SimOptions { message_log_options, ..sim_options(prepared) };
-    simulate_with(prepared, (Run::new(options), prepared.monitors()), sim_options, interrupts)
+    simulate_with(
+        prepared,
+        (Run::simulated(options, &prepared.fitting), prepared.monitors()),
+        sim_options,
+        interrupts,
+    )
 }
 
 /// Simulates a plan only for its verdict, which the checkers give. Monitors run only if a violation
@@ -93,7 +98,7 @@ pub(crate) fn simulate_for_verdict(
     interrupts: &AtomicU32,
 ) -> (RunOutput, SimDetails) {
     let monitors = if prepared.stop_on_violation { prepared.monitors() } else { Vec::new() };
-    let run = Run::new(run_options(prepared, true));
+    let run = Run::simulated(run_options(prepared, true), &prepared.fitting);
     simulate_with(prepared, (run, monitors), sim_options(prepared), interrupts)
 }
 
@@ -104,7 +109,7 @@ pub(crate) fn simulate_without(
     interrupts: &AtomicU32,
 ) -> (RunOutput, SimDetails) {
     let sim_options = SimOptions { withheld, ..sim_options(prepared) };
-    let run = Run::new(run_options(prepared, true));
+    let run = Run::simulated(run_options(prepared, true), &prepared.fitting);
     simulate_with(prepared, (run, prepared.monitors()), sim_options, interrupts)
 }
 
@@ -167,7 +172,7 @@ fn run_output(
 impl PreparedTest {
     /// Interpreter and options for [`tribunal_sim::simulate`].
     pub fn simulation(&self) -> (Run, SimOptions) {
-        (Run::new(run_options(self, true)), sim_options(self))
+        (Run::simulated(run_options(self, true), &self.fitting), sim_options(self))
     }
 
     /// Judges a simulation as one run of a batch.

@@ -63,7 +63,7 @@ impl FaultTracker {
         if let Some(spared) = self.spared.get(&self.entries[like].record.planned.id) {
             self.spared.insert(id, spared.clone());
         }
-        let aim = self.entries[like].aim.clone();
+        let aim = self.entries[like].aim.recorded();
         self.entries.push(FaultEntry { aim, ..FaultEntry::new(PlannedFault { id, ..fault }) });
         self.idle_until = None;
     }

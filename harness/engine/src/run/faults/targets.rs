@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::Command;
 use tribunal_history::{
-    Fault, FaultId, Link, Nanos, NodeId, PartitionShape, PlannedKind, Role, Roles, Targets,
-    Topology,
+    Fault, FaultId, Link, Nanos, NodeId, PartitionShape, Place, PlannedFault, PlannedKind, Role,
+    Roles, Targets, Topology,
 };
-use tribunal_nemesis::{Resolved, is_of_both_clocks, resolve_in, survivable_in};
+use tribunal_nemesis::{Resolved, Skip, is_of_both_clocks, resolve_in, survivable_in};
 
 use super::{FaultEntry, FaultTracker, RoleContext, Stage};
 use crate::run::Run;
@@ -17,6 +17,12 @@ use crate::run::role_watch::has_role;
 const INSTALL_TIMEOUT: Nanos = Nanos::from_secs(5);
 
 impl FaultEntry {
+    /// Whether the nodes must report their roles before the targets can be chosen.
+    pub(super) fn needs_roles(&self) -> bool {
+        let is_placed = self.aim.place.is_some_and(|it| !matches!(it, Place::OtherThan(_)));
+        !(is_placed || self.record.planned.targets.are_named() || self.is_absent())
+    }
+
     /// Nodes that the fault stops, or cuts off from the majority in both directions. A leader that
     /// keeps some links may rightly stay leader.
     pub(in crate::run) fn lost_nodes(&self, topology: &Topology) -> Vec<NodeId> {
@@ -68,7 +74,7 @@ impl FaultTracker {
         known: RoleContext<'_>,
         out: &mut Vec<Command>,
     ) {
-        let (roles, node_mapping) = known;
+        let (roles, _) = known;
         let down = self.stopped_nodes();
         self.follow_other_clock(index);
         let entry = &mut self.entries[index];
@@ -78,16 +84,10 @@ impl FaultTracker {
             return self.update_survivable();
         }
         entry.record.observed = Some(roles.clone());
-        let mut mapped =
-            node_mapping.map(|node_mapping| node_mapping.of_fault(&entry.record.planned));
-        if entry.takes_nodes_out() {
-            // Unlike a built-in change of members, it is also possible in the smallest clusters.
-            mapped.get_or_insert_with(|| entry.record.planned.clone()).kind = PlannedKind::Pause;
-        }
-        let group = entry.aim.group.as_deref().and_then(|name| self.topology.named(name));
-        let planned = mapped.as_ref().unwrap_or(&entry.record.planned);
-        match resolve_in(planned, roles, &self.topology, group, &down, self.seed) {
-            Ok(Resolved { mut fault, mut survivable }) => {
+        let chosen = self.choose(&self.entries[index], known, &down);
+        let entry = &mut self.entries[index];
+        match chosen {
+            Ok((planned, Resolved { mut fault, mut survivable })) => {
                 fault.kind = entry.record.planned.kind.installed();
                 let spared = self.spared.get(&fault.id);
                 if let Some(spared) = spared.filter(|it| fault.nodes.iter().any(|n| it.contains(n)))
@@ -108,8 +108,40 @@ impl FaultTracker {
                 out.push(Command::Install { fault, by: now + INSTALL_TIMEOUT });
                 self.update_survivable();
             }
-            Err(skip) => entry.skip(skip.to_string(), out),
+            Err(reason) => entry.skip(reason, out),
         }
+    }
+
+    /// Chooses the nodes or links of a fault. Also returns the fault as it was resolved.
+    fn choose(
+        &self,
+        entry: &FaultEntry,
+        (roles, node_mapping): RoleContext<'_>,
+        down: &BTreeSet<NodeId>,
+    ) -> Result<(PlannedFault, Resolved), String> {
+        let planned = &entry.record.planned;
+        let mut planned = node_mapping.map_or_else(|| planned.clone(), |it| it.of_fault(planned));
+        if entry.takes_nodes_out() {
+            // Unlike a built-in change of members, it is also possible in the smallest clusters.
+            planned.kind = PlannedKind::Pause;
+        }
+        if let Some(place) = entry.aim.place {
+            planned.targets = self.targets_at(entry, place, roles)?;
+        }
+        let group = entry.aim.group.as_deref().and_then(|name| self.topology.named(name));
+        let resolve = |planned: &PlannedFault, down: &BTreeSet<NodeId>| {
+            resolve_in(planned, roles, &self.topology, group, down, self.seed)
+        };
+        let resolved = match resolve(&planned, down) {
+            Err(Skip::NoMajority(_) | Skip::NoNodeLeft(_)) if entry.aim.overlaps => {
+                planned.targets =
+                    self.targets_besides(entry, down, roles).unwrap_or(planned.targets);
+                // `update_survivable` considers the nodes that are down.
+                resolve(&planned, &BTreeSet::new())
+            }
+            other => other,
+        };
+        resolved.map(|resolved| (planned, resolved)).map_err(|skip| skip.to_string())
     }
 
     /// Gives the second half of a fault of both clocks the nodes and the length of the first.

@@ -64,7 +64,7 @@ pub fn trace(
 
 fn traced_here(prepared: &PreparedTest, window: Option<(u64, u64)>) -> Digests {
     let options = SimOptions { window, ..sim_options(prepared) };
-    let mut run = Run::new(run::run_options(prepared, true));
+    let mut run = Run::simulated(run::run_options(prepared, true), &prepared.fitting);
     let monitors = OnlineMonitors::new(prepared.monitors(), prepared.stop_on_violation);
     let (done, _) =
         simulate_with_monitors(prepared, monitors, options, &mut run, &AtomicU32::new(0));

@@ -1,0 +1,74 @@
+//! Observations of a run in order of time, from which a hunt learns.
+
+use tribunal_history::sorted::SortedMap;
+use tribunal_history::{Action, Digest, LogPosition, Nanos, NodeId, Observation};
+
+/// Largest number of kinds in a timeline. Observations of further kinds are left out.
+const KINDS_MAX: usize = 2_000;
+/// Largest number of moments in a timeline.
+const MOMENTS_MAX: usize = 500_000;
+/// Largest number of moments of one kind, so that frequent ones leave room for the others.
+const OF_KIND_MAX: u32 = 50_000;
+
+/// Observations of a run.
+#[derive(Debug, Default)]
+pub struct Timeline {
+    /// Kinds of observations, in order of their first moments.
+    pub kinds: Vec<MomentKind>,
+    /// The observations.
+    pub moments: Vec<Moment>,
+    positions: SortedMap<u64, usize>,
+}
+
+/// Observations with the same action and shape.
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct MomentKind {
+    /// The action.
+    pub action: Action,
+    /// Shape of the text.
+    pub shape: String,
+    /// Digest of both.
+    pub digest: Digest,
+    /// Number of its moments.
+    pub count: u32,
+}
+
+/// An [`Observation`] with its time.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Moment {
+    /// Time since the run began.
+    pub time: Nanos,
+    /// Position in [`Timeline::kinds`].
+    pub kind: usize,
+    /// See [`Observation::node`].
+    pub node: NodeId,
+    /// See [`Observation::peer`].
+    pub peer: Option<NodeId>,
+    /// See [`Observation::term`].
+    pub term: Option<u64>,
+    /// See [`Observation::log`].
+    pub log: Option<LogPosition>,
+}
+
+impl Timeline {
+    /// Appends an observation whose text has this shape.
+    pub fn add(&mut self, time: Nanos, seen: &Observation<'_>, shape: &str) {
+        let Observation { node, action, peer, term, log, .. } = *seen;
+        let digest = Digest::of(shape.as_bytes()).with(action as u64);
+        let kind = match self.positions.get(&digest.0) {
+            Some(kind) => *kind,
+            None if self.kinds.len() == KINDS_MAX => return,
+            None => {
+                self.positions.insert(digest.0, self.kinds.len());
+                self.kinds.push(MomentKind { action, shape: shape.to_owned(), digest, count: 0 });
+                self.kinds.len() - 1
+            }
+        };
+        if self.moments.len() < MOMENTS_MAX && self.kinds[kind].count < OF_KIND_MAX {
+            self.kinds[kind].count += 1;
+            self.moments.push(Moment { time, kind, node, peer, term, log });
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Things that a node is seen to do. They start faults and guide a hunt; no checker reads them.
+
+use serde::{Deserialize, Serialize};
+
+use crate::NodeId;
+
+/// Largest length of a [`shape`] in bytes.
+const SHAPE_BYTES_MAX: usize = 160;
+
+/// Kind of an [`Observation`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Action {
+    /// The node takes a role: `leader`, `candidate` or `follower`.
+    Becomes,
+    /// The node is ready after a start, or goes on after a pause.
+    Starts,
+    /// The node reports a coverage mark.
+    Reaches,
+    /// An operation at the node ends, such as `write ok` or `read info timeout`.
+    Answers,
+    /// The node sends something to another.
+    Sends,
+    /// The node receives a message of another.
+    Receives,
+    /// The node has synced a file.
+    Syncs,
+    /// The node renames a file.
+    Renames,
+    /// The node prints a line.
+    Prints,
+}
+
+impl Action {
+    /// The word in schedules and reports.
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            Action::Becomes => "becomes",
+            Action::Starts => "starts",
+            Action::Reaches => "reaches",
+            Action::Answers => "answers",
+            Action::Sends => "sends",
+            Action::Receives => "receives",
+            Action::Syncs => "syncs",
+            Action::Renames => "renames",
+            Action::Prints => "prints",
+        }
+    }
+}
+
+/// Position of a node's replicated log.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct LogPosition {
+    /// Index of the last entry.
+    pub last: u64,
+    /// Index of the last committed entry.
+    pub committed: u64,
+}
+
+/// One thing that a node did.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Observation<'a> {
+    /// The node.
+    pub node: NodeId,
+    /// Kind of the observation.
+    pub action: Action,
+    /// Role, mark, label of the message, file or line; may be empty.
+    pub what: &'a str,
+    /// Other end of a message.
+    pub peer: Option<NodeId>,
+    /// Term of the role or of the message.
+    pub term: Option<u64>,
+    /// Position of the node's log afterwards.
+    pub log: Option<LogPosition>,
+}
+
+impl<'a> Observation<'a> {
+    /// Creates an observation without the optional parts.
+    pub const fn new(node: NodeId, action: Action, what: &'a str) -> Observation<'a> {
+        Observation { node, action, what, peer: None, term: None, log: None }
+    }
+}
+
+/// Writes into `out` the words of a text that stay equal from run to run: those without a digit,
+/// separated by single spaces, up to 160 bytes.
+pub fn shape(text: &str, out: &mut String) {
+    out.clear();
+    for word in text.split(|it: char| !it.is_alphanumeric()) {
+        if word.is_empty() || word.bytes().any(|byte| byte.is_ascii_digit()) {
+            continue;
+        }
+        if out.len() + word.len() >= SHAPE_BYTES_MAX {
+            break;
+        }
+        if !out.is_empty() {
+            out.push(' ');
+        }
+        out.push_str(word);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shaped(text: &str) -> String {
+        let mut out = "old".to_owned();
+        shape(text, &mut out);
+        out
+    }
+
+    #[test]
+    fn a_shape_has_no_times_ids_or_punctuation() {
+        let line = "2026-03-01T10:00:01Z [INFO] 8e9e05c5 became leader at term 12";
+        assert_eq!(shaped(line), "INFO became leader at term");
+        assert_eq!(shaped("wal/0000000000000001.wal"), "wal wal");
+        assert_eq!(shaped("größer: 3"), "größer");
+    }
+
+    #[test]
+    fn a_long_text_is_cut_between_words() {
+        let cut = shaped(&"wört ".repeat(100));
+        assert!((150..=SHAPE_BYTES_MAX).contains(&cut.len()) && cut.ends_with(" wört"), "{cut}");
+        assert_eq!(shaped(&cut), cut);
+    }
+}

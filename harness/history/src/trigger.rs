@@ -1,0 +1,80 @@
+//! Events that start or end a fault, and targets that follow from an event or an earlier fault.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Action, FaultId, Nanos};
+
+/// Event for which a fault waits.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+#[non_exhaustive]
+pub struct Trigger {
+    /// What a node must do.
+    pub event: Action,
+    /// Words that the event's [shape](crate::shape) must have in a row; empty for any. The label of
+    /// a message must begin with them.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub what: String,
+    /// Number of such events that pass first.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub skip: u32,
+    /// Time from the event to the start or the heal, in nanoseconds.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub delay: Nanos,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+impl Trigger {
+    /// Creates a trigger that acts at once at the first such event.
+    pub fn new(event: Action, what: &str) -> Trigger {
+        Trigger { event, what: what.to_owned(), skip: 0, delay: Nanos::ZERO }
+    }
+}
+
+/// A clause such as `20 ms after a node becomes leader`, or `a node syncs` without a delay.
+impl fmt::Display for Trigger {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.delay > Nanos::ZERO {
+            write!(f, "{} after ", self.delay)?;
+        }
+        write!(f, "a node {}", self.event.as_str())?;
+        match (self.event, self.what.as_str()) {
+            (_, "") => {}
+            (Action::Becomes, role) => write!(f, " {role}")?,
+            (_, what) => write!(f, " '{what}'")?,
+        }
+        if self.skip > 0 { write!(f, " (event {})", u64::from(self.skip) + 1) } else { Ok(()) }
+    }
+}
+
+/// Targets that follow from a fault's event, or from an earlier fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Place {
+    /// The node of the event.
+    Node,
+    /// The other end of the event's message; without one, any other node.
+    Peer,
+    /// The links between these two, in the direction of the fault as the node sees it.
+    Link,
+    /// The nodes of an earlier fault. Those of a cut are its smaller side.
+    SameAs(FaultId),
+    /// Nodes that an earlier fault spared. The fault's targets choose among them.
+    OtherThan(FaultId),
+}
+
+impl Place {
+    /// The earlier fault, if the place depends on one.
+    pub const fn earlier(self) -> Option<FaultId> {
+        match self {
+            Place::SameAs(id) | Place::OtherThan(id) => Some(id),
+            Place::Node | Place::Peer | Place::Link => None,
+        }
+    }
+}
