@@ -114,7 +114,7 @@ pub(crate) enum Command {
     Merge(MergeArgs),
     /// Find a planted bug and explain it, in under 20 seconds.
     Demo(DemoArgs),
-    /// Reduce a failing simulation to a small one.
+    /// Reduce a failing run to a small one, and write a regression test.
     Shrink(ShrinkArgs),
     /// Repeat a simulation byte for byte, or repeat a live run and count its failures.
     Replay(ReplayArgs),
@@ -171,21 +171,32 @@ pub(crate) enum Command {
     before_help = "\x1b[1mExamples:\x1b[0m
   tribunal run --cluster sim --swarm --runs 1000 --bug session.none
   tribunal shrink latest                        keep only the operations and faults that matter
+  tribunal shrink latest --system ./mine        a live run of your own system
   tribunal run --plan latest                    repeat the small run",
-    after_help = "Shrinking records every event of the run and removes them step by step: faults, keys, clients,
-operations, nodes, and the random effects of the network. It simulates and checks each candidate,
-and accepts only those that fail the same checker in the same way. The result is a new run."
+    after_help = "Shrinking removes faults, clients, keys and time while the run still fails in the same way; from a
+simulation also single operations, nodes and random delays. A live candidate must fail often enough.
+The result is a new run. Commit its regression.json: `tribunal run --plan FILE` ends with 1 while
+the bug is there, and with 0 after the fix."
 )]
 pub(crate) struct ShrinkArgs {
-    /// Failing simulation: its folder, its name, or `latest`.
+    /// Failing run: its folder, its name, or `latest`.
     #[arg(default_value = "latest")]
     pub run: String,
-    /// Time after which no further candidate is tried.
-    #[arg(long, value_name = "TIME", default_value = "60s")]
-    pub time_limit: String,
+    /// Time after which no further candidate is tried [default: 60s; 10m for a live run]
+    #[arg(long, value_name = "TIME")]
+    pub time_limit: Option<String>,
+    /// Folder of the system, if the run tested one that a folder describes
+    #[arg(long, value_name = "FOLDER")]
+    pub system: Option<String>,
+    /// Program, if the run tested one that speaks Maelstrom's protocol
+    #[arg(long, value_name = "PROGRAM", conflicts_with = "system")]
+    pub maelstrom: Option<String>,
     /// Open the report of the small run in the browser.
     #[arg(long)]
     pub open: bool,
+    /// Flags that name other machines.
+    #[command(flatten, next_help_heading = "Other machines")]
+    pub sites: SiteArgs,
 }
 
 /// Flags of the hidden `trace`.

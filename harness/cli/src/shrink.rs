@@ -1,17 +1,26 @@
-//! `tribunal shrink`: reduces a failing simulation to a small one.
+//! `tribunal shrink`: reduces a failing run to a small one.
 
-use tribunal_runner::unstable::{parse_time, shrink};
+use tribunal_runner::unstable::{Settings, parse_time, shrink};
 
 use crate::args::{Cli, ShrinkArgs};
 use crate::exit::{Exit, Failure, usage};
+use crate::output;
 use crate::run::finish;
 
 /// Runs `tribunal shrink`.
 pub(crate) fn command(cli: &Cli, args: &ShrinkArgs) -> Result<Exit, Failure> {
-    let budget = parse_time(&args.time_limit)
+    let budget = args
+        .time_limit
+        .as_deref()
+        .map(parse_time)
+        .transpose()
         .map_err(|reason| usage(format!("--time-limit: {reason}"), "write it as 60s or 2m"))?;
-    let shrunk = shrink(&cli.context(), &args.run, budget.to_duration())?;
+    let (system, maelstrom) = (args.system.clone(), args.maelstrom.clone());
+    let settings =
+        Settings { system, maelstrom, sites: args.sites.settings(), ..Settings::default() };
+    let shrunk = shrink(&cli.context(), &settings, &args.run, budget.map(|it| it.to_duration()))?;
     let exit = finish(cli, shrunk.run, args.open)?;
+    output::progress(format!("\n{}", shrunk.lines.join("\n")));
     // The claim allows this failure, so the run has no violation. Its verdict may be *unknown* only
     // because a few operations do not pass the gates.
     Ok(if shrunk.is_expected && exit == Exit::Unknown { Exit::Valid } else { exit })

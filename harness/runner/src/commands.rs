@@ -7,7 +7,6 @@ use tribunal_systems::{System, is_folder, maelstrom_command};
 
 use crate::clusters;
 use crate::context::Context;
-use crate::run::failure_kinds;
 use crate::settings::SiteSettings;
 use crate::text::quoted;
 
@@ -27,16 +26,14 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
     let needs_programs =
         trial.commands.iter().any(|it| it.0 == CHECK_AGAIN && it.1.contains(&system));
     let programs = if needs_programs { &*system } else { "" };
+    let is_shrunk =
+        trial.plan.script.is_some() || trial.settings.iter().any(|it| it.name == "shrunk from");
+    let examine = if is_shrunk { "replay" } else { "shrink" };
     match (trial.verdict, trial.state) {
         (Verdict::Invalid, RunState::Interrupted) if is_simulated(trial) => {
             command("run --plan", "")
         }
-        (Verdict::Invalid, _) if is_simulated(trial) => {
-            let is_shrunk = trial.plan.script.is_some();
-            let cannot_shrink =
-                is_shrunk || failure_kinds(trial).iter().all(|it| it.is_about_recovery());
-            command(if cannot_shrink { "replay" } else { "shrink" }, "")
-        }
+        (Verdict::Invalid, _) if is_simulated(trial) => command(examine, ""),
         (Verdict::Invalid, _) => {
             let shown = trial.findings.iter().any(|it| it.witness.is_some());
             if shown { command("check", programs) } else { command("report", " --open") }
@@ -66,7 +63,7 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
             None => command("show", ""),
         },
         (Verdict::Valid, _) if is_simulated(trial) && !trial.expected.is_empty() => {
-            command(if trial.plan.script.is_some() { "replay" } else { "shrink" }, "")
+            command(examine, "")
         }
         (Verdict::Valid, _) if trial.thresholds.iter().any(|it| it.passed == Some(false)) => {
             command("report", " --open")
@@ -200,7 +197,7 @@ mod tests {
         suggests(&trial, " replay latest");
         trial.plan.script = None;
         trial.findings[0].anomaly = tribunal_engine::PROGRESS.into();
-        suggests(&trial, " replay latest");
+        suggests(&trial, " shrink latest");
         trial.state = RunState::Interrupted;
         suggests(&trial, " run --plan latest");
     }

@@ -38,6 +38,7 @@ mod mutation_tests;
 mod mutator;
 mod observer;
 mod plan;
+mod regression;
 mod replay;
 mod run;
 mod settings;

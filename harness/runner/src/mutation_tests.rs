@@ -8,7 +8,7 @@ use tribunal_history::{Bundle, Nanos, Plan, Promise, Status};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::mutator::{mutate, mutate_text};
-use crate::plan::{PreparedTest, prepare_with, spec};
+use crate::plan::{Aims, PreparedTest, prepare_aimed, spec};
 use crate::run::sim_summary;
 use crate::run::threshold::Threshold;
 use crate::settings::Settings;
@@ -37,7 +37,7 @@ fn small() -> Settings {
 }
 
 fn prepared(settings: &Settings, base: Option<Plan>) -> Result<PreparedTest, Failure> {
-    prepare_with(settings, base, &Context::new("store".as_ref()))
+    prepare_aimed(settings, base, Aims::new(), &Context::new("store".as_ref()))
 }
 
 fn is_usage_with_help(failure: &Failure) -> bool {

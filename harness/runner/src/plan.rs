@@ -17,10 +17,10 @@ mod system;
 mod written_schedule;
 
 pub use consistency_model::isolation_levels;
-pub(crate) use files::with_absolute_paths;
+pub(crate) use files::{read_plan_text, with_absolute_paths};
 pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
-pub(crate) use schedule::aimed_spec;
+pub(crate) use schedule::{aimed_spec, nemesis_of_given};
 pub use schedule::{spec, spec_for_any_folder};
 pub(crate) use system::is_jepsens_workload;
 pub(crate) use system::load;
@@ -84,26 +84,13 @@ impl SettingSources<'_> {
 /// If a name is unknown, a number is out of range, a file cannot be read, or the system does not
 /// support the workload.
 pub fn prepare(settings: &Settings, context: &Context) -> Result<PreparedTest, Failure> {
-    let base =
-        settings.plan.as_deref().map(|name| files::read_plan(&context.store, name)).transpose()?;
-    let aims =
-        settings.plan.as_deref().map(|name| files::read_aims(&context.store, name)).transpose()?;
+    let read = |name| files::read_plan(&context.store, name, &settings.options);
+    let (base, aims) = settings.plan.as_deref().map(read).transpose()?.unzip();
     prepare_aimed(settings, base, aims.unwrap_or_default(), context)
 }
 
-/// Determines the plan of a run that repeats `base`; flags take precedence.
-///
-/// # Errors
-/// As [`prepare`].
-pub(crate) fn prepare_with(
-    settings: &Settings,
-    base: Option<Plan>,
-    context: &Context,
-) -> Result<PreparedTest, Failure> {
-    prepare_aimed(settings, base, Aims::new(), context)
-}
-
-/// As [`prepare_with`], for a plan whose faults have aims.
+/// Determines the plan of a run that repeats `base`, whose faults have these aims; flags take
+/// precedence.
 ///
 /// # Errors
 /// As [`prepare`].
@@ -228,6 +215,10 @@ fn seed(sources: &mut SettingSources<'_>) -> Result<Seed, Failure> {
 
 fn bugs(sources: &mut SettingSources<'_>, system: &dyn SystemUnderTest) -> Result<BugSet, Failure> {
     let flags = &sources.settings.bug;
+    if *flags == ["none"] {
+        sources.value("bug", Some("none".into()), |_| String::new(), String::new);
+        return Ok(BugSet::default());
+    }
     let stored = sources.base.as_ref().map(|plan| plan.bugs.names().to_vec());
     let names = if flags.is_empty() { stored.unwrap_or_default() } else { flags.clone() };
     let known: Vec<_> = system.bugs().iter().map(|bug| bug.name).collect();

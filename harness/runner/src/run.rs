@@ -19,7 +19,7 @@ pub(crate) use options::run_options;
 pub use post_run::{report_name, report_page};
 pub(crate) use sim_summary::{
     Examined, FailureKind, Repeated, SimSummary, examine, expected_failure_kinds, failure_kinds,
-    repeat_simulation, sim_summary,
+    repeat_simulation, sim_summary, timed_failures,
 };
 
 use std::path::PathBuf;

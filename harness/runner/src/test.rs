@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use humantime::format_duration;
-use tribunal_history::Schedule;
+use tribunal_history::{Schedule, Status};
 
 use crate::batch::run_batch;
 use crate::clusters;
@@ -20,6 +20,7 @@ use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::observer::Observer;
 use crate::plan::{PreparedTest, prepare};
+use crate::regression::{Retested, run_regression};
 use crate::replay::{ReplaySettings, replay};
 use crate::run::run;
 use crate::settings::Settings;
@@ -147,15 +148,38 @@ impl Test {
         Runs::new(outside_runtime(|| run_batch(&self.context, &settings))?, &self.context.store)
     }
 
-    /// Reduces a failing simulation of this test to a small one that fails in the same way, and
+    /// Reduces a failing run of this test to a small one that fails in the same way, and
     /// stores that as a new run. `run` is a [`Run`], its folder or its name. Tries no further
     /// candidate after `time_limit`.
     ///
     /// # Errors
-    /// If the run is missing or changed, was not simulated, or does not fail any more.
+    /// If the run is missing or changed, or does not fail any more.
     pub fn shrink(&self, run: impl AsRef<Path>, time_limit: Duration) -> Result<Run, Failure> {
-        let shrunk = shrink(&self.context, &run.as_ref().to_string_lossy(), time_limit)?;
+        let (settings, name) = (self.settings()?, run.as_ref().to_string_lossy());
+        let shrunk = outside_runtime(|| shrink(&self.context, &settings, &name, Some(time_limit)))?;
         Run::new(shrunk.run, shrunk.line)
+    }
+
+    /// Performs a regression test, such as the `regression.json` in the folder of a shrunk run,
+    /// with the parts, options and planted bugs of this test.
+    ///
+    /// # Errors
+    /// With [`Status::Invalid`] if a run has a violation; with another status if the file cannot be
+    /// read, or the runs are inconclusive.
+    pub fn regression(&self, file: impl AsRef<Path>) -> Result<(), Failure> {
+        let name = file.as_ref().to_string_lossy().into_owned();
+        let Settings { system, maelstrom, sites, options, bug, .. } = self.settings()?;
+        let plan = Some(name.clone());
+        let settings =
+            Settings { system, maelstrom, sites, options, bug, plan, ..Settings::default() };
+        let retested = outside_runtime(|| run_regression(&self.context, &settings))?;
+        let Retested { status, failed, mut sentence, .. } = retested.ok_or_else(|| {
+            usage(format!("{name} is not a regression test"), "see docs/shrink.md")
+        })?;
+        if let Some((done, line)) = failed {
+            sentence = format!("{sentence}\n{}", Run::new(done, line)?);
+        }
+        if status == Status::Valid { Ok(()) } else { Err(Failure::new(status, sentence, "")) }
     }
 
     /// Simulates a stored run again with the nodes and the workload of this test, and requires the

@@ -14,6 +14,7 @@ pub use crate::interrupts::InterruptCounter;
 pub use crate::plan::{
     PreparedTest, isolation_levels, prepare, served_by, spec, spec_for_any_folder,
 };
+pub use crate::regression::{Retested, run_regression};
 pub use crate::replay::{ReplaySettings, replay};
 pub use crate::run::sim::trace;
 pub use crate::run::threshold::{Threshold, is_missed};
@@ -24,7 +25,7 @@ pub use crate::settings::{
     BatchSettings, Entry, FailOn, Origins, Settings, SiteSettings, counted_status, counts,
     parse_time, parse_time_with_unit,
 };
-pub use crate::shrink::shrink;
+pub use crate::shrink::{Shrunk, shrink};
 pub use crate::store::bundle::change_since_run;
 pub use crate::store::index::{
     FILE_BYTES_MAX, Links, OpenFolder, StoreReader, is_campaign_result, parse_trial, write_index,

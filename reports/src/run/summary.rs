@@ -305,8 +305,18 @@ impl Summary {
         }
     }
 
-    /// Adds facts that matter for every verdict: planted bugs, an interruption, a harness error.
+    /// Adds facts that matter for every verdict: the result of shrinking, planted bugs, an
+    /// interruption, a harness error.
     fn add_conditions(&mut self, trial: &Trial) {
+        for setting in trial.settings.iter().filter(|it| it.origin == "shrink") {
+            let start = match setting.name.as_str() {
+                "shrunk faults" => "Faults before and after shrinking:",
+                "needs" => "The violation needs:",
+                "fails" => "This plan fails",
+                _ => continue,
+            };
+            self.paragraph.push(format!("{start} {}.", clean(&setting.value, 3 * SENTENCE_MAX)));
+        }
         let bugs: Vec<String> =
             trial.plan.bugs.names().iter().take(8).map(|name| clean(name, 60)).collect();
         if !bugs.is_empty() {

@@ -50,7 +50,7 @@ pub(crate) struct RunArgs {
     /// Set an option of the system, workload or cluster; can be repeated
     #[arg(long = "option", value_name = "NAME=VALUE", help_heading = SYSTEM)]
     pub options: Vec<String>,
-    /// Plant a bug in the nodes; can be repeated
+    /// Plant a bug in the nodes; can be repeated. `none` removes those of --plan
     #[arg(long, value_name = "NAME", help_heading = SYSTEM)]
     pub bug: Vec<String>,
     /// Operations of the clients (see `tribunal list`) [default: register]
@@ -115,7 +115,7 @@ pub(crate) struct RunArgs {
     /// faults
     #[arg(long, help_heading = PLAN)]
     pub swarm: bool,
-    /// Repeat a run: its name, folder or plan.json; flags override
+    /// Repeat a run: its name, folder, plan.json or regression test; flags override
     #[arg(long, value_name = "RUN|FILE", help_heading = PLAN)]
     pub plan: Option<String>,
     /// Print the plan and the first operations without running them

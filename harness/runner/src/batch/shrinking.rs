@@ -17,6 +17,7 @@ use super::RunningBatch;
 use crate::commands::replay_step;
 use crate::context::Context;
 use crate::interrupts::InterruptCounter;
+use crate::settings::Settings;
 
 /// Largest number of examples that a batch shrinks.
 const EXAMPLES_MAX: usize = 8;
@@ -69,7 +70,8 @@ fn shrink(
     let failed = |error: std::io::Error| error.to_string();
     let store = &context.store;
     let Some(program) = context.repeating_program() else {
-        let shrunk = crate::shrink::shrink(context, run_id, SHRINK_LIMIT);
+        let shrunk =
+            crate::shrink::shrink(context, &Settings::default(), run_id, Some(SHRINK_LIMIT));
         return shrunk.map(|it| it.line).map_err(|failure| failure.message);
     };
     let mut command = program_command(program);

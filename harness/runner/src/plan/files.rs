@@ -8,6 +8,7 @@ use tribunal_history::{Plan, TestFile};
 use super::{Aims, WrittenSchedule};
 use crate::failure::{Failure, usage};
 use crate::input;
+use crate::regression::Regression;
 use crate::settings::{Settings, parse_time_with_unit};
 use crate::store::stored::plan_of;
 
@@ -42,18 +43,31 @@ fn plan_path(store: &Path, name: &str) -> Result<PathBuf, Failure> {
     Ok(folder.path().join("plan.json"))
 }
 
-pub(super) fn read_plan(store: &Path, name: &str) -> Result<Plan, Failure> {
+/// Plan and aims of a run, a `plan.json` or a regression test, for a run with these options.
+pub(super) fn read_plan(
+    store: &Path,
+    name: &str,
+    options: &[String],
+) -> Result<(Plan, Aims), Failure> {
     let path = plan_path(store, name)?;
-    let text = read_flag("--plan", &path)?;
-    plan_of(text.as_bytes()).map_err(|invalid_plan| {
+    let text = read_plan_text(&path)?;
+    if let Some(regression) = Regression::read(&path, &text)? {
+        regression.require_options(options)?;
+        return Ok((regression.plan, regression.aims));
+    }
+    let plan = plan_of(text.as_bytes()).map_err(|invalid_plan| {
         let message = format!("--plan {}: {}", path.display(), invalid_plan.reason);
         usage(message, "give a run or its plan.json")
-    })
+    })?;
+    Ok((plan, read_aims(&path)?))
+}
+
+pub(crate) fn read_plan_text(path: &Path) -> Result<String, Failure> {
+    read_flag("--plan", path)
 }
 
 /// Aims of the faults of a stored plan, from the `test.json` beside its `plan.json`.
-pub(super) fn read_aims(store: &Path, name: &str) -> Result<Aims, Failure> {
-    let plan = plan_path(store, name)?;
+fn read_aims(plan: &Path) -> Result<Aims, Failure> {
     let path = plan.with_file_name(TestFile::NAME);
     if !plan.ends_with("plan.json") || !path.is_file() {
         return Ok(Aims::new());

@@ -2,8 +2,11 @@
 
 use tribunal_engine::scripted;
 use tribunal_history::{
-    At, FaultRecord, Nanos, Phase, PhaseSpan, Plan, PlannedFault, Record, Schedule, Script,
+    At, FaultAim, FaultRecord, Nanos, Phase, PhaseSpan, Plan, PlannedFault, Record, Schedule,
+    Script,
 };
+
+use super::{Aims, PreparedTest};
 
 /// Shortest load that a plan may have.
 pub(crate) const LOAD_MIN: Nanos = Nanos::from_millis(10);
@@ -24,7 +27,8 @@ pub(crate) fn record_plan(plan: &Plan, record: &Record, phases: &[PhaseSpan]) ->
     let weather = plan.script.as_ref().and_then(|script| script.weather.clone());
     // Keep the order of the plan, because faults that end at the same time are healed in this
     // order.
-    let record_of = |fault: &PlannedFault| record.faults.iter().find(|it| it.planned == *fault);
+    let record_of =
+        |fault: &PlannedFault| record.faults.iter().find(|it| it.planned.id == fault.id);
     let faults = plan.schedule.faults.iter().filter_map(record_of);
     let faults = faults.filter_map(|fault| resolved(fault, load, healed));
     Some(Plan {
@@ -33,6 +37,22 @@ pub(crate) fn record_plan(plan: &Plan, record: &Record, phases: &[PhaseSpan]) ->
         time_limit: ended.since(load).max(LOAD_MIN),
         ..plan.clone()
     })
+}
+
+/// The test for plans of [`record_plan`], which already have the times and targets that events
+/// gave, and end where the run ended.
+pub(crate) fn for_recorded_plans(prepared: &PreparedTest) -> PreparedTest {
+    let mut prepared = PreparedTest { stop_on_violation: false, ..prepared.clone() };
+    record_aims(&mut prepared.fitting.test.faults);
+    prepared
+}
+
+/// Removes all that the actual times and targets of the faults replace.
+pub(crate) fn record_aims(aims: &mut Aims) {
+    aims.retain(|_, aim| {
+        *aim = aim.recorded();
+        *aim != *FaultAim::NONE
+    });
 }
 
 /// Installed fault with its actual targets and times. Without an earlier heal, the fault lasts

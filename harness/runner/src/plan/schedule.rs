@@ -102,6 +102,11 @@ pub(super) fn schedule(
     Ok(fitting)
 }
 
+/// Value of a plan's `nemesis` with which its faults are never drawn again.
+pub(crate) const fn nemesis_of_given(schedule: &Schedule) -> &'static str {
+    if schedule.faults.is_empty() { "none" } else { NEMESIS_FROM_FILE }
+}
+
 /// Refuses faults of nodes that name a node which is never harmed.
 fn require_harmed(schedule: &Schedule, topology: &Topology) -> Result<(), Failure> {
     for fault in schedule.faults.iter().filter(|fault| fault.kind.on_nodes().is_some()) {

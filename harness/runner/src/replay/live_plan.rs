@@ -1,14 +1,15 @@
 //! Plan for repeating a recorded run on a live cluster.
 
 use tribunal_history::{
-    At, FaultRecord, Injection, Nanos, NodeEvent, NodeId, Note, Phase, Plan, PlannedFault, Record,
-    Setting, Status,
+    At, FaultRecord, Injection, Nanos, NodeEvent, NodeId, Note, Phase, Plan, PlannedFault, Setting,
+    Status,
 };
 use tribunal_nemesis::LeaderTracker;
 
 use crate::clusters::CLUSTERS;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::plan::recorded::record_aims;
 use crate::plan::{PreparedTest, prepare_aimed};
 use crate::replay::ReplaySettings;
 use crate::settings::Settings;
@@ -28,11 +29,13 @@ pub(super) fn plan_for_cluster(
     // Live runs of older versions have no bundle, but can still be repeated.
     let bundle = stored.bundle()?;
     let mut plan = stored.plan(bundle.as_ref())?;
+    let mut aims = stored.aims(bundle.as_ref())?;
     let mut left_out = Vec::new();
     cluster.clone_into(&mut plan.cluster);
     left_out.extend(without_foreign_options(&mut plan, cluster));
     if settings.keeps_targets == Some(true) {
         left_out.extend(use_recorded_faults(&mut plan, stored, context)?);
+        record_aims(&mut aims);
     }
     let names_leaders = plan.script.is_some() && settings.keeps_targets != Some(true);
     let leaders = if names_leaders { leaders(stored, context)? } else { Vec::new() };
@@ -40,10 +43,7 @@ pub(super) fn plan_for_cluster(
     let (system, maelstrom) = (settings.system.clone(), settings.maelstrom.clone());
     let sites = settings.sites.clone();
     let settings = Settings { sites, system, maelstrom, stop_on_violation, ..Settings::default() };
-    let test = stored.folder.test_file().map_err(|error| {
-        Failure::new(Status::History, error.to_string(), "restore the file that the run wrote")
-    })?;
-    let mut prepared = prepare_aimed(&settings, Some(plan), test.faults, context)?;
+    let mut prepared = prepare_aimed(&settings, Some(plan), aims, context)?;
     prepared.leaders = leaders;
     prepared.settings.push(Setting {
         name: "replayed from".into(),
@@ -72,7 +72,7 @@ fn use_recorded_faults(
     stored: &StoredRun,
     context: &Context,
 ) -> Result<Option<String>, Failure> {
-    let (load, record) = (load_began(stored)?, recorded(stored, context)?);
+    let (load, record) = (load_began(stored)?, stored.record(context)?);
     let planned = plan.schedule.faults.len();
     plan.schedule.faults =
         record.faults.iter().filter_map(|fault| recorded_fault(fault, load)).collect();
@@ -84,7 +84,7 @@ fn use_recorded_faults(
 /// Leaders of the replayed run, each with the start of its leadership since the load began. The
 /// recorded plan names nodes by their numbers, so the replay must know which of them was leader.
 fn leaders(stored: &StoredRun, context: &Context) -> Result<Vec<(Nanos, NodeId)>, Failure> {
-    let (load, record) = (load_began(stored)?, recorded(stored, context)?);
+    let (load, record) = (load_began(stored)?, stored.record(context)?);
     let mut tracker = LeaderTracker::new(stored.trial.plan.nodes);
     for event in &record.node_events {
         match event {
@@ -105,19 +105,6 @@ fn load_began(stored: &StoredRun) -> Result<Nanos, Failure> {
         let message = format!("the load of run {} never began", stored.trial.run_id);
         Failure::new(Status::Usage, message, "repeat its plan with `tribunal run --plan`")
     })
-}
-
-fn recorded(stored: &StoredRun, context: &Context) -> Result<Record, Failure> {
-    let damaged =
-        |message| Failure::new(Status::History, message, "restore the file that the run wrote");
-    if let Some(change) = crate::store::bundle::change_since_run(&stored.folder) {
-        return Err(damaged(change));
-    }
-    let (record, warnings) = stored.folder.record().map_err(|error| damaged(error.to_string()))?;
-    for warning in warnings {
-        context.say(format!("warning: {warning}"));
-    }
-    Ok(record)
 }
 
 /// The fault as it was installed, with explicit targets and its start time. `None` if it was not

@@ -13,7 +13,7 @@ use super::Replayed;
 use super::compare::difference;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::prepare_with;
+use crate::plan::prepare_aimed;
 use crate::run::{Repeated, failure_kinds, repeat_simulation};
 use crate::settings::Settings;
 use crate::store::bundle;
@@ -66,7 +66,8 @@ pub(super) fn reproduce(context: &Context, stored: &StoredRun) -> Result<Replaye
     require_steps(&bundle, trace, stored)?;
     let plan = stored.plan(Some(&bundle))?;
     let settings = Settings { stop_on_violation: bundle.stop_on_violation, ..Settings::default() };
-    let mut prepared = prepare_with(&settings, Some(plan.clone()), context)?;
+    let aims = stored.aims(Some(&bundle))?;
+    let mut prepared = prepare_aimed(&settings, Some(plan.clone()), aims, context)?;
     prepared.plan = plan;
     prepared.judges_prefixes = bundle.formats.iter().any(|(name, _)| name == bundle::PREFIXES);
     let now = repeat_simulation(&prepared, &AtomicU32::new(0));

@@ -241,18 +241,24 @@ impl Examined {
 /// Simulates and checks a run, and collects its kinds of failure.
 pub(crate) fn examine(prepared: &PreparedTest, interrupts: &AtomicU32) -> Examined {
     let Repeated { trial, record, details } = repeat_simulation(prepared, interrupts);
+    let (failing, times) = timed_failures(&trial).into_iter().unzip();
+    Examined { failing, times, record, phases: trial.phases, events: details.events }
+}
+
+/// Kinds of failure in the order of [`Examined::failing`], each with its first time since the start
+/// of the load.
+pub(crate) fn timed_failures(trial: &Trial) -> Vec<(FailureKind, Option<Nanos>)> {
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load).map(|span| span.began);
-    let kinds = failure_kinds(&trial).into_iter().chain(expected_failure_kinds(&trial));
+    let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
     let mut bad: Vec<_> = trial.violations().map(|it| it.at).zip(kinds).collect();
     bad.sort_on_cached(|(at, kind)| (kind.is_expected, at.unwrap_or(Nanos::MAX)));
-    let (mut failing, mut times) = (Vec::new(), Vec::new());
+    let mut failures = Vec::new();
     for (at, kind) in bad {
-        if !failing.contains(&kind) {
-            failing.push(kind);
-            times.push(at.map(|at| at.since(load.unwrap_or_default())));
+        if !failures.iter().any(|(known, _)| *known == kind) {
+            failures.push((kind, at.map(|at| at.since(load.unwrap_or_default()))));
         }
     }
-    Examined { failing, times, record, phases: trial.phases, events: details.events }
+    failures
 }
 
 #[cfg(test)]

@@ -64,6 +64,7 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
                 "replay",
                 &format!(" --times 20{system}{sites}"),
             ),
+            command("shrink it, if it failed", "shrink", &format!("{system}{sites}")),
         ],
     };
     let programs = if prepared.test().own.is_empty() { "" } else { &system };

@@ -1,130 +1,102 @@
-//! Tests whether candidates fail in the same way, within a time limit.
+//! Tests whether candidates fail in the same way: by simulations, or by live runs.
 
-use std::time::{Duration, Instant};
+mod live_runs;
+mod simulations;
+
+pub(super) use live_runs::{LiveRuns, failure_in};
+pub(super) use simulations::Simulations;
 
 use tribunal_history::sorted::SortedMap;
-use tribunal_history::{Nanos, Plan};
+use tribunal_history::{FaultId, FaultRecord, Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
 
-use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use super::budget::Budget;
 use crate::plan::PreparedTest;
-use crate::run::{Examined, FailureKind, examine};
+use crate::run::FailureKind;
 
-/// Longest time limit: a year. A longer one could overflow the clock.
-const BUDGET_MAX: Duration = Duration::from_secs(365 * 86_400);
-
-/// Reason for testing no more candidates.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum StopReason {
-    /// The time limit was reached.
-    Time,
-    /// The user interrupted the command.
-    Interrupted,
-}
-
-/// Simulates and checks candidates.
-pub(super) struct Oracle {
-    prepared: PreparedTest,
-    interrupt_counter: InterruptCounter,
-    begun: Instant,
-    deadline: Instant,
-    /// Kind of failure that the candidates must show.
-    pub(super) target_failure: FailureKind,
-    pub(super) candidates: u64,
-    /// Other kinds of failure, with the number of candidates that showed them.
-    pub(super) others: SortedMap<FailureKind, u64>,
-    /// Time of the failure in the last accepted candidate, since the start of its load.
-    pub(super) failed_at: Option<Nanos>,
-    /// Number of events in the last accepted candidate.
-    pub(super) events: u64,
-    /// Number of events in all candidates.
-    pub(super) simulated_events: u64,
-}
-
-impl Oracle {
-    /// Simulates the original run. Its first kind of failure is the one that candidates must show.
-    /// Also returns the record of the run. `None` if the run does not fail.
+/// Performs candidates.
+pub(super) trait Oracle {
+    /// Performs one run; `None` unless it fails in the same way.
     ///
     /// # Errors
-    /// If signals cannot be handled.
-    pub(super) fn new(
-        mut prepared: PreparedTest,
-        budget: Duration,
-    ) -> Result<Option<(Oracle, Examined)>, Failure> {
-        let interrupt_counter = prepared.context.count_interrupts()?;
-        let begun = Instant::now();
-        let examined = examine(&prepared, interrupt_counter.interrupts());
-        let Some(target_failure) = examined.failing.first().cloned() else { return Ok(None) };
-        // The recorded plan already ends where the run ended.
-        prepared.stop_on_violation = false;
-        let oracle = Oracle {
-            prepared,
-            interrupt_counter,
-            begun,
-            deadline: begun + budget.min(BUDGET_MAX),
-            target_failure,
-            candidates: 0,
-            others: SortedMap::new(),
-            failed_at: None,
-            events: examined.events,
-            simulated_events: 0,
-        };
-        Ok(Some((oracle, examined)))
-    }
+    /// If no further run can be made.
+    fn run(&mut self, candidate: &Candidate) -> Result<Option<FailedRun>, Stopped>;
 
-    /// Whether a candidate fails in the same way. Returns false without a test when the time is up.
-    pub(super) fn fails(&mut self, plan: &Plan) -> bool {
-        self.stop_reason().is_none() && self.fails_now(plan)
-    }
+    /// Whether a candidate has the same result in every run.
+    fn is_exact(&self) -> bool;
 
-    /// As [`Oracle::fails`], regardless of the time limit.
-    pub(super) fn fails_now(&mut self, plan: &Plan) -> bool {
-        self.simulate(plan).is_some()
-    }
+    /// See [`Budget::spent`].
+    fn spent(&self) -> f64;
+}
 
-    /// Simulates a candidate, regardless of the time limit. Returns its record if it fails in the
-    /// same way. `None` after an interrupt, which may have cut the simulation short.
-    pub(super) fn simulate(&mut self, plan: &Plan) -> Option<Examined> {
-        self.candidates += 1;
-        self.prepared.plan = plan.clone();
-        let examined = examine(&self.prepared, self.interrupt_counter.interrupts());
-        self.simulated_events += examined.events;
-        if self.interrupt_counter.is_interrupted() {
-            return None;
+/// The time is up, the user has interrupted, or the machine fails.
+pub(super) struct Stopped;
+
+/// Inputs of a run.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Candidate {
+    pub(super) plan: Plan,
+    pub(super) test: TestFile,
+}
+
+impl Candidate {
+    pub(super) fn of(prepared: &PreparedTest) -> Candidate {
+        Candidate { plan: prepared.plan.clone(), test: prepared.test().clone() }
+    }
+}
+
+/// Times and targets of a run that failed.
+#[derive(Clone, Debug)]
+pub(super) struct FailedRun {
+    /// Time of the failure since the start of the load.
+    pub(super) at: Option<Nanos>,
+    /// Installed faults, each with its start since the start of the load, in this order.
+    pub(super) faults: Vec<(Nanos, FaultRecord)>,
+}
+
+impl FailedRun {
+    pub(super) fn new(at: Option<Nanos>, record: &Record, phases: &[PhaseSpan]) -> FailedRun {
+        let load = phases.iter().find(|span| span.phase == Phase::Load);
+        let load = load.map_or(Nanos::ZERO, |span| span.began);
+        let mut faults: Vec<(Nanos, FaultRecord)> = Vec::new();
+        for fault in &record.faults {
+            let Some(start) = fault.installed.map(|at| at.since(load)) else { continue };
+            faults.insert(faults.partition_point(|it| it.0 <= start), (start, fault.clone()));
         }
-        if let Some(at) = examined.fails_as(&self.target_failure) {
-            self.failed_at = at;
-            self.events = examined.events;
-            return Some(examined);
-        }
-        if let Some(other) = examined.failing.first() {
-            *self.others.entry(other.clone()).or_default() += 1;
-        }
-        None
+        FailedRun { at, faults }
     }
 
-    /// Whether at least half of the time limit has passed.
-    pub(super) fn is_half_over(&self) -> bool {
-        let now = Instant::now();
-        self.stop_reason().is_some()
-            || now.duration_since(self.begun) > (self.deadline - self.begun) / 2
+    /// Start and record of a fault, if it was installed.
+    pub(super) fn fault(&self, id: FaultId) -> Option<&(Nanos, FaultRecord)> {
+        self.faults.iter().find(|(_, fault)| fault.planned.id == id)
     }
+}
 
-    /// Reason for testing no more candidates; `None` to continue.
-    pub(super) fn stop_reason(&self) -> Option<StopReason> {
-        if self.interrupt_counter.is_interrupted() {
-            return Some(StopReason::Interrupted);
-        }
-        (Instant::now() >= self.deadline).then_some(StopReason::Time)
+/// Goal and counts that both oracles have.
+pub(super) struct Effort {
+    pub(super) budget: Budget,
+    /// Kind of failure that the candidates must show.
+    pub(super) target: FailureKind,
+    pub(super) runs: u64,
+    /// Other kinds of failure, with the number of runs that showed them.
+    pub(super) others: SortedMap<FailureKind, u64>,
+}
+
+impl Effort {
+    pub(super) fn new(budget: Budget, target: FailureKind) -> Effort {
+        Effort { budget, target, runs: 0, others: SortedMap::new() }
     }
+}
 
-    /// Time since shrinking began.
-    pub(super) fn took(&self) -> Nanos {
-        self.begun.elapsed().into()
-    }
+/// Number of runs that failed in the same way, and of all runs.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Count {
+    pub(super) failed: u64,
+    pub(super) tried: u64,
+}
 
-    /// Settings for running this plan.
-    pub(super) fn into_prepared(self, plan: Plan) -> PreparedTest {
-        PreparedTest { plan, ..self.prepared }
+impl Count {
+    pub(super) fn add(&mut self, has_failed: bool) {
+        self.failed += u64::from(has_failed);
+        self.tried += 1;
     }
 }

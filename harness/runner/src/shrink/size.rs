@@ -1,49 +1,35 @@
 //! Size of a failing plan.
 
-use tribunal_history::{Nanos, Plan};
+use tribunal_history::Plan;
+use tribunal_history::sorted::SortedSet;
 
-use super::plan_parts::distinct_keys;
-
-/// Size of a failing plan.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Size {
-    pub(super) operations: usize,
-    pub(super) faults: usize,
-    processes: usize,
-    nodes: u16,
-    options: usize,
-    lasts: Nanos,
+/// Describes the change from one plan to a smaller one. Both have a script, or neither.
+pub(super) fn change(before: &Plan, after: &Plan) -> String {
+    let pairs = figures(before).into_iter().zip(figures(after));
+    let mut parts: Vec<String> =
+        pairs.map(|((name, before), (_, after))| format!("{name} {before} → {after}")).collect();
+    parts.extend(after.script.as_ref().map(|script| match script.weather.as_deref() {
+        None => "random delays kept".to_owned(),
+        Some([]) => "no random delays".to_owned(),
+        Some(spans) => format!("random delays in {} spans", spans.len()),
+    }));
+    parts.join("   ")
 }
 
-impl Size {
-    pub(super) fn of(plan: &Plan) -> Size {
-        Size {
-            operations: plan.script.as_ref().map_or(0, |script| script.operations.len()),
-            faults: plan.schedule.faults.len(),
-            processes: distinct_keys(plan, |operation| operation.process).len(),
-            nodes: plan.nodes,
-            options: plan.options.len(),
-            lasts: plan.time_limit,
-        }
-    }
-
-    /// Describes the change from this size to another.
-    pub(super) fn to(self, after: Size) -> String {
-        format!(
-            "operations {} → {}   faults {} → {}   processes {} → {}   nodes {} → {}   \
-             options {} → {}   load {} → {}",
-            self.operations,
-            after.operations,
-            self.faults,
-            after.faults,
-            self.processes,
-            after.processes,
-            self.nodes,
-            after.nodes,
-            self.options,
-            after.options,
-            self.lasts,
-            after.lasts,
-        )
-    }
+fn figures(plan: &Plan) -> Vec<(&'static str, String)> {
+    let faults = ("faults", plan.schedule.faults.len().to_string());
+    let load = ("load", plan.time_limit.to_string());
+    let Some(script) = &plan.script else {
+        let keys = plan.options.get("keys").map_or("default", String::as_str).to_owned();
+        return vec![faults, ("clients", plan.concurrency.to_string()), ("keys", keys), load];
+    };
+    let processes: SortedSet<_> = script.operations.iter().map(|it| it.process).collect();
+    vec![
+        ("operations", script.operations.len().to_string()),
+        faults,
+        ("processes", processes.len().to_string()),
+        ("nodes", plan.nodes.to_string()),
+        ("options", plan.options.len().to_string()),
+        load,
+    ]
 }

@@ -2,9 +2,11 @@
 
 use serde::Deserialize;
 use tribunal_engine::RunFolder;
-use tribunal_history::{Bundle, Digest, Plan, Status, Trial};
+use tribunal_history::{Bundle, Digest, Plan, Record, Status, TestFile, Trial};
 
+use crate::context::Context;
 use crate::failure::Failure;
+use crate::plan::Aims;
 use crate::store::bundle;
 use crate::store::bundle::BUNDLE_FILE;
 
@@ -89,6 +91,41 @@ impl StoredRun {
             false => bad(reason, restore),
         })
     }
+
+    /// Aims of the plan's faults. With a bundle, also checks that they are unchanged.
+    ///
+    /// # Errors
+    /// If `test.json` is damaged or changed.
+    pub(crate) fn aims(&self, bundle: Option<&Bundle>) -> Result<Aims, Failure> {
+        let test = self.folder.test_file().map_err(|error| damaged(error.to_string()))?;
+        let bundled = bundle.and_then(|it| it.files.iter().find(|it| it.name == TestFile::NAME));
+        let digest = self.folder.read_bytes(TestFile::NAME).ok().map(|text| Digest::of(&text));
+        if bundled.is_some_and(|bundled| Some(bundled.digest) != digest) {
+            let place = self.folder.path().join(TestFile::NAME);
+            return Err(damaged(format!("{}: it was changed since the run", place.display())));
+        }
+        Ok(test.faults)
+    }
+
+    /// History, faults and node events.
+    ///
+    /// # Errors
+    /// If one of their files is damaged or changed.
+    pub(crate) fn record(&self, context: &Context) -> Result<Record, Failure> {
+        if let Some(change) = bundle::change_since_run(&self.folder) {
+            return Err(damaged(change));
+        }
+        let (record, warnings) =
+            self.folder.record().map_err(|error| damaged(error.to_string()))?;
+        for warning in warnings {
+            context.say(format!("warning: {warning}"));
+        }
+        Ok(record)
+    }
+}
+
+fn damaged(message: String) -> Failure {
+    Failure::new(Status::History, message, "restore the file that the run wrote")
 }
 
 fn made_by(bundle: &Bundle) -> String {
@@ -100,7 +137,6 @@ mod tests {
     use tribunal_history::{Program, StoredFile};
 
     use super::*;
-    use crate::context::Context;
     use crate::plan::prepare;
     use crate::settings::Settings;
 

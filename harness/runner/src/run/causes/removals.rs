@@ -12,7 +12,7 @@ use tribunal_reports::first_violation;
 
 use super::{BUDGET, checker_of};
 use crate::plan::PreparedTest;
-use crate::plan::recorded::{record_plan, until};
+use crate::plan::recorded::{for_recorded_plans, record_plan, until};
 use crate::run::sim;
 
 /// Number of simulated events after which no further experiment starts.
@@ -70,7 +70,7 @@ impl<'a> Experiments<'a> {
             plan = until(&plan, (at.since(load) + plan.operation_timeout).min(plan.time_limit));
         }
         let experiments = Experiments {
-            prepared: PreparedTest { stop_on_violation: false, ..prepared.clone() },
+            prepared: for_recorded_plans(prepared),
             finding,
             checker: checker_of(finding, prepared),
             key: counterexample_key(finding, &record.history),

@@ -6,8 +6,7 @@ use tribunal_history::{Nanos, Plan, PlannedFault, ScriptedOperation, Span};
 use super::ddmin::ddmin;
 use super::plan_parts::{distinct_keys, length, spans, window};
 use super::step::Step;
-use super::{Shrinker, longest_duration, step};
-use crate::observer::Activity;
+use super::{ScriptPasses, longest_duration, step};
 use crate::plan::recorded::{record_plan, until};
 
 /// Largest number of rounds over all steps.
@@ -25,10 +24,10 @@ const WINDOW_LENGTHS: [Nanos; 3] = [Nanos::from_secs(2), Nanos::from_secs(4), Na
 /// Time for which the load continues after the failure.
 const LOAD_AFTER_FAILURE: Nanos = Nanos::from_millis(10);
 
-impl Shrinker {
+impl ScriptPasses<'_> {
     /// Applies all steps in rounds, until none succeeds, the time is up, or [`ROUNDS_MAX`] rounds
     /// are done.
-    pub(super) fn shrink(&mut self) {
+    pub(in crate::shrink) fn shrink(&mut self) {
         self.shorten_load();
         self.search_windows();
         self.shorten_load();
@@ -44,11 +43,10 @@ impl Shrinker {
                 self.random_steps();
             }
             self.remove_random_delays();
-            if round > 0 && before == self.plan || self.oracle.stop_reason().is_some() {
+            if round > 0 && before == self.plan || self.oracle.is_over() {
                 break;
             }
         }
-        self.observer.activity(Activity::Ended);
     }
 
     /// Searches short windows of a long run for the same failure, with other seeds and with the
@@ -61,7 +59,7 @@ impl Shrinker {
         }
         let (base, events_before) = (self.plan.clone(), self.oracle.simulated_events);
         for number in 1.. {
-            if self.oracle.is_half_over()
+            if self.oracle.effort.budget.spent() > 0.5
                 || self.oracle.simulated_events - events_before > WINDOW_SEARCH_EVENTS_MAX
             {
                 break;
@@ -113,7 +111,7 @@ impl Shrinker {
         // Skip a refused step in this round. An accepted step changes the list, so continue at the
         // same position.
         while let Some(step) = steps(&self.plan).get(number)
-            && self.oracle.stop_reason().is_none()
+            && !self.oracle.is_over()
         {
             if !self.try_with_other_seeds(&step.of(&self.plan)) {
                 number += 1;
@@ -129,7 +127,7 @@ impl Shrinker {
             .clamp(SEEDS_PER_CANDIDATE.0, SEEDS_PER_CANDIDATE.1);
         (0..seeds).any(|number| {
             let seed = if number == 0 { first } else { first.child_at("shrink", number) };
-            self.oracle.stop_reason().is_none() && self.try_plan(Plan { seed, ..plan.clone() })
+            !self.oracle.is_over() && self.try_plan(Plan { seed, ..plan.clone() })
         })
     }
 

@@ -1,0 +1,133 @@
+//! The faults of a failed run in words.
+
+use tribunal_history::{
+    Direction, FaultAim, FaultRecord, Link, Nanos, PartitionShape, Place, PlannedFault,
+    PlannedKind, Targets,
+};
+
+use super::oracle::FailedRun;
+use super::roles::Hit;
+use crate::run::FinishedRun;
+
+/// Largest number of faults in a sentence, and in a list.
+const SENTENCE_FAULTS_MAX: usize = 6;
+const LISTED_FAULTS_MAX: usize = 20;
+/// Largest number of links that are named.
+const LINKS_MAX: usize = 4;
+
+/// A sentence such as `a pause of the leader for 7 s, then a cut of n2 for 500 ms`.
+pub(crate) fn needs(run: &FinishedRun) -> String {
+    let faults = FailedRun::new(None, &run.record, &run.trial.phases).faults;
+    let (mut sentence, mut healed) = (String::new(), None);
+    for (start, fault) in faults.iter().take(SENTENCE_FAULTS_MAX) {
+        sentence += match healed {
+            None => "",
+            Some(healed) if *start < healed => ", meanwhile ",
+            Some(_) => ", then ",
+        };
+        sentence += &phrase(fault, run);
+        healed = Some(*start + fault.planned.lasts.unwrap_or(Nanos::MAX));
+    }
+    match faults.len() {
+        0 => "no fault".to_owned(),
+        1..=SENTENCE_FAULTS_MAX => sentence,
+        all => format!("{sentence}, and {} more", all - SENTENCE_FAULTS_MAX),
+    }
+}
+
+/// A line for each installed fault, with its start.
+pub(super) fn schedule_lines(run: &FinishedRun) -> Vec<String> {
+    let faults = FailedRun::new(None, &run.record, &run.trial.phases).faults;
+    let line = |(start, fault): &(Nanos, FaultRecord)| {
+        format!("  at {:>7}   fault {}: {}", brief(*start), fault.planned.id, phrase(fault, run))
+    };
+    let more = faults.len().saturating_sub(LISTED_FAULTS_MAX);
+    let more = (more > 0).then(|| format!("  and {more} more in schedule.json"));
+    faults.iter().take(LISTED_FAULTS_MAX).map(line).chain(more).collect()
+}
+
+fn phrase(fault: &FaultRecord, run: &FinishedRun) -> String {
+    let aim = run.record.test().aim(fault.planned.id);
+    let start = match &aim.on {
+        Some(on) if on.delay == Nanos::ZERO => format!("when {on}, "),
+        Some(on) => format!("{on}, "),
+        None => String::new(),
+    };
+    let end = match (&aim.until, fault.planned.lasts) {
+        (Some(until), _) => format!(" until {until}"),
+        (None, Some(lasts)) => format!(" for {}", brief(lasts)),
+        (None, None) => String::new(),
+    };
+    format!("{start}{} {}{end}", action(&fault.planned, aim), targets(fault, aim, run))
+}
+
+/// Words for a kind of fault, which its targets follow.
+fn action(fault: &PlannedFault, aim: &FaultAim) -> String {
+    let words = match fault.kind {
+        _ if aim.own.is_some() => return format!("'{}' on", aim.describe(fault)),
+        _ if fault.is_absence() => "an absence of",
+        PlannedKind::Partition { shape, .. } if !fault.targets.are_named() => match shape {
+            PartitionShape::OneWay(Direction::Inbound) => "an inbound cut of",
+            PartitionShape::OneWay(Direction::Outbound) => "an outbound cut of",
+            PartitionShape::Bridge => "a bridge that cuts",
+            PartitionShape::MajoritiesRing => "a ring that cuts",
+            PartitionShape::Halves | PartitionShape::One => "a cut of",
+        },
+        PlannedKind::Partition { .. } => "a cut of",
+        PlannedKind::ClientCut { .. } => "a cut between the clients and",
+        PlannedKind::LoseReply => "lost replies of",
+        PlannedKind::Kill => "a kill of",
+        PlannedKind::Pause => "a pause of",
+        PlannedKind::Power => "a power cut of",
+        PlannedKind::Suspend => "a suspension of",
+        PlannedKind::Leave => "a removal of",
+        PlannedKind::HandOver => "a hand-over by",
+        _ => return format!("a {} fault ({}) of", fault.family, fault.describe()),
+    };
+    aim.process.as_ref().map_or_else(|| words.to_owned(), |process| format!("{words} {process} on"))
+}
+
+fn targets(fault: &FaultRecord, aim: &FaultAim, run: &FinishedRun) -> String {
+    let Hit { nodes, role } = Hit::of(fault, run.record.test(), run.trial.plan.nodes);
+    let links = fault.resolved.as_ref().map_or(&[][..], |it| &it.links);
+    let has_reverse = |link: &Link| links.contains(&Link { from: link.to, to: link.from });
+    let planned = &fault.planned.targets;
+    let is_cut = matches!(fault.planned.kind, PlannedKind::Partition { .. });
+    let is_one_way = is_cut && planned.are_named() && !links.iter().all(has_reverse);
+    let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+    let names = names.join(" and ");
+    let group = aim.group.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
+    match (aim.place, role) {
+        (Some(Place::Node), _) => "that node".to_owned(),
+        (Some(Place::Peer), _) => "its peer".to_owned(),
+        (Some(Place::Link), _) => "the link to its peer".to_owned(),
+        (Some(Place::SameAs(id)), _) => format!("the target of fault {id}"),
+        _ if nodes.is_empty() || is_one_way => {
+            let once = links.iter().filter(|link| link.from < link.to || !has_reverse(link));
+            let arrow = |link| if has_reverse(link) { "↔" } else { "→" };
+            let all: Vec<_> = once.map(|it| format!("{}{}{}", it.from, arrow(it), it.to)).collect();
+            if all.len() > LINKS_MAX { format!("{} links", all.len()) } else { all.join(" and ") }
+        }
+        _ if nodes.len() > 1 && nodes.len() == usize::from(run.trial.plan.nodes) => {
+            "all nodes".to_owned()
+        }
+        (None, Some(role)) if role == *planned => match (role, nodes.len()) {
+            (Targets::Follower, _) => format!("a follower{group}"),
+            (_, 1) => format!("the leader{group}"),
+            (_, count) => format!("{count} nodes with the leader{group}"),
+        },
+        (_, Some(Targets::Leader)) if nodes.len() == 1 => format!("the leader {names}"),
+        _ => names,
+    }
+}
+
+/// A time without needless zeros: `7 s` for `7.00 s`.
+fn brief(time: Nanos) -> String {
+    let text = time.to_string();
+    match text.split_once(' ').filter(|(number, _)| number.contains('.')) {
+        Some((number, unit)) => {
+            format!("{} {unit}", number.trim_end_matches('0').trim_end_matches('.'))
+        }
+        None => text,
+    }
+}

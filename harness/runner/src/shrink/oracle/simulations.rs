@@ -1,0 +1,104 @@
+//! Oracle that simulates candidates in memory.
+
+use tribunal_history::{Nanos, Plan};
+
+use super::{Candidate, Count, Effort, FailedRun, Oracle, Stopped};
+use crate::observer::Activity;
+use crate::plan::PreparedTest;
+use crate::regression::seed_of_run;
+use crate::run::{Examined, examine};
+
+/// Largest number of other seeds for the rate of the result, and of their events together.
+const RATE_SEEDS_MAX: u64 = 100;
+const RATE_EVENTS_MAX: u64 = 200_000;
+
+/// Simulates and checks candidates.
+pub(in crate::shrink) struct Simulations {
+    pub prepared: PreparedTest,
+    pub effort: Effort,
+    /// Time of the failure in the last accepted candidate, since the start of its load.
+    pub failed_at: Option<Nanos>,
+    /// Number of events in the last accepted candidate.
+    pub events: u64,
+    /// Number of events in all candidates.
+    pub simulated_events: u64,
+}
+
+impl Simulations {
+    /// `events` are those of the original run.
+    pub(in crate::shrink) const fn new(
+        prepared: PreparedTest,
+        effort: Effort,
+        events: u64,
+    ) -> Simulations {
+        Simulations { prepared, effort, failed_at: None, events, simulated_events: 0 }
+    }
+
+    pub(in crate::shrink) fn is_over(&self) -> bool {
+        self.effort.budget.is_over()
+    }
+
+    /// Simulates a candidate, regardless of the time limit. Returns its record if it fails in the
+    /// same way. `None` after an interrupt, which may have cut the simulation short.
+    pub(in crate::shrink) fn simulate(&mut self, plan: &Plan) -> Option<Examined> {
+        self.effort.runs += 1;
+        self.prepared.plan = plan.clone();
+        let examined = examine(&self.prepared, self.effort.budget.interrupts());
+        self.simulated_events += examined.events;
+        if self.effort.budget.is_interrupted() {
+            return None;
+        }
+        if let Some(at) = examined.fails_as(&self.effort.target) {
+            self.failed_at = at;
+            self.events = examined.events;
+            return Some(examined);
+        }
+        if let Some(other) = examined.failing.first() {
+            *self.effort.others.entry(other.clone()).or_default() += 1;
+        }
+        None
+    }
+
+    pub(in crate::shrink) fn show_progress(&self, operations: usize, plan: &Plan) {
+        let (faults, candidates) = (plan.schedule.faults.len(), self.effort.runs);
+        let observer = &self.prepared.context.observer;
+        observer.activity(Activity::Shrinking { operations, faults, candidates });
+    }
+
+    /// Counts the failures of the prepared plan with other seeds. A change of the nodes' code acts
+    /// like another seed, so a regression test needs this rate.
+    pub(in crate::shrink) fn count_with_other_seeds(&self) -> Count {
+        let (mut other, mut count) = (self.prepared.clone(), Count::default());
+        let Effort { budget, target, .. } = &self.effort;
+        let seeds = (RATE_EVENTS_MAX / self.events.max(1)).min(RATE_SEEDS_MAX);
+        for number in 1..=seeds {
+            other.plan.seed = seed_of_run(self.prepared.plan.seed, number);
+            let examined = examine(&other, budget.interrupts());
+            if budget.is_interrupted() {
+                break;
+            }
+            count.add(examined.fails_as(target).is_some());
+        }
+        count
+    }
+}
+
+impl Oracle for Simulations {
+    fn run(&mut self, candidate: &Candidate) -> Result<Option<FailedRun>, Stopped> {
+        if self.is_over() {
+            return Err(Stopped);
+        }
+        self.prepared.fitting.test = candidate.test.clone();
+        let Some(examined) = self.simulate(&candidate.plan) else { return Ok(None) };
+        self.show_progress(examined.record.history.len() / 2, &candidate.plan);
+        Ok(Some(FailedRun::new(self.failed_at, &examined.record, &examined.phases)))
+    }
+
+    fn is_exact(&self) -> bool {
+        true
+    }
+
+    fn spent(&self) -> f64 {
+        self.effort.budget.spent()
+    }
+}

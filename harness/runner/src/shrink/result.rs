@@ -1,0 +1,147 @@
+//! Stores and describes the small run.
+
+use tribunal_history::{Plan, RunLine, Setting, Status};
+use tribunal_reports::rate_words;
+
+use super::needs::{needs, schedule_lines};
+use super::oracle::{Count, Effort};
+use super::{size, write_regression};
+use crate::clusters::SIM;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::plan::with_absolute_paths;
+use crate::run::FinishedRun;
+use crate::settings::Settings;
+use crate::store::{find_folder, run_log};
+
+/// Largest number of other kinds of failure that the result lists.
+const OTHERS_MAX: usize = 5;
+/// Name of the regression test in the folder of a shrunk run.
+const REGRESSION_FILE: &str = "regression.json";
+
+/// Result of shrinking: a new run.
+#[non_exhaustive]
+pub struct Shrunk {
+    /// The small run.
+    pub run: FinishedRun,
+    /// Its line in the store's log.
+    pub line: RunLine,
+    /// Whether the system's claim allows its failure.
+    pub is_expected: bool,
+    /// Its faults in words, such as `a pause of the leader for 7 s`.
+    pub needs: String,
+    /// Number of the `tried` runs that failed in the same way.
+    pub failed: u64,
+    /// Number of fresh live runs of the small plan, or of seeds with which it was simulated.
+    pub tried: u64,
+    /// Numbers of faults before and after.
+    pub faults: (usize, usize),
+    /// The result as text.
+    pub lines: Vec<String>,
+}
+
+/// Shrinking that has ended.
+pub(super) struct Reduced {
+    pub(super) run: FinishedRun,
+    pub(super) before: Plan,
+    pub(super) effort: Effort,
+    /// Fresh live runs, or simulations with other seeds.
+    pub(super) fresh: Count,
+    /// Reason why steps were left untried.
+    pub(super) stopped: Option<&'static str>,
+}
+
+impl Reduced {
+    /// Adds the result to the run's folder and to the store's log.
+    ///
+    /// # Errors
+    /// If a file cannot be written.
+    pub(super) fn store(mut self, context: &Context, original: String) -> Result<Shrunk, Failure> {
+        let (needs, rate) = (needs(&self.run), self.rate());
+        let mut lines = self.effort_lines();
+        lines.extend(schedule_lines(&self.run));
+        lines.extend([format!("  needs: {needs}"), format!("  fails: {rate}")]);
+        let faults = (self.before.schedule.faults.len(), self.run.trial.plan.schedule.faults.len());
+        let stopped = self.stop_remark();
+        self.restate(&[
+            ("shrunk by", self.effort.target.to_string()),
+            ("shrunk from", original),
+            ("shrunk faults", format!("{} → {}{stopped}", faults.0, faults.1)),
+            ("needs", needs.clone()),
+            ("fails", rate),
+        ]);
+        let Reduced { run, effort, mut fresh, .. } = self;
+        if run.trial.plan.cluster == SIM {
+            fresh.add(true);
+        }
+        let Count { failed, tried } = fresh;
+        let folder = find_folder(&context.store, &run.trial.run_id)?;
+        if run.unsaved.is_none() {
+            run.write_again(&folder).and_then(|()| folder.make_latest(&context.store)).map_err(
+                |error| Failure::new(Status::Harness, error.to_string(), "free disk space"),
+            )?;
+            let path = folder.path().join(REGRESSION_FILE);
+            let command = write_regression(context, &run, (failed, tried), &path)?;
+            lines.push(format!("  test:  {command}"));
+        }
+        // Log a command with `--plan`, because the seed alone would give a different run.
+        let repeating = Settings { plan: Some(folder.id()), ..Settings::default() };
+        let repeating = with_absolute_paths(&repeating, &context.store).unwrap_or(repeating);
+        let line = run_log::append_run(context, &repeating, &run);
+        let is_expected = effort.target.is_expected;
+        Ok(Shrunk { run, line, is_expected, needs, failed, tried, faults, lines })
+    }
+
+    fn rate(&self) -> String {
+        let Count { failed, tried } = self.fresh;
+        match (self.run.trial.plan.cluster == SIM, tried) {
+            (true, 0) => "always with its seed".to_owned(),
+            (true, _) => format!("always with its seed, and with {failed} of {tried} other seeds"),
+            (false, 0) => "at least once; no time was left to measure how often".to_owned(),
+            (false, _) => {
+                format!("in {failed} of {tried} fresh runs: {}", rate_words(failed, tried))
+            }
+        }
+    }
+
+    fn stop_remark(&self) -> String {
+        self.stopped.map(|why| format!("; {why}, so a smaller run may exist")).unwrap_or_default()
+    }
+
+    fn effort_lines(&self) -> Vec<String> {
+        let Effort { budget, target, runs, others } = &self.effort;
+        let noun = if self.before.cluster == SIM { "candidates" } else { "runs" };
+        let mut lines = vec![
+            format!("shrunk {target}"),
+            format!("  {}", size::change(&self.before, &self.run.trial.plan)),
+            format!("  {runs} {noun} in {}{}", budget.took(), self.stop_remark()),
+        ];
+        for (other, count) in others.iter().take(OTHERS_MAX) {
+            lines.push(format!("  {count} {noun} failed in another way: {other}"));
+        }
+        lines
+    }
+
+    /// Updates the settings that shrinking may have changed, and adds its results.
+    fn restate(&mut self, results: &[(&str, String)]) {
+        let (plan, settings) = (&self.run.trial.plan, &mut self.run.trial.settings);
+        let is_gone = |name: &str| {
+            name.strip_prefix("option ").is_some_and(|option| !plan.options.contains_key(option))
+        };
+        settings.retain(|setting| !is_gone(&setting.name));
+        let mut changed = vec![
+            ("nodes", plan.nodes.to_string()),
+            ("seed", plan.seed.to_string()),
+            ("time-limit", plan.time_limit.to_string()),
+        ];
+        if plan.script.is_none() {
+            changed.push(("concurrency", plan.concurrency.to_string()));
+            changed.push(("nemesis", plan.nemesis.clone()));
+            changed.extend(plan.options.get("keys").map(|keys| ("option keys", keys.clone())));
+        }
+        for (name, value) in changed.iter().chain(results).cloned() {
+            settings.retain(|setting| setting.name != name);
+            settings.push(Setting { name: name.to_owned(), value, origin: "shrink".to_owned() });
+        }
+    }
+}

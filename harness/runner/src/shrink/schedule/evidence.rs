@@ -1,0 +1,49 @@
+//! Decides from few runs whether a candidate fails often enough.
+//!
+//! This is Wald's sequential probability ratio test. One hypothesis is that the candidate fails as
+//! often as those before it, the other that it fails a quarter as often.
+
+use crate::shrink::oracle::Count;
+
+/// Factor between the rates of the two hypotheses.
+const LOSS: f64 = 4.0;
+/// Odds that accept fewer faults: one failure at the first try.
+const ODDS_FOR_REMOVAL: f64 = 3.0;
+/// Odds that accept any other step, which gains less and often lowers the rate: two failures.
+const ODDS_FOR_OTHERS: f64 = 8.0;
+const ODDS_FOR_REJECTION: f64 = 0.2;
+/// Largest number of runs for one candidate.
+const RUNS_MAX: u64 = 12;
+/// Largest expected rate, so that one run without a failure rejects nothing.
+const RATE_MAX: f64 = 0.75;
+
+/// Rate of failure of the accepted candidates together.
+#[derive(Default)]
+pub(super) struct ExpectedRate(Count);
+
+impl ExpectedRate {
+    pub(super) const fn learn(&mut self, count: Count) {
+        self.0.failed += count.failed;
+        self.0.tried += count.tried;
+    }
+
+    /// The counts end with a failure, which overstates the rate; one more run corrects for that.
+    fn rate(&self) -> f64 {
+        (self.0.failed as f64 / (self.0.tried + 1) as f64).min(RATE_MAX)
+    }
+
+    /// Whether a candidate with these runs is accepted; `None` if it needs another run.
+    pub(super) fn accepts(&self, Count { failed, tried }: Count, is_removal: bool) -> Option<bool> {
+        let of_pass = (1.0 - self.rate()) / (1.0 - self.rate() / LOSS);
+        let odds = LOSS.powi(failed as i32) * of_pass.powi((tried - failed) as i32);
+        if odds >= if is_removal { ODDS_FOR_REMOVAL } else { ODDS_FOR_OTHERS } {
+            return Some(true);
+        }
+        (odds <= ODDS_FOR_REJECTION || tried >= RUNS_MAX).then_some(false)
+    }
+
+    /// Whether this number of runs has a failure with a probability of 98 %.
+    pub(super) fn expects_failure_in(&self, runs: u64) -> bool {
+        (1.0 - self.rate()).powi(runs as i32) <= 0.02
+    }
+}

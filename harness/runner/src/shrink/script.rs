@@ -1,0 +1,67 @@
+//! Shrinks a simulation as an explicit plan, with all operations and the targets of all faults.
+
+mod ddmin;
+mod passes;
+mod plan_parts;
+mod step;
+
+use tribunal_history::{Nanos, Plan, Schedule, Span};
+
+use super::oracle::Simulations;
+use crate::plan::recorded::{for_recorded_plans, record_plan};
+use crate::run::Examined;
+
+/// Shrinking of a script in progress.
+pub(super) struct ScriptPasses<'a> {
+    oracle: &'a mut Simulations,
+    /// Smallest failing plan so far, with explicit operations and faults.
+    pub(super) plan: Plan,
+    /// Faults of the original plan, whose targets are not yet resolved to nodes.
+    original_schedule: Schedule,
+}
+
+impl<'a> ScriptPasses<'a> {
+    /// Records the `examined` run of the oracle's plan. `None` if the script does not fail.
+    pub(super) fn new(
+        oracle: &'a mut Simulations,
+        examined: &Examined,
+    ) -> Option<ScriptPasses<'a>> {
+        // A script has no recovery phase.
+        if oracle.effort.target.is_about_recovery() {
+            return None;
+        }
+        let original = oracle.prepared.clone();
+        let plan = record_plan(&original.plan, &examined.record, &examined.phases)?;
+        oracle.prepared = for_recorded_plans(&original);
+        if oracle.simulate(&plan).is_none() {
+            oracle.prepared = original;
+            return None;
+        }
+        Some(ScriptPasses { oracle, plan, original_schedule: original.plan.schedule })
+    }
+
+    /// Accepts the candidate if it fails in the same way. Returns false without a test when the
+    /// time is up.
+    fn try_plan(&mut self, plan: Plan) -> bool {
+        let is_accepted = !self.oracle.is_over() && self.oracle.simulate(&plan).is_some();
+        if is_accepted {
+            self.plan = plan;
+        }
+        self.show_progress();
+        is_accepted
+    }
+
+    fn show_progress(&self) {
+        let operations = self.plan.script.as_ref().map_or(0, |script| script.operations.len());
+        self.oracle.show_progress(operations, &self.plan);
+    }
+
+    fn random_spans(&self) -> Option<&[Span]> {
+        self.plan.script.as_ref().and_then(|script| script.weather.as_deref())
+    }
+}
+
+/// Longest duration of a run with this plan, including recovery.
+fn longest_duration(plan: &Plan) -> Nanos {
+    plan.time_limit + Nanos::from_secs(30)
+}
