@@ -17,6 +17,7 @@ use crate::check::CheckArgs;
 use crate::doctor::DoctorArgs;
 use crate::explore::ExploreArgs;
 use crate::export::ExportArgs;
+use crate::hunt::HuntArgs;
 use crate::job::JobArgs;
 use crate::list::ListArgs;
 use crate::maelstrom::{MaelstromArgs, with_maelstrom_words};
@@ -31,6 +32,7 @@ const EXAMPLES: &str = "\x1b[1mExamples:\x1b[0m
   tribunal run                                  test a Raft cluster with faults for 20 s
   tribunal demo                                 find and explain a planted bug
   tribunal run --nemesis partition,clock --nodes 3 --time-limit 60s
+  tribunal hunt --system etcd --budget 10m      search for bugs without choosing faults
   tribunal check store/latest                   check a run's history again, or another tool's
   tribunal replay latest                        repeat a run, or measure how often it fails
   tribunal explore                              model-check three Raft nodes within small bounds
@@ -104,6 +106,8 @@ pub(crate) enum Format {
 pub(crate) enum Command {
     /// Start a cluster, inject faults, check the history.
     Run(Box<RunArgs>),
+    /// Search for bugs: vary workloads, settings and faults, and shrink the failures.
+    Hunt(Box<HuntArgs>),
     /// Test a program with Maelstrom's command line.
     Maelstrom(MaelstromArgs),
     /// Run many batches from one file: systems × workloads × nemeses × clusters.

@@ -16,6 +16,7 @@ mod doctor;
 mod exit;
 mod explore;
 mod export;
+mod hunt;
 mod index;
 mod interrupts;
 mod job;
@@ -153,6 +154,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
     }
     match &cli.command {
         Command::Run(args) => run::command(cli, args),
+        Command::Hunt(args) => hunt::command(cli, args),
         Command::Campaign(args) => campaign::command(cli, args),
         Command::Maelstrom(args) => maelstrom::command(cli, args),
         Command::Merge(args) => campaign::merge_command(cli, args),
@@ -187,6 +189,7 @@ fn dispatch(cli: &Cli) -> Result<Exit, Failure> {
 fn starts_threads(command: &Command) -> bool {
     match command {
         Command::Run(_)
+        | Command::Hunt(_)
         | Command::Campaign(_)
         | Command::Job(_)
         | Command::Maelstrom(_)

@@ -11,7 +11,7 @@ pub(crate) use location::is_found;
 use std::sync::Arc;
 
 use tribunal_runner::unstable::keys::{Key, Kind};
-use tribunal_runner::unstable::{Origins, Settings, Threshold, keys};
+use tribunal_runner::unstable::{HuntSettings, Origins, Settings, Threshold, keys};
 
 use crate::exit::{Failure, usage};
 use crate::output;
@@ -56,6 +56,16 @@ pub(crate) fn with_thresholds(
     project: &ProjectArgs,
 ) -> Result<Settings, Failure> {
     applied(settings, project, ("thresholds", &|key| key.kind == Kind::Thresholds))
+}
+
+/// Adds the values of the project file that apply to a hunt.
+///
+/// # Errors
+/// As [`apply`].
+pub(crate) fn for_hunt(settings: &Settings, project: &ProjectArgs) -> Result<Settings, Failure> {
+    // The size of a profile's batch is far too small for a search.
+    let applies = |key: &Key| key.name != "runs" && HuntSettings::takes(key.name);
+    applied(settings, project, ("settings", &applies))
 }
 
 /// Name of some keys for a message, and the test for them.

@@ -12,11 +12,12 @@ mod sequential;
 mod series;
 mod shrinking;
 mod simulated;
-mod tallies;
+pub(crate) mod tallies;
 mod thin_runs;
 
 pub(crate) use flags::refuse_flags;
 pub use results::EndedBatch;
+pub(crate) use simulated::jobs;
 
 use std::fs::File;
 use std::path::PathBuf;

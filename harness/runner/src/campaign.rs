@@ -5,7 +5,7 @@ mod file;
 mod merge;
 mod outcome;
 mod outline;
-mod record;
+pub(crate) mod record;
 
 pub use merge::merge;
 pub use outcome::EndedCampaign;

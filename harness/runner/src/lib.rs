@@ -27,6 +27,7 @@ mod doctor;
 mod environment;
 mod export;
 mod failure;
+mod hunt;
 mod input;
 mod interrupts;
 mod job;

@@ -9,7 +9,7 @@ mod message_diagram;
 mod options;
 mod post_run;
 pub(crate) mod sim;
-mod sim_summary;
+pub(crate) mod sim_summary;
 pub(crate) mod threshold;
 mod trial;
 mod watchdog;

@@ -31,7 +31,7 @@ const AHEAD_MAX: u64 = 4_096;
 ///
 /// # Errors
 /// If `--jobs` is out of range.
-pub(super) fn jobs(settings: &BatchSettings) -> Result<u64, Failure> {
+pub(crate) fn jobs(settings: &BatchSettings) -> Result<u64, Failure> {
     let cores = || std::thread::available_parallelism().map_or(1, |cores| cores.get() as i64);
     let jobs = settings.jobs.unwrap_or_else(cores);
     if (1..=JOBS_MAX).contains(&jobs) {

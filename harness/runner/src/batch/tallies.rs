@@ -12,7 +12,7 @@ const NAMED_MARKS_MAX: usize = 20;
 
 /// Totals over runs, added in order of their seeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Tallies {
+pub(crate) struct Tallies {
     /// Number of runs that passed.
     passes: u64,
     /// Number of ended operations in the runs that passed.
@@ -78,14 +78,14 @@ impl Tallies {
     }
 
     /// Number of runs that are *unknown*, or left a gate to the batch that no run has passed.
-    pub(super) fn inconclusive(&self) -> u64 {
+    pub(crate) fn inconclusive(&self) -> u64 {
         let lacking =
             self.lacking.iter().filter(|(gates, _)| !gates.lines().all(|it| self.is_met(it)));
         lacking.fold(self.unknown, |sum, (_, count)| sum.saturating_add(*count))
     }
 
     /// Counts a simulation, whether it passed or not.
-    pub(super) fn add(&mut self, run: &SimSummary) {
+    pub(crate) fn add(&mut self, run: &SimSummary) {
         self.runs += 1;
         self.lasted = self.lasted.saturating_add(run.lasted.0);
         self.partitions.add(&run.partitions);
@@ -155,13 +155,13 @@ impl Tallies {
     }
 
     /// Digest of all traces, which does not depend on the number of jobs.
-    pub(super) const fn digest(&self) -> u64 {
+    pub(crate) const fn digest(&self) -> u64 {
         self.digest
     }
 
     /// Coverage of all runs together: one row for each gate that a single run can pass for the
     /// whole batch, and one row for the coverage marks.
-    pub(super) fn coverage(&self, known: &[CoverageMark]) -> Vec<Check> {
+    pub(crate) fn coverage(&self, known: &[CoverageMark]) -> Vec<Check> {
         let row = |name: &str, passed, figure, remedy: &str| Check {
             name: name.to_owned(),
             passed,

@@ -28,10 +28,10 @@ const SHARDS_MAX: usize = 10_000;
 /// Part of a campaign: every `of`-th combination, from the `number`-th on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "StoredShard")]
-pub(super) struct Shard {
+pub(crate) struct Shard {
     /// Counted from 1.
-    pub(super) number: usize,
-    pub(super) of: usize,
+    pub(crate) number: usize,
+    pub(crate) of: usize,
 }
 
 /// Numbers of a shard in a file, before their check.

@@ -57,8 +57,30 @@ pub(crate) fn sim_summary(
     measures_partitions: bool,
     interrupts: &AtomicU32,
 ) -> SimSummary {
-    let summary =
-        catch_unwind(AssertUnwindSafe(|| summarize(prepared, measures_partitions, interrupts)));
+    let mut partitions = PartitionTotals::default();
+    let summary = inspected_summary(prepared, interrupts, &mut |trial, record| {
+        if measures_partitions {
+            partitions = partition_totals(trial, record);
+        }
+    });
+    SimSummary { partitions, ..summary }
+}
+
+/// As [`sim_summary`]. `inspect` gets the judged run, unless the simulation panics.
+pub(crate) fn inspected_summary(
+    prepared: &PreparedTest,
+    interrupts: &AtomicU32,
+    inspect: &mut dyn FnMut(&Trial, &Record),
+) -> SimSummary {
+    let summary = catch_unwind(AssertUnwindSafe(|| {
+        let begun = trial::begun(String::new(), "", prepared);
+        let (run_output, details) = sim::simulate_for_verdict(prepared, interrupts);
+        let (mut trial, record) = post_run::judged(begun, prepared, run_output, interrupts);
+        threshold::measure(&mut trial, &record, None);
+        inspect(&trial, &record);
+        let SimDetails { marks, trace, lasted, .. } = details;
+        SimSummary { marks, trace: trace.hash(), lasted, ..summarize(trial, &record) }
+    }));
     summary.unwrap_or_else(|_| SimSummary {
         seed: prepared.plan.seed,
         status: if prepared.context.own.is_empty() { Status::Bug } else { Status::Harness },
@@ -77,15 +99,8 @@ pub(crate) fn sim_summary(
     })
 }
 
-fn summarize(
-    prepared: &PreparedTest,
-    measures_partitions: bool,
-    interrupts: &AtomicU32,
-) -> SimSummary {
-    let begun = trial::begun(String::new(), "", prepared);
-    let (run_output, details) = sim::simulate_for_verdict(prepared, interrupts);
-    let (mut trial, record) = post_run::judged(begun, prepared, run_output, interrupts);
-    threshold::measure(&mut trial, &record, None);
+/// Summary of a judged run, without the figures that only the simulator has.
+pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
     let is_end = |kind| matches!(kind, EventKind::Ok | EventKind::Fail | EventKind::Info);
     let events = record.history.events();
     let agreed =
@@ -97,11 +112,8 @@ fn summarize(
     leave_gates_to_batch(&mut trial);
     SimSummary {
         converged,
-        partitions: match measures_partitions {
-            true => partition_totals(&trial, &record),
-            false => PartitionTotals::default(),
-        },
-        seed: prepared.plan.seed,
+        partitions: PartitionTotals::default(),
+        seed: trial.plan.seed,
         status: Status::of_trial(&trial),
         is_missed: threshold::is_missed(&trial),
         is_cut: trial.state == RunState::Interrupted,
@@ -110,9 +122,9 @@ fn summarize(
         operations: events.iter().filter(|event| is_end(event.kind)).count() as u64,
         faults: record.faults.iter().filter(|fault| FaultRecord::is_installed(fault)).count()
             as u64,
-        marks: details.marks,
-        trace: details.trace.hash(),
-        lasted: details.lasted,
+        marks: BTreeSet::new(),
+        trace: 0,
+        lasted: Nanos::ZERO,
         shared_gates,
     }
 }

@@ -1,0 +1,120 @@
+//! A round: the runs that the search proposes before it learns from them. Their results are in the
+//! order of their numbers, so nothing depends on the number of jobs.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use tribunal_history::{Record, Status, Trial, Verdict};
+
+use super::planned::PlannedHunt;
+use super::search::{Candidate, Reach, Search};
+use crate::failure::Failure;
+use crate::interrupts::InterruptCounter;
+use crate::observer::BatchPosition;
+use crate::plan::PreparedTest;
+use crate::run::sim_summary::{inspected_summary, summarize};
+use crate::run::{FailureKind, FinishedRun, SimSummary, attempt_with, failure_kinds};
+
+/// Position that keeps a run from announcing itself.
+pub(super) const QUIET: Option<BatchPosition> = Some(BatchPosition { number: 1, of: 1, failed: 0 });
+
+/// Run of a hunt that has ended.
+pub(super) struct Tried {
+    pub(super) candidate: Candidate,
+    pub(super) summary: SimSummary,
+    pub(super) inspection: Inspection,
+    pub(super) source: Source,
+}
+
+/// Facts of a judged run that its summary lacks. Empty after a panic.
+#[derive(Default)]
+pub(super) struct Inspection {
+    pub(super) reach: Option<Reach>,
+    /// Violations that the claim does not allow, the earliest first.
+    pub(super) kinds: Vec<FailureKind>,
+    /// Gate or checker that leaves the run without a verdict.
+    pub(super) doubt: Option<String>,
+}
+
+/// Means to get the folder of a run.
+pub(super) enum Source {
+    /// The run wrote no files, and must be repeated.
+    Simulated(Box<PreparedTest>),
+    Live(Box<FinishedRun>),
+}
+
+impl Inspection {
+    fn of(prepared: &PreparedTest, trial: &Trial, record: &Record) -> Inspection {
+        let gate = trial.gates.iter().find(|gate| !gate.shared && gate.passed == Some(false));
+        let checker = trial.findings.iter().find(|it| it.verdict == Verdict::Unknown);
+        let checker = checker.map(|it| format!("the checker '{}'", it.checker));
+        Inspection {
+            reach: Some(Reach::of(prepared, trial, record)),
+            kinds: failure_kinds(trial),
+            doubt: gate.map(|gate| format!("the gate '{}'", gate.name)).or(checker),
+        }
+    }
+}
+
+/// Performs the runs with these numbers. Starts none after an interrupt, or after a violation that
+/// ends the hunt.
+pub(super) fn perform(
+    search: &Search,
+    planned: &PlannedHunt,
+    numbers: Range<u64>,
+    stop: &InterruptCounter,
+) -> Vec<Result<Tried, Failure>> {
+    let results = Mutex::new(numbers.clone().map(|_| None).collect::<Vec<_>>());
+    let next = AtomicU64::new(numbers.start);
+    let work = || {
+        while !stop.is_interrupted() {
+            let number = next.fetch_add(1, Ordering::Relaxed);
+            if number >= numbers.end {
+                return;
+            }
+            let tried = perform_one(search, planned, number, stop);
+            let is_invalid = tried.as_ref().is_ok_and(|it| it.summary.status == Status::Invalid);
+            if is_invalid && !planned.keep_going {
+                next.store(numbers.end, Ordering::Relaxed);
+            }
+            let mut results = results.lock().unwrap_or_else(PoisonError::into_inner);
+            results[(number - numbers.start) as usize] = Some(tried);
+        }
+    };
+    let jobs = if planned.is_simulated() { planned.jobs } else { 1 };
+    std::thread::scope(|scope| {
+        for _ in 1..jobs.min(numbers.end - numbers.start) {
+            scope.spawn(work);
+        }
+        work();
+    });
+    results.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().flatten().collect()
+}
+
+fn perform_one(
+    search: &Search,
+    planned: &PlannedHunt,
+    number: u64,
+    stop: &InterruptCounter,
+) -> Result<Tried, Failure> {
+    let (candidate, mut prepared) = search.propose(number)?;
+    let mut inspection = Inspection::default();
+    let (summary, source) = if planned.is_simulated() {
+        let summary = inspected_summary(&prepared, stop.interrupts(), &mut |trial, record| {
+            inspection = Inspection::of(&prepared, trial, record);
+        });
+        (summary, Source::Simulated(Box::new(prepared)))
+    } else {
+        // The rest of the run may have a kind of failure that is not known yet.
+        prepared.stop_on_violation = !planned.keep_going;
+        let mut settings = planned.fixed.clone();
+        // The whole folder of a passed run is removed.
+        settings.batch.runs = Some(1);
+        let done = attempt_with(prepared.clone(), QUIET, &settings)?;
+        inspection = Inspection::of(&prepared, &done.trial, &done.record);
+        let summary = summarize(done.trial.clone(), &done.record);
+        (SimSummary { status: done.status_in_batch(), ..summary }, Source::Live(Box::new(done)))
+    };
+    Ok(Tried { candidate, summary, inspection, source })
+}
