@@ -22,9 +22,10 @@ pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
 pub(crate) use schedule::{aimed_spec, nemesis_of_given};
 pub use schedule::{spec, spec_for_any_folder};
+pub(crate) use swarm::DrawnSettings;
 pub(crate) use system::is_jepsens_workload;
-pub(crate) use system::load;
 pub use system::served_by;
+pub(crate) use system::{load, workload_names};
 pub(crate) use written_schedule::{Aims, WrittenSchedule};
 
 use tribunal_engine::Fitting;
@@ -36,7 +37,6 @@ use crate::clusters::kubernetes::system_in_pods;
 use crate::clusters::{ClusterKind, PROCESS, SIM};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
-use crate::plan::swarm::DrawnSettings;
 use crate::run::threshold::Threshold;
 use crate::settings::{Settings, SiteSettings};
 use crate::system::SystemUnderTest;
@@ -155,6 +155,7 @@ pub(crate) fn prepare_aimed(
         leaders,
         thresholds,
         shares_gates,
+        is_blind: false,
         fitting: Fitting::default(),
     };
     prepared.check_pods()?;

@@ -101,9 +101,12 @@ fn perform_one(
     let (candidate, mut prepared) = search.propose(number)?;
     let mut inspection = Inspection::default();
     let (summary, source) = if planned.is_simulated() {
+        prepared.is_blind = super::search::knob("BLIND", 1) == 1;
         let summary = inspected_summary(&prepared, stop.interrupts(), &mut |trial, record| {
             inspection = Inspection::of(&prepared, trial, record);
         });
+        // A stored run is judged as `check` and `replay` judge it.
+        prepared.is_blind = false;
         (summary, Source::Simulated(Box::new(prepared)))
     } else {
         // The rest of the run may have a kind of failure that is not known yet.

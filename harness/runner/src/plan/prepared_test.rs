@@ -55,6 +55,9 @@ pub struct PreparedTest {
     pub thresholds: Vec<Threshold>,
     /// Whether the run leaves to its batch the gates that only one run of a batch must pass.
     pub shares_gates: bool,
+    /// Whether the judge is not told of planted bugs. Otherwise it blames them also for the
+    /// anomalies that the claim allows.
+    pub(crate) is_blind: bool,
 }
 
 impl PreparedTest {
@@ -98,7 +101,8 @@ impl PreparedTest {
 
     /// Checks that a run with these faults must pass.
     pub(crate) fn obligations(&self, faults: FaultProfile) -> Obligations {
-        self.judges().obligations(&self.plan, self.claim(), &self.workload, faults)
+        let all = self.judges().obligations(&self.plan, self.claim(), &self.workload, faults);
+        if self.is_blind { all.planted(false) } else { all }
     }
 
     /// Model and checkers of the user.

@@ -73,7 +73,10 @@ pub(crate) fn inspected_summary(
     inspect: &mut dyn FnMut(&Trial, &Record),
 ) -> SimSummary {
     let summary = catch_unwind(AssertUnwindSafe(|| {
-        let begun = trial::begun(String::new(), "", prepared);
+        let mut begun = trial::begun(String::new(), "", prepared);
+        if prepared.is_blind {
+            begun.plan.bugs = tribunal_history::BugSet::default();
+        }
         let (run_output, details) = sim::simulate_for_verdict(prepared, interrupts);
         let (mut trial, record) = post_run::judged(begun, prepared, run_output, interrupts);
         threshold::measure(&mut trial, &record, None);

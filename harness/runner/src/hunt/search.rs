@@ -1,0 +1,133 @@
+//! Chooses the next runs of a hunt, and learns from those that have ended.
+//!
+//! A run is either drawn anew, or varies a kept run at the moment at which that reached something
+//! rare. The search sees only what any system shows, and never asks which bugs are planted.
+
+mod candidate;
+mod cores;
+mod memory;
+mod menu;
+mod programs;
+mod reach;
+mod sequences;
+mod variation;
+
+pub(crate) use candidate::Candidate;
+pub(crate) use memory::Memory;
+pub(crate) use reach::Reach;
+
+use tribunal_history::{Random, Seed};
+
+use crate::clusters::SIM;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::plan::{PreparedTest, prepare, workload_names};
+use crate::settings::Settings;
+use menu::Menu;
+use sequences::Sequences;
+
+/// Number of simulations between two updates of the memory. It limits the useful threads.
+const SIMULATED_ROUND: u64 = 64;
+/// Largest number of draws for one run. A drawn value may contradict one that the user gave.
+const DRAWS_MAX: u32 = 50;
+
+/// State of a search.
+pub(crate) struct Search {
+    /// Settings that the user gave; they are never varied.
+    given: Settings,
+    /// The test with these settings and no faults.
+    usual: PreparedTest,
+    workloads: Vec<&'static str>,
+    menu: Menu,
+    seed: Seed,
+    memory: Memory,
+}
+
+impl Search {
+    /// Begins a search, or continues the one that left `memory`.
+    ///
+    /// # Errors
+    /// If `run` would refuse the settings.
+    pub(crate) fn new(
+        context: &Context,
+        settings: &Settings,
+        seed: Seed,
+        memory: Memory,
+    ) -> Result<Search, Failure> {
+        let given = Settings { seed: Some(0), ..settings.clone() };
+        let usual = prepare(&Settings { nemesis: Some("none".into()), ..given.clone() }, context)?;
+        let workloads = match settings.workload {
+            Some(_) => vec![usual.workload.name],
+            None => workload_names(&*usual.system)?,
+        };
+        let menu = Menu::new(&given, &usual)?;
+        Ok(Search { given, usual, workloads, menu, seed: seed.child("hunt"), memory })
+    }
+
+    pub(crate) const fn memory(&self) -> &Memory {
+        &self.memory
+    }
+
+    fn is_simulated(&self) -> bool {
+        self.usual.plan.cluster == SIM
+    }
+
+    /// Number of runs to propose before the search learns from them.
+    pub(crate) fn round_size(&self) -> u64 {
+        if self.is_simulated() { SIMULATED_ROUND } else { 1 }
+    }
+
+    /// The run with this number. It depends only on the seed and the memory.
+    ///
+    /// # Errors
+    /// If no draw fits the user's settings.
+    pub(crate) fn propose(&self, number: u64) -> Result<(Candidate, PreparedTest), Failure> {
+        let mut random = self.seed.child_at("run", number).random();
+        let mut draws = 1;
+        loop {
+            match self.draw(number, &mut random) {
+                Err(_) if draws < DRAWS_MAX => draws += 1,
+                result => return result,
+            }
+        }
+    }
+
+    fn draw(&self, number: u64, random: &mut Random) -> Result<(Candidate, PreparedTest), Failure> {
+        let candidate = match self.usual.system.programs() {
+            Some(_) => programs::draw(self, number, random)?,
+            None => cores::draw(self, random)?,
+        };
+        let mut test = prepare(&candidate.settings(&self.given), &self.usual.context)?;
+        test.fitting.timeline = Some(std::sync::Arc::default());
+        Ok((candidate, test))
+    }
+
+    /// The test of a candidate without its faults.
+    fn without_faults(&self, candidate: &Candidate) -> Result<PreparedTest, Failure> {
+        prepare(&candidate.settings_without_faults(&self.given), &self.usual.context)
+    }
+
+    /// A variation of a kept run; `None` if no run is kept.
+    fn vary(&self, random: &mut Random) -> Result<Option<Candidate>, Failure> {
+        let Some((kept, point)) = self.memory.choose(random) else { return Ok(None) };
+        let mut candidate = kept.clone();
+        let test = self.without_faults(&candidate)?;
+        let mut sequences = Sequences::new(self, &test, &candidate, random);
+        variation::vary(&mut candidate, point, &mut sequences);
+        Ok(Some(candidate))
+    }
+
+    /// Takes what a run has reached. Returns the number of new things.
+    pub(crate) fn learn(&mut self, candidate: Candidate, reach: Reach) -> usize {
+        self.memory.learn(candidate, reach)
+    }
+}
+
+/// One of the choices, which are not empty.
+fn one_of<T: Copy>(random: &mut Random, choices: &[T]) -> T {
+    choices[random.below(choices.len() as u64) as usize]
+}
+
+pub(crate) fn knob(name: &str, default: u64) -> u64 {
+    std::env::var(name).ok().and_then(|it| it.parse().ok()).unwrap_or(default)
+}

@@ -1,0 +1,189 @@
+//! What a hunt has learnt: how often it reached each thing, and the runs that reached rare ones.
+
+use serde::{Deserialize, Serialize};
+use tribunal_history::{Action, Random, Trigger};
+
+use super::menu::weighted;
+use super::reach::{Point, SORTS, THINGS, THINGS_OF_SORT};
+use super::{Candidate, Reach, knob};
+
+/// Largest number of kept runs.
+const KEPT_MAX: usize = 500;
+/// Largest number of points of a kept run.
+const POINTS_MAX: usize = 6;
+/// Largest number of kinds of events.
+const EVENTS_MAX: usize = 4_000;
+
+/// State that a hunt stores.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Memory {
+    counts: Counts,
+    kept: Vec<Kept>,
+    /// In order of action and shape.
+    events: Vec<KnownEvent>,
+}
+
+/// Run that was the first to reach something.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Kept {
+    candidate: Candidate,
+    points: Vec<Point>,
+}
+
+/// Kind of event.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct KnownEvent {
+    pub(super) action: Action,
+    pub(super) shape: String,
+    /// Number of runs that had it during their load.
+    pub(super) runs: u32,
+    /// Number of times in all these runs.
+    pub(super) times: u64,
+}
+
+/// Number of runs that reached each thing. Only those above 0 are stored.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(from = "Vec<(u32, u32)>", into = "Vec<(u32, u32)>")]
+struct Counts(Vec<u32>);
+
+impl Default for Counts {
+    fn default() -> Counts {
+        Counts(vec![0; THINGS])
+    }
+}
+
+impl From<Vec<(u32, u32)>> for Counts {
+    fn from(pairs: Vec<(u32, u32)>) -> Counts {
+        let mut counts = Counts::default();
+        for (thing, count) in pairs {
+            counts.0[thing as usize % THINGS] = count;
+        }
+        counts
+    }
+}
+
+impl From<Counts> for Vec<(u32, u32)> {
+    fn from(counts: Counts) -> Self {
+        (0..).zip(counts.0).filter(|(_, count)| *count > 0).collect()
+    }
+}
+
+impl Counts {
+    fn of(&self, point: &Point) -> u32 {
+        self.0[point.thing as usize % THINGS]
+    }
+}
+
+impl Memory {
+    /// Number of things reached, for each sort.
+    pub(crate) fn reached(&self) -> Vec<(&'static str, u64)> {
+        let reached = |counts: &[u32]| counts.iter().filter(|count| **count > 0).count() as u64;
+        SORTS.into_iter().zip(self.counts.0.chunks(THINGS_OF_SORT).map(reached)).collect()
+    }
+
+    /// Number of kept runs.
+    pub(crate) const fn kept(&self) -> usize {
+        self.kept.len()
+    }
+
+    /// Kinds of events, each with the number of runs that had it.
+    pub(crate) fn events(&self) -> Vec<(String, u64)> {
+        let words = |it: &KnownEvent| format!("{} {}", it.action.as_str(), it.shape);
+        self.events.iter().map(|it| (words(it).trim_end().to_owned(), it.runs.into())).collect()
+    }
+
+    /// Adds what another shard has learnt. Both may have begun with the same memory, so counts are
+    /// not summed.
+    pub(crate) fn absorb(&mut self, other: Memory) {
+        for (ours, theirs) in self.counts.0.iter_mut().zip(other.counts.0) {
+            *ours = theirs.max(*ours);
+        }
+        for theirs in other.events {
+            if let Some(ours) = self.known(&theirs).filter(|ours| ours.runs < theirs.runs) {
+                *ours = theirs;
+            }
+        }
+        for kept in other.kept {
+            if self.kept.iter().all(|ours| ours.candidate != kept.candidate) {
+                self.keep(kept);
+            }
+        }
+    }
+
+    pub(super) fn learn(&mut self, mut candidate: Candidate, reach: Reach) -> usize {
+        let Reach { mut points, events, began } = reach;
+        for event in events {
+            if let Some(known) = self.known(&event) {
+                known.runs = known.runs.saturating_add(1);
+                known.times = known.times.saturating_add(event.times);
+            }
+        }
+        points.retain(|point| {
+            let count = &mut self.counts.0[point.thing as usize];
+            *count = count.saturating_add(1);
+            *count == 1
+        });
+        let new = points.len();
+        if new > 0 {
+            candidate.retain(&mut |step| {
+                let time = began.iter().find(|(id, _)| *id == step.fault.id);
+                time.map(|(_, time)| step.began = *time).is_some()
+            });
+            let points = points.into_iter().step_by(new.div_ceil(POINTS_MAX)).collect();
+            self.keep(Kept { candidate, points });
+        }
+        new
+    }
+
+    /// Entry for this kind of event; `None` if there is no room for another.
+    fn known(&mut self, event: &KnownEvent) -> Option<&mut KnownEvent> {
+        let key = (event.action, &event.shape);
+        let at = match self.events.binary_search_by(|it| (it.action, &it.shape).cmp(&key)) {
+            Ok(at) => at,
+            Err(_) if self.events.len() >= EVENTS_MAX => return None,
+            Err(at) => {
+                self.events.insert(at, KnownEvent { runs: 0, times: 0, ..event.clone() });
+                at
+            }
+        };
+        self.events.get_mut(at)
+    }
+
+    /// Keeps a run. Beyond the limit, forgets the one whose rarest point is the most common.
+    fn keep(&mut self, kept: Kept) {
+        self.kept.push(kept);
+        if self.kept.len() > KEPT_MAX {
+            let rarest =
+                |at: &usize| self.kept[*at].points.iter().map(|it| self.counts.of(it)).min();
+            let common = (0..self.kept.len()).rev().max_by_key(rarest);
+            self.kept.remove(common.unwrap_or_default());
+        }
+    }
+
+    /// Draws a kept run and one of its points: the rarest of a few. Each variation that passes the
+    /// point makes it more common, so no run is varied for ever.
+    pub(super) fn choose(&self, random: &mut Random) -> Option<(&Candidate, Point)> {
+        let drawn = (0..knob("TOUR", 3)).filter_map(|_| {
+            let kept = random.pick(&self.kept)?;
+            Some((&kept.candidate, *random.pick(&kept.points)?))
+        });
+        drawn.min_by_key(|(_, point)| self.counts.of(point))
+    }
+
+    /// Draws an event. It prefers those that many runs have, but only a few times each: they mark
+    /// the moments at which a system changes.
+    pub(super) fn event(&self, random: &mut Random) -> Option<Trigger> {
+        let weight = |event: &KnownEvent| {
+            let each = event.times / u64::from(event.runs.max(1));
+            let share = match event.action {
+                Action::Becomes => 12,
+                Action::Answers => 1,
+                _ => 3,
+            };
+            u64::from(event.runs) * share * 100 / each.max(9).isqrt()
+        };
+        let weights: Vec<u64> = self.events.iter().map(weight).collect();
+        let event = &self.events[weighted(random, &weights)?];
+        Some(Trigger::new(event.action, &event.shape))
+    }
+}

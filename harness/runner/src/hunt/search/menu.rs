@@ -1,0 +1,101 @@
+//! Nemeses from which a hunt draws its faults.
+
+use tribunal_history::{ClaimLevel, FaultFamily, Random};
+use tribunal_nemesis::{AimedSpec, ChangingMembers, NEMESES, NemesisInfo};
+
+use crate::failure::Failure;
+use crate::plan::{PreparedTest, aimed_spec, prepare};
+use crate::settings::Settings;
+
+/// Nemeses that the user named, or else all that the system and the cluster can take.
+pub(super) struct Menu {
+    items: Vec<Item>,
+    is_given: bool,
+}
+
+/// One nemesis.
+pub(super) struct Item {
+    pub(super) name: String,
+    pub(super) spec: AimedSpec,
+    pub(super) info: &'static NemesisInfo,
+    is_own: bool,
+}
+
+impl Menu {
+    /// # Errors
+    /// If `run` would refuse the user's nemeses.
+    pub(super) fn new(given: &Settings, usual: &PreparedTest) -> Result<Menu, Failure> {
+        let names = usual.system.fault_names(&usual.plan);
+        let list = match given.nemesis {
+            Some(_) => prepare(given, &usual.context)?.plan.nemesis,
+            None => {
+                let built_in = NEMESES.iter().filter(|it| {
+                    // These depend on options, which each run draws.
+                    let changes_members = it.missing_option(None).is_some();
+                    changes_members || is_possible(it.name, given, usual)
+                });
+                let own = names.own.iter().map(|fault| fault.name.as_str());
+                let own = own.filter(|name| is_possible(name, given, usual));
+                built_in.map(|it| it.name).chain(own).collect::<Vec<_>>().join(",")
+            }
+        };
+        let mut items = Vec::new();
+        for name in list.split(',') {
+            let (spec, is_own) = (aimed_spec(name, &names)?, names.own(name).is_some());
+            let info = spec.nemeses().next();
+            items.extend(info.map(|info| Item { name: name.to_owned(), spec, info, is_own }));
+        }
+        Ok(Menu { items, is_given: given.nemesis.is_some() })
+    }
+
+    /// The nemeses for a test that stays within this level of its claim.
+    pub(super) fn within(&self, test: &PreparedTest, level: Option<&ClaimLevel>) -> Vec<&Item> {
+        let members = members(test);
+        let claimed = test.system.folder().map(|it| it.test_file(&test.plan).claimed);
+        let is_claimed = |item: &Item| match level {
+            Some(level) if item.is_own => claimed
+                .iter()
+                .flatten()
+                .any(|(stated, own)| stated.promise == level.promise && own.contains(&item.name)),
+            Some(level) => level.faults.contains(&item.info.family),
+            None => false,
+        };
+        let fits = |item: &&Item| {
+            let needs_links =
+                matches!(item.info.family, FaultFamily::Partition | FaultFamily::Packet);
+            (self.is_given || is_claimed(item))
+                && (test.plan.nodes > 1 || !needs_links)
+                && item.info.missing_option(members).is_none()
+        };
+        self.items.iter().filter(fits).collect()
+    }
+}
+
+/// Whether a sample schedule of this nemesis has a fault that can be installed.
+fn is_possible(name: &str, given: &Settings, usual: &PreparedTest) -> bool {
+    let (nemesis, time_limit) = (Some(name.to_owned()), Some("30s".to_owned()));
+    prepare(&Settings { nemesis, time_limit, ..given.clone() }, &usual.context)
+        .is_ok_and(|test| test.skipped_faults().len() < test.plan.schedule.faults.len())
+}
+
+/// Members of the test's cluster, if it can change them.
+pub(super) fn members(test: &PreparedTest) -> Option<ChangingMembers> {
+    let first = test.system.first_members(&test.plan)?;
+    Some(ChangingMembers { first, joiners: test.plan.nodes - first })
+}
+
+/// Draws the position of a level of the claim. Levels that allow anomalies can show fewer bugs, and
+/// so can those with few faults.
+pub(super) fn level(test: &PreparedTest, random: &mut Random) -> usize {
+    let weight = |level: &ClaimLevel| match level.allows.is_empty() {
+        true => 2 + 2 * level.faults.len() as u64,
+        false => 2,
+    };
+    weighted(random, &test.claim().rungs.iter().map(weight).collect::<Vec<_>>()).unwrap_or(0)
+}
+
+/// Draws a position in proportion to its weight; `None` if all weights are 0.
+pub(super) fn weighted(random: &mut Random, weights: &[u64]) -> Option<usize> {
+    let mut left = random.below(weights.iter().sum::<u64>().max(1));
+    weights.iter().position(|weight| left.checked_sub(*weight).map(|rest| left = rest).is_none())
+}

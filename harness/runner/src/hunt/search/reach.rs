@@ -1,0 +1,243 @@
+//! Things that a run has reached. They leave out the names of nodes, times and absolute numbers, so
+//! that two runs which did the same reach the same.
+
+use serde::{Deserialize, Serialize};
+use tribunal_engine::{Moment, MomentKind, Timeline, hit_nodes};
+use tribunal_history::sorted::Sort;
+use tribunal_history::{
+    Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial,
+};
+
+use super::knob;
+use super::memory::KnownEvent;
+use crate::plan::PreparedTest;
+
+/// Names of the sorts of things, in the order of [`ThingSort`].
+pub(super) const SORTS: [&str; 4] = ["events", "orders", "states", "faults at events"];
+/// Number of things of one sort that can be told apart. Others share their numbers.
+pub(super) const THINGS_OF_SORT: usize = 1 << 16;
+pub(super) const THINGS: usize = SORTS.len() * THINGS_OF_SORT;
+/// Number of a node's events after a heal that count as following the fault.
+const AFTER_HEAL: u8 = 3;
+
+#[derive(Clone, Copy)]
+enum ThingSort {
+    /// An event, with the role of its node and the age of its message.
+    Event,
+    /// Two events of a node in a row.
+    Order,
+    /// How a node compares with another when it changes its role or gets a message.
+    State,
+    /// A fault, with the event before it or one after it.
+    Fault,
+}
+
+/// Moment at which a run first reached a thing.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(super) struct Point {
+    pub(super) thing: u32,
+    /// Time since the load began.
+    pub(super) time: Nanos,
+    pub(super) node: NodeId,
+    pub(super) peer: Option<NodeId>,
+}
+
+/// What a search learns from a run.
+#[derive(Debug, Default)]
+pub(crate) struct Reach {
+    pub(super) points: Vec<Point>,
+    pub(super) events: Vec<KnownEvent>,
+    /// Installed faults with their times since the load began.
+    pub(super) began: Vec<(FaultId, Nanos)>,
+}
+
+/// What the observations so far say about a node.
+#[derive(Clone, Copy, Default)]
+struct NodeView {
+    group: u64,
+    role: u64,
+    term: u64,
+    log: LogPosition,
+    /// Term in which the log last changed its length.
+    grew_in: u64,
+    last_event: u64,
+    /// Family of the last fault, and the number of events that still follow it.
+    fault: u64,
+    following: u8,
+}
+
+/// Start or heal of a fault at one node.
+struct Change {
+    time: Nanos,
+    node: NodeId,
+    family: FaultFamily,
+    is_heal: bool,
+}
+
+/// Pass over a run in order of time.
+struct Pass {
+    nodes: Vec<NodeView>,
+    /// One bit for each thing.
+    seen: Vec<u64>,
+    points: Vec<Point>,
+    /// Time and nodes of the things that are added next.
+    here: Point,
+    mask: u64,
+}
+
+impl Reach {
+    /// Reads the timeline that the run of `test` has left; nothing if it has no load.
+    pub(crate) fn of(test: &PreparedTest, trial: &Trial, record: &Record) -> Reach {
+        let timeline = test.fitting.timeline.as_ref().and_then(|place| place.get());
+        let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
+        let (Some(timeline), Some(load)) = (timeline, load) else { return Reach::default() };
+        let view = |node| {
+            let group = test.test().group_name(node).unwrap_or_default();
+            NodeView { group: Digest::of(group.as_bytes()).0, ..NodeView::default() }
+        };
+        let nodes = NodeId::all(test.plan.nodes).map(view).collect();
+        Reach::read(timeline, record, nodes, (load.began, load.ended.unwrap_or(Nanos::MAX)))
+    }
+
+    fn read(
+        timeline: &Timeline,
+        record: &Record,
+        nodes: Vec<NodeView>,
+        (from, to): (Nanos, Nanos),
+    ) -> Reach {
+        let mut changes = changes(record, nodes.len() as u16).into_iter().peekable();
+        let here = Point { thing: 0, time: Nanos::ZERO, node: NodeId(1), peer: None };
+        let mut pass = Pass {
+            nodes,
+            seen: vec![0; THINGS / 64],
+            points: Vec::new(),
+            here,
+            mask: knob("MASK", 15),
+        };
+        let mut times = vec![0; timeline.kinds.len()];
+        for moment in timeline.moments.iter().take_while(|moment| moment.time < to) {
+            while let Some(change) = changes.next_if(|change| change.time <= moment.time) {
+                pass.here = Point { time: change.time.since(from), node: change.node, ..here };
+                pass.fault(&change);
+            }
+            let Moment { time, node, peer, .. } = *moment;
+            pass.here = Point { thing: 0, time: time.since(from), node, peer };
+            pass.event(moment, &timeline.kinds[moment.kind]);
+            times[moment.kind] += u64::from(time > from);
+        }
+        let events = timeline.kinds.iter().zip(times).filter(|(_, times)| *times > 0);
+        let events = events.map(|(kind, times)| KnownEvent {
+            action: kind.action,
+            shape: kind.shape.clone(),
+            runs: 1,
+            times,
+        });
+        let began =
+            record.faults.iter().filter_map(|it| Some((it.planned.id, it.installed?.since(from))));
+        Reach { points: pass.points, events: events.collect(), began: began.collect() }
+    }
+}
+
+/// Starts and heals of the faults that had an effect, in order of time.
+fn changes(record: &Record, nodes: u16) -> Vec<Change> {
+    let mut changes = Vec::new();
+    for fault in record.faults.iter().filter(|fault| fault.is_effective()) {
+        let family = fault.planned.family;
+        for node in fault.resolved.iter().flat_map(|it| hit_nodes(it, nodes)) {
+            for (time, is_heal) in [(fault.installed, false), (fault.healed, true)] {
+                changes.extend(time.map(|time| Change { time, node, family, is_heal }));
+            }
+        }
+    }
+    changes.sort_on_cached(|change| change.time);
+    changes
+}
+
+impl Pass {
+    fn add(&mut self, sort: ThingSort, parts: &[u64]) {
+        if self.mask & (1 << sort as u64) == 0 {
+            return;
+        }
+        let mut digest = parts.len() as u64;
+        for part in parts {
+            digest = (digest.rotate_left(23) ^ part).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+        }
+        let thing = sort as usize * THINGS_OF_SORT + (digest >> 48) as usize;
+        let (word, bit) = (&mut self.seen[thing / 64], 1 << (thing % 64));
+        if *word & bit == 0 {
+            *word |= bit;
+            self.points.push(Point { thing: thing as u32, ..self.here });
+        }
+    }
+
+    fn fault(&mut self, change: &Change) {
+        let Some(view) = self.nodes.get_mut(change.node.slot()) else { return };
+        view.fault = change.family as u64;
+        if change.is_heal {
+            view.following = AFTER_HEAL;
+        } else {
+            let parts = [view.group, view.role, view.last_event, view.fault];
+            self.add(ThingSort::Fault, &parts);
+        }
+    }
+
+    fn event(&mut self, moment: &Moment, kind: &MomentKind) {
+        let Some(before) = self.nodes.get(moment.node.slot()).copied() else { return };
+        let (mut view, event) = (before, kind.digest.0);
+        if kind.action == Action::Answers {
+            // Workloads have many functions, which would crowd out the things of the system.
+            return self.add(ThingSort::Event, &[event]);
+        }
+        if kind.action == Action::Becomes {
+            (view.role, view.term) = (event, moment.term.unwrap_or(view.term));
+        }
+        if let Some(log) = moment.log {
+            view.grew_in = if log.last == view.log.last { view.grew_in } else { view.term };
+            view.log = log;
+        }
+        let age = moment.term.map_or(0, |term| (view.term + 1).saturating_sub(term).min(3));
+        let effect = compared(&view, &before);
+        self.add(ThingSort::Event, &[event, view.group, view.role, age, effect]);
+        if kind.action != Action::Syncs || !kind.shape.is_empty() {
+            self.add(ThingSort::Order, &[view.last_event, event]);
+            view.last_event = event;
+            if view.following > 0 {
+                view.following -= 1;
+                self.add(ThingSort::Fault, &[view.fault, event, age]);
+            }
+        }
+        self.nodes[moment.node.slot()] = view;
+        if let Some(peer) = moment.peer.and_then(|peer| self.nodes.get(peer.slot())) {
+            let parts =
+                [event, view.group, view.role, peer.group, peer.role, order(view.term, peer.term)];
+            self.add(ThingSort::State, &parts);
+        }
+        if kind.action == Action::Becomes || view.log.committed != before.log.committed {
+            for slot in (0..self.nodes.len()).filter(|slot| *slot != moment.node.slot()) {
+                let other = &self.nodes[slot];
+                let parts = [
+                    kind.action as u64,
+                    view.role,
+                    other.role,
+                    compared(&view, other),
+                    u64::from(view.log.last > view.log.committed),
+                    u64::from(other.log.last > other.log.committed),
+                    order(view.log.committed, other.log.last),
+                ];
+                self.add(ThingSort::State, &parts);
+            }
+        }
+    }
+}
+
+/// For the term and each position of the log, which of the two is ahead.
+fn compared(one: &NodeView, other: &NodeView) -> u64 {
+    order(one.term, other.term)
+        | order(one.grew_in, other.grew_in) << 2
+        | order(one.log.last, other.log.last) << 4
+        | order(one.log.committed, other.log.committed) << 6
+}
+
+fn order(one: u64, other: u64) -> u64 {
+    u64::from(one > other) | u64::from(one < other) << 1
+}

@@ -1,0 +1,260 @@
+//! Draws faults, and ties them to events and to each other.
+
+use tribunal_history::{
+    Action, At, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultLimit, Nanos, PartitionShape,
+    Place, PlannedKind, Random, Seed, Targets, Trigger,
+};
+use tribunal_nemesis::{FaultTimes, GenerateOptions};
+
+use super::candidate::Step;
+use super::menu::{Item, members, weighted};
+use super::{Candidate, Memory, Search, one_of};
+use crate::plan::PreparedTest;
+
+/// Largest number of faults that one sequence has with its repetitions.
+const REPEATED_MAX: usize = 24;
+
+/// Source of the faults of one run.
+pub(super) struct Sequences<'a> {
+    pub(super) random: &'a mut Random,
+    memory: &'a Memory,
+    pub(super) test: &'a PreparedTest,
+    pub(super) items: Vec<&'a Item>,
+    level: Option<ClaimLevel>,
+    options: GenerateOptions,
+    pace: Nanos,
+}
+
+impl Step {
+    /// Whether any time and any nodes are fair for this fault. Nemeses limit how many nodes leave
+    /// for good or get damaged disks.
+    pub(super) fn is_movable(&self) -> bool {
+        let is_damage = matches!(self.fault.kind, PlannedKind::Disk(_));
+        !self.fault.is_absence()
+            && self.fault.lasts.is_some()
+            && !is_damage
+            && self.aim.own.is_none()
+    }
+
+    /// Whether the fault can act on the links between two nodes alone.
+    pub(super) const fn is_of_links(&self) -> bool {
+        use PartitionShape::{One, OneWay};
+        matches!(
+            self.fault.kind,
+            PlannedKind::Partition { shape: One | OneWay(_), .. } | PlannedKind::Packet { .. }
+        )
+    }
+
+    /// Whether the fault can be aimed at a node.
+    pub(super) fn has_centre(&self) -> bool {
+        let ring = PartitionShape::MajoritiesRing;
+        self.is_movable()
+            && !matches!(self.fault.kind, PlannedKind::Partition { shape, .. } if shape == ring)
+    }
+}
+
+impl<'a> Sequences<'a> {
+    pub(super) fn new(
+        search: &'a Search,
+        test: &'a PreparedTest,
+        candidate: &Candidate,
+        random: &'a mut Random,
+    ) -> Sequences<'a> {
+        let level = test.claim().rungs.into_iter().nth(candidate.level);
+        let medium = (test.cluster.medium)(&test.plan, &*test.system);
+        let options = GenerateOptions { medium, members: members(test), ..Default::default() };
+        let items = search.menu.within(test, level.as_ref());
+        Sequences {
+            random,
+            memory: &search.memory,
+            test,
+            items,
+            level,
+            options,
+            pace: candidate.pace,
+        }
+    }
+
+    /// Gives a new run its faults: ordinary nemeses, repeated sequences, or both at once.
+    pub(super) fn fill(&mut self, candidate: &mut Candidate) {
+        let mixes =
+            [(1, 0), (3, 0), (1, 1), (1, 2), (2, 1), (0, 1), (0, 2), (0, 2), (0, 3), (0, 4)];
+        let (nemeses, sequences) = one_of(self.random, &mixes);
+        let mut families = Vec::new();
+        for _ in 0..nemeses {
+            if let Some(item) = self.item().filter(|item| !families.contains(&item.info.family)) {
+                families.push(item.info.family);
+                self.add_nemesis(candidate, item);
+            }
+        }
+        for _ in 0..sequences {
+            let from = self.random.below(3) * self.pace.0;
+            self.add_repeated(candidate, Nanos(from));
+        }
+    }
+
+    /// Adds the faults that `--nemesis` would draw, at a random interval.
+    pub(super) fn add_nemesis(&mut self, candidate: &mut Candidate, item: &Item) {
+        let interval = self.pace.times(one_of(self.random, &[2, 4, 6, 10])).min(candidate.load);
+        for step in self.generate(item, interval, candidate.load).into_iter().take(REPEATED_MAX) {
+            candidate.push(step);
+        }
+    }
+
+    /// Adds a sequence of one to three faults that repeats from this time on, each time with other
+    /// delays and lengths.
+    pub(super) fn add_repeated(&mut self, candidate: &mut Candidate, from: Nanos) {
+        let length = one_of(self.random, &[1, 1, 1, 2, 2, 3]);
+        let sequence: Vec<_> = (0..length).filter_map(|at| self.tied_fault(at > 0)).collect();
+        let Some((first, _)) = sequence.first() else { return };
+        let rest = match first.aim.on {
+            Some(_) if self.random.chance(1, 2) => self.time(-6, 0),
+            _ => self.time(0, 3),
+        };
+        let mut last = None;
+        for (number, (step, delay)) in sequence.iter().cycle().take(REPEATED_MAX).enumerate() {
+            let mut step = step.clone();
+            step.fault.lasts = step.fault.lasts.map(|lasts| self.around(lasts));
+            if let Some(on) = &mut step.aim.on {
+                on.delay = self.around(on.delay);
+            }
+            let delay = self.around(if number % sequence.len() == 0 { rest } else { *delay });
+            step.follow(last, if last.is_some() { delay } else { from });
+            last = candidate.push(step).or(last);
+        }
+    }
+
+    /// Draws a fault with its events and its place, and its delay after the fault before it.
+    pub(super) fn tied_fault(&mut self, follows: bool) -> Option<(Step, Nanos)> {
+        let mut step = self.fault()?;
+        if self.random.chance(if follows { 1 } else { 2 }, 3) {
+            step.aim.on = self.trigger();
+        }
+        if self.random.chance(1, 5) {
+            step.aim.until = self.trigger();
+            step.fault.lasts = Some(self.time(1, 3));
+        }
+        let mut places = vec![None];
+        if let Some(on) = &step.aim.on {
+            places.extend([Some(Place::Node); 3]);
+            if matches!(on.event, Action::Sends | Action::Receives) {
+                places.extend([Some(Place::Peer); 2]);
+            }
+            places.extend(step.is_of_links().then_some(Some(Place::Link)));
+        }
+        if follows {
+            // `follow` sets the id.
+            places.extend([Place::SameAs(FaultId(0)), Place::OtherThan(FaultId(0))].map(Some));
+        }
+        step.aim.place = one_of(self.random, &places).filter(|_| step.has_centre());
+        let delay = if step.aim.on.is_some() { Nanos::ZERO } else { self.time(-4, 2) };
+        Some((step, delay))
+    }
+
+    /// Draws a fault with its length; `None` if the run can have none.
+    pub(super) fn fault(&mut self) -> Option<Step> {
+        let item = self.item()?;
+        // Some nemeses draw other kinds in later turns.
+        let mut steps = self.generate(item, Nanos::from_secs(1), Nanos::from_secs(3));
+        let is_live = self.test.system.programs().is_some();
+        steps.retain(|it| {
+            it.is_movable()
+                || !is_live && matches!(it.fault.kind, PlannedKind::Disk(_))
+                || it.aim.own.is_some()
+        });
+        let mut step = self.random.pick(&steps)?.clone();
+        step.fault.lasts = Some(self.length(&step));
+        step.aim.overlaps = step.is_movable();
+        if let Targets::Turn(_) = step.fault.targets {
+            step.fault.targets = Targets::One;
+        }
+        Some(step)
+    }
+
+    /// Most lengths are around a failover. A restart also matters if nobody notices it.
+    pub(super) fn length(&mut self, step: &Step) -> Nanos {
+        let restarts = matches!(step.fault.kind, PlannedKind::Kill | PlannedKind::Power);
+        match self.random.below(6) {
+            0..=2 if restarts => self.time(-9, -4),
+            0 => self.time(-4, 0),
+            _ => self.time(0, 3),
+        }
+    }
+
+    /// Draws an event that earlier runs had.
+    pub(super) fn trigger(&mut self) -> Option<Trigger> {
+        let mut trigger = self.memory.event(self.random)?;
+        let is_simulated = self.test.plan.cluster == crate::clusters::SIM;
+        if trigger.event == Action::Receives && is_simulated && self.random.chance(1, 2) {
+            trigger.event = Action::Sends;
+        }
+        trigger.delay = self.delay();
+        Some(trigger)
+    }
+
+    /// Time from an event to a fault: none, or anything up to the pace.
+    pub(super) fn delay(&mut self) -> Nanos {
+        if self.random.chance(2, 5) { Nanos::ZERO } else { self.time(-9, 0) }
+    }
+
+    /// Draws a time between the pace times 2^`low` and 2^`high`; each doubling is equally likely.
+    pub(super) fn time(&mut self, low: i32, high: i32) -> Nanos {
+        let power = low + self.random.below((high - low) as u64) as i32;
+        let least = Nanos(self.pace.0 >> (-power).max(0)).times(1 << power.max(0));
+        least + Nanos(self.random.below(least.0.max(1)))
+    }
+
+    /// Draws a time from half to one and a half times this one.
+    pub(super) fn around(&mut self, time: Nanos) -> Nanos {
+        Nanos(time.0 / 2) + Nanos(self.random.below(time.0.max(1)))
+    }
+
+    /// Draws a family, and then one of its nemeses.
+    pub(super) fn item(&mut self) -> Option<&'a Item> {
+        let weight = |item: &&Item| {
+            let family = item.info.family;
+            // Most published failures of replicated systems need a cut or a crash.
+            let share = match family {
+                FaultFamily::Partition => 6,
+                FaultFamily::Membership if self.options.members.is_some() => 6,
+                FaultFamily::Kill | FaultFamily::Power | FaultFamily::Pause => 2,
+                _ => 1,
+            };
+            share * 1_000 / self.items.iter().filter(|it| it.info.family == family).count() as u64
+        };
+        let weights: Vec<u64> = self.items.iter().map(weight).collect();
+        Some(self.items[weighted(self.random, &weights)?])
+    }
+
+    pub(super) fn generate(&mut self, item: &Item, interval: Nanos, load: Nanos) -> Vec<Step> {
+        let options = GenerateOptions { interval: Some(interval), ..self.options };
+        let (seed, has_programs) =
+            (Seed(self.random.bits()), self.test.system.programs().is_some());
+        let (schedule, _, aims) =
+            item.spec.generate(seed, load, &options, FaultTimes::default(), has_programs);
+        let step = |(fault, aim): (_, FaultAim)| {
+            let mut step = Step { fault, aim, began: Nanos::ZERO };
+            for limit in self.level.iter().flat_map(|level| &level.limits) {
+                if let (FaultLimit::ClockPpm(most), PlannedKind::ClockDrift { ppm, .. }) =
+                    (limit, &mut step.fault.kind)
+                {
+                    *ppm = ppm.signum() * ppm.unsigned_abs().min(*most) as i32;
+                }
+            }
+            step
+        };
+        schedule.faults.into_iter().zip(aims).map(step).collect()
+    }
+}
+
+impl Step {
+    /// Plans the fault after another one, or after the start of the load.
+    pub(super) fn follow(&mut self, earlier: Option<FaultId>, delay: Nanos) {
+        self.fault.at = earlier.map_or(At::Time(delay), |fault| At::After { fault, delay });
+        self.aim.place = match self.aim.place {
+            Some(Place::SameAs(_)) => earlier.map(Place::SameAs),
+            Some(Place::OtherThan(_)) => earlier.map(Place::OtherThan),
+            other => other,
+        };
+    }
+}

@@ -1,0 +1,82 @@
+//! Variations of a kept run.
+
+use tribunal_history::{Link, Nanos, Targets};
+
+use super::reach::Point;
+use super::sequences::Sequences;
+use super::{Candidate, knob, one_of};
+use crate::clusters::SIM;
+
+/// Longest load of a variation, in paces.
+const LOAD_PACES_MAX: u64 = 50;
+
+/// Changes a kept run, which reached something rare at `point`.
+pub(super) fn vary(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
+    // Only a simulation reaches the point again.
+    let can_branch = source.test.plan.cluster == SIM
+        && point.time + candidate.pace.times(5) < candidate.pace.times(LOAD_PACES_MAX);
+    if can_branch && source.random.chance(knob("BRANCH", 60), 100) {
+        branch(candidate, point, source);
+    } else {
+        alter(candidate, source);
+    }
+}
+
+/// Keeps the run up to the point, and goes on with other faults.
+fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
+    let keeps_rest = source.random.chance(1, 3);
+    let delay = source.delay();
+    // A fault just before the point meets the messages that lead to it.
+    let at = match source.random.chance(1, 5) {
+        true => point.time.since(delay + Nanos::from_micros(2)),
+        false => point.time + delay + Nanos::from_micros(1),
+    };
+    candidate.retain(&mut |step| {
+        let is_in_force =
+            step.began < at && step.fault.lasts.is_some_and(|it| step.began + it > at);
+        if is_in_force && step.is_movable() && source.random.chance(1, 2) {
+            let more = if source.random.chance(2, 3) { source.delay() } else { source.time(0, 3) };
+            step.fault.lasts = Some(at.since(step.began) + more);
+        }
+        step.began <= point.time || keeps_rest
+    });
+    let more = candidate.pace.times(one_of(source.random, &[5, 8, 12]));
+    candidate.load = (at + more).min(candidate.pace.times(LOAD_PACES_MAX));
+    let mut last = None;
+    if let Some(mut step) = source.fault() {
+        if step.has_centre() {
+            step.fault.targets = match (source.random.below(6), point.peer) {
+                (0, _) => step.fault.targets,
+                (1 | 2, Some(peer)) => Targets::Nodes(vec![peer]),
+                (3, Some(peer)) if step.is_of_links() => {
+                    let both = [Link::between(peer, point.node), Link::between(point.node, peer)];
+                    Targets::Links(vec![one_of(source.random, &both)])
+                }
+                _ => Targets::Nodes(vec![point.node]),
+            };
+        }
+        step.follow(None, at);
+        last = candidate.push(step);
+    }
+    for _ in 0..one_of(source.random, &[0, 0, 1, 1, 2, 3]) {
+        let Some((mut step, delay)) = source.tied_fault(true) else { continue };
+        step.follow(last, if last.is_some() { delay } else { at });
+        last = candidate.push(step).or(last);
+    }
+    if source.random.chance(1, 4) {
+        source.add_repeated(candidate, at);
+    }
+}
+
+/// Runs about the same faults with another seed.
+fn alter(candidate: &mut Candidate, source: &mut Sequences<'_>) {
+    candidate.reseed(source.random);
+    if source.random.chance(1, 2)
+        && let Some(kind) = source.random.pick(&candidate.steps).map(|step| step.fault.kind)
+    {
+        candidate.retain(&mut |step| step.fault.kind != kind);
+    }
+    if source.random.chance(2, 3) {
+        source.add_repeated(candidate, Nanos::ZERO);
+    }
+}
