@@ -9,6 +9,7 @@ use tribunal_history::{Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 
 use crate::commands::{StepRunner, Steps};
 use crate::live::Loss;
+use crate::observations::Observations;
 use crate::own_faults::SystemFaults;
 use crate::{ClusterError, Command, DriverEvent, MachineOptions, NodeContext, NodeSpec};
 
@@ -71,6 +72,10 @@ pub trait Cluster: Send {
         spec: Box<SpecFn>,
         driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>>;
+
+    /// Reports what the nodes do from now on. Call it after [`Cluster::set_up`].
+    #[doc(hidden)]
+    fn report_actions(&self, _to: &Observations) {}
 
     /// Gives the cluster the steps of its system. Call it before [`Cluster::set_up`].
     #[doc(hidden)]

@@ -21,6 +21,8 @@ mod ledger;
 mod live;
 mod message_network;
 mod node_spec;
+#[doc(hidden)]
+pub mod observations;
 mod pidfd;
 #[doc(hidden)]
 pub mod private_network;

@@ -6,7 +6,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Instant;
 use std::{fmt, io};
 
-use tribunal_history::{CrashPoint, DiskFault, FaultId, Seed};
+use tribunal_history::{Action, CrashPoint, DiskFault, FaultId, Seed};
 
 use crate::control::{Control, lock};
 use crate::fuse::Server;
@@ -43,6 +43,11 @@ impl Disk {
 
     fn control(&self) -> MutexGuard<'_, Control> {
         lock(&self.server.control)
+    }
+
+    /// Tells `listener` each sync and rename that succeeds, with the file's path. It must not block.
+    pub fn listen(&self, listener: impl Fn(Action, &str) + Send + 'static) {
+        self.control().listener = Some(Box::new(listener));
     }
 
     /// Makes all changes so far durable.

@@ -80,6 +80,18 @@ impl FaultAim {
         }
     }
 
+    /// Events that start and end the fault.
+    pub fn triggers(&self) -> impl Iterator<Item = &Trigger> {
+        self.on.iter().chain(&self.until)
+    }
+
+    /// These events as clauses, such as `, when a node syncs`; empty without any.
+    pub fn events(&self) -> String {
+        let when = |on: &Trigger| if on.delay.0 == 0 { "when " } else { "" };
+        let on = self.on.iter().map(|on| format!(", {}{on}", when(on)));
+        on.chain(self.until.iter().map(|until| format!(", until {until}"))).collect()
+    }
+
     /// The aim for a plan that has the real times and targets of the fault.
     #[must_use]
     pub fn recorded(&self) -> FaultAim {

@@ -84,14 +84,16 @@ impl<'a> Observation<'a> {
     }
 }
 
-/// Writes into `out` the words of a text that stay equal from run to run: those without a digit,
-/// separated by single spaces, up to 160 bytes.
+/// Words of a text that stay equal from run to run: those without a digit.
+pub fn stable_words(text: &str) -> impl Iterator<Item = &str> + Clone {
+    text.split(|it: char| !it.is_alphanumeric())
+        .filter(|word| !word.is_empty() && !word.bytes().any(|byte| byte.is_ascii_digit()))
+}
+
+/// Writes into `out` the [`stable_words`] of a text, separated by single spaces, up to 160 bytes.
 pub fn shape(text: &str, out: &mut String) {
     out.clear();
-    for word in text.split(|it: char| !it.is_alphanumeric()) {
-        if word.is_empty() || word.bytes().any(|byte| byte.is_ascii_digit()) {
-            continue;
-        }
+    for word in stable_words(text) {
         if out.len() + word.len() >= SHAPE_BYTES_MAX {
             break;
         }

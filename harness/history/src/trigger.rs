@@ -13,7 +13,7 @@ use crate::{Action, FaultId, Nanos};
 pub struct Trigger {
     /// What a node must do.
     pub event: Action,
-    /// Words that the event's [shape](crate::shape) must have in a row; empty for any. The label of
+    /// [Words](crate::stable_words) that the event must have in a row; empty for any. The label of
     /// a message must begin with them.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub what: String,

@@ -3,6 +3,7 @@
 pub(crate) mod kubernetes;
 mod live;
 mod machines;
+mod observable;
 mod remote;
 mod skipped_faults;
 mod ssh;

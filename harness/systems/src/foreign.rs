@@ -134,6 +134,12 @@ pub trait Foreign: Debug + Sync {
         false
     }
 
+    /// False if it is certain that no node tells its role.
+    #[doc(hidden)]
+    fn tells_roles(&self) -> bool {
+        self.messages().is_none()
+    }
+
     /// Program that a run of this plan needs and this machine does not have.
     fn missing_program(&self, plan: &Plan) -> Option<String> {
         let _ = plan;

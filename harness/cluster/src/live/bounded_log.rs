@@ -11,9 +11,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::time::Instant;
+use tribunal_history::{Action, NodeId};
 
 use crate::ClusterError;
 use crate::ledger::file_error;
+use crate::observations::Observations;
 
 /// Shortest time between two lines of [`ArrivalTimes`].
 const TIMES_INTERVAL: Duration = Duration::from_millis(1);
@@ -34,6 +36,8 @@ pub(super) struct BoundedLog {
     length: usize,
     /// Texts whose lines stay when the middle is removed.
     pub(super) kept_texts: Vec<String>,
+    /// The node, and the receiver of its lines.
+    pub(super) listener: Option<(NodeId, Observations)>,
     cut: Option<Cut>,
     times: Option<ArrivalTimes>,
 }
@@ -99,6 +103,7 @@ impl BoundedLog {
             bytes_max,
             length: 0,
             kept_texts: Vec::new(),
+            listener: None,
             cut: None,
             times: None,
         })
@@ -122,6 +127,10 @@ impl BoundedLog {
 
     /// Appends `bytes`. Ignores errors, because a full disk then loses only log lines.
     pub(super) fn append(&mut self, bytes: &[u8]) {
+        if let Some((node, to)) = &self.listener {
+            let lines = bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
+            lines.for_each(|line| to.add(*node, Action::Prints, line, None));
+        }
         for part in bytes.chunks(self.bytes_max / 4) {
             if self.length + part.len() > self.bytes_max && self.remove_middle().is_err() {
                 return;

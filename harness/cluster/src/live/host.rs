@@ -13,6 +13,7 @@ use super::equipment::Equipment;
 use super::logs::Logs;
 use super::machine::{Machine, MachineOptions};
 use crate::commands::CommandHost;
+use crate::observations::Observations;
 use crate::process::preparation::empty_folder;
 use crate::{
     Addresses, BoxFuture, ClusterError, DriverEvents, LinkState, NodeContext, NodeOutage, NodeSpec,
@@ -73,6 +74,10 @@ pub trait Host: Send + Sync {
     /// Reports each loss of a node's machine as a failure of the harness. Called after `open`.
     #[doc(hidden)]
     fn report_losses(&mut self, _to: &DriverEvents) {}
+
+    /// Reports what the nodes send to each other, if the host sees that. Called after `open`.
+    #[doc(hidden)]
+    fn report_sends(&self, _to: &Observations) {}
 
     /// See [`crate::Cluster::losses`].
     #[doc(hidden)]

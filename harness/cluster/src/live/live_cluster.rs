@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
-    Check, Fault, FaultAim, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState,
+    Action, Check, Fault, FaultAim, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState,
 };
 
 use super::aimed_faults::AimedFaults;
@@ -27,6 +27,7 @@ use super::running::{Pending, Running, SupervisorHandle, collect, forget};
 use super::{observe, supported};
 use crate::commands::{StepRunner, Steps};
 use crate::ledger::file_error;
+use crate::observations::Observations;
 use crate::tasks;
 use crate::{
     ActiveFaults, BoxFuture, Cause, Cluster, ClusterError, Command, DriverEvent, DriverEvents,
@@ -144,7 +145,7 @@ impl<H: Host> LiveCluster<H> {
                 admin: None,
                 roles: None,
             }));
-            let supervisor = NodeSupervisor::new(NodeSupervisorOptions {
+            let options = NodeSupervisorOptions {
                 node,
                 nodes,
                 run_id: self.options.run_id.clone(),
@@ -159,12 +160,13 @@ impl<H: Host> LiveCluster<H> {
                 driver_events: driver_events.clone(),
                 status: Arc::clone(&status),
                 ending: ending.subscribe(),
-            });
+            };
             // Unbounded, because the number of requests is bounded by the active faults, set-up and
             // tear-down.
             let (requests, received) = mpsc::unbounded_channel();
+            let supervisor = NodeSupervisor::new(options, received);
             let commands = Arc::clone(&supervisor.commands);
-            let task = tasks::spawn(supervisor.run(received));
+            let task = tasks::spawn(supervisor.run());
             (node, SupervisorHandle { requests, status, commands, task })
         };
         let supervisors = setup.places.into_iter().map(supervise).collect();
@@ -408,6 +410,18 @@ impl<H: Host> Cluster for LiveCluster<H> {
             self.running = Some(running);
             Ok(())
         })
+    }
+
+    fn report_actions(&self, to: &Observations) {
+        if to.wants(Action::Prints) {
+            self.logs.iter().for_each(|(node, logs)| logs.report_lines(*node, to));
+        }
+        if to.wants(Action::Syncs) || to.wants(Action::Renames) {
+            self.machines.iter().for_each(|machine| machine.report_files(to));
+        }
+        if to.wants(Action::Sends) {
+            self.host.report_sends(to);
+        }
     }
 
     fn set_steps(&mut self, steps: Steps) {

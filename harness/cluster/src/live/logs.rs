@@ -6,10 +6,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::watch;
 use tokio::time::Instant;
+use tribunal_history::NodeId;
 
 use super::awaited_text::AwaitedText;
 use super::bounded_log::BoundedLog;
 use super::secrets::{SecretFilter, Secrets};
+use crate::observations::Observations;
 use crate::{ClusterError, Probe};
 
 /// Maximum number of bytes stored for one output stream of a node, over all its starts.
@@ -245,6 +247,13 @@ impl Logs {
         }
     }
 
+    /// Reports each line as it is stored, so without secrets.
+    pub(super) fn report_lines(&self, node: NodeId, to: &Observations) {
+        for (_, log) in self.both() {
+            lock(log).listener = Some((node, to.clone()));
+        }
+    }
+
     /// Names of the files that were cut, each with the number of removed bytes.
     pub(super) fn cuts(&self) -> impl Iterator<Item = (&'static str, u64)> {
         let removed = self.both().map(|(name, log)| (name, lock(log).removed_bytes()));
@@ -276,6 +285,20 @@ impl Logs {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn reported_lines_are_whole_and_have_no_secrets() {
+        let folder = tempfile::tempdir().unwrap();
+        let logs = Logs::create(folder.path()).unwrap();
+        let (observations, mut queue) = Observations::queue(&|_| true);
+        logs.report_lines(NodeId(2), &observations);
+        let capture = logs.stderr().without_secrets(&["opensesame".into()]);
+        capture.take_in(b"up\nkey open");
+        capture.take_in(b"sesame taken\n");
+        assert_eq!(queue.try_recv().unwrap().observation().what, "up");
+        let line = queue.try_recv().unwrap().observation().what.to_owned();
+        assert!(line.starts_with("key ") && line.ends_with(" taken") && !line.contains("sesame"));
+    }
 
     #[test]
     fn processes_that_share_a_log_do_not_split_their_lines() {

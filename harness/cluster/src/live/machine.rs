@@ -19,6 +19,7 @@ pub use order::{Answer, MachinePlace, MachineState, Order};
 
 use super::Equipment;
 use crate::ledger::file_error;
+use crate::observations::Observations;
 use crate::{BoxFuture, ClusterError};
 
 /// Folder in the run's folder with the [`Equipment::folder`] of each node.
@@ -73,6 +74,10 @@ impl Machine {
     /// Gives an order without waiting for it.
     pub(super) fn tell(&self, order: Order) {
         drop(self.order(order));
+    }
+
+    pub(super) fn report_files(&self, to: &Observations) {
+        self.place.report_files(to);
     }
 
     pub(super) fn state(&self) -> MachineState {

@@ -30,6 +30,7 @@ mod outages;
 mod own_faults;
 mod power_cuts;
 mod program_faults;
+mod requests;
 mod steps;
 
 use disk_faults::Files;
@@ -38,6 +39,7 @@ use own_faults::OwnState;
 pub(super) use own_faults::OwnStep;
 use power_cuts::{Power, cut_is_due};
 pub(super) use program_faults::ProgramFault;
+use requests::Requests;
 use steps::Data;
 
 /// Time limit for correcting the clocks of a node that became ready late.
@@ -95,6 +97,7 @@ pub(super) struct NodeStatus {
 pub(super) struct NodeSupervisor {
     options: NodeSupervisorOptions,
     pub(super) commands: Arc<CommandRunner>,
+    requests: Requests,
     current: Option<Incarnation>,
     incarnation: u32,
     data: Data,
@@ -117,15 +120,21 @@ enum Start {
     Ready(String),
     Ended(Cause, String),
     NotReady(String),
+    /// The node is still starting, and the next request must not wait.
+    Overtaken(String),
     Failed(String),
 }
 
 impl NodeSupervisor {
-    pub(super) fn new(options: NodeSupervisorOptions) -> NodeSupervisor {
+    pub(super) fn new(
+        options: NodeSupervisorOptions,
+        requests: mpsc::UnboundedReceiver<NodeRequest>,
+    ) -> NodeSupervisor {
         let commands = CommandRunner::new(&options.place, options.first_context(), &options.folder);
         NodeSupervisor {
             commands: Arc::new(commands),
             options,
+            requests: Requests::new(requests),
             current: None,
             data: Data::Empty,
             incarnation: 0,
@@ -142,10 +151,11 @@ impl NodeSupervisor {
     }
 
     /// Handles requests and events of the node until all request senders are dropped.
-    pub(super) async fn run(mut self, mut requests: mpsc::UnboundedReceiver<NodeRequest>) {
+    pub(super) async fn run(mut self) {
         loop {
+            self.answer_heals();
             tokio::select! {
-                request = requests.recv() => match request {
+                request = self.requests.next() => match request {
                     Some(NodeRequest { kind, by, mut answer }) => {
                         // Steps that nobody waits for must not delay the end of a run.
                         let is_optional = matches!(kind, RequestKind::Prepare);
@@ -153,8 +163,7 @@ impl NodeSupervisor {
                             part = self.carry_out(kind, by) => part,
                             () = answer.closed(), if is_optional => continue,
                         };
-                        // Ignore a failed answer: the caller may have stopped waiting.
-                        let _ = answer.send(part);
+                        self.answer(answer, part);
                     }
                     None => return,
                 },
@@ -193,7 +202,9 @@ impl NodeSupervisor {
     async fn handle_event(&mut self, event: IncarnationEvent) {
         match event {
             IncarnationEvent::Ready => {
-                let is_planned = !self.machine_faults.is_empty() || self.own.is_awaited;
+                let is_planned = !self.machine_faults.is_empty()
+                    || self.own.is_awaited
+                    || self.requests.is_overtaken;
                 self.set_ready();
                 let detail = if is_planned { "ready" } else { "ready after the deadline" };
                 self.report(NodeState::Running, Cause::Asked, detail);
@@ -224,7 +235,7 @@ impl NodeSupervisor {
             Start::Failed(text) => {
                 NodeOutcome::unsure(&text).with_change(NodeState::Down, Cause::Harness, text)
             }
-            Start::NotReady(text) => {
+            Start::NotReady(text) | Start::Overtaken(text) => {
                 NodeOutcome::unsure(&text).with_change(NodeState::Starting, Cause::Unasked, text)
             }
         }
@@ -254,11 +265,15 @@ impl NodeSupervisor {
             Ok(name) => name,
             Err(reason) => return Start::Failed(reason),
         };
+        let may_be_overtaken = self.may_be_overtaken();
         let current = self.current.as_mut().expect("invariant: it was just put there");
         let mut ending = self.options.ending.clone();
         let event = tokio::select! {
             event = timeout_at(by, current.next_event()) => event.ok(),
             _ = ending.wait_for(|is_ending| *is_ending) => None,
+            () = self.requests.overtake(), if may_be_overtaken => {
+                return Start::Overtaken(format!("started as {name}"));
+            }
         };
         let took = Nanos::from(began.elapsed());
         match event {

@@ -15,6 +15,7 @@ use super::link::MessageCounters;
 use super::message_log::MessageLog;
 use super::switch::Switch;
 use super::{MessageLatency, MessageNetwork};
+use crate::observations::Observations;
 use crate::{ClusterError, LinkState, tasks};
 
 /// Carries all messages between nodes, clients and services.
@@ -60,6 +61,11 @@ impl Router {
 
     pub(crate) fn have_nodes_talked(&self) -> bool {
         self.state().have_nodes_talked
+    }
+
+    /// Reports the type of each message from one node to another.
+    pub(crate) fn report_sends(&self, to: &Observations) {
+        self.state().listener = Some(to.clone());
     }
 
     /// Name of a node in messages.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use tokio::sync::mpsc::error::TrySendError;
 use tribunal_history::sorted::{SortedMap, SortedSet};
-use tribunal_history::{Link, LinkEnd, Message, MessageFate, Nanos, NodeId, Seed};
+use tribunal_history::{Action, Link, LinkEnd, Message, MessageFate, Nanos, NodeId, Seed};
 
 use super::envelope::Envelope;
 use super::inboxes::{INBOX_MAX, Inboxes};
@@ -12,6 +12,7 @@ use super::message_log::MessageLog;
 use super::transfer::{DelayQueue, Request, Transfer, is_client};
 use super::{Body, MessageLatency, MessageNetwork, MessageService, json_text, parse_json};
 use crate::LinkState;
+use crate::observations::Observations;
 
 /// Error code for a request to a node that is not running. The request certainly had no effect.
 const NODE_NOT_FOUND: u64 = 1;
@@ -29,6 +30,7 @@ pub(super) struct Switch {
     pub(super) log: MessageLog,
     /// Whether a node has sent a message to another.
     pub(super) have_nodes_talked: bool,
+    pub(super) listener: Option<Observations>,
     is_closed: bool,
 }
 
@@ -58,6 +60,7 @@ impl Switch {
             delayed: DelayQueue::default(),
             log,
             have_nodes_talked: false,
+            listener: None,
             is_closed: false,
         }
     }
@@ -107,6 +110,11 @@ impl Switch {
         self.log.traffic.count_sent(&transfer, &envelope.kind());
         let to = transfer.link.to;
         self.have_nodes_talked |= from != to && ![from, to].contains(&LinkEnd::Harness);
+        if let (Some(listener), LinkEnd::Node(from), LinkEnd::Node(to)) = (&self.listener, from, to)
+            && from != to
+        {
+            listener.add(from, Action::Sends, envelope.kind().as_bytes(), Some(to));
+        }
         let link = self.links.get_mut(&transfer.link).expect("invariant: all ends have links");
         if !transfer.involves_client() {
             transfer.latency = self.latency.draw(&mut link.latencies);

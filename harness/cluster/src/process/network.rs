@@ -12,6 +12,7 @@ use super::callers::Callers;
 use super::named_ports::OpenPort;
 use super::proxied_links::ProxiedLinks;
 use super::trees::ProcessTrees;
+use crate::observations::Observations;
 use crate::{ClusterError, LinkCounters, LinkGate, LinkState, Proxy, ProxyOptions};
 
 /// Maximum number of simultaneous connections from one node to another. A node needs one.
@@ -142,6 +143,15 @@ impl Network {
     /// Gate of a link; `None` if the link does not exist or has no proxy.
     pub(super) fn gate(&self, link: Link) -> Option<&LinkGate> {
         self.gates.get(&link).map(Arc::as_ref)
+    }
+
+    /// Reports the traffic on the links between nodes that have a proxy.
+    pub(super) fn report_sends(&self, observations: &Observations) {
+        for (link, gate) in self.gates.iter() {
+            if let (LinkEnd::Node(from), LinkEnd::Node(to)) = (link.from, link.to) {
+                gate.report_sends((from, to), observations);
+            }
+        }
     }
 
     /// Sum of the counters of `links`.

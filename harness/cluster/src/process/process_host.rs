@@ -20,6 +20,7 @@ use super::trees::ProcessTrees;
 use super::udp::UdpWatch;
 use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, NodePlacement, quantity};
 use crate::message_network::{ClientPort, OpenNetwork, RoutedLinks, Router};
+use crate::observations::Observations;
 use crate::{
     Addresses, BoxFuture, ClusterError, Ledger, MessageLatency, MessageNetwork, NamedPort,
     PortAddress, SystemPorts, Unsupported,
@@ -315,6 +316,11 @@ impl Host for ProcessHost {
     fn obstacles(&self) -> Vec<Check> {
         let udp = self.udp.as_ref().and_then(UdpWatch::obstacle);
         self.hidden_senders().into_iter().chain(udp).collect()
+    }
+
+    fn report_sends(&self, to: &Observations) {
+        self.network.iter().for_each(|network| network.report_sends(to));
+        self.router.upgrade().into_iter().for_each(|router| router.report_sends(to));
     }
 
     fn has_idle_links(&self) -> bool {

@@ -55,6 +55,7 @@ impl Connection {
             self.ahead.cells.refused.add(1);
             return reset(&self.near);
         };
+        self.ahead.connected();
         // Small messages must not wait for acknowledgements. If the option fails, they are only
         // late.
         let _ = far.set_nodelay(true);

@@ -1,15 +1,21 @@
 //! Gate that controls the traffic of one directed link.
 
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, OnceLock, PoisonError};
+use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::Instant;
-use tribunal_history::{LinkHeal, Seed};
+use tribunal_history::{Action, LinkHeal, NodeId, Seed};
 
 use super::LinkCounters;
 use super::counters::Cells;
 use super::pacer::Pacer;
 use crate::LinkState;
+use crate::observations::{CONNECTION, DATA, Observations};
+
+/// Time without bytes after which the next ones are reported.
+const SILENCE: Duration = Duration::from_millis(500);
 
 /// Controls the traffic of one directed link, on all its connections.
 pub struct LinkGate {
@@ -20,6 +26,20 @@ pub struct LinkGate {
     seed: Seed,
     /// Number of connections so far.
     connections: AtomicU64,
+    listener: OnceLock<Listener>,
+}
+
+/// Receiver of what one node sends to another.
+struct Listener {
+    ends: (NodeId, NodeId),
+    to: Observations,
+    last_bytes: Mutex<Option<Instant>>,
+}
+
+impl Listener {
+    fn tell(&self, label: &str) {
+        self.to.add(self.ends.0, Action::Sends, label.as_bytes(), Some(self.ends.1));
+    }
 }
 
 /// State of a gate. `epoch` counts the holds that ended in a reset, so that a connection that
@@ -40,6 +60,7 @@ impl LinkGate {
             pacer: Pacer::new(Instant::now()),
             seed,
             connections: AtomicU64::new(0),
+            listener: OnceLock::new(),
         }
     }
 
@@ -69,6 +90,27 @@ impl LinkGate {
     /// Current counters of the link.
     pub fn counters(&self) -> LinkCounters {
         self.cells.read()
+    }
+
+    /// Reports new connections, and bytes after a silence, from the first node to the second.
+    pub(crate) fn report_sends(&self, ends: (NodeId, NodeId), to: &Observations) {
+        let _ = self.listener.set(Listener { ends, to: to.clone(), last_bytes: Mutex::default() });
+    }
+
+    /// Notes a connection that has reached its receiver.
+    pub(super) fn connected(&self) {
+        self.listener.get().into_iter().for_each(|listener| listener.tell(CONNECTION));
+    }
+
+    /// Counts forwarded bytes.
+    pub(super) fn passed(&self, bytes: usize) {
+        self.cells.passed.add(bytes as u64);
+        let Some(listener) = self.listener.get() else { return };
+        let now = Instant::now();
+        let last = listener.last_bytes.lock().unwrap_or_else(PoisonError::into_inner).replace(now);
+        if last.is_none_or(|last| now >= last + SILENCE) {
+            listener.tell(DATA);
+        }
     }
 
     pub(super) fn subscribe(&self) -> watch::Receiver<GateState> {

@@ -125,7 +125,7 @@ impl<'a> Queue<'a> {
             Err(error) if would_block(&error) => 0,
             Err(error) => return Err(error),
         };
-        self.gate.cells.passed.add(count as u64);
+        self.gate.passed(count);
         match &bytes[count..] {
             [] => self.forwarded += 1,
             rest => self.push(rest),
@@ -155,7 +155,7 @@ impl<'a> Queue<'a> {
         }
         self.length -= count;
         self.gate.cells.waiting.subtract(count as u64);
-        self.gate.cells.passed.add(count as u64);
+        self.gate.passed(count);
         Ok(count)
     }
 

@@ -7,6 +7,7 @@ mod holds;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use nix::errno::Errno;
+use tribunal_history::Action;
 
 use self::faults::Faults;
 use self::holds::Holds;
@@ -16,6 +17,9 @@ use crate::{Gap, Totals};
 /// Largest number of different gaps that are named, for fatal ones and for others.
 const GAPS_MAX: usize = 16;
 
+/// Receiver of syncs and renames, each with the path of its file.
+pub(crate) type Listener = Box<dyn Fn(Action, &str) + Send>;
+
 /// Holds, faults and evidence of a disk.
 #[derive(Default)]
 pub(crate) struct Control {
@@ -24,6 +28,7 @@ pub(crate) struct Control {
     pub(crate) totals: Totals,
     pub(crate) gaps: Vec<Gap>,
     pub(crate) is_closed: bool,
+    pub(crate) listener: Option<Listener>,
 }
 
 impl Control {

@@ -3,6 +3,7 @@
 use std::ffi::{OsStr, OsString};
 
 use nix::errno::Errno;
+use tribunal_history::Action;
 
 use super::session::Session;
 use super::wire::{CACHE_SECONDS, Reply, Request};
@@ -83,12 +84,15 @@ impl Session {
         let directory = request.u64();
         let (flags, _padding) = if has_flags { (request.u32(), request.u32()) } else { (0, 0) };
         let (from, to) = (request.entry(), Entry { directory, ..request.entry() });
+        let moved = self.volume.find(&from)?;
         match flags {
             // The kernel has refused `RENAME_NOREPLACE` if the name exists.
             0 | libc::RENAME_NOREPLACE => self.volume.rename(from, to),
             libc::RENAME_EXCHANGE => self.volume.exchange(from, to),
             _ => Err(Failure::Unsupported(Errno::EINVAL, "RENAME_WHITEOUT".into())),
-        }
+        }?;
+        moved.into_iter().for_each(|ino| self.tell_listener(Action::Renames, ino));
+        Ok(())
     }
 
     pub(super) fn read_directory(&mut self, request: &mut Request) -> Result<Reply> {

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
-use tribunal_history::CrashPoint;
+use tribunal_history::{Action, CrashPoint};
 
 use super::session::Session;
 use super::wire::Reply;
@@ -100,6 +100,13 @@ impl Session {
             self.volume.sync_all();
         }
         lock(&self.control).totals.syncs += 1;
+        self.tell_listener(Action::Syncs, ino.unwrap_or(ROOT));
         Ok(Reply::default())
+    }
+
+    pub(super) fn tell_listener(&self, action: Action, ino: Ino) {
+        if let Some(listener) = &lock(&self.control).listener {
+            listener(action, &self.volume.describe(ino));
+        }
     }
 }

@@ -11,6 +11,7 @@ use std::path::Path;
 use tokio::runtime::{Builder, Handle};
 use tribunal_cluster::commands::StepRunner;
 use tribunal_cluster::launching::Loss;
+use tribunal_cluster::observations::Observations;
 use tribunal_cluster::{
     BoxFuture, Cluster, ClusterError, Command, DriverEvents, HostState, SpecFn, Unsupported,
 };
@@ -89,6 +90,10 @@ impl Cluster for Background {
         driver_events: DriverEvents,
     ) -> BoxFuture<'a, Result<(), ClusterError>> {
         within(&self.runtime, || self.cluster.set_up(nodes, spec, driver_events))
+    }
+
+    fn report_actions(&self, to: &Observations) {
+        self.cluster.report_actions(to);
     }
 
     fn step_runner(&self) -> Option<StepRunner> {

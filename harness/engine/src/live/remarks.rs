@@ -1,5 +1,5 @@
-//! Remarks of clients on their way to the history. They bypass the run, because none of its
-//! decisions may depend on them.
+//! Remarks of clients on their way to the history. The run sees them only as observations,
+//! because no outcome may depend on them.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

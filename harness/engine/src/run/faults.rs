@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::{Command, Entry};
 use tribunal_history::{
-    At, CoverageMark, FaultAim, FaultId, FaultRecord, Injection, Nanos, NodeId, NodeReading, Plan,
-    PlannedFault, PlannedKind, Roles, Seed, Topology,
+    At, CoverageMark, FaultAim, FaultFamily, FaultId, FaultRecord, Injection, Nanos, NodeId,
+    NodeReading, NodeState, Plan, PlannedFault, PlannedKind, Roles, Seed, Topology,
 };
 
 use super::node_mapping::NodeMapping;
@@ -77,6 +77,8 @@ pub(super) struct FaultEntry {
     pub(super) stage: Stage,
     /// True if the fault was skipped because the cluster does not support it.
     pub(super) unsupported: bool,
+    /// Whether its nodes did not get ready after the heal, while another fault was in force.
+    is_hindered: bool,
     /// Number of operations invoked while the fault was in force.
     pub(super) invoked: u64,
     /// Number of operations that were invoked and ended `ok` while the fault was in force.
@@ -106,6 +108,7 @@ impl FaultEntry {
             end: None,
             stage: Stage::Waiting,
             unsupported: false,
+            is_hindered: false,
             invoked: 0,
             ok: 0,
             on_targets: (0, 0),
@@ -300,7 +303,14 @@ impl FaultTracker {
         out: &mut Vec<Command>,
     ) {
         let Some(index) = self.find(id, Stage::Healing) else { return };
+        let has_others = self.entries.iter().any(|it| matches!(it.stage, Stage::Active(_)));
         let entry = &mut self.entries[index];
+        entry.is_hindered = has_others
+            && self.has_programs
+            && entry.aim.process.is_none()
+            && entry.aim.own.is_none()
+            && matches!(injection, Injection::Indeterminate(_))
+            && matches!(entry.record.planned.family, FaultFamily::Kill | FaultFamily::Power);
         entry.record.effective = effective.or(entry.record.effective);
         if self.has_commands && entry.aim.own.is_none() && entry.targets_kept_answering() {
             entry.record.effective = Some(false);
@@ -310,6 +320,18 @@ impl FaultTracker {
         }
         entry.record.healing = Some(injection);
         entry.change(Stage::Done, out);
+    }
+
+    /// Takes a late start as the heal. Many servers are ready only when they reach a majority.
+    pub(super) fn complete_heals(&mut self, now: Nanos, states: &[NodeState]) {
+        for entry in self.entries.iter_mut().filter(|entry| entry.is_hindered) {
+            let mut nodes = entry.record.resolved.iter().flat_map(|fault| &fault.nodes);
+            if nodes.all(|node| states[node.slot()] == NodeState::Running) {
+                let evidence = "ready after the deadline, at which another fault was in force";
+                entry.record.healing = Some(Injection::Installed(evidence.into()));
+                (entry.record.healed, entry.is_hindered) = (Some(now), false);
+            }
+        }
     }
 
     /// Index of a fault in this stage, for a change.

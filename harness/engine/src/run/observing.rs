@@ -4,11 +4,12 @@ use std::fmt::Write;
 use std::sync::{Arc, OnceLock};
 
 use tribunal_history::{
-    Action, Function, Nanos, NodeId, Note, Observation, Outcome, Phase, Role, Roles, Suspicion,
-    shape,
+    Action, Function, Nanos, NodeId, NodeState, Note, Observation, Outcome, Phase, Role, Roles,
+    Suspicion, shape,
 };
 
 use super::Run;
+use super::line_shape::line_shape;
 use super::timeline::Timeline;
 
 /// State of a run's observations.
@@ -18,8 +19,8 @@ pub(super) struct Observing {
     pub(super) awaited: Vec<Action>,
     /// The timeline so far, and its place at the end of the run.
     timeline: Option<(Timeline, Arc<OnceLock<Timeline>>)>,
-    /// Last known role of each node. Samples repeat it.
-    roles: Vec<Option<Role>>,
+    /// Last known role of each node, with the term of a leader. Samples repeat them.
+    roles: Vec<Option<(Role, u64)>>,
     /// Memory for the text and the shape of an observation.
     text: String,
     shape: String,
@@ -55,13 +56,30 @@ impl Run {
         }
         let is_kept = self.keeps(seen.action);
         let Observing { timeline, shape: words, awaited, .. } = &mut self.observing;
-        shape(seen.what, words);
+        match seen.action {
+            Action::Prints | Action::Answers | Action::Syncs | Action::Renames
+                if self.live.is_some() =>
+            {
+                line_shape(seen.what, words)
+            }
+            _ => shape(seen.what, words),
+        }
         if let Some((timeline, _)) = timeline.as_mut().filter(|_| is_kept) {
             timeline.add(now, seen, words);
         }
         let load = self.phases.load_began.filter(|_| self.phases.current == Phase::Load);
         awaited.contains(&seen.action)
             && load.is_some_and(|load| self.faults.saw((now, load), seen, words))
+    }
+
+    pub(super) fn see_state(&mut self, now: Nanos, node: NodeId, state: NodeState) {
+        match (state, self.observing.roles.get_mut(node.slot())) {
+            (NodeState::Running, _) => {
+                _ = self.see(now, &Observation::new(node, Action::Starts, ""))
+            }
+            (NodeState::Down, Some(role)) => *role = None,
+            _ => {}
+        }
     }
 
     pub(super) fn see_note(&mut self, now: Nanos, node: NodeId, note: &Note) {
@@ -79,11 +97,15 @@ impl Run {
         if !self.faults.has_programs {
             return;
         }
+        // The roles in a first sample may be older than the load.
+        let is_news = !self.observing.roles.is_empty() || self.phases.load_began.is_none();
         self.observing.roles.resize(self.nodes.len(), None);
         for sample in &roles.nodes {
+            let term = if sample.role == Some(Role::Leader) { sample.term } else { 0 };
             if let Some(role) = sample.role
                 && let Some(known) = self.observing.roles.get_mut(sample.node.slot())
-                && known.replace(role) != Some(role)
+                && known.replace((role, term)) != Some((role, term))
+                && is_news
             {
                 self.see_role(now, sample.node, role, sample.term);
             }

@@ -12,7 +12,9 @@ const ANSWER_TIMEOUT: Nanos = Nanos::from_secs(1);
 /// Largest age of the role in a sample.
 const ANSWER_AGE_MAX: Nanos = Nanos::from_secs(2);
 /// Pause between two samples.
-const SAMPLE_PAUSE: Nanos = Nanos::from_millis(400);
+pub(super) const SAMPLE_PAUSE: Nanos = Nanos::from_millis(400);
+/// The same while a fault waits for a change of roles.
+const AWAITED_PAUSE: Nanos = Nanos::from_millis(25);
 /// Limit of recorded changes of roles.
 const CHANGES_MAX: usize = 20_000;
 
@@ -21,6 +23,8 @@ const CHANGES_MAX: usize = 20_000;
 pub(super) struct RoleWatch {
     /// Time of the next sample; `None` if the nodes report roles by themselves, or have none.
     pub(super) sample_at: Option<Nanos>,
+    /// Whether a fault waits for a change of roles.
+    pub(super) is_awaited: bool,
     nodes: Vec<Watched>,
     /// Number of times that a node took the lead after the load had begun under another leader.
     pub(super) failovers: u64,
@@ -70,7 +74,8 @@ impl RoleWatch {
         (states, topology): (&[NodeState], &Topology),
         has_load: bool,
     ) {
-        self.sample_at = self.sample_at.map(|at| at.min(now + SAMPLE_PAUSE));
+        let pause = if self.is_awaited { AWAITED_PAUSE } else { SAMPLE_PAUSE };
+        self.sample_at = self.sample_at.map(|at| at.min(now + pause));
         let mut new_leaders = Vec::new();
         for ((watched, known), state) in self.nodes.iter_mut().zip(&roles.nodes).zip(states) {
             watched.is_recorded &= *state != NodeState::Down;

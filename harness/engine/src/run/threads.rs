@@ -218,6 +218,12 @@ impl Threads {
         self.outstanding.remove(position).map(|(_, operation)| operation)
     }
 
+    /// Node of an operation in progress.
+    pub(super) fn node_of(&self, id: OpId) -> Option<NodeId> {
+        let position = self.outstanding.binary_search_by_key(&id, |(id, _)| *id).ok()?;
+        Some(self.all[self.outstanding[position].1.thread as usize].node)
+    }
+
     /// Removes and returns the oldest operation, if its deadline has passed.
     pub(super) fn take_overdue(&mut self, now: Nanos) -> Option<(OpId, Outstanding)> {
         self.next_deadline().filter(|by| *by <= now)?;

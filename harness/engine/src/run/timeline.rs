@@ -5,6 +5,11 @@ use tribunal_history::{Action, Digest, LogPosition, Nanos, NodeId, Observation};
 
 /// Largest number of kinds in a timeline. Observations of further kinds are left out.
 const KINDS_MAX: usize = 2_000;
+/// Largest number of kinds of lines or files that begin with the same words. Further ones are
+/// reduced to these words, because they probably differ in random names.
+const VARIANTS_MAX: usize = 24;
+/// Largest number of these words.
+const STEM_WORDS: usize = 6;
 /// Largest number of moments in a timeline.
 const MOMENTS_MAX: usize = 500_000;
 /// Largest number of moments of one kind, so that frequent ones leave room for the others.
@@ -53,6 +58,16 @@ pub struct Moment {
 }
 
 impl Timeline {
+    /// Beginning of a new shape, if too many kinds have it.
+    fn crowded_stem<'a>(&self, action: Action, shape: &'a str) -> Option<&'a str> {
+        if matches!(action, Action::Sends | Action::Receives | Action::Reaches) {
+            return None;
+        }
+        let stem = stem_of(shape)?;
+        let is_variant = |it: &&MomentKind| it.action == action && stem_of(&it.shape) == Some(stem);
+        (self.kinds.iter().filter(is_variant).count() >= VARIANTS_MAX).then_some(stem)
+    }
+
     /// Appends an observation whose text has this shape.
     pub fn add(&mut self, time: Nanos, seen: &Observation<'_>, shape: &str) {
         let Observation { node, action, peer, term, log, .. } = *seen;
@@ -61,6 +76,9 @@ impl Timeline {
             Some(kind) => *kind,
             None if self.kinds.len() == KINDS_MAX => return,
             None => {
+                if let Some(stem) = self.crowded_stem(action, shape) {
+                    return self.add(time, seen, stem);
+                }
                 self.positions.insert(digest.0, self.kinds.len());
                 self.kinds.push(MomentKind { action, shape: shape.to_owned(), digest, count: 0 });
                 self.kinds.len() - 1
@@ -71,4 +89,9 @@ impl Timeline {
             self.moments.push(Moment { time, kind, node, peer, term, log });
         }
     }
+}
+
+/// First words of a shape, never with its last.
+fn stem_of(shape: &str) -> Option<&str> {
+    shape.match_indices(' ').take(STEM_WORDS).last().map(|(end, _)| &shape[..end])
 }

@@ -11,7 +11,7 @@ use tribunal_cluster::{
 };
 use tribunal_docker::{DockerOptions, Limits, docker_cluster_of};
 use tribunal_engine::{Access, ClusterWithSpec, RunFolder};
-use tribunal_history::{FaultFamily, Plan, Status};
+use tribunal_history::{Action, FaultFamily, Plan, Status};
 use tribunal_namespace::{ClientRoute, NamespaceOptions, namespace_cluster};
 use tribunal_systems::{Authority, ClientSecurity, Clients, FolderSystem, Foreign, TlsError};
 
@@ -53,6 +53,8 @@ pub struct LiveParts<'a> {
     pub(super) containers: Vec<NodeContainer>,
     /// Whether a planned fault deletes a pod.
     pub(super) deletes_pods: bool,
+    /// Whether a fault waits for traffic between nodes, which only proxies see.
+    awaits_sends: bool,
     /// Whether the clients can connect to addresses in network namespaces.
     reaches_private_networks: bool,
 }
@@ -63,6 +65,8 @@ fn processes(parts: LiveParts<'_>) -> Box<dyn Cluster> {
         let options = ExistingOptions { folder, ledger, origin, nodes };
         return Box::new(ExistingCluster::existing(options));
     }
+    let mut proxied = ProxiedLinks::needed_by(&parts.plan.schedule.faults);
+    proxied.peers |= parts.awaits_sends;
     let options = ProcessOptions {
         folder: parts.folder,
         ledger: parts.ledger,
@@ -73,7 +77,7 @@ fn processes(parts: LiveParts<'_>) -> Box<dyn Cluster> {
         seed: parts.plan.seed,
         ports: parts.ports,
         messages: parts.messages,
-        proxied: ProxiedLinks::needed_by(&parts.plan.schedule.faults),
+        proxied,
     };
     Box::new(ProcessCluster::with_latency(options, MessageLatency::of(parts.plan)))
 }
@@ -175,6 +179,7 @@ pub(crate) fn cluster_and_access(
         program,
         uploads: uploads.map_err(super::remote::too_many_files)?,
         sites: &prepared.sites,
+        awaits_sends: prepared.awaits(Action::Sends),
         deletes_pods: prepared.test().own_faults().contains(&FolderSystem::DELETE_POD),
         ports: prepared.system.programs().and_then(Foreign::ports),
         messages: prepared.system.programs().and_then(Foreign::messages),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tribunal_cluster::{ClusterError, MachineOptions, program_command};
 use tribunal_disk::DiskOptions;
-use tribunal_history::{DiskFault, FaultFamily, FaultId, FaultKind, PlannedFault};
+use tribunal_history::{Action, DiskFault, FaultFamily, FaultId, FaultKind, PlannedFault};
 use tribunal_systems::Foreign;
 
 use super::{Driver, KUBERNETES, SSH};
@@ -47,7 +47,7 @@ impl PreparedTest {
     }
 
     /// Reason why these programs cannot get a fault of clocks, power or disks.
-    fn lack(&self, programs: &dyn Foreign, kind: FaultKind) -> Option<&'static str> {
+    pub(super) fn lack(&self, programs: &dyn Foreign, kind: FaultKind) -> Option<&'static str> {
         let is_of_disk = MachineOptions::is_of_disk(kind);
         Some(match self.cluster.driver {
             _ if !is_of_disk && !MachineOptions::is_of_clocks(kind) => {
@@ -115,7 +115,11 @@ impl PreparedTest {
         }
         let refused = self.refused();
         let kind = |it: &PlannedFault| (!refused.contains_key(&it.id)).then(|| it.kind.installed());
-        let kinds: Vec<FaultKind> = self.plan.schedule.faults.iter().filter_map(kind).collect();
+        let mut kinds: Vec<FaultKind> = self.plan.schedule.faults.iter().filter_map(kind).collect();
+        if self.awaits(Action::Syncs) || self.awaits(Action::Renames) {
+            // Only the disk of power cuts sees these calls.
+            kinds.push(FaultKind::Power);
+        }
         // In other runs, a folder may use the names of these options for its own ends.
         let has_disk = kinds.iter().copied().any(MachineOptions::is_of_disk);
         let disk = if has_disk { self.disk_options()? } else { DiskOptions::default() };

@@ -130,6 +130,10 @@ impl SystemUnderTest for Servers {
 }
 
 impl Foreign for Servers {
+    fn tells_roles(&self) -> bool {
+        matches!(self.control, Control::Roles(_))
+    }
+
     fn spec(&self, _plan: &Plan) -> Box<SpecFn> {
         let (command, control) = (Arc::clone(&self.command), self.control.clone());
         Box::new(move |context| node_spec(&command(context), control.clone()))

@@ -349,6 +349,10 @@ impl Foreign for FolderSystem {
         self.described.cluster.as_deref()
     }
 
+    fn tells_roles(&self) -> bool {
+        !matches!(self.described.client, Client::Program { roles: false, .. })
+    }
+
     fn reaches_private_networks(&self) -> bool {
         true
     }

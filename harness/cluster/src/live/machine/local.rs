@@ -15,6 +15,7 @@ use tribunal_tracer::Control;
 use super::evidence::discarded_text;
 use super::{Answer, FOLDER, MachineOptions, MachinePlace, MachineState, Order};
 use crate::ledger::file_error;
+use crate::observations::Observations;
 use crate::{BoxFuture, ClusterError, Equipment};
 
 /// Tracer and disk of a node that runs on this machine.
@@ -114,6 +115,13 @@ impl MachinePlace for Arc<LocalMachine> {
         let machine = Arc::clone(self);
         let done = spawn_blocking(move || machine.carry_out(&order));
         Box::pin(async { done.await.unwrap_or_else(|error| Err(error.to_string())) })
+    }
+
+    fn report_files(&self, to: &Observations) {
+        if let Some(disk) = &self.disk {
+            let (node, to) = (self.node, to.clone());
+            disk.listen(move |action, file| to.add(node, action, file.as_bytes(), None));
+        }
     }
 
     fn state(&self) -> MachineState {

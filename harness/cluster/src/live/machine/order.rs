@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_history::{CrashPoint, DiskFault, FaultId, FaultKind, NodeReading};
 
 use crate::BoxFuture;
+use crate::observations::Observations;
 
 /// Place of a node's tracer and disk.
 pub trait MachinePlace: Send + Sync {
@@ -12,6 +13,9 @@ pub trait MachinePlace: Send + Sync {
 
     /// State at the latest answer, or later.
     fn state(&self) -> MachineState;
+
+    /// Reports syncs and renames, if the disk is in this process.
+    fn report_files(&self, _to: &Observations) {}
 }
 
 /// Order to a tracer and a disk. Those to the disk are named after its methods.

@@ -43,7 +43,7 @@ impl NodeSupervisor {
                 NodeOutcome::unchanged(format!("{node} stays down until its pause is healed"))
             }
             NodeOutage::Killed | NodeOutage::PowerCut if lives => self.kill(to, by).await,
-            NodeOutage::Killed | NodeOutage::PowerCut if from.is_down() => {
+            NodeOutage::Killed | NodeOutage::PowerCut if from != NodeOutage::Free => {
                 NodeOutcome::unchanged(format!("{node} stays down"))
             }
             NodeOutage::Killed if self.incarnation == 0 => {
@@ -89,6 +89,10 @@ impl NodeSupervisor {
             Start::Ready(text) => {
                 self.report(NodeState::Running, Cause::Asked, &text);
                 NodeOutcome::done(format!("{node} {text}{image}"))
+            }
+            Start::Overtaken(text) => {
+                self.report(NodeState::Starting, Cause::Asked, &text);
+                NodeOutcome::done(format!("{node} {text}, and met another fault in its start"))
             }
             Start::NotReady(text) if self.is_harmed() => {
                 NodeOutcome::done(format!("{node} does not start on its disk: {text}"))

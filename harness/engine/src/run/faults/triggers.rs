@@ -1,8 +1,11 @@
 //! Faults that an event starts or ends.
 
-use tribunal_history::{Action, FaultAim, Nanos, NodeId, Observation, Place, Trigger, shape};
+use tribunal_history::{
+    Action, FaultAim, Nanos, NodeId, Observation, Place, Trigger, stable_words,
+};
 
 use super::{FaultEntry, FaultTracker, Stage};
+use crate::run::role_watch::SAMPLE_PAUSE;
 
 /// Shortest time from an event to its fault. A recorded plan has only times, and could not put a
 /// fault between two events of one instant.
@@ -10,7 +13,7 @@ const DELAY_MIN: Nanos = Nanos::from_micros(1);
 
 /// Wait for a [`Trigger`].
 pub(super) struct Wait {
-    /// The trigger with the shape of its words, and the number of events that must still pass.
+    /// The trigger with only its stable words, and the number of events that must still pass.
     trigger: Trigger,
     pub(super) event: Option<Met>,
 }
@@ -27,23 +30,26 @@ pub(super) struct Met {
 impl Wait {
     fn new(given: &Trigger) -> Wait {
         let mut trigger = given.clone();
-        shape(&given.what, &mut trigger.what);
+        trigger.what = stable_words(&given.what).collect::<Vec<_>>().join(" ");
         Wait { trigger, event: None }
     }
 
-    fn matches(&self, action: Action, shape: &str) -> bool {
-        if self.event.is_some() || action != self.trigger.event {
-            return false;
-        }
+    fn is_for(&self, action: Action) -> bool {
+        self.event.is_none() && action == self.trigger.event
+    }
+
+    fn matches(&self, seen: &Observation<'_>, shape: &str) -> bool {
         let words = self.trigger.what.as_str();
-        let begins = |text: &str| {
-            text.strip_prefix(words).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
-        };
-        // Otherwise "vote" would also be "pre-vote".
-        let is_label = matches!(action, Action::Sends | Action::Receives);
-        words.is_empty()
-            || begins(shape)
-            || !is_label && shape.match_indices(' ').any(|(at, _)| begins(&shape[at + 1..]))
+        match seen.action {
+            action if !self.is_for(action) => false,
+            _ if words.is_empty() => true,
+            // Otherwise "vote" would also be "pre-vote".
+            Action::Sends | Action::Receives => {
+                shape.strip_prefix(words).is_some_and(|it| it.is_empty() || it.starts_with(' '))
+            }
+            // A user takes the words from the text, and a hunt from its shape.
+            _ => has_in_a_row(shape, words) || has_in_a_row(seen.what, words),
+        }
     }
 
     /// Counts an event that matches. Returns the due time if it was the last one.
@@ -55,6 +61,19 @@ impl Wait {
         let due = now + self.trigger.delay.max(DELAY_MIN);
         self.event = Some(Met { due, node: seen.node, peer: seen.peer });
         Some(due)
+    }
+}
+
+fn has_in_a_row(text: &str, words: &str) -> bool {
+    let mut rest = stable_words(text);
+    loop {
+        let mut here = rest.clone();
+        if words.split(' ').all(|word| here.next() == Some(word)) {
+            return true;
+        }
+        if rest.next().is_none() {
+            return false;
+        }
     }
 }
 
@@ -78,12 +97,25 @@ impl FaultTracker {
     /// Actions that a fault waits for, each once.
     pub(in crate::run) fn awaited(&self) -> Vec<Action> {
         let mut actions = Vec::new();
-        for trigger in self.entries.iter().flat_map(|it| [&it.aim.on, &it.aim.until]).flatten() {
+        for trigger in self.entries.iter().flat_map(|it| it.aim.triggers()) {
             if !actions.contains(&trigger.event) {
                 actions.push(trigger.event);
             }
         }
         actions
+    }
+
+    /// Whether a fault waits for a change of roles, or will before the next ordinary sample.
+    pub(in crate::run) fn awaits_role(&self, now: Nanos, load: Option<Nanos>) -> bool {
+        let waits = |it: &Option<Wait>| it.as_ref().is_some_and(|it| it.is_for(Action::Becomes));
+        self.entries.iter().any(|entry| match entry.stage {
+            Stage::Waiting if waits(&entry.start) => {
+                let earliest = load.and_then(|load| self.earliest(entry, load));
+                earliest.is_some_and(|at| at <= now + SAMPLE_PAUSE)
+            }
+            Stage::Observing | Stage::Installing | Stage::Active(_) => waits(&entry.end),
+            _ => false,
+        })
     }
 
     /// Takes an observation during the load. Returns true if it makes a start or a heal due.
@@ -93,8 +125,7 @@ impl FaultTracker {
         seen: &Observation<'_>,
         shape: &str,
     ) -> bool {
-        let matches =
-            |wait: &Option<Wait>| wait.as_ref().is_some_and(|it| it.matches(seen.action, shape));
+        let matches = |wait: &Option<Wait>| wait.as_ref().is_some_and(|it| it.matches(seen, shape));
         let mut is_due = false;
         for index in 0..self.entries.len() {
             let entry = &self.entries[index];

@@ -1,0 +1,52 @@
+//! Actions of nodes that a run can see, by its system and its kind of cluster.
+
+use tribunal_history::{Action, FaultKind};
+use tribunal_systems::Foreign;
+
+use super::Driver;
+use crate::plan::PreparedTest;
+
+impl PreparedTest {
+    /// Whether a fault of this test can wait for such an action.
+    pub(crate) fn observable(&self, action: Action) -> bool {
+        self.unobservable(action).is_none()
+    }
+
+    /// Reason why no run of this test shows such an action.
+    pub(crate) fn unobservable(&self, action: Action) -> Option<&'static str> {
+        use Action::{Becomes, Prints, Reaches, Receives, Renames, Sends, Syncs};
+        let programs = self.system.programs();
+        let runs_already = || programs.and_then(Foreign::existing).is_some();
+        let has_disk = |programs| self.lack(programs, FaultKind::Power).is_none();
+        Some(match (action, &self.cluster.driver) {
+            (Becomes, _) if programs.is_some_and(|it| !it.tells_roles()) => {
+                "the system tells no roles"
+            }
+            (Reaches, _) if self.system.marks().is_empty() => "the system reports no marks",
+            (Prints | Renames, Driver::Simulator) => "simulated nodes do not show that",
+            (_, Driver::Simulator) => return None,
+            (Receives, _) => "only --cluster sim shows that",
+            (Prints | Sends, _) if runs_already() && self.sites.selector.is_none() => {
+                "Tribunal does not start these nodes"
+            }
+            (Sends, Driver::Processes) => return None,
+            (Sends, _) => "only the clusters process and sim show that",
+            (Syncs | Renames, Driver::Namespaces | Driver::Containers)
+                if programs.is_some_and(has_disk) =>
+            {
+                return None;
+            }
+            (Syncs | Renames, _) => {
+                "live nodes show that only as unmodified programs with --cluster namespace, or \
+                 with --cluster docker --option disk-faults=on"
+            }
+            _ => return None,
+        })
+    }
+
+    /// Whether a fault waits for such an action, and the cluster can show it.
+    pub(super) fn awaits(&self, action: Action) -> bool {
+        let mut triggers = self.test().faults.values().flat_map(|aim| aim.triggers());
+        triggers.any(|it| it.event == action) && self.observable(action)
+    }
+}
