@@ -43,7 +43,7 @@ impl NemesisInfo {
         if is_free { self.aimed(fault, Targets::Turn(attempt)) } else { fault.clone() }
     }
 
-    fn aimed(&self, fault: &PlannedFault, targets: Targets) -> PlannedFault {
+    pub(crate) fn aimed(&self, fault: &PlannedFault, targets: Targets) -> PlannedFault {
         let kind = match (self.template, fault.kind) {
             (FaultTemplate::Partition, PlannedKind::Partition { at_heal, .. }) => {
                 PlannedKind::Partition { shape: PartitionShape::One, at_heal }

@@ -20,6 +20,7 @@ mod packets;
 mod programs;
 mod resolve;
 mod ring;
+mod sequences;
 mod shapes;
 mod skip;
 mod spec;
@@ -37,6 +38,8 @@ pub use members::ChangingMembers;
 pub use nemeses::{NEMESES, NemesisInfo};
 pub use programs::is_of_both_clocks;
 pub use resolve::{Resolved, resolve, resolve_in};
+#[doc(hidden)]
+pub use sequences::draw_sequence;
 pub use skip::Skip;
 pub use spec::{Spec, SpecError, describe};
 pub use supported_on::SupportedOn;

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Action, FaultId, Nanos};
+use crate::{Action, FaultId, Nanos, stable_words};
 
 /// Event for which a fault waits.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +33,23 @@ impl Trigger {
     /// Creates a trigger that acts at once at the first such event.
     pub fn new(event: Action, what: &str) -> Trigger {
         Trigger { event, what: what.to_owned(), skip: 0, delay: Nanos::ZERO }
+    }
+
+    /// Whether the text of such an event has the trigger's words.
+    pub fn is_in(&self, text: &str) -> bool {
+        let (mut rest, mut words) = (stable_words(text), stable_words(&self.what));
+        let Some(first) = words.next() else { return true };
+        while let Some(word) = rest.next() {
+            let mut after = rest.clone();
+            if word == first && words.clone().all(|it| after.next() == Some(it)) {
+                return true;
+            }
+            // Otherwise "vote" would also be "pre-vote".
+            if matches!(self.event, Action::Sends | Action::Receives) {
+                break;
+            }
+        }
+        false
     }
 }
 

@@ -14,6 +14,7 @@ mod schedule;
 mod sites;
 mod swarm;
 mod system;
+mod triggers;
 mod written_schedule;
 
 pub use consistency_model::isolation_levels;
@@ -161,6 +162,7 @@ pub(crate) fn prepare_aimed(
     prepared.check_pods()?;
     prepared.chosen_promise()?;
     add_faults(&mut sources, &mut prepared)?;
+    prepared.check_triggers()?;
     prepared.settings = sources.decided;
     prepared.settings.extend(prepared.thresholds.iter().map(Threshold::setting));
     settings.origins.restate(&mut prepared.settings);

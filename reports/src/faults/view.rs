@@ -149,7 +149,8 @@ fn view<'a>(
         what: clean(&aim.describe(planned), 400),
         fate: fate(record),
         planned_from,
-        planned: planned_words(record, planned_from),
+        planned: planned_words(record, planned_from.filter(|_| aim.on.is_none()))
+            + &clean(&aim.events(), 400),
         began,
         ended,
         actual: actual_words(record, began),
@@ -200,7 +201,7 @@ fn planned_words(record: &FaultRecord, from: Option<Nanos>) -> String {
         },
         (At::After { fault, delay }, None) => format!("{delay} after #{fault}, {lasting}"),
         (At::Mark { mark }, None) => format!("when {mark}, {lasting}"),
-        (At::Time(after), None) => format!("{after} into the load, {lasting}"),
+        (At::Time(after), None) => format!("from {after} into the load, {lasting}"),
     }
 }
 

@@ -77,7 +77,7 @@ pub(crate) struct RunArgs {
     /// Duration of each fault [default: fitted to the system's failover]
     #[arg(long, value_name = "TIME", allow_hyphen_values = true, help_heading = FAULTS)]
     pub fault_length: Option<String>,
-    /// Let faults overlap in time
+    /// Let faults overlap in time, even if no majority remains
     #[arg(long, help_heading = FAULTS)]
     pub overlap: bool,
     /// Read the fault schedule from a file instead of drawing it from the seed

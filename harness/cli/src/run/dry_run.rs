@@ -85,10 +85,12 @@ fn group_words(group: &Group) -> String {
 /// Description of a planned fault.
 fn planned_words(fault: &PlannedFault, aim: &FaultAim) -> String {
     let at = match fault.at {
+        At::Time(time) if aim.on.is_some() => format!("from {time}"),
         At::Time(time) => format!("at {time}"),
         At::After { fault, delay } => format!("{delay} after #{fault}"),
         At::Mark { mark } => format!("when {mark}"),
     };
     let lasts = fault.lasts.map(|lasts| format!(" for {lasts}")).unwrap_or_default();
-    format!("#{} {at}{lasts}: {} on {}", fault.id, aim.describe(fault), aim.targets(fault))
+    let (what, targets) = (aim.describe(fault), aim.targets(fault));
+    format!("#{} {at}{lasts}: {what} on {targets}{}", fault.id, aim.events())
 }

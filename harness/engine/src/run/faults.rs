@@ -162,6 +162,10 @@ impl FaultTracker {
         &self.entries
     }
 
+    fn entry(&self, id: FaultId) -> Option<&FaultEntry> {
+        self.entries.iter().find(|entry| entry.record.planned.id == id)
+    }
+
     /// Records the first time at which a node reached a coverage mark.
     pub(super) fn marked(&mut self, mark: CoverageMark, now: Nanos) {
         if let Some(reached @ None) = self.marks.get_mut(&mark) {
@@ -178,19 +182,24 @@ impl FaultTracker {
     /// Start time of a waiting fault, if it is known.
     fn begins(&self, entry: &FaultEntry, load: Nanos) -> Option<Nanos> {
         match &entry.start {
-            Some(wait) => wait.event.map(|event| event.due),
-            None => self.earliest(entry, load),
+            Some(wait) if !self.unsupported.contains_key(&entry.record.planned.id) => {
+                wait.event.map(|event| event.due)
+            }
+            _ => self.earliest(entry, load),
         }
     }
 
     /// Planned time of a waiting fault, if it is known. Its event may come later.
     fn earliest(&self, entry: &FaultEntry, load: Nanos) -> Option<Nanos> {
+        // Its place is known only when the earlier fault has its nodes.
+        if let Some(earlier) = entry.aim.place.and_then(|place| self.entry(place.earlier()?))
+            && matches!(earlier.stage, Stage::Waiting | Stage::Observing)
+        {
+            return None;
+        }
         match entry.record.planned.at {
             At::Time(offset) => Some(load + offset),
-            At::After { fault, delay } => {
-                let other = self.entries.iter().find(|other| other.record.planned.id == fault)?;
-                Some(other.record.installed? + delay)
-            }
+            At::After { fault, delay } => Some(self.entry(fault)?.record.installed? + delay),
             At::Mark { mark } => *self.marks.get(&mark)?,
         }
     }
@@ -310,7 +319,10 @@ impl FaultTracker {
             && entry.aim.process.is_none()
             && entry.aim.own.is_none()
             && matches!(injection, Injection::Indeterminate(_))
-            && matches!(entry.record.planned.family, FaultFamily::Kill | FaultFamily::Power);
+            && matches!(
+                entry.record.planned.family,
+                FaultFamily::Kill | FaultFamily::Pause | FaultFamily::Power
+            );
         entry.record.effective = effective.or(entry.record.effective);
         if self.has_commands && entry.aim.own.is_none() && entry.targets_kept_answering() {
             entry.record.effective = Some(false);

@@ -28,6 +28,8 @@ pub struct Fitting {
     pub has_fixed_lengths: bool,
     /// Whether a fault begins even if the system has not recovered from the last one.
     pub overlap: bool,
+    /// Whether the run adds faults during others, once its gates have their evidence.
+    pub draws_sequences: bool,
     /// Whether the load may last longer than planned.
     pub is_open_ended: bool,
     /// Longest time that an own fault takes to start and heal without other faults.

@@ -6,6 +6,7 @@
 
 mod more_evidence;
 mod outage;
+mod sequences;
 
 use tribunal_history::{Nanos, NodeId, Outcome, Role};
 use tribunal_nemesis::fitted_length;
@@ -122,6 +123,13 @@ impl Run {
 
     /// Follows the system through a fault. Returns false when the next fault may begin.
     fn follow(&mut self, live: &mut Live, outage: &mut Outage, now: Nanos, load: Nanos) -> bool {
+        let is_active = matches!(self.faults.entries[outage.index].stage, Stage::Active(_));
+        if is_active && std::mem::take(&mut outage.may_lead) {
+            self.add_sequence(live, outage);
+        }
+        if !outage.sequence.is_empty() {
+            return self.follow_sequence(live, outage, now);
+        }
         let fault = &self.faults.entries[outage.index];
         match (fault.stage, fault.record.installed, fault.record.healed) {
             (Stage::Active(Some(heal_at)), Some(installed), _) => {
@@ -190,7 +198,9 @@ impl Run {
         if live.fitting.nemeses.is_empty() {
             return;
         }
-        let due = self.faults.due(now, load);
+        let mut due = self.faults.due(now, load);
+        // The faults of a sequence keep their times.
+        due.retain(|index| self.faults.entries[*index].aim.place.is_none());
         let must_wait = !due.is_empty() && live.pacer.outage.is_some() && !live.fitting.overlap;
         if must_wait && now < self.latest_wait(live, load) {
             return self.faults.put_off(now + STEP, load);
@@ -234,7 +244,9 @@ impl Run {
             let wanted = drawn.unwrap_or(planned.max(failover + Nanos(failover.0 / 4)));
             fault.lasts = Some(wanted.min(room.max(planned)));
         }
-        live.pacer.outage = Some(Outage::new(index, is_held));
+        let may_lead =
+            fault.lasts.is_some_and(|it| it < room) && self.may_lead_sequence(live, index);
+        live.pacer.outage = Some(Outage::new(index, is_held, may_lead));
     }
 }
 

@@ -95,10 +95,12 @@ pub(super) fn read_schedule(path: &Path) -> Result<WrittenSchedule, Failure> {
 }
 
 /// Replaces times such as `"20s"` in a schedule by nanoseconds. It works on the text, so that later
-/// errors name the right line. No text of a valid schedule contains a quote.
+/// errors name the right line.
 fn with_nanoseconds(schedule: &str) -> Result<String, String> {
     const KEYS: [&str; 7] = ["at", "time", "lasts", "delay", "jitter", "period", "by"];
-    let (mut out, mut rest, mut key) = (String::new(), schedule, "");
+    // After this, every quote begins or ends a text.
+    let schedule = schedule.replace(r"\\", r"\u005c").replace(r#"\""#, r"\u0022");
+    let (mut out, mut rest, mut key) = (String::new(), schedule.as_str(), "");
     while let Some((between, after)) = rest.split_once('"')
         && let Some((text, after)) = after.split_once('"')
     {

@@ -1,7 +1,7 @@
 //! Fault schedule of a plan: from a file, from a stored plan, or drawn for `--nemesis`.
 
 use tribunal_engine::Fitting;
-use tribunal_history::{At, FaultAim, FaultNames, Plan, Schedule, Targets, Topology};
+use tribunal_history::{At, FaultAim, FaultFamily, FaultNames, Plan, Schedule, Targets, Topology};
 use tribunal_nemesis::{
     AimError, AimedSpec, ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, validate,
 };
@@ -76,9 +76,16 @@ pub(super) fn schedule(
             interval: sources.drawn.as_ref().and_then(|drawn| drawn.interval),
             members: changing_members(plan, system, &spec)?,
         };
-        let aims;
+        let mut aims;
         (plan.schedule, fitting.nemeses, aims) =
             spec.generate(plan.seed, plan.time_limit, &options, times, !fitting.is_own_system);
+        for (fault, aim) in plan.schedule.faults.iter().zip(&mut aims) {
+            aim.overlaps = sources.settings.overlap && may_overlap(fault.family);
+        }
+        // A cluster that runs already may have other users, who need its majority.
+        fitting.draws_sequences = system.programs().is_some_and(|it| it.existing().is_none())
+            && sources.settings.sites.selector.is_none()
+            && !(fitting.overlap || fault_times::are_given(sources));
         let aims = plan.schedule.faults.iter().map(|fault| fault.id).zip(aims);
         fitting.test.faults.extend(aims.filter(|(_, aim)| aim != FaultAim::NONE));
     }
@@ -105,6 +112,11 @@ pub(super) fn schedule(
 /// Value of a plan's `nemesis` with which its faults are never drawn again.
 pub(crate) const fn nemesis_of_given(schedule: &Schedule) -> &'static str {
     if schedule.faults.is_empty() { "none" } else { NEMESIS_FROM_FILE }
+}
+
+/// Whether `--overlap` lets such a fault take the majority. The others might do so for good.
+const fn may_overlap(family: FaultFamily) -> bool {
+    !matches!(family, FaultFamily::Membership | FaultFamily::Disk | FaultFamily::DiskLoss)
 }
 
 /// Refuses faults of nodes that name a node which is never harmed.

@@ -7,6 +7,7 @@ use tribunal_history::{
     At, FaultAim, FaultFamily, FaultId, FaultNames, Nanos, Place, PlannedFault, PlannedKind,
     Schedule, Targets, TestFile, Trigger,
 };
+use tribunal_nemesis::is_of_both_clocks;
 
 use crate::failure::{Failure, usage};
 
@@ -79,13 +80,21 @@ impl WrittenSchedule {
     /// # Errors
     /// If a fault lacks a field, or its names do not fit the system.
     pub(super) fn read(self, names: &FaultNames, test: &mut TestFile) -> Result<Schedule, Failure> {
-        let mut faults = Vec::new();
+        let mut faults: Vec<PlannedFault> = Vec::new();
         for written in self.faults {
             let id = written.id;
             faults.push(written.read(names, test).map_err(|reason| {
                 let message = format!("the schedule cannot be run: fault {id}: {reason}");
                 usage(message, format!("see docs/results.md; {names}"))
             })?);
+        }
+        for pair in faults.windows(2).filter(|it| is_of_both_clocks(&it[0], &it[1])) {
+            // One fault of both clocks needs its events and its place only once.
+            let (first, second) = (test.aim(pair[0].id), test.aim(pair[1].id));
+            if first != second && first.recorded() == *second {
+                let aim = first.clone();
+                test.faults.insert(pair[1].id, aim);
+            }
         }
         Ok(Schedule { tribunal_schedule: self.tribunal_schedule, faults })
     }

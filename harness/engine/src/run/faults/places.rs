@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use tribunal_history::{
-    Direction, Fault, FaultId, Link, NodeId, PartitionShape, Place, PlannedKind, Roles, Targets,
+    Direction, Fault, FaultFamily, FaultId, Link, NodeId, PartitionShape, Place, PlannedKind,
+    Roles, Targets,
 };
 
 use super::{FaultEntry, FaultTracker};
@@ -13,7 +14,9 @@ impl FaultTracker {
     pub(super) fn may_hit(&self, entry: &FaultEntry, node: NodeId) -> bool {
         let group = self.topology.group_of(node);
         group.is_some_and(|it| {
-            it.harmed && entry.aim.group.as_ref().is_none_or(|name| *name == it.name)
+            let is_of_clients = entry.record.planned.family == FaultFamily::Client;
+            let is_open = if is_of_clients { it.serves } else { it.harmed };
+            is_open && entry.aim.group.as_ref().is_none_or(|name| *name == it.name)
         })
     }
 
@@ -60,10 +63,9 @@ impl FaultTracker {
     }
 
     fn nodes_of(&self, id: FaultId) -> Result<Vec<NodeId>, String> {
-        let other = self.entries.iter().find(|other| other.record.planned.id == id);
-        let fault = other.and_then(|other| other.record.resolved.as_ref());
+        let fault = self.entry(id).and_then(|other| other.record.resolved.as_ref());
         let nodes = fault.map(|fault| hit_nodes(fault, self.nodes));
-        nodes.ok_or_else(|| format!("fault {id} has not begun"))
+        nodes.ok_or_else(|| format!("fault {id} was not installed"))
     }
 
     /// Nodes outside `taken`, as many and with the roles that the fault's targets ask for.
@@ -80,6 +82,11 @@ impl FaultTracker {
         free.retain(|node| !taken.contains(node));
         let seed = self.seed.child("nemesis").child_at("others", u64::from(planned.id.0));
         seed.random().shuffle(&mut free);
+        // Another fault of a node that is stopped would change nothing.
+        let stopped = self.stopped_nodes();
+        if free.iter().filter(|node| !stopped.contains(node)).count() >= count {
+            free.retain(|node| !stopped.contains(node));
+        }
         let leaders = self.topology.leaders(roles);
         match planned.targets {
             Targets::Follower => free.retain(|node| !leaders.contains(node)),

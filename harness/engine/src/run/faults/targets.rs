@@ -147,8 +147,10 @@ impl FaultTracker {
     /// Gives the second half of a fault of both clocks the nodes and the length of the first.
     fn follow_other_clock(&mut self, index: usize) {
         let [.., first, second] = &mut self.entries[..=index] else { return };
+        let has_same_start = (&first.aim.on, first.aim.place) == (&second.aim.on, second.aim.place);
         let (first, second) = (&first.record, &mut second.record);
-        if self.has_programs && is_of_both_clocks(&first.planned, &second.planned) {
+        if self.has_programs && has_same_start && is_of_both_clocks(&first.planned, &second.planned)
+        {
             let (id, kind) = (second.planned.id, second.planned.kind.installed());
             second.resolved = first.resolved.clone().map(|fault| Fault { id, kind, ..fault });
             (second.observed, second.survivable) = (first.observed.clone(), first.survivable);
@@ -174,7 +176,7 @@ impl FaultTracker {
     }
 
     /// Nodes that a fault in force stops or pauses.
-    fn stopped_nodes(&self) -> BTreeSet<NodeId> {
+    pub(super) fn stopped_nodes(&self) -> BTreeSet<NodeId> {
         let held = self.entries.iter().filter(|entry| {
             let stops = |fault: &Fault| fault.kind.stops_nodes();
             entry.is_in_force() && entry.record.resolved.as_ref().is_some_and(stops)

@@ -13,7 +13,7 @@ const DELAY_MIN: Nanos = Nanos::from_micros(1);
 
 /// Wait for a [`Trigger`].
 pub(super) struct Wait {
-    /// The trigger with only its stable words, and the number of events that must still pass.
+    /// The trigger with the number of events that must still pass.
     trigger: Trigger,
     pub(super) event: Option<Met>,
 }
@@ -29,9 +29,7 @@ pub(super) struct Met {
 
 impl Wait {
     fn new(given: &Trigger) -> Wait {
-        let mut trigger = given.clone();
-        trigger.what = stable_words(&given.what).collect::<Vec<_>>().join(" ");
-        Wait { trigger, event: None }
+        Wait { trigger: given.clone(), event: None }
     }
 
     fn is_for(&self, action: Action) -> bool {
@@ -39,17 +37,8 @@ impl Wait {
     }
 
     fn matches(&self, seen: &Observation<'_>, shape: &str) -> bool {
-        let words = self.trigger.what.as_str();
-        match seen.action {
-            action if !self.is_for(action) => false,
-            _ if words.is_empty() => true,
-            // Otherwise "vote" would also be "pre-vote".
-            Action::Sends | Action::Receives => {
-                shape.strip_prefix(words).is_some_and(|it| it.is_empty() || it.starts_with(' '))
-            }
-            // A user takes the words from the text, and a hunt from its shape.
-            _ => has_in_a_row(shape, words) || has_in_a_row(seen.what, words),
-        }
+        // A user takes the words from the text, and a hunt from its shape.
+        self.is_for(seen.action) && (self.trigger.is_in(shape) || self.trigger.is_in(seen.what))
     }
 
     /// Counts an event that matches. Returns the due time if it was the last one.
@@ -64,19 +53,6 @@ impl Wait {
     }
 }
 
-fn has_in_a_row(text: &str, words: &str) -> bool {
-    let mut rest = stable_words(text);
-    loop {
-        let mut here = rest.clone();
-        if words.split(' ').all(|word| here.next() == Some(word)) {
-            return true;
-        }
-        if rest.next().is_none() {
-            return false;
-        }
-    }
-}
-
 impl FaultEntry {
     pub(in crate::run) fn set_aim(&mut self, aim: FaultAim) {
         self.start = aim.on.as_ref().map(Wait::new);
@@ -84,11 +60,16 @@ impl FaultEntry {
         self.aim = aim;
     }
 
+    /// Whether the event that starts the fault has not happened.
+    pub(in crate::run) const fn lacks_event(&self) -> bool {
+        matches!(self.start, Some(Wait { event: None, .. })) && !self.unsupported
+    }
+
     /// Reason for skipping a fault that has not begun when the load ends.
     pub(super) fn never_due(&self) -> &'static str {
-        match &self.start {
-            Some(Wait { event: None, .. }) => "its event did not happen during the load",
-            _ => "the load ended before the fault was due",
+        match self.lacks_event() {
+            true => "its event did not happen during the load",
+            false => "the load ended before the fault was due",
         }
     }
 }
@@ -152,6 +133,16 @@ impl FaultTracker {
             self.idle_until = None;
         }
         is_due
+    }
+
+    /// Starts a fault that follows another without its event, this long after that one.
+    pub(in crate::run) fn give_up_event(&mut self, index: usize, after: Nanos) {
+        let entry = &mut self.entries[index];
+        if entry.lacks_event()
+            && let At::After { delay, .. } = &mut entry.record.planned.at
+        {
+            (*delay, entry.aim.on, entry.start, self.idle_until) = (after, None, None, None);
+        }
     }
 
     /// Whether an event of this node can start the fault: not if the fault could not hit it there.

@@ -15,6 +15,10 @@ pub(super) struct Outage {
     pub(super) index: usize,
     /// Whether the fault lasts until others serve.
     pub(super) is_held: bool,
+    /// Whether a sequence is to be drawn when the fault is installed.
+    pub(super) may_lead: bool,
+    /// Positions of the faults that were added during it.
+    pub(super) sequence: Vec<usize>,
     /// Nodes that the fault takes from the cluster; `None` before the installation.
     lost: Option<Vec<NodeId>>,
     /// First time at which a node told another role or term.
@@ -32,8 +36,8 @@ pub(super) struct Outage {
 }
 
 impl Outage {
-    pub(super) fn new(index: usize, is_held: bool) -> Outage {
-        Outage { index, is_held, ..Outage::default() }
+    pub(super) fn new(index: usize, is_held: bool, may_lead: bool) -> Outage {
+        Outage { index, is_held, may_lead, ..Outage::default() }
     }
 
     /// Looks at the roles while the fault is in force. They last changed at `changed`.

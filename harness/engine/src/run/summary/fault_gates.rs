@@ -61,6 +61,10 @@ pub(super) fn family_gates(
     if effective < installed.len() {
         figure.push_str(&format!(", {} met nothing", installed.len() - effective));
     }
+    let in_vain = family_entries.iter().filter(|entry| entry.lacks_event()).count();
+    if in_vain > 0 && !installed.is_empty() {
+        figure.push_str(&format!(", {in_vain} waited in vain for an event"));
+    }
     let mut indeterminate =
         family_entries.iter().filter_map(|entry| match &entry.record.injection {
             Some(Injection::Indeterminate(reason)) => Some(reason.as_str()),
@@ -72,36 +76,7 @@ pub(super) fn family_gates(
     {
         figure.push_str(&format!(" ({})", brief(reason)));
     }
-    // If a fault was skipped although it was due, a longer run would not help.
-    let refused = family_entries.iter().any(|entry| {
-        entry.record.begun.is_some()
-            && matches!(entry.record.injection, Some(Injection::Skipped(_)))
-    });
-    let is_unsupported = installed.is_empty() && family_entries.iter().any(|it| it.unsupported);
-    let can_have_commands =
-        has_commands && matches!(family, FaultFamily::Kill | FaultFamily::Pause);
-    let remedy = if is_unsupported && can_have_commands {
-        format!("give each [[node]] the commands for {wanted}, or leave it out of --nemesis")
-    } else if is_unsupported {
-        format!("choose another --cluster, or leave {wanted} out of --nemesis")
-    } else if installed.is_empty()
-        && family_entries.iter().any(|it| it.aim.own.is_some() && it.record.resolved.is_some())
-    {
-        format!("read the output of the commands of {wanted} in the report")
-    } else if indeterminate.is_some() {
-        "see faults.jsonl: the cluster did not do what it was asked in time; see `tribunal doctor`"
-            .into()
-    } else if refused {
-        format!("raise --nodes, or leave {wanted} out of --nemesis")
-    } else if effective == 0 && can_have_commands && !installed.is_empty() {
-        format!("check the {wanted} command of each [[node]]: the nodes kept answering")
-    } else if !installed.is_empty() && effective == 0 {
-        format!(
-            "raise --time-limit; if {wanted} cannot affect this system, leave it out of --nemesis"
-        )
-    } else {
-        RAISE_TIME_LIMIT.into()
-    };
+    let remedy = remedy((family, wanted), &family_entries, has_commands, indeterminate.is_some());
     let gate = Check {
         name: format!("{wanted} faults installed"),
         passed: Some(effective > 0),
@@ -114,6 +89,51 @@ pub(super) fn family_gates(
         return vec![gate];
     }
     vec![gate, operations_gate(wanted, &installed)]
+}
+
+/// Remedy for faults without an effect. `is_unsure` says that the cluster confirmed none of them.
+fn remedy(
+    (family, wanted): (FaultFamily, &str),
+    family_entries: &[&FaultEntry],
+    has_commands: bool,
+    is_unsure: bool,
+) -> String {
+    let is_installed = family_entries.iter().any(|it| it.record.is_installed());
+    let is_effective =
+        family_entries.iter().any(|it| it.record.is_installed() && it.record.is_effective());
+    // If a fault was skipped although it was due, a longer run would not help.
+    let refused = family_entries.iter().any(|entry| {
+        entry.record.begun.is_some()
+            && matches!(entry.record.injection, Some(Injection::Skipped(_)))
+    });
+    let is_unsupported = !is_installed && family_entries.iter().any(|it| it.unsupported);
+    let can_have_commands =
+        has_commands && matches!(family, FaultFamily::Kill | FaultFamily::Pause);
+    if is_unsupported && can_have_commands {
+        format!("give each [[node]] the commands for {wanted}, or leave it out of --nemesis")
+    } else if is_unsupported {
+        format!("choose another --cluster, or leave {wanted} out of --nemesis")
+    } else if !is_installed
+        && family_entries.iter().any(|it| it.aim.own.is_some() && it.record.resolved.is_some())
+    {
+        format!("read the output of the commands of {wanted} in the report")
+    } else if is_unsure {
+        "see faults.jsonl: the cluster did not do what it was asked in time; see `tribunal doctor`"
+            .into()
+    } else if family_entries.iter().any(|it| it.lacks_event()) && !is_effective {
+        "check the words of `on`, cause its event with an earlier fault, or give a longer load"
+            .into()
+    } else if refused {
+        format!("raise --nodes, or leave {wanted} out of --nemesis")
+    } else if !is_effective && can_have_commands && is_installed {
+        format!("check the {wanted} command of each [[node]]: the nodes kept answering")
+    } else if is_installed && !is_effective {
+        format!(
+            "raise --time-limit; if {wanted} cannot affect this system, leave it out of --nemesis"
+        )
+    } else {
+        RAISE_TIME_LIMIT.into()
+    }
 }
 
 /// Gate: operations ran under these faults, which had an effect.
