@@ -146,11 +146,10 @@ fn view<'a>(
         },
         family: planned.family,
         label,
-        what: clean(&aim.describe(planned), 400),
+        what: clean(&(aim.describe(planned) + &aim.events()), 400),
         fate: fate(record),
         planned_from,
-        planned: planned_words(record, planned_from.filter(|_| aim.on.is_none()))
-            + &clean(&aim.events(), 400),
+        planned: planned_words(record, planned_from.filter(|_| aim.on.is_none())),
         began,
         ended,
         actual: actual_words(record, began),

@@ -38,6 +38,7 @@ mod prune;
 mod recheck;
 mod redis_cluster;
 mod replay;
+mod sequences;
 mod serve;
 mod services;
 mod shrink;

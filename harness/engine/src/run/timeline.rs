@@ -95,3 +95,30 @@ impl Timeline {
 fn stem_of(shape: &str) -> Option<&str> {
     shape.match_indices(' ').take(STEM_WORDS).last().map(|(end, _)| &shape[..end])
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn timeline(action: Action, count: usize, shape: &dyn Fn(usize) -> String) -> Timeline {
+        let (mut timeline, seen) = (Timeline::default(), Observation::new(NodeId(1), action, ""));
+        (0..count).for_each(|number| timeline.add(Nanos::ZERO, &seen, &shape(number)));
+        timeline
+    }
+
+    #[test]
+    fn kinds_and_moments_are_bounded() {
+        let with = |count, kinds| timeline(Action::Sends, count, &|it| (it % kinds).to_string());
+        assert_eq!(with(3_000, 3_000).kinds.len(), KINDS_MAX);
+        assert_eq!(with(60_000, 1).moments.len(), OF_KIND_MAX as usize);
+        assert_eq!(with(510_000, 11).moments.len(), MOMENTS_MAX);
+    }
+
+    #[test]
+    fn lines_with_random_names_become_one_kind() {
+        let Timeline { kinds, moments, .. } =
+            timeline(Action::Prints, 100, &|it| format!("made file {it}"));
+        assert_eq!((kinds.len(), moments.len()), (VARIANTS_MAX + 1, 100));
+        assert_eq!(kinds[VARIANTS_MAX].shape, "made file");
+    }
+}

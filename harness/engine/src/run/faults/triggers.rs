@@ -1,8 +1,6 @@
 //! Faults that an event starts or ends.
 
-use tribunal_history::{
-    Action, FaultAim, Nanos, NodeId, Observation, Place, Trigger, stable_words,
-};
+use tribunal_history::{Action, At, FaultAim, Nanos, NodeId, Observation, Place, Trigger};
 
 use super::{FaultEntry, FaultTracker, Stage};
 use crate::run::role_watch::SAMPLE_PAUSE;

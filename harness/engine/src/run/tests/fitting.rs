@@ -1,6 +1,6 @@
 //! Live runs that fit their faults and their length to the system.
 
-use tribunal_history::{Check, FaultRecord, Nanos, NodeId, Plan, Record, Seed, Targets};
+use tribunal_history::{At, Check, FaultRecord, Nanos, NodeId, Plan, Record, Seed, Targets};
 use tribunal_nemesis::{generate_with, validate};
 use tribunal_systems::Failover;
 
@@ -91,6 +91,24 @@ fn a_fast_system_needs_no_longer_load() {
             run(Model { failover: Some(secs(1)), ..slow() }, drawn("partition,kill", seed, None));
         assert!(ended.plan.time_limit == secs(20) && ended.failed.is_empty(), "{ended:#?}");
     }
+}
+
+#[test]
+fn sequences_fail_no_gate_and_need_no_longer_load() {
+    let mut sequences = 0;
+    for seed in 0..30 {
+        let (plan, fitting) = drawn("partition,kill", seed, None);
+        let fitting = Fitting { draws_sequences: true, ..fitting };
+        let ended = run(Model { failover: Some(secs(1)), ..slow() }, (plan, fitting));
+        assert!(ended.plan.time_limit == secs(20) && ended.failed.is_empty(), "{ended:#?}");
+        for added in &ended.faults {
+            let At::After { fault, .. } = added.planned.at else { continue };
+            let first = &ended.faults[fault.0 as usize - 1];
+            assert!(added.is_installed() && (first.installed..first.healed).contains(&added.begun));
+            sequences += 1;
+        }
+    }
+    assert!(sequences >= 10, "{sequences}");
 }
 
 #[test]

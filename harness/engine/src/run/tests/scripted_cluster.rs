@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter};
-use tribunal_history::{Injection, Nanos, NodeState};
+use tribunal_history::{Injection, Nanos, NodeState, Observation};
 
 use crate::Run;
 
@@ -21,15 +21,26 @@ pub(super) fn drive(
 
 /// As [`drive`], with a cluster that has a state and gets the time.
 pub(super) fn drive_timed(
+    run: Run,
+    cluster: &mut impl FnMut(Nanos, &Command) -> Option<(Nanos, DriverEvent)>,
+    inject: Option<(Nanos, DriverEvent)>,
+) -> (Run, Vec<Entry>, Nanos) {
+    drive_observed(run, cluster, inject, &[])
+}
+
+/// As [`drive_timed`], with observations at different times.
+pub(super) fn drive_observed(
     mut run: Run,
     cluster: &mut impl FnMut(Nanos, &Command) -> Option<(Nanos, DriverEvent)>,
     inject: Option<(Nanos, DriverEvent)>,
+    mut seen: &[(Nanos, Observation<'_>)],
 ) -> (Run, Vec<Entry>, Nanos) {
     let mut pending: BTreeMap<(Nanos, u64), DriverEvent> = BTreeMap::new();
     let mut ordinal = 0;
     if let Some((at, event)) = inject {
         pending.insert((at, u64::MAX), event);
     }
+    pending.extend(seen.iter().map(|(at, _)| ((*at, 0), DriverEvent::Woke)));
     let mut wake = Some(Nanos::ZERO);
     let mut entries = Vec::new();
     for _ in 0..1_000_000 {
@@ -44,6 +55,12 @@ pub(super) fn drive_timed(
             }
             (_, None) => panic!("the run has no event and no wake-up"),
         };
+        if let [(at, first), rest @ ..] = seen
+            && *at <= now
+        {
+            run.observe(now, first);
+            seen = rest;
+        }
         let mut commands = Vec::new();
         run.handle(now, event, &mut commands);
         for command in commands {
