@@ -148,7 +148,10 @@ impl Tally {
 
     fn add(&mut self, mut trial: Trial, record: &Record) {
         self.has_served |= trial.plan.script.is_some()
-            || trial.gates.iter().any(|gate| gate.name == SERVICE_GATE && gate.passed == Some(true));
+            || trial
+                .gates
+                .iter()
+                .any(|gate| gate.name == SERVICE_GATE && gate.passed == Some(true));
         leave_gates_to_batch(&mut trial);
         let gate = trial.gates.iter().find(|gate| !gate.shared && gate.passed == Some(false));
         // Correct nodes may answer none of the few operations of a script.

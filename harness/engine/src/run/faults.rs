@@ -163,7 +163,9 @@ impl FaultTracker {
     }
 
     fn entry(&self, id: FaultId) -> Option<&FaultEntry> {
-        self.entries.iter().find(|entry| entry.record.planned.id == id)
+        // Ids usually count from 1.
+        let usual = self.entries.get((id.0 as usize).wrapping_sub(1));
+        usual.into_iter().chain(&self.entries).find(|entry| entry.record.planned.id == id)
     }
 
     /// Records the first time at which a node reached a coverage mark.

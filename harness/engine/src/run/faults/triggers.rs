@@ -110,8 +110,9 @@ impl FaultTracker {
             let entry = &self.entries[index];
             match entry.stage {
                 Stage::Waiting
-                    if matches(&entry.start)
+                    if entry.start.as_ref().is_some_and(|wait| wait.is_for(seen.action))
                         && self.earliest(entry, load).is_some_and(|at| at <= now)
+                        && matches(&entry.start)
                         && self.may_start(entry, seen.node) =>
                 {
                     let start = self.entries[index].start.as_mut();

@@ -57,7 +57,8 @@ fn run_of(candidate: &Candidate) -> FailedRun {
             At::Mark { .. } => unreachable!(),
         };
         let (id, mut record) = (planned.id, FaultRecord::planned(planned.clone()));
-        record.resolved = Some(Fault { id, kind: FaultKind::Pause, links: Vec::new(), nodes: vec![NodeId(2)] });
+        record.resolved =
+            Some(Fault { id, kind: FaultKind::Pause, links: Vec::new(), nodes: vec![NodeId(2)] });
         record.observed = Some(roles.clone());
         run.faults.push((due + seconds(candidate.test.aim(id).on.is_some().into()), record));
     }
@@ -66,8 +67,10 @@ fn run_of(candidate: &Candidate) -> FailedRun {
 
 /// Ten pauses of 8 s, one every 12 s.
 fn original() -> Candidate {
-    let settings = Settings { seed: Some(1), time_limit: Some("130s".into()), ..Settings::default() };
-    let mut candidate = Candidate::of(&prepare(&settings, &Context::new("store".as_ref())).unwrap());
+    let settings =
+        Settings { seed: Some(1), time_limit: Some("130s".into()), ..Settings::default() };
+    let mut candidate =
+        Candidate::of(&prepare(&settings, &Context::new("store".as_ref())).unwrap());
     let pause = |id| PlannedFault {
         id: FaultId(id),
         family: FaultFamily::Pause,
@@ -102,7 +105,8 @@ fn shrunk(budget: u32, percent: fn(&Candidate, u32) -> u64) -> Vec<Smallest> {
 
 #[test]
 fn a_certain_failure_keeps_only_what_it_needs() {
-    let all = shrunk(100, |it, _| 100 * u64::from(has(it, 2) && has(it, 7) && it.plan.concurrency > 1));
+    let all =
+        shrunk(100, |it, _| 100 * u64::from(has(it, 2) && has(it, 7) && it.plan.concurrency > 1));
     let Smallest { candidate, fresh, is_complete } = &all[0];
     assert_eq!(ids(candidate), [2, 7]);
     let plan = &candidate.plan;
