@@ -131,6 +131,15 @@ def bad_hosts() -> None:
     assert known == (WORK / "ssh-rig/known_hosts").read_text()
 
 
+def missing_program() -> None:
+    """The other member never becomes ready without it, which is no second error."""
+    etcd = shutil.which("etcd")
+    on("n1", f"mount --bind /dev/null {etcd}")
+    output = run(HOSTS[:2], f"{ETCD} --nemesis none").ends(HARNESS, "host n1: etcd").output()
+    on("n1", f"umount {etcd}")
+    assert "not healed" not in output and not remains(HOSTS[:2]), output
+
+
 def postgresql() -> None:
     """It asks for no password, so the user must name the network that it trusts."""
     flags = "--system ./systems/postgresql --nemesis partition:one --rate 20"
@@ -276,7 +285,7 @@ def main(mode: str = "", repetitions: str = "10", *chosen: str) -> None:
     if mode == "full":
         scenarios["disasters"] = lambda: disasters(int(repetitions))
         others = [clusters, clocks_and_disks, repeats, running_already, sizes]
-        others += [postgresql]
+        others += [missing_program, postgresql]
         scenarios |= {it.__name__: it for it in others}
     else:
         scenarios["controller_killed"] = lambda: disaster("controller killed", HOSTS[:3])

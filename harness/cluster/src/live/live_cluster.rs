@@ -138,7 +138,7 @@ impl<H: Host> LiveCluster<H> {
         }
         let endpoints = setup.places.iter().map(|(node, place)| (*node, place.endpoint)).collect();
         let links = LinkSupervisor::new(setup.links);
-        let ending = watch::Sender::new(false);
+        let (ending, releasing) = (watch::Sender::new(false), watch::Sender::new(false));
         let supervise = |(node, place): (NodeId, NodePlacement)| {
             let status = Arc::new(Mutex::new(NodeStatus {
                 state: NodeState::Down,
@@ -160,6 +160,7 @@ impl<H: Host> LiveCluster<H> {
                 driver_events: driver_events.clone(),
                 status: Arc::clone(&status),
                 ending: ending.subscribe(),
+                releasing: releasing.subscribe(),
             };
             // Unbounded, because the number of requests is bounded by the active faults, set-up and
             // tear-down.
@@ -171,7 +172,16 @@ impl<H: Host> LiveCluster<H> {
         };
         let supervisors = setup.places.into_iter().map(supervise).collect();
         let has_machines = !self.machines.is_empty();
-        Ok(Running { nodes, has_machines, driver_events, links, endpoints, supervisors, ending })
+        Ok(Running {
+            nodes,
+            has_machines,
+            driver_events,
+            links,
+            endpoints,
+            supervisors,
+            ending,
+            releasing,
+        })
     }
 
     fn install(&mut self, fault: Fault, by: Nanos) {
@@ -315,6 +325,12 @@ impl<H: Host> LiveCluster<H> {
         collect(requests, by + SUPERVISOR_MARGIN).await
     }
 
+    fn set_releasing(&self, is_releasing: bool) {
+        if let Some(running) = &self.running {
+            running.releasing.send_replace(is_releasing);
+        }
+    }
+
     async fn release_all(&mut self) -> HostState {
         self.aimed.cancel().await;
         let ids: Vec<FaultId> = self.active_faults().active().map(|fault| fault.id).collect();
@@ -323,7 +339,9 @@ impl<H: Host> LiveCluster<H> {
         }
         let by = Instant::now() + HEAL_TIMEOUT;
         let cleared = self.running.as_ref().map(|running| running.links.clear(by));
+        self.set_releasing(true);
         let parts = self.request_all(RequestKind::Release, HEAL_TIMEOUT).await;
+        self.set_releasing(false);
         let unsure = |part: NodeOutcome| match part.injection {
             Injection::Indeterminate(reason) => Some(reason),
             Injection::Installed(_) | Injection::Skipped(_) => None,

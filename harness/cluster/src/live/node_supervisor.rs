@@ -64,6 +64,8 @@ pub(super) struct NodeSupervisorOptions {
     pub(super) status: Arc<Mutex<NodeStatus>>,
     /// Becomes true at tear-down. The supervisor then stops waiting for a start.
     pub(super) ending: watch::Receiver<bool>,
+    /// True while all faults are healed at the end.
+    pub(super) releasing: watch::Receiver<bool>,
 }
 
 impl NodeSupervisorOptions {
@@ -268,12 +270,15 @@ impl NodeSupervisor {
         let may_be_overtaken = self.may_be_overtaken();
         let current = self.current.as_mut().expect("invariant: it was just put there");
         let mut ending = self.options.ending.clone();
+        let mut releasing = self.options.releasing.clone();
         let event = tokio::select! {
             event = timeout_at(by, current.next_event()) => event.ok(),
             _ = ending.wait_for(|is_ending| *is_ending) => None,
             () = self.requests.overtake(), if may_be_overtaken => {
                 return Start::Overtaken(format!("started as {name}"));
             }
+            // The set-up has failed, and this node may wait for one that never starts.
+            _ = releasing.wait_for(|it| *it), if self.incarnation == 1 => None,
         };
         let took = Nanos::from(began.elapsed());
         match event {

@@ -26,6 +26,8 @@ pub(super) struct Running {
     pub(super) supervisors: SortedMap<NodeId, SupervisorHandle>,
     /// Becomes true at tear-down, so that supervisors stop waiting for starts.
     pub(super) ending: watch::Sender<bool>,
+    /// True while all faults are healed at the end, which does not wait for first starts.
+    pub(super) releasing: watch::Sender<bool>,
 }
 
 pub(super) struct SupervisorHandle {

@@ -26,6 +26,8 @@ struct Script {
     /// Reading the last lines of a process never completes, and an end is not reported as a
     /// SIGKILL.
     last_lines_hang: bool,
+    /// Processes never become ready.
+    never_ready: bool,
     /// A kill returns an error and has no effect.
     kill_fails: bool,
     /// Installing a link fault panics, which ends the links' supervisor.
@@ -115,6 +117,9 @@ impl NodeProcess for FakeProcess {
     }
 
     fn ready(&self) -> BoxFuture<'static, ()> {
+        if self.script.lock().unwrap().never_ready {
+            return Box::pin(std::future::pending());
+        }
         Box::pin(std::future::ready(()))
     }
 
@@ -390,6 +395,17 @@ async fn a_kill_with_an_unknown_outcome_is_still_healed() {
     rig.calls();
     assert_eq!(rig.cluster.heal_all().await.unwrap(), crate::HostState::Healed);
     assert_eq!(rig.calls(), ["kill n1", "launch n1"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_never_became_ready_counts_as_healed_at_once() {
+    let mut rig = Rig::new(1, 0).await;
+    rig.script.lock().unwrap().never_ready = true;
+    rig.cluster.start(Command::StartNode { node: NodeId(1), by: Nanos::from_millis(60_000) });
+    assert_eq!(rig.cluster.heal_all().await.unwrap(), crate::HostState::Healed);
+    assert!(rig.origin.elapsed() < Duration::from_secs(1));
+    rig.cluster.tear_down().await.unwrap();
+    assert_eq!(rig.calls(), ["launch n1", "kill n1", "sweep"]);
 }
 
 #[tokio::test(start_paused = true)]
