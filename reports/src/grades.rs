@@ -62,10 +62,11 @@ impl Grades {
         let stability =
             Stability::new(if is_set { &calls } else { &[] }, record.history.values(), ended);
         let blamed = blamed_value(trial, &record.history);
+        let until = record.history.events().last().map_or(Nanos::MAX, |event| event.time);
         Grades {
             availability: Availability::new(trial, record, &calls),
             traffic: traffic.and_then(Traffic::new),
-            paths: ValuePaths::new(trial.plan.nodes, &stability, blamed),
+            paths: ValuePaths::new(trial.plan.nodes, &stability, blamed, until),
             blamed,
             stability,
         }

@@ -35,6 +35,11 @@ pub(super) struct Stability {
 }
 
 impl Element {
+    /// A value that no read has shown yet.
+    pub(super) const fn new(value: usize, origin: (NodeId, Nanos), known: Nanos) -> Element {
+        Element { value, origin, latency: None, lacking: 0, known, streak: 0 }
+    }
+
     /// Text such as `was given to n1 at 2.000 s and was stable after 300 ms`.
     pub(super) fn fate(&self) -> String {
         let end = match self.latency {
@@ -62,8 +67,7 @@ impl Stability {
             if let (Function::Add, Some(value)) = (call.function, number(values, call.argument)) {
                 places.resize(places.len().max(value + 1), u32::MAX);
                 places[value] = elements.len() as u32;
-                let (origin, latency) = ((node, call.invoked_at), None);
-                elements.push(Element { value, origin, latency, lacking: 0, known, streak: 0 });
+                elements.push(Element::new(value, (node, call.invoked_at), known));
             } else if let (Function::Read, Some(result)) = (call.function, call.result()) {
                 reads.push((node, call.invoked_at, known, values.list(result).unwrap_or_default()));
             }

@@ -62,15 +62,22 @@ pub(super) struct ValuePaths {
     pub(super) types: Vec<String>,
     /// Time from which the log has no bodies.
     pub(super) blind_from: Option<Nanos>,
+    /// End of the last operation.
+    until: Nanos,
     /// Position in `paths` of each value.
     places: Vec<u32>,
 }
 
 impl ValuePaths {
-    pub(super) fn new(nodes: u16, stability: &Stability, blamed: Option<usize>) -> ValuePaths {
+    pub(super) fn new(
+        nodes: u16,
+        stability: &Stability,
+        blamed: Option<usize>,
+        until: Nanos,
+    ) -> ValuePaths {
         let nodes = NodeId::all(nodes.min(NODES_MAX));
         let servers: Vec<_> = nodes.map(|node| node.to_string()).collect();
-        let mut all = ValuePaths { nodes: servers.len(), servers, ..ValuePaths::default() };
+        let mut all = ValuePaths { nodes: servers.len(), servers, until, ..ValuePaths::default() };
         let (elements, room) = (&stability.elements, RECEIPTS_MAX / (all.nodes + SERVICES_MAX));
         let mut chosen: Vec<_> = elements.iter().filter(|it| Some(it.value) == blamed).collect();
         chosen.extend(elements.iter().filter(|it| it.lacking != 0).take(room / 2));
@@ -128,6 +135,8 @@ impl ValuePaths {
             match message.fate {
                 _ if receipt.told.is_some() => {}
                 MessageFate::UnderWay => {}
+                // No read saw its effect, and the tear-down may have stopped its receiver.
+                _ if ended > self.until => {}
                 fate if fate.came() => (receipt.told, receipt.hops) = (Some(carrier), hops),
                 _ => {
                     receipt.lost += 1;
@@ -154,11 +163,13 @@ impl ValuePaths {
             ("No message with it was sent to", Vec::new()),
             ("A message with it arrived, but the last read lacks it, at", Vec::new()),
             ("It came in a form that cannot be followed to", Vec::new()),
+            ("When the run ended, it was still on the way to", Vec::new()),
         ];
         for (node, receipt) in receipts[..self.nodes].iter().enumerate() {
             let group = match (receipt.told, (element.lacking >> node) & 1 == 1) {
                 (None, true) if receipt.sent == 0 => 1,
                 (None, true) if receipt.sent == receipt.lost => 0,
+                (None, true) => 4,
                 (Some(_), true) => 2,
                 (None, false) if element.latency.is_some() => 3,
                 _ => continue,
@@ -207,4 +218,30 @@ fn position(names: &mut Vec<String>, name: &str, most: usize) -> Option<usize> {
         names.push(name.to_owned());
     }
     (position < most).then_some(position)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_that_outlasts_the_run_is_not_called_lost() {
+        let mut element = Element::new(7, (NodeId(1), Nanos(1)), Nanos(2));
+        element.lacking = 0b11110;
+        let mut paths =
+            ValuePaths::new(5, &Stability { elements: vec![element] }, None, Nanos(100));
+        for (to, ended, fate) in [
+            (2, Some(Nanos(100)), MessageFate::Lost),
+            (3, Some(Nanos(101)), MessageFate::Came),
+            (4, Some(Nanos(102)), MessageFate::Lost),
+            (5, None, MessageFate::UnderWay),
+        ] {
+            let (from, to, label) = (Some(NodeId(1)), Some(NodeId(to)), "gossip".to_owned());
+            let message = Message { from, to, sent: Nanos(3), ended, label, term: None, fate };
+            paths.follow(&message, Some(["", "", r#"{"message":7}"#]));
+        }
+        let lost = "Every message with it was lost on the way to n2.";
+        let late = "When the run ended, it was still on the way to n3, n4 and n5.";
+        assert_eq!(paths.story(7), [lost, late]);
+    }
 }
