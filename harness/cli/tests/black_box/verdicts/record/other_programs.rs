@@ -200,3 +200,27 @@ for watching in (own.watch(silent), own.wait_for(silent, silent)):
 "#;
     assert_eq!(python("patroni", script).exits(0).stdout, "asked again\nasked again\n");
 }
+
+#[test]
+fn the_router_of_patroni_serves_only_the_trusted_network() {
+    if !has_program("python3") {
+        return;
+    }
+    let script = r#"
+import asyncio, contextlib, os
+os.environ["TRUSTED"] = "127.0.0.0/30"
+import router
+async def main():
+    server = await asyncio.start_server(router.Router("n1").serve, "127.0.0.1", 0)
+    for own in "127.0.0.2", "127.0.0.4":
+        to = server.sockets[0].getsockname()
+        reader, writer = await asyncio.open_connection(*to, local_addr=(own, 0))
+        writer.write(b"role\n")
+        with contextlib.suppress(ConnectionError):
+            if await reader.readline():
+                print("served", own)
+asyncio.run(main())
+"#;
+    let ended = python("patroni", script).exits(0).prints("served 127.0.0.2");
+    assert!(!ended.prints("refused ('127.0.0.4'").stdout.contains("served 127.0.0.4"));
+}
