@@ -35,7 +35,7 @@ const SEEDS: &[(&str, u32)] = &[
     ("ring.drops_prepared", 1),
     ("ring.no_epoch", 4),
     ("3pc.timeouts_only", 8),
-    ("3pc.returns_as_if_never_away", 13),
+    ("3pc.returns_as_if_never_away", 14),
     ("3pc.split_in_commit", 18),
     ("3pc.rolls_back_prepared", 4),
     ("3pc.ignores_epoch", 13),

@@ -55,9 +55,7 @@ fn a_simulated_leader_is_killed_at_its_election() {
     let all = faults(&tribunal);
     assert_eq!((all[0].begun.unwrap() - time).0, 1_000);
     assert_eq!(all[0].resolved.as_ref().unwrap().nodes, [node]);
-    assert!(
-        all[1].installed > all[0].installed && stored(&tribunal, "report.html").contains(words)
-    );
+    assert!(all[1].installed > all[0].installed && stored(&tribunal, "summary.md").contains(words));
     tribunal.call(&["run", "--plan", "latest"]).exits(0);
     assert_eq!(faults(&tribunal), all);
     let never = [json!({ "on": on("sends", "say \"never") })];
