@@ -1,5 +1,6 @@
 //! Hunts: a search for failures that learns from its runs.
 
+mod blame;
 mod planned;
 mod round;
 mod search;

@@ -157,6 +157,7 @@ pub(crate) fn prepare_aimed(
         thresholds,
         shares_gates,
         is_blind: false,
+        is_checked_briefly: false,
         fitting: Fitting::default(),
     };
     prepared.check_pods()?;

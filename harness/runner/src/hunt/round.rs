@@ -101,12 +101,14 @@ fn perform_one(
     let (candidate, mut prepared) = search.propose(number)?;
     let mut inspection = Inspection::default();
     let (summary, source) = if planned.is_simulated() {
-        prepared.is_blind = super::search::knob("BLIND", 1) == 1;
         let summary = inspected_summary(&prepared, stop.interrupts(), &mut |trial, record| {
             inspection = Inspection::of(&prepared, trial, record);
         });
-        // A stored run is judged as `check` and `replay` judge it.
-        prepared.is_blind = false;
+        let is_invalid = summary.status == Status::Invalid;
+        let acquitted = is_invalid.then(|| super::blame::acquitted(&prepared, stop.interrupts()));
+        let summary = acquitted.flatten().unwrap_or(summary);
+        // A stored run is judged as `check` judges it.
+        prepared.is_checked_briefly = false;
         (summary, Source::Simulated(Box::new(prepared)))
     } else {
         // The rest of the run may have a kind of failure that is not known yet.

@@ -11,6 +11,7 @@ mod programs;
 mod reach;
 mod sequences;
 mod variation;
+mod yields;
 
 pub(crate) use candidate::Candidate;
 pub(crate) use memory::Memory;
@@ -98,6 +99,7 @@ impl Search {
             None => cores::draw(self, random)?,
         };
         let mut test = prepare(&candidate.settings(&self.given), &self.usual.context)?;
+        test.is_checked_briefly = self.is_simulated();
         test.fitting.timeline = Some(std::sync::Arc::default());
         Ok((candidate, test))
     }
@@ -107,10 +109,14 @@ impl Search {
         prepare(&candidate.settings_without_faults(&self.given), &self.usual.context)
     }
 
-    /// A variation of a kept run; `None` if no run is kept.
-    fn vary(&self, random: &mut Random) -> Result<Option<Candidate>, Failure> {
-        let Some((kept, point)) = self.memory.choose(random) else { return Ok(None) };
-        let mut candidate = kept.clone();
+    /// A variation of a kept run with these options; `None` if there is none.
+    fn vary(
+        &self,
+        options: &[(&str, &str)],
+        random: &mut Random,
+    ) -> Result<Option<Candidate>, Failure> {
+        let Some((kept, point)) = self.memory.choose(options, random) else { return Ok(None) };
+        let mut candidate = Candidate { is_varied: true, ..kept.clone() };
         let test = self.without_faults(&candidate)?;
         let mut sequences = Sequences::new(self, &test, &candidate, random);
         variation::vary(&mut candidate, point, &mut sequences);
@@ -126,8 +132,4 @@ impl Search {
 /// One of the choices, which are not empty.
 fn one_of<T: Copy>(random: &mut Random, choices: &[T]) -> T {
     choices[random.below(choices.len() as u64) as usize]
-}
-
-pub(crate) fn knob(name: &str, default: u64) -> u64 {
-    std::env::var(name).ok().and_then(|it| it.parse().ok()).unwrap_or(default)
 }

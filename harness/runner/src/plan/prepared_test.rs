@@ -58,6 +58,8 @@ pub struct PreparedTest {
     /// Whether the judge is not told of planted bugs. Otherwise it blames them also for the
     /// anomalies that the claim allows.
     pub(crate) is_blind: bool,
+    /// Whether the checkers give up early, because thousands of other runs could use the time.
+    pub(crate) is_checked_briefly: bool,
 }
 
 impl PreparedTest {

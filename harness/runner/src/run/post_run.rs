@@ -22,6 +22,8 @@ use crate::plan::PreparedTest;
 
 /// Time limit for all checkers together.
 const CHECK_LIMIT: Duration = Duration::from_secs(60);
+/// Number of states for each key in a brief check.
+const BRIEF_STATES: u64 = 20_000;
 /// Largest number of characters of the nemesis in a file name.
 const NEMESIS_CHARS_MAX: usize = 100;
 /// If the kernel did not schedule this process for longer than this time, the nodes may have been
@@ -87,7 +89,8 @@ pub(super) fn judged(
     let is_broken = trial.harness_error.is_some() && prepared.test().own.checker;
     evidence.is_cut_short = !has_load || run_output.cut_short || is_broken;
     let obligations = prepared.obligations(effective);
-    judge_in_time(&mut trial, &record, &obligations, evidence, interrupts);
+    let states = if prepared.is_checked_briefly { BRIEF_STATES } else { Budget::DEFAULT.states };
+    judge_in_time(&mut trial, &record, &obligations, evidence, states, interrupts);
     (trial, record)
 }
 
@@ -98,6 +101,7 @@ fn judge_in_time(
     record: &Record,
     obligations: &Obligations,
     evidence: Evidence,
+    states: u64,
     interrupts: &AtomicU32,
 ) {
     let began = Instant::now();
@@ -105,7 +109,13 @@ fn judge_in_time(
     let stop =
         || began.elapsed() > CHECK_LIMIT || interrupts.load(Ordering::Relaxed) > interrupts_before;
     let is_checked = !evidence.is_cut_short;
-    judge_run(trial, record, obligations, evidence, &Budget { stop: &stop, ..Budget::DEFAULT });
+    judge_run(
+        trial,
+        record,
+        obligations,
+        evidence,
+        &Budget { states, stop: &stop, ..Budget::DEFAULT },
+    );
     if is_checked {
         trial.timings.push(("check".into(), began.elapsed().into()));
     }

@@ -23,6 +23,8 @@ pub(crate) struct Candidate {
     pub(super) pace: Nanos,
     /// Position of the level of the claim whose faults the run gets.
     pub(super) level: usize,
+    /// Whether the run varies another.
+    pub(super) is_varied: bool,
     /// Faults in order of their ids.
     pub(super) steps: Vec<Step>,
 }

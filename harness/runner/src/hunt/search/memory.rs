@@ -5,7 +5,8 @@ use tribunal_history::{Action, Random, Trigger};
 
 use super::menu::weighted;
 use super::reach::{Point, SORTS, THINGS, THINGS_OF_SORT};
-use super::{Candidate, Reach, knob};
+use super::yields::{Yield, Yields};
+use super::{Candidate, Reach};
 
 /// Largest number of kept runs.
 const KEPT_MAX: usize = 500;
@@ -14,10 +15,19 @@ const POINTS_MAX: usize = 6;
 /// Largest number of kinds of events.
 const EVENTS_MAX: usize = 4_000;
 
+/// Number of points from which one is chosen, and of the kept runs that are looked at for them.
+const RIVALS: usize = 3;
+const LOOKS_MAX: usize = 100;
+/// Cost of preparing a run, in events.
+const RUN_COST: u32 = 300;
+/// Number of kept runs from which on yields count.
+const FIRST_KEPT: usize = 30;
+
 /// State that a hunt stores.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Memory {
     counts: Counts,
+    pub(super) yields: Yields,
     kept: Vec<Kept>,
     /// In order of action and shape.
     events: Vec<KnownEvent>,
@@ -28,6 +38,8 @@ pub(crate) struct Memory {
 struct Kept {
     candidate: Candidate,
     points: Vec<Point>,
+    /// Number of its events.
+    cost: u32,
 }
 
 /// Kind of event.
@@ -98,6 +110,7 @@ impl Memory {
         for (ours, theirs) in self.counts.0.iter_mut().zip(other.counts.0) {
             *ours = theirs.max(*ours);
         }
+        self.yields.absorb(other.yields);
         for theirs in other.events {
             if let Some(ours) = self.known(&theirs).filter(|ours| ours.runs < theirs.runs) {
                 *ours = theirs;
@@ -111,7 +124,9 @@ impl Memory {
     }
 
     pub(super) fn learn(&mut self, mut candidate: Candidate, reach: Reach) -> usize {
-        let Reach { mut points, events, began } = reach;
+        let Reach { mut points, events, began, cost } = reach;
+        let cost = RUN_COST + cost;
+        let mut gain = 0.0;
         for event in events {
             if let Some(known) = self.known(&event) {
                 known.runs = known.runs.saturating_add(1);
@@ -121,8 +136,13 @@ impl Memory {
         points.retain(|point| {
             let count = &mut self.counts.0[point.thing as usize];
             *count = count.saturating_add(1);
+            gain += 1.0 / f64::from(*count);
             *count == 1
         });
+        // The first runs gain much whatever their settings, and variations repeat their parents.
+        if !candidate.is_varied && self.kept.len() >= FIRST_KEPT {
+            self.yields.add(&candidate, Yield { runs: 1.0, gain, cost: cost.into() });
+        }
         let new = points.len();
         if new > 0 {
             candidate.retain(&mut |step| {
@@ -130,7 +150,7 @@ impl Memory {
                 time.map(|(_, time)| step.began = *time).is_some()
             });
             let points = points.into_iter().step_by(new.div_ceil(POINTS_MAX)).collect();
-            self.keep(Kept { candidate, points });
+            self.keep(Kept { candidate, points, cost });
         }
         new
     }
@@ -160,14 +180,25 @@ impl Memory {
         }
     }
 
-    /// Draws a kept run and one of its points: the rarest of a few. Each variation that passes the
+    /// Draws a kept run and one of its points: the rarest and cheapest of a few. Each variation that passes the
     /// point makes it more common, so no run is varied for ever.
-    pub(super) fn choose(&self, random: &mut Random) -> Option<(&Candidate, Point)> {
-        let drawn = (0..knob("TOUR", 3)).filter_map(|_| {
+    pub(super) fn choose(
+        &self,
+        options: &[(&str, &str)],
+        random: &mut Random,
+    ) -> Option<(&Candidate, Point)> {
+        let drawn = (0..LOOKS_MAX).filter_map(|_| {
             let kept = random.pick(&self.kept)?;
-            Some((&kept.candidate, *random.pick(&kept.points)?))
+            let has = |(name, value): &(&str, &str)| {
+                kept.candidate.options.get(*name).is_some_and(|it| it == value)
+            };
+            options.iter().all(has).then_some(())?;
+            Some((kept, *random.pick(&kept.points)?))
         });
-        drawn.min_by_key(|(_, point)| self.counts.of(point))
+        let spent = |(kept, point): &(&Kept, Point)| {
+            u64::from(self.counts.of(point)) * u64::from(kept.cost)
+        };
+        drawn.take(RIVALS).min_by_key(spent).map(|(kept, point)| (&kept.candidate, point))
     }
 
     /// Draws an event. It prefers those that many runs have, but only a few times each: they mark

@@ -61,10 +61,8 @@ impl Menu {
             None => false,
         };
         let fits = |item: &&Item| {
-            let needs_links =
-                matches!(item.info.family, FaultFamily::Partition | FaultFamily::Packet);
             (self.is_given || is_claimed(item))
-                && (test.plan.nodes > 1 || !needs_links)
+                && (item.is_own || has_nodes_for(test, item.info.family))
                 && item.info.missing_option(members).is_none()
         };
         self.items.iter().filter(fits).collect()
@@ -78,6 +76,15 @@ fn is_possible(name: &str, given: &Settings, usual: &PreparedTest) -> bool {
         .is_ok_and(|test| test.skipped_faults().len() < test.plan.schedule.faults.len())
 }
 
+/// Whether the cluster is large enough for faults of this family.
+pub(super) const fn has_nodes_for(test: &PreparedTest, family: FaultFamily) -> bool {
+    match family {
+        FaultFamily::Partition | FaultFamily::Packet => test.plan.nodes >= 2,
+        FaultFamily::Membership | FaultFamily::DiskLoss => test.plan.nodes >= 3,
+        _ => true,
+    }
+}
+
 /// Members of the test's cluster, if it can change them.
 pub(super) fn members(test: &PreparedTest) -> Option<ChangingMembers> {
     let first = test.system.first_members(&test.plan)?;
@@ -88,7 +95,7 @@ pub(super) fn members(test: &PreparedTest) -> Option<ChangingMembers> {
 /// so can those with few faults.
 pub(super) fn level(test: &PreparedTest, random: &mut Random) -> usize {
     let weight = |level: &ClaimLevel| match level.allows.is_empty() {
-        true => 2 + 2 * level.faults.len() as u64,
+        true => 4 + 2 * level.faults.len() as u64,
         false => 2,
     };
     weighted(random, &test.claim().rungs.iter().map(weight).collect::<Vec<_>>()).unwrap_or(0)

@@ -16,7 +16,7 @@ pub(super) fn draw(
     random: &mut Random,
 ) -> Result<Candidate, Failure> {
     if random.chance(1, 4)
-        && let Some(varied) = search.vary(random)?
+        && let Some(varied) = search.vary(&[], random)?
     {
         return Ok(varied);
     }

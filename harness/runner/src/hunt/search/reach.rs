@@ -8,7 +8,6 @@ use tribunal_history::{
     Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial,
 };
 
-use super::knob;
 use super::memory::KnownEvent;
 use crate::plan::PreparedTest;
 
@@ -49,6 +48,8 @@ pub(crate) struct Reach {
     pub(super) events: Vec<KnownEvent>,
     /// Installed faults with their times since the load began.
     pub(super) began: Vec<(FaultId, Nanos)>,
+    /// Number of events in all phases.
+    pub(super) cost: u32,
 }
 
 /// What the observations so far say about a node.
@@ -60,6 +61,8 @@ struct NodeView {
     log: LogPosition,
     /// Term in which the log last changed its length.
     grew_in: u64,
+    /// Number of such terms since the log was last committed to its end.
+    terms_in_doubt: u64,
     last_event: u64,
     /// Family of the last fault, and the number of events that still follow it.
     fault: u64,
@@ -82,7 +85,6 @@ struct Pass {
     points: Vec<Point>,
     /// Time and nodes of the things that are added next.
     here: Point,
-    mask: u64,
 }
 
 impl Reach {
@@ -107,13 +109,7 @@ impl Reach {
     ) -> Reach {
         let mut changes = changes(record, nodes.len() as u16).into_iter().peekable();
         let here = Point { thing: 0, time: Nanos::ZERO, node: NodeId(1), peer: None };
-        let mut pass = Pass {
-            nodes,
-            seen: vec![0; THINGS / 64],
-            points: Vec::new(),
-            here,
-            mask: knob("MASK", 15),
-        };
+        let mut pass = Pass { nodes, seen: vec![0; THINGS / 64], points: Vec::new(), here };
         let mut times = vec![0; timeline.kinds.len()];
         for moment in timeline.moments.iter().take_while(|moment| moment.time < to) {
             while let Some(change) = changes.next_if(|change| change.time <= moment.time) {
@@ -134,7 +130,12 @@ impl Reach {
         });
         let began =
             record.faults.iter().filter_map(|it| Some((it.planned.id, it.installed?.since(from))));
-        Reach { points: pass.points, events: events.collect(), began: began.collect() }
+        Reach {
+            points: pass.points,
+            events: events.collect(),
+            began: began.collect(),
+            cost: timeline.moments.len() as u32,
+        }
     }
 }
 
@@ -155,12 +156,9 @@ fn changes(record: &Record, nodes: u16) -> Vec<Change> {
 
 impl Pass {
     fn add(&mut self, sort: ThingSort, parts: &[u64]) {
-        if self.mask & (1 << sort as u64) == 0 {
-            return;
-        }
         let mut digest = parts.len() as u64;
         for part in parts {
-            digest = (digest.rotate_left(23) ^ part).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+            digest = (digest >> 29 ^ digest ^ *part).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         }
         let thing = sort as usize * THINGS_OF_SORT + (digest >> 48) as usize;
         let (word, bit) = (&mut self.seen[thing / 64], 1 << (thing % 64));
@@ -193,6 +191,8 @@ impl Pass {
         }
         if let Some(log) = moment.log {
             view.grew_in = if log.last == view.log.last { view.grew_in } else { view.term };
+            view.terms_in_doubt += u64::from(view.grew_in != before.grew_in);
+            view.terms_in_doubt *= u64::from(log.last > log.committed);
             view.log = log;
         }
         let age = moment.term.map_or(0, |term| (view.term + 1).saturating_sub(term).min(3));
@@ -223,6 +223,8 @@ impl Pass {
                     u64::from(view.log.last > view.log.committed),
                     u64::from(other.log.last > other.log.committed),
                     order(view.log.committed, other.log.last),
+                    order(view.terms_in_doubt, 1),
+                    order(other.terms_in_doubt, 1),
                 ];
                 self.add(ThingSort::State, &parts);
             }

@@ -1,18 +1,21 @@
 //! Draws faults, and ties them to events and to each other.
 
 use tribunal_history::{
-    Action, At, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultLimit, Nanos, PartitionShape,
-    Place, PlannedKind, Random, Seed, Targets, Trigger,
+    Action, At, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultLimit, Nanos, PacketFault,
+    PartitionShape, Place, PlannedKind, Random, Seed, Targets, Trigger,
 };
 use tribunal_nemesis::{FaultTimes, GenerateOptions};
 
 use super::candidate::Step;
-use super::menu::{Item, members, weighted};
+use super::menu::{Item, has_nodes_for, members, weighted};
 use super::{Candidate, Memory, Search, one_of};
 use crate::plan::PreparedTest;
 
 /// Largest number of faults that one sequence has with its repetitions.
 const REPEATED_MAX: usize = 24;
+
+/// Longest usual delay of a bad network, as for the nemesis `packet`. Promises about time rely on it.
+const DELAY_MAX: Nanos = Nanos::from_millis(200);
 
 /// Source of the faults of one run.
 pub(super) struct Sequences<'a> {
@@ -21,6 +24,8 @@ pub(super) struct Sequences<'a> {
     pub(super) test: &'a PreparedTest,
     pub(super) items: Vec<&'a Item>,
     level: Option<ClaimLevel>,
+    /// Families because of which the claim has this level besides the one before it.
+    own_families: Vec<FaultFamily>,
     options: GenerateOptions,
     pace: Nanos,
 }
@@ -60,7 +65,11 @@ impl<'a> Sequences<'a> {
         candidate: &Candidate,
         random: &'a mut Random,
     ) -> Sequences<'a> {
-        let level = test.claim().rungs.into_iter().nth(candidate.level);
+        let levels = test.claim().rungs;
+        let level = levels.get(candidate.level).cloned();
+        let before = levels.get(candidate.level.wrapping_sub(1));
+        let mut own_families = FaultFamily::ALL.to_vec();
+        own_families.retain(|family| before.is_some_and(|before| !covers_all_of(before, *family)));
         let medium = (test.cluster.medium)(&test.plan, &*test.system);
         let options = GenerateOptions { medium, members: members(test), ..Default::default() };
         let items = search.menu.within(test, level.as_ref());
@@ -70,6 +79,7 @@ impl<'a> Sequences<'a> {
             test,
             items,
             level,
+            own_families,
             options,
             pace: candidate.pace,
         }
@@ -80,6 +90,9 @@ impl<'a> Sequences<'a> {
         let mixes =
             [(1, 0), (3, 0), (1, 1), (1, 2), (2, 1), (0, 1), (0, 2), (0, 2), (0, 3), (0, 4)];
         let (nemeses, sequences) = one_of(self.random, &mixes);
+        if self.random.chance(1, 3) {
+            self.add_bad_network(candidate);
+        }
         let mut families = Vec::new();
         for _ in 0..nemeses {
             if let Some(item) = self.item().filter(|item| !families.contains(&item.info.family)) {
@@ -93,9 +106,36 @@ impl<'a> Sequences<'a> {
         }
     }
 
+    /// Makes all links slow or lossy during the whole load, on the scale of the system's timeouts.
+    /// As a setting, that could also keep correct nodes from recovering.
+    fn add_bad_network(&mut self, candidate: &mut Candidate) {
+        let has_packets = self.items.iter().any(|item| item.name == "packet");
+        if !has_packets || self.test.plan.cluster != crate::clusters::SIM {
+            return;
+        }
+        let mut fault =
+            PacketFault { delay: self.time(-3, 0).min(DELAY_MAX), ..PacketFault::default() };
+        fault.loss_ppm = one_of(self.random, &[0, 0, 100_000, 250_000]);
+        if self.random.chance(1, 2) {
+            // Only some packets are late, but by several timeouts.
+            fault.delay = self.time(0, 3).min(DELAY_MAX.times(2));
+            fault.reorder_ppm = one_of(self.random, &[700_000, 900_000]);
+        }
+        fault.jitter = fault.delay;
+        let fault = tribunal_history::PlannedFault {
+            id: FaultId(0),
+            family: FaultFamily::Packet,
+            kind: PlannedKind::Packet { direction: None, fault },
+            targets: Targets::All,
+            at: At::Time(Nanos::ZERO),
+            lasts: None,
+        };
+        candidate.push(Step { fault, aim: FaultAim::default(), began: Nanos::ZERO });
+    }
+
     /// Adds the faults that `--nemesis` would draw, at a random interval.
     pub(super) fn add_nemesis(&mut self, candidate: &mut Candidate, item: &Item) {
-        let interval = self.pace.times(one_of(self.random, &[2, 4, 6, 10])).min(candidate.load);
+        let interval = self.pace.times(one_of(self.random, &[1, 3, 5, 8, 12])).min(candidate.load);
         for step in self.generate(item, interval, candidate.load).into_iter().take(REPEATED_MAX) {
             candidate.push(step);
         }
@@ -109,7 +149,9 @@ impl<'a> Sequences<'a> {
         let Some((first, _)) = sequence.first() else { return };
         let rest = match first.aim.on {
             Some(_) if self.random.chance(1, 2) => self.time(-6, 0),
-            _ => self.time(0, 3),
+            _ if self.random.chance(1, 3) => self.time(0, 3),
+            // The system gets about as much time without the fault as with it.
+            _ => first.fault.lasts.unwrap_or_default() + self.time(-2, 2),
         };
         let mut last = None;
         for (number, (step, delay)) in sequence.iter().cycle().take(REPEATED_MAX).enumerate() {
@@ -164,6 +206,10 @@ impl<'a> Sequences<'a> {
         });
         let mut step = self.random.pick(&steps)?.clone();
         step.fault.lasts = Some(self.length(&step));
+        if let PlannedKind::CrashAt { count, .. } = &mut step.fault.kind {
+            // The crash should come near the fault's start, which has been chosen with care.
+            *count = 1 + (*count - 1) % 6;
+        }
         step.aim.overlaps = step.is_movable();
         if let Targets::Turn(_) = step.fault.targets {
             step.fault.targets = Targets::One;
@@ -177,7 +223,9 @@ impl<'a> Sequences<'a> {
         match self.random.below(6) {
             0..=2 if restarts => self.time(-9, -4),
             0 => self.time(-4, 0),
-            _ => self.time(0, 3),
+            3 if self.random.chance(1, 2) => self.time(2, 4),
+            4 => self.time(0, 3),
+            _ => self.time(0, 2),
         }
     }
 
@@ -220,7 +268,11 @@ impl<'a> Sequences<'a> {
                 FaultFamily::Kill | FaultFamily::Power | FaultFamily::Pause => 2,
                 _ => 1,
             };
-            share * 1_000 / self.items.iter().filter(|it| it.info.family == family).count() as u64
+            let share = if self.own_families.contains(&family) { share * 12 } else { share };
+            // Most variants differ only in their targets.
+            let part = |it: &&Item| if it.name.contains(':') { 1 } else { 2 };
+            let all: u64 = self.items.iter().filter(|it| it.info.family == family).map(part).sum();
+            share * 1_000 * part(item) / all
         };
         let weights: Vec<u64> = self.items.iter().map(weight).collect();
         Some(self.items[weighted(self.random, &weights)?])
@@ -243,8 +295,24 @@ impl<'a> Sequences<'a> {
             }
             step
         };
-        schedule.faults.into_iter().zip(aims).map(step).collect()
+        // A nemesis may also draw faults of other families than its own.
+        let fits = |step: &Step| {
+            let family = step.fault.family;
+            let is_claimed = self.level.as_ref().is_some_and(|it| it.faults.contains(&family));
+            let is_limited = self.level.as_ref().is_some_and(|it| !covers_all_of(it, family));
+            if is_claimed && is_limited {
+                return matches!(step.fault.kind, PlannedKind::ClockDrift { .. });
+            }
+            family == item.info.family || is_claimed && has_nodes_for(self.test, family)
+        };
+        schedule.faults.into_iter().zip(aims).map(step).filter(fits).collect()
     }
+}
+
+/// Whether a level holds under every fault of this family.
+fn covers_all_of(level: &ClaimLevel, family: FaultFamily) -> bool {
+    let limits_clocks = level.limits.iter().any(|it| matches!(it, FaultLimit::ClockPpm(_)));
+    level.faults.contains(&family) && !(family == FaultFamily::Clock && limits_clocks)
 }
 
 impl Step {

@@ -4,7 +4,7 @@ use tribunal_history::{Link, Nanos, Targets};
 
 use super::reach::Point;
 use super::sequences::Sequences;
-use super::{Candidate, knob, one_of};
+use super::{Candidate, one_of};
 use crate::clusters::SIM;
 
 /// Longest load of a variation, in paces.
@@ -15,7 +15,7 @@ pub(super) fn vary(candidate: &mut Candidate, point: Point, source: &mut Sequenc
     // Only a simulation reaches the point again.
     let can_branch = source.test.plan.cluster == SIM
         && point.time + candidate.pace.times(5) < candidate.pace.times(LOAD_PACES_MAX);
-    if can_branch && source.random.chance(knob("BRANCH", 60), 100) {
+    if can_branch && source.random.chance(3, 5) {
         branch(candidate, point, source);
     } else {
         alter(candidate, source);

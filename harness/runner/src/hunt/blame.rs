@@ -1,0 +1,51 @@
+//! Decides whether a planted bug has caused the violation of a simulation.
+//!
+//! `run` blames such a bug also for anomalies that the claim allows. A hunt goes to the limits of
+//! the claim, where correct nodes show these too, so it would soon "find" any bug.
+
+use std::sync::atomic::AtomicU32;
+
+use tribunal_history::{BugSet, Status};
+
+use crate::plan::PreparedTest;
+use crate::run::{SimSummary, sim_summary};
+
+/// Number of further seeds with which correct nodes must not show the anomaly.
+const SEEDS: u64 = 40;
+/// Number of these with which the bug must show it. Without an effect of the bug, that happens in
+/// less than one of a thousand comparisons.
+const SHOWN_MIN: u64 = 10;
+
+/// The summary of a failed run as an ordinary system would get it, if its planted bugs are not to
+/// blame.
+pub(super) fn acquitted(planted: &PreparedTest, interrupts: &AtomicU32) -> Option<SimSummary> {
+    if planted.plan.bugs.is_empty() {
+        return None;
+    }
+    let mut blind = PreparedTest { is_blind: true, ..planted.clone() };
+    blind.fitting.timeline = None;
+    let summary = sim_summary(&blind, false, interrupts);
+    if summary.status == Status::Invalid {
+        return None;
+    }
+    let mut correct = blind.clone();
+    correct.plan.bugs = BugSet::default();
+    let mut kinds = summary.expected.clone();
+    let mut shown = Vec::new();
+    for number in 0..=SEEDS {
+        let usual = sim_summary(&correct, false, interrupts).expected;
+        kinds.retain(|kind| !usual.contains(kind));
+        if number > 0 && !kinds.is_empty() {
+            shown.push(sim_summary(&blind, false, interrupts).expected);
+        }
+        // Half of the needed rate ends most hopeless comparisons early.
+        let least = if number == SEEDS { SHOWN_MIN } else { number * SHOWN_MIN / SEEDS / 2 };
+        kinds.retain(|kind| shown.iter().filter(|it| it.contains(kind)).count() as u64 >= least);
+        if kinds.is_empty() {
+            return Some(summary);
+        }
+        blind.plan.seed = planted.plan.seed.child_at("blame", number);
+        correct.plan.seed = blind.plan.seed;
+    }
+    None
+}
