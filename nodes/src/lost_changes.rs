@@ -73,6 +73,8 @@ pub(crate) fn after_data_loss(faults: &[FaultFamily]) -> ClaimLevel {
     let mut level =
         nothing_invented(faults.iter().copied().chain([FaultFamily::DiskLoss]).collect());
     level.allows.extend(FORGOTTEN_ENTRIES.map(|invariant| invariant.as_str().to_owned()));
+    // The name of *election safety* when a checker sees it in the reported roles.
+    level.allows.push("two leaders in one term".to_owned());
     level.allows.extend(STOPPED_NODES.map(str::to_owned));
     level
 }
