@@ -17,6 +17,8 @@ mod drawing;
 mod faults;
 mod figures;
 mod grades;
+#[doc(hidden)]
+pub mod hunt;
 mod policy;
 mod run;
 pub mod store_pages;

@@ -32,4 +32,5 @@ pub use run_table::run_table;
 pub use runs_page::render_runs;
 pub use site::Site;
 pub use status::Status;
+pub(crate) use trend_chart::round_above;
 pub use trends_page::render_trends;

@@ -114,7 +114,7 @@ pub(crate) enum Command {
     Campaign(CampaignArgs),
     /// Run a campaign each night on Kubernetes or Slurm, or one test in a Job.
     Job(Box<JobArgs>),
-    /// Join the shards of a campaign to one result.
+    /// Join the shards of a campaign or a hunt to one result.
     Merge(MergeArgs),
     /// Find a planted bug and explain it, in under 20 seconds.
     Demo(DemoArgs),

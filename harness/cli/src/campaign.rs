@@ -7,11 +7,13 @@ pub(crate) use args::{CampaignArgs, MergeArgs};
 
 use serde_json::json;
 use tribunal_reports::{Style, batch_markdown, batch_table};
-use tribunal_runner::unstable::{Campaign, CampaignSettings, EndedCampaign, Threshold, merge};
+use tribunal_runner::unstable::{
+    Campaign, CampaignSettings, EndedCampaign, Threshold, merge, merge_hunts,
+};
 
 use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::{ci, output, project};
+use crate::{ci, hunt, output, project};
 
 /// Runs `tribunal campaign`.
 pub(crate) fn command(cli: &Cli, args: &CampaignArgs) -> Result<Exit, Failure> {
@@ -42,6 +44,9 @@ pub(crate) fn command(cli: &Cli, args: &CampaignArgs) -> Result<Exit, Failure> {
 
 /// Runs `tribunal merge`.
 pub(crate) fn merge_command(cli: &Cli, args: &MergeArgs) -> Result<Exit, Failure> {
+    if let Some(ended) = merge_hunts(&cli.context(), &args.folders, args.output.clone())? {
+        return Ok(hunt::report(cli, &ended));
+    }
     let ended = merge(&cli.context(), &args.folders, args.output.clone())?;
     print(cli, &ended);
     // The CI jobs of the shards have already reported their failures, so only add the summary.

@@ -4,18 +4,38 @@ mod args;
 
 pub(crate) use args::HuntArgs;
 
-use tribunal_runner::unstable::hunt;
+use tribunal_reports::Style;
+use tribunal_runner::unstable::{EndedHunt, hunt};
 
-use crate::args::Cli;
+use crate::args::{Cli, Format};
 use crate::exit::{Exit, Failure};
-use crate::{output, project};
+use crate::{ci, output, project};
 
 /// Runs `tribunal hunt`.
 pub(crate) fn command(cli: &Cli, args: &HuntArgs) -> Result<Exit, Failure> {
     let (settings, own) = args.settings();
     let settings = project::for_hunt(&settings, &args.project)?;
-    let (exit, lines) =
-        hunt(&cli.context(), &settings, &own).map_err(|it| settings.origins.locate(it))?;
-    lines.iter().for_each(output::line);
+    let ended = hunt(&cli.context(), &settings, &own).map_err(|it| settings.origins.locate(it))?;
+    let exit = report(cli, &ended);
+    if output::is_github() {
+        ended.report.annotations().into_iter().for_each(output::workflow_command);
+    }
+    if settings.open {
+        output::open(&ended.page);
+    }
     Ok(exit)
+}
+
+/// Prints the result of a hunt, and writes the summary of the CI step. Returns the exit.
+pub(crate) fn report(cli: &Cli, ended: &EndedHunt) -> Exit {
+    if cli.format == Format::Json {
+        output::json(&ended.report);
+    } else {
+        let link = |report: &str| output::file_url(&ended.store.join(report));
+        output::line(ended.report.terminal(Style { color: output::coloured() }, &link));
+        output::line(format!("  page     {}", output::file_url(&ended.page)));
+    }
+    ended.failures.iter().for_each(output::failure);
+    ci::summarise(&ended.report.markdown());
+    ended.status()
 }

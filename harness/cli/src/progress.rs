@@ -22,6 +22,7 @@ const PROGRESS_INTERVAL: Nanos = Nanos::from_secs(10);
 pub(crate) struct Display {
     live: Option<LiveProgress>,
     simulations: Option<SimProgress>,
+    hunt: Option<HuntProgress>,
     shrinking: Option<Bar>,
 }
 
@@ -44,7 +45,35 @@ impl Display {
                 ));
                 bar.tick();
             }
+            Activity::Hunting { passed, share, words, .. } => {
+                self.hunt.get_or_insert_with(HuntProgress::new).show(passed, share, words);
+            }
             _ => *self = Display::default(),
+        }
+    }
+}
+
+/// Progress of a hunt.
+struct HuntProgress {
+    bar: Bar,
+    /// Time of the next progress line. The lines get rarer, so a night has fewer than fifty.
+    due: Nanos,
+}
+
+impl HuntProgress {
+    const STEPS: u64 = 1_000;
+
+    fn new() -> HuntProgress {
+        let bar = Bar::new(HuntProgress::STEPS, "  {elapsed_precise} {bar:14} {wide_msg}");
+        HuntProgress { bar, due: PROGRESS_INTERVAL }
+    }
+
+    fn show(&mut self, passed: Nanos, share: f64, words: &str) {
+        self.bar.set_message(words.to_owned());
+        self.bar.set_position((share * HuntProgress::STEPS as f64) as u64);
+        if !output::stderr_is_terminal() && passed >= self.due {
+            self.due = passed + PROGRESS_INTERVAL.max(Nanos(passed.0 / 5));
+            output::progress(format!("  {}  {words}", length(passed)));
         }
     }
 }

@@ -58,7 +58,7 @@ pub use failure::Failure;
 pub use interrupts::Interrupt;
 pub use observer::{Activity, BatchPosition, Observer};
 pub use system::{Client, ClientError, Io, Node, Servers, SimulatedNodes};
-pub use test::{ClusterChoice, Run, Runs, SystemChoice, Test, WorkloadChoice};
+pub use test::{ClusterChoice, Hunt, Run, Runs, SystemChoice, Test, WorkloadChoice};
 pub use tribunal_checkers::{Next, OwnModel};
 pub use tribunal_cluster::NodeContext;
 pub use tribunal_history::{

@@ -66,6 +66,16 @@ pub enum Activity<'a> {
         /// Number of plans that were tried.
         candidates: u64,
     },
+    /// The search of a hunt.
+    #[non_exhaustive]
+    Hunting {
+        /// Time since its start.
+        passed: Nanos,
+        /// Share of its time or its runs that is used, from 0 to 1.
+        share: f64,
+        /// Runs, things reached and findings, in one line.
+        words: &'a str,
+    },
     /// The last activity has ended.
     Ended,
 }

@@ -25,7 +25,7 @@ use crate::store::run_log;
 
 /// Largest number of runs that a file or `--runs` may ask for.
 const RUNS_MAX: i64 = 10_000;
-const SERVICE_GATE: &str = "ok of every kind";
+pub(crate) const SERVICE_GATE: &str = "ok of every kind";
 
 /// Result of a regression test.
 #[non_exhaustive]

@@ -1,9 +1,11 @@
 //! A test as a value.
 
 mod choice;
+mod hunt;
 mod results;
 
 pub use choice::{ClusterChoice, SystemChoice, WorkloadChoice};
+pub use hunt::Hunt;
 pub use results::{Run, Runs};
 
 use std::fmt;

@@ -9,7 +9,7 @@ pub use crate::commands::{bug_flags, next_step};
 pub use crate::context::Context;
 pub use crate::export::Export;
 pub use crate::failure::{at_line, usage};
-pub use crate::hunt::{HuntSettings, hunt};
+pub use crate::hunt::{EndedHunt, HuntSettings, hunt, merge_hunts};
 pub use crate::input::read_text;
 pub use crate::interrupts::InterruptCounter;
 pub use crate::plan::{

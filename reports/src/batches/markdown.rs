@@ -108,7 +108,7 @@ fn push_group(out: &mut String, group: &Group<'_>) {
     ));
 }
 
-fn push_coverage(out: &mut String, batch: &Batch) {
+pub(crate) fn push_coverage(out: &mut String, batch: &Batch) {
     if batch.coverage.is_empty() {
         return;
     }

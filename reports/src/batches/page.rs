@@ -16,9 +16,9 @@ use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
 use crate::url::href;
 
-const STYLE: &str =
+pub(crate) const STYLE: &str =
     concat!(include_str!("../../assets/page.css"), include_str!("../../assets/batch.css"));
-const SCRIPT: &str =
+pub(crate) const SCRIPT: &str =
     concat!(include_str!("../../assets/page.js"), include_str!("../../assets/batch.js"));
 
 /// Maximum number of kinds of failures that the page describes.

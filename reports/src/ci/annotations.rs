@@ -8,7 +8,7 @@ use crate::text::{clean, counted};
 
 /// Maximum number of error annotations. GitHub shows ten for each step and drops the others
 /// silently.
-const ERRORS_MAX: usize = 8;
+pub(crate) const ERRORS_MAX: usize = 8;
 /// Maximum number of seeds in an annotation.
 const SEEDS_MAX: usize = 12;
 
@@ -29,12 +29,12 @@ pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<Stri
     let gap = batch.gap.as_ref().map(|gap| {
         let title = format!("{} {}", gap.run_status().word(), clean(&batch.title, 200));
         let text = format!("Runs are missing: {}", gap.describe());
-        format!("::error title={}::{}", property(&title), message(&text))
+        error(&title, &text)
     });
     let missed = batch.missed_thresholds().next().map(|(_, figure)| {
         let title = format!("THRESHOLD MISSED {}", clean(&batch.title, 200));
         let text = format!("{}: {}", batch.headline(), clean(figure, 200));
-        format!("::error title={}::{}", property(&title), message(&text))
+        error(&title, &text)
     });
     let mut lines: Vec<String> = gap.into_iter().chain(missed).collect();
     let most = ERRORS_MAX - lines.len();
@@ -42,7 +42,7 @@ pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<Stri
         let title = format!("{} {}", group.word(), group.cell);
         let repeat = clean(&group.runs[0].line.repeat, 600);
         let text = format!("{}\n{}\nrepeat: {repeat}", group.sentence(), group.rate(SEEDS_MAX));
-        format!("::error title={}::{}", property(&title), message(&text))
+        error(&title, &text)
     });
     lines.extend(kinds);
     let more = groups.len().saturating_sub(most);
@@ -59,6 +59,11 @@ pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<Stri
         lines.push(format!("::notice title=tribunal::{}", message(&text)));
     }
     lines
+}
+
+/// Command that annotates an error.
+pub(crate) fn error(title: &str, text: &str) -> String {
+    format!("::error title={}::{}", property(title), message(text))
 }
 
 /// Escapes the text of a command, so that it cannot end the command.

@@ -99,7 +99,7 @@ fn mark(point: &Point, (x, y): (f64, f64), width: f64) -> String {
 
 /// Least number from `value` on that is 2, 4, 6, 8 or 10 times a power of ten, so that its half
 /// is round too.
-fn round_above(value: u64) -> u64 {
+pub(crate) fn round_above(value: u64) -> u64 {
     let power = 10_u64.pow(value.max(1).ilog10());
     let rounds = [1, 2, 4, 6, 8, 10].map(|factor| power.saturating_mul(factor));
     rounds.into_iter().find(|round| *round >= value.max(2)).unwrap_or(u64::MAX)

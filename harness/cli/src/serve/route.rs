@@ -20,7 +20,7 @@ const RUN_FILES: [&str; 11] = [
     "junit.xml",
     "summary.md",
 ];
-const BATCH_FILES: [&str; 4] = ["index.html", "junit.xml", "summary.md", "batch.json"];
+const BATCH_FILES: [&str; 5] = ["index.html", "junit.xml", "summary.md", "batch.json", "hunt.json"];
 const CAMPAIGN_FILES: [&str; 4] = ["index.html", "junit.xml", "summary.md", "campaign.json"];
 
 /// Meaning of an address.

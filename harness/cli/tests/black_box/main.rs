@@ -15,6 +15,7 @@ mod explore;
 mod fault_times;
 mod github;
 mod groups;
+mod hunt;
 mod jepsen;
 mod job;
 mod kubernetes;

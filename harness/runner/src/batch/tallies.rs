@@ -78,7 +78,7 @@ impl Tallies {
     }
 
     /// Number of runs that are *unknown*, or left a gate to the batch that no run has passed.
-    pub(crate) fn inconclusive(&self) -> u64 {
+    pub(super) fn inconclusive(&self) -> u64 {
         let lacking =
             self.lacking.iter().filter(|(gates, _)| !gates.lines().all(|it| self.is_met(it)));
         lacking.fold(self.unknown, |sum, (_, count)| sum.saturating_add(*count))

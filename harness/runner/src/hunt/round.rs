@@ -7,6 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use tribunal_history::{Record, Status, Trial, Verdict};
 
+use super::evidence::name_workload;
 use super::planned::PlannedHunt;
 use super::search::{Candidate, Reach, Search};
 use crate::failure::Failure;
@@ -14,10 +15,10 @@ use crate::interrupts::InterruptCounter;
 use crate::observer::BatchPosition;
 use crate::plan::PreparedTest;
 use crate::run::sim_summary::{inspected_summary, summarize};
-use crate::run::{FailureKind, FinishedRun, SimSummary, attempt_with, failure_kinds};
+use crate::run::{FailureKind, FinishedRun, SimSummary, attempt_with, timed_failures};
 
-/// Position that keeps a run from announcing itself.
-pub(super) const QUIET: Option<BatchPosition> = Some(BatchPosition { number: 1, of: 1, failed: 0 });
+/// Position that keeps a run from announcing itself, and from experiments that shrinking repeats.
+pub(super) const QUIET: Option<BatchPosition> = Some(BatchPosition { number: 1, of: 1, failed: 1 });
 
 /// Run of a hunt that has ended.
 pub(super) struct Tried {
@@ -51,7 +52,11 @@ impl Inspection {
         let checker = checker.map(|it| format!("the checker '{}'", it.checker));
         Inspection {
             reach: Some(Reach::of(prepared, trial, record)),
-            kinds: failure_kinds(trial),
+            kinds: timed_failures(trial)
+                .into_iter()
+                .map(|it| it.0)
+                .filter(|it| !it.is_expected)
+                .collect(),
             doubt: gate.map(|gate| format!("the gate '{}'", gate.name)).or(checker),
         }
     }
@@ -100,7 +105,8 @@ fn perform_one(
 ) -> Result<Tried, Failure> {
     let (candidate, mut prepared) = search.propose(number)?;
     let mut inspection = Inspection::default();
-    let (summary, source) = if planned.is_simulated() {
+    let workload = prepared.workload.name;
+    let (mut summary, source) = if planned.is_simulated() {
         let summary = inspected_summary(&prepared, stop.interrupts(), &mut |trial, record| {
             inspection = Inspection::of(&prepared, trial, record);
         });
@@ -121,5 +127,6 @@ fn perform_one(
         let summary = summarize(done.trial.clone(), &done.record);
         (SimSummary { status: done.status_in_batch(), ..summary }, Source::Live(Box::new(done)))
     };
+    name_workload(&mut summary.shared_gates, workload);
     Ok(Tried { candidate, summary, inspection, source })
 }

@@ -70,6 +70,23 @@ fn a_shrunk_failure_is_small_and_gone_after_the_fix() {
 }
 
 #[test]
+fn the_finding_of_a_hunt_fails_again_until_it_is_fixed() {
+    let store = tempfile::tempdir().unwrap();
+    let hunt = |is_durable, seconds| {
+        let test = Test::new(single(Object::Register, is_durable)).store(store.path()).nodes(1);
+        let test = test.workload("register").nemesis("kill").rate(20).set("time-limit", "4s");
+        test.set("jobs", 1).hunt(Duration::from_secs(seconds)).unwrap()
+    };
+    let (first, second) = (hunt(false, 60), hunt(false, 60));
+    assert!(second.to_string().contains("failed again"), "{second}");
+    assert_eq!((second.status(), second.regressions()), (Status::Invalid, first.regressions()));
+    // A loaded machine needs a larger budget.
+    let mut fixed = [1, 8, 60].into_iter().map(|seconds| hunt(true, seconds).to_string());
+    let fixed = fixed.find(|text| !text.contains("undecided: ")).unwrap();
+    assert!(fixed.contains("gone: ") && !fixed.contains("INVALID"), "{fixed}");
+}
+
+#[test]
 #[should_panic(expected = "test.seed(1).run()")]
 fn an_unknown_run_fails_the_test_and_names_its_seed() {
     let run = answering(|_, _| Outcome::Fail(ErrorClass::NoLeader)).run().unwrap();

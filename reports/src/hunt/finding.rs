@@ -1,0 +1,130 @@
+//! A kind of failure that a hunt has found.
+
+use serde::{Deserialize, Serialize};
+use tribunal_history::RunLine;
+
+use crate::run::status::RunStatus;
+use crate::text::{clean, counted, thousands};
+
+/// Result for a finding in this hunt. Of several results, the first of this list counts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum FindingState {
+    /// The regression test of an earlier hunt failed.
+    Again,
+    /// The search found it.
+    #[default]
+    New,
+    /// The regression test of an earlier hunt had no result.
+    Undecided,
+    /// The regression test of an earlier hunt passed.
+    Gone,
+}
+
+/// A kind of failure, with its smallest example.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct HuntFinding {
+    /// Checker and anomaly.
+    pub kind: String,
+    /// Other kinds of failure in the first run that had this one.
+    pub also: Vec<String>,
+    /// Result in this hunt.
+    pub state: FindingState,
+    /// Id of the hunt that found it.
+    pub hunt: String,
+    /// Number of the first run that had it, counted from 1; 0 for an earlier finding.
+    pub run: u64,
+    /// Time from the start of this hunt to the result.
+    pub seconds: f64,
+    /// Number of the search's runs that failed in this way.
+    pub hits: u64,
+    /// Faults of the example, in words.
+    pub needs: String,
+    /// Number of faults in the first run.
+    pub faults: usize,
+    /// Number of faults after shrinking; `None` if the run was not shrunk.
+    pub shrunk_faults: Option<usize>,
+    /// Number of the `tried` runs that failed.
+    pub failed: u64,
+    /// Number of repetitions of the shrunk run; each simulation has another seed.
+    pub tried: u64,
+    /// Path of the regression test.
+    pub regression: String,
+    /// Command that performs this test.
+    pub command: String,
+    /// Result of that test, or the reason why the run was not shrunk.
+    pub remark: String,
+    /// Run that shows the failure best.
+    pub example: Option<RunLine>,
+}
+
+impl HuntFinding {
+    /// Whether the system failed in this way in this hunt.
+    pub fn fails(&self) -> bool {
+        self.run_status() == RunStatus::Invalid
+    }
+
+    /// Whether the finding reports a failure of this kind.
+    pub fn shows(&self, kind: &str) -> bool {
+        self.fails() && (self.kind == kind || self.also.iter().any(|it| it == kind))
+    }
+
+    /// Adds the same finding of another shard, and keeps the smaller example.
+    pub(super) fn absorb(&mut self, other: HuntFinding) {
+        let hits = self.hits.saturating_add(other.hits);
+        let rank = |it: &HuntFinding| (it.state, it.shrunk_faults.unwrap_or(usize::MAX), it.run);
+        if rank(&other) < rank(self) {
+            *self = other;
+        }
+        self.hits = hits;
+    }
+
+    pub(super) const fn run_status(&self) -> RunStatus {
+        match self.state {
+            FindingState::New | FindingState::Again => RunStatus::Invalid,
+            FindingState::Undecided => RunStatus::Unknown,
+            FindingState::Gone => RunStatus::Valid,
+        }
+    }
+
+    /// First line, which scripts may read.
+    pub(super) fn heading(&self) -> String {
+        let HuntFinding { run, seconds, .. } = self;
+        let result = match self.state {
+            FindingState::New => format!("found in run {run} after {seconds:.2} s"),
+            FindingState::Again => format!("failed again after {seconds:.2} s"),
+            FindingState::Undecided => "undecided".to_owned(),
+            FindingState::Gone => "gone".to_owned(),
+        };
+        format!("{result}: {}", clean(&self.kind, 200))
+    }
+
+    /// Facts with their labels, in a hunt of `runs` runs.
+    pub(super) fn facts(&self, runs: u64) -> Vec<(&'static str, String)> {
+        let shrunk = self.shrunk_faults.map(|after| {
+            let rate = format!("; then {} of {} runs failed", self.failed, self.tried);
+            let before = counted(self.faults as u64, "fault", "faults");
+            format!("from {before} to {after}{}", if self.tried > 0 { &rate } else { "" })
+        });
+        let hits = format!("{} of {}", thousands(self.hits), counted(runs, "run", "runs"));
+        let facts = [
+            ("what", self.example.as_ref().map(|line| line.sentence.clone())),
+            ("also", Some(self.also.join("; "))),
+            ("workload", self.example.as_ref().map(|line| line.workload.clone())),
+            // Only shrinking shows that the faults are needed.
+            (if shrunk.is_some() { "needs" } else { "faults" }, Some(self.needs.clone())),
+            ("shrunk", shrunk),
+            ("hits", (self.hits > 0).then_some(hits)),
+            ("since", (self.state != FindingState::New).then(|| self.hunt.clone())),
+            ("note", Some(self.remark.clone())),
+        ];
+        let known = facts.into_iter().filter_map(|(label, text)| Some((label, clean(&text?, 600))));
+        known.filter(|(_, text)| !text.is_empty()).collect()
+    }
+
+    pub(super) fn test(&self) -> String {
+        clean(&self.command, 2_000)
+    }
+}

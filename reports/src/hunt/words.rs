@@ -1,0 +1,167 @@
+//! A hunt as text: for a terminal, as Markdown, and as annotations.
+
+use tribunal_history::Status;
+
+use super::{HuntFinding, HuntReport, Night, time};
+use crate::Style;
+use crate::batches::batch::length;
+use crate::batches::markdown::push_coverage;
+use crate::ci::annotations::{ERRORS_MAX, error};
+use crate::run::markdown::{escaped, fenced};
+use crate::run::status::RunStatus;
+use crate::text::{clean, counted, thousands};
+
+/// Largest number of findings, of remarks, and of rows of a table that an output shows.
+pub(super) const ITEMS_MAX: usize = 60;
+
+impl HuntReport {
+    /// Short line about a hunt that is running.
+    pub fn progress(&self, night: &Night) -> String {
+        let (runs, found) = (counted(night.runs, "run", "runs"), self.failing().count());
+        let reached = thousands(night.reached_at(night.runs));
+        format!("{runs}  {} {reached} reached  {found} found", night.bars())
+    }
+
+    /// Text for a terminal. `link` gives the address of a report from its stored path.
+    pub fn terminal(&self, style: Style, link: &dyn Fn(&str) -> String) -> String {
+        let status = self.run_status();
+        let title = style.paint("strong", &clean(&self.title, 200));
+        let mut out = format!("{}  {title}\n\n", style.paint(status.class(), status.word()));
+        out += &format!("  {}: {}\n\n", self.headline(), self.effort());
+        for finding in self.shown_findings() {
+            out +=
+                &format!("  {}\n", style.paint(finding.run_status().class(), &finding.heading()));
+            let mut facts = finding.facts(self.runs.made);
+            let report = finding.example.as_ref().and_then(|line| line.report.as_deref());
+            facts.extend(report.map(|path| ("report", link(path))));
+            facts.push(("test", finding.test()));
+            out.extend(
+                facts.iter().map(|(label, text)| format!("    {:9} {text}\n", format!("{label}:"))),
+            );
+            out.push('\n');
+        }
+        for line in self.other_runs.iter().take(ITEMS_MAX) {
+            out +=
+                &format!("  {} {}\n", RunStatus::of_line(line).mark(), clean(&line.sentence, 300));
+            out.extend(
+                line.report.as_deref().map(|path| format!("    report:   {}\n", link(path))),
+            );
+        }
+        out.extend(self.lacks().iter().map(|it| format!("  {}\n", style.paint("unknown", it))));
+        let bars = self.nights.iter().find(|it| it.id == self.id).map(|it| it.bars() + " ");
+        out += &format!("  reached  {}{}\n", bars.unwrap_or_default(), self.reach());
+        out.extend(self.remarks().iter().map(|remark| format!("  ({remark})\n")));
+        out
+    }
+
+    /// Summary as Markdown. Text of the system under test cannot become markup.
+    pub fn markdown(&self) -> String {
+        let (status, title) = (self.run_status(), escaped(&clean(&self.title, 200)));
+        let mut out = format!("### {} {}: {title}\n\n", status.mark(), status.word());
+        out += &format!("**{}**\n\n{}.\n\n", self.headline(), self.effort());
+        for finding in self.shown_findings() {
+            out += &format!(
+                "#### {} {}\n\n",
+                finding.run_status().mark(),
+                escaped(&finding.heading())
+            );
+            for (label, text) in finding.facts(self.runs.made) {
+                out += &format!("- {label}: {}\n", escaped(&text));
+            }
+            out += &format!("\n{}\n", fenced(&finding.test()));
+        }
+        push_coverage(&mut out, &self.as_batch());
+        out += &format!("Reached {}.\n\n", escaped(&self.reach()));
+        out.extend(self.remarks().iter().map(|remark| format!("{}\n\n", escaped(remark))));
+        out
+    }
+
+    /// Workflow commands for GitHub: an error for each finding, or one for another nonzero exit.
+    pub fn annotations(&self) -> Vec<String> {
+        let exit = Status::of_code(self.exit);
+        let title = format!("{} {}", RunStatus::from(exit).word(), clean(&self.title, 200));
+        let of_finding = |finding: &HuntFinding| {
+            let mut text = finding.heading();
+            text.extend(
+                finding.facts(self.runs.made).iter().map(|it| format!("\n{}: {}", it.0, it.1)),
+            );
+            error(&title, &format!("{text}\ntest: {}", finding.test()))
+        };
+        let reasons = [vec![self.headline()], self.lacks(), self.remarks()].concat();
+        match exit {
+            Status::Valid => Vec::new(),
+            Status::Invalid => self.failing().take(ERRORS_MAX).map(of_finding).collect(),
+            _ => vec![error(&title, &reasons.join("\n"))],
+        }
+    }
+
+    fn failing(&self) -> impl Iterator<Item = &HuntFinding> {
+        self.findings.iter().filter(|finding| finding.fails())
+    }
+
+    /// The findings, those that fail first.
+    pub(super) fn shown_findings(&self) -> Vec<&HuntFinding> {
+        let others = self.findings.iter().filter(|finding| !finding.fails());
+        self.failing().chain(others).take(ITEMS_MAX).collect()
+    }
+
+    pub(super) fn headline(&self) -> String {
+        let runs = counted(self.runs.made, "run", "runs");
+        let found = self.failing().count() as u64;
+        let mut sentence = match self.run_status() {
+            RunStatus::Invalid if self.runs.made == 0 => {
+                counted(found, "earlier finding fails again", "earlier findings fail again")
+            }
+            RunStatus::Invalid => format!("{} in {runs}", counted(found, "finding", "findings")),
+            RunStatus::Valid => format!("No violation found in {runs}"),
+            _ if self.runs.valid == 0 => format!("Nothing was tested conclusively in {runs}"),
+            _ => format!("Not everything was tested. No violation found in {runs}"),
+        };
+        if self.runs.harness > 0 {
+            sentence += &format!("; the harness broke in {}", thousands(self.runs.harness));
+        }
+        if self.runs.unknown > 0 {
+            sentence += &format!("; {} unknown", counted(self.runs.unknown, "is", "are"));
+        }
+        sentence
+    }
+
+    pub(super) fn effort(&self) -> String {
+        if self.runs.made == 0 {
+            return format!("the search completed no run in {}", length(time(self.seconds)));
+        }
+        let operations = counted(self.operations, "operation", "operations");
+        let faults = counted(self.faults, "fault", "faults");
+        format!("{operations} under {faults} in {}", length(time(self.seconds)))
+    }
+
+    pub(super) fn reach(&self) -> String {
+        let sorts = self.reached.iter().filter(|(_, count)| *count > 0).take(ITEMS_MAX);
+        let sorts: Vec<String> = sorts
+            .map(|(sort, count)| format!("{} {}", thousands(*count), clean(sort, 60)))
+            .collect();
+        let sorts = if sorts.is_empty() { "nothing".to_owned() } else { sorts.join(", ") };
+        format!("{sorts}; {} kept to vary", counted(self.kept as u64, "run is", "runs are"))
+    }
+
+    /// Failed gates with their remedies.
+    fn lacks(&self) -> Vec<String> {
+        let failed = self.coverage.iter().filter(|row| row.passed == Some(false)).take(ITEMS_MAX);
+        failed
+            .map(|it| clean(&format!("{} ? {}: {}", it.name, it.figure, it.remedy), 600))
+            .collect()
+    }
+
+    pub(super) fn remarks(&self) -> Vec<String> {
+        let mut all: Vec<String> = self.missing.iter().chain(&self.notes).cloned().collect();
+        let hidden = self.findings.len().saturating_sub(ITEMS_MAX);
+        all.extend((hidden > 0).then(|| format!("{hidden} more findings are in hunt.json")));
+        all.extend(
+            self.counted.iter().map(|it| format!("{}: {}", it.0, counted(it.1, "run", "runs"))),
+        );
+        all.truncate(ITEMS_MAX);
+        let digest = self.digest.as_ref().filter(|_| self.runs.made > 0);
+        all.extend(digest.map(|digest| format!("digest of all traces {digest}")));
+        all.iter().map(|remark| clean(remark, 600)).collect()
+    }
+}
