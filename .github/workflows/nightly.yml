@@ -158,6 +158,44 @@ jobs:
           retention-days: 30
           if-no-files-found: ignore
 
+  findings:
+    name: ${{ matrix.row }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 70
+    strategy:
+      fail-fast: false
+      matrix:
+        row:
+          - mongodb-aborted-read
+          - postgresql-g2-item
+          - etcd-lost-write
+          - etcd-lock
+          - etcd-lock-update
+          - consul-stale-read
+          - mongodb-rollback
+          - redis-failover
+          - nats-power
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - name: hunt for the published finding, and in its control
+        timeout-minutes: 60
+        env:
+          ROW: ${{ matrix.row }}
+        run: exec .ci/findings --seed "$NIGHT" "$ROW"
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
+        with:
+          name: findings-${{ matrix.row }}
+          path: |
+            store/findings/
+            !store/findings/*/latest
+            !store/findings/*/latest/**
+          retention-days: 30
+          if-no-files-found: ignore
+
   machines:
     name: ${{ matrix.scenarios }} on rigs
     runs-on: ubuntu-latest

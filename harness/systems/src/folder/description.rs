@@ -38,6 +38,7 @@ pub(super) struct Description {
     pub(super) workload_commands: Vec<super::workloads::WorkloadCommands>,
     pub(super) ports: SystemPorts,
     pub(super) options: Vec<(String, String)>,
+    pub(super) ranges: Vec<(String, super::ranges::OptionRange)>,
     pub(super) lists: SortedMap<String, NodeList>,
     pub(super) files: Vec<File>,
     pub(super) processes: Vec<Process>,
@@ -168,6 +169,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         times: super::times::read(&file.times, source)?,
         ports: reader.system_ports(&file)?,
         options: options.clone(),
+        ranges: super::ranges::read(&file, source)?,
     };
     reader.add_node_parts(&file, &mut described)?;
     reader.add_faults(&file.faults, &mut described)?;

@@ -34,6 +34,8 @@ pub(super) struct SystemFile {
     #[serde(default)]
     pub(super) options: SortedMap<String, OptionValue>,
     #[serde(default)]
+    pub(super) ranges: SortedMap<String, Spanned<super::ranges::WrittenRange>>,
+    #[serde(default)]
     pub(super) lists: SortedMap<String, List>,
     #[serde(default, rename = "file")]
     pub(super) files: Vec<File>,

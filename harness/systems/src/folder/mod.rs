@@ -16,6 +16,7 @@ mod new_keys;
 mod node_spec;
 mod problem;
 mod processes;
+mod ranges;
 mod ready;
 mod steps;
 mod template;
