@@ -106,7 +106,10 @@ impl Search {
 
     /// The test of a candidate without its faults.
     fn without_faults(&self, candidate: &Candidate) -> Result<PreparedTest, Failure> {
-        prepare(&candidate.settings_without_faults(&self.given), &self.usual.context)
+        let mut settings = candidate.settings_without_faults(&self.given);
+        // A strict claim would also cover faults that a program never meant to survive.
+        settings.strict_claim &= self.usual.system.programs().is_none();
+        prepare(&settings, &self.usual.context)
     }
 
     /// A variation of a kept run with these options; `None` if there is none.

@@ -86,6 +86,8 @@ impl Candidate {
             let faults = self.steps.iter().map(|step| step.fault.clone());
             (settings.nemesis, settings.faults) = (None, Some(Schedule::new(faults.collect())));
             settings.aims.extend(self.steps.iter().map(|step| (step.fault.id, step.aim.clone())));
+        } else if let Some(names) = self.flags.get("nemesis") {
+            settings.nemesis = Some(names.clone());
         }
         settings
     }

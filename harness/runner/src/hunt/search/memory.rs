@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_history::{Action, Random, Trigger};
 
 use super::menu::weighted;
+use super::programs::MeasuredTimes;
 use super::reach::{Point, SORTS, THINGS, THINGS_OF_SORT};
 use super::yields::{Yield, Yields};
 use super::{Candidate, Reach};
@@ -31,6 +32,7 @@ pub(crate) struct Memory {
     kept: Vec<Kept>,
     /// In order of action and shape.
     events: Vec<KnownEvent>,
+    pub(super) times: MeasuredTimes,
 }
 
 /// Run that was the first to reach something.
@@ -107,6 +109,7 @@ impl Memory {
     /// Adds what another shard has learnt. Both may have begun with the same memory, so counts are
     /// not summed.
     pub(crate) fn absorb(&mut self, other: Memory) {
+        self.times.absorb(other.times);
         for (ours, theirs) in self.counts.0.iter_mut().zip(other.counts.0) {
             *ours = theirs.max(*ours);
         }
@@ -124,9 +127,10 @@ impl Memory {
     }
 
     pub(super) fn learn(&mut self, mut candidate: Candidate, reach: Reach) -> usize {
-        let Reach { mut points, events, began, cost } = reach;
+        let Reach { mut points, events, began, cost, times } = reach;
         let cost = RUN_COST + cost;
         let mut gain = 0.0;
+        self.times.absorb(times);
         for event in events {
             if let Some(known) = self.known(&event) {
                 known.runs = known.runs.saturating_add(1);

@@ -18,7 +18,7 @@ pub(super) struct Item {
     pub(super) name: String,
     pub(super) spec: AimedSpec,
     pub(super) info: &'static NemesisInfo,
-    is_own: bool,
+    pub(super) is_own: bool,
 }
 
 impl Menu {

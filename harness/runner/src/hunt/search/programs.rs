@@ -1,37 +1,135 @@
-//! Choices for unmodified programs. A hunt has only tens of such runs.
+//! Choices for unmodified programs.
+//!
+//! An hour holds about a hundred runs, too few to find good settings by feedback alone. So a round
+//! has one run of each [style](styles::STYLES), and then one variation of a kept run.
 
-use tribunal_history::{Nanos, Random};
-use tribunal_systems::Failover;
+mod shapes;
+mod stock;
+mod styles;
+#[cfg(test)]
+mod tests;
+mod times;
 
+pub(super) use times::MeasuredTimes;
+
+use tribunal_history::{FaultFamily, Nanos, Random, Seed};
+use tribunal_systems::Foreign;
+
+use super::menu::{self, Item};
 use super::sequences::Sequences;
 use super::{Candidate, Search};
 use crate::failure::Failure;
+use crate::plan::PreparedTest;
+use stock::Stock;
+use styles::{Faults, STYLES, Style};
 
-/// Pace of a system that states no time for a failover.
-const PACE: Nanos = Nanos::from_secs(2);
+/// Duration of a load without faults, unless the system takes longer to start.
+const CALM_LOAD: Nanos = Nanos::from_secs(15);
+/// Number of nemeses of a run with fitted faults.
+const NEMESES_PER_RUN: usize = 3;
 
+/// Consecutive numbers go through all pairs of a style and a workload.
 pub(super) fn draw(
     search: &Search,
     number: u64,
     random: &mut Random,
 ) -> Result<Candidate, Failure> {
-    if random.chance(1, 4)
+    let (given, runs) = (&search.given, STYLES.len() as u64 + 1);
+    let (round, row) = ((number / runs) as usize, (number % runs) as usize);
+    let has_times = given.fault_length.is_some() || given.fault_interval.is_some();
+    if row == STYLES.len()
+        && !has_times
         && let Some(varied) = search.vary(&[], random)?
     {
         return Ok(varied);
     }
-    let mut candidate = Candidate::new(random);
-    if let Some(name) = search.workloads.get(number as usize % search.workloads.len().max(1)) {
-        candidate.set("workload", name);
+    let (style, mut candidate) = (&STYLES[row % STYLES.len()], Candidate::new(random));
+    let times = search.memory.times.typical(search.usual.fitting.times);
+    if let Some(nodes) = nodes(search, style, round, random) {
+        candidate.set("nodes", &nodes);
     }
-    let test = search.without_faults(&candidate)?;
-    candidate.pace =
-        if let Failover::After(time) = test.fitting.times.failover { time } else { PACE };
-    candidate.load = match search.given.time_limit {
-        Some(_) => test.plan.time_limit,
-        None => candidate.pace.times(12),
-    };
-    candidate.level = super::menu::level(&test, random);
-    Sequences::new(search, &test, &candidate, random).fill(&mut candidate);
+    // Later rounds also pair the faults of one style with the clients of another.
+    let other = random.pick(&STYLES).filter(|_| round > 1 && random.chance(1, 3));
+    other.unwrap_or(style).clients.draw(&mut candidate, &times, random);
+    draw_options(search, &mut candidate, random);
+    let test = choose_workload(search, &mut candidate, round + row)?;
+    (candidate.pace, candidate.level) = (times.failover, level(search, &test, random));
+    let mut source = Sequences::new(search, &test, &candidate, random);
+    let stock = Stock::new(&mut source, given.nemesis.as_ref().is_some_and(|it| it != "all"));
+    let load = |drawn| if given.time_limit.is_some() { test.plan.time_limit } else { drawn };
+    match style.faults {
+        Faults::None if given.nemesis.is_none() && !has_times => {
+            candidate.load = load(CALM_LOAD.max(times.set_up));
+        }
+        Faults::Sequences(_) if !stock.is_empty() && !has_times => {
+            candidate.load = load(times.load());
+            shapes::fill(&mut candidate, style, &stock, times, source);
+        }
+        _ => candidate.set("nemesis", &nemeses_in_turn(&source, stock.is_given, round + row)),
+    }
     Ok(candidate)
+}
+
+/// Number of nodes; `None` for the usual one.
+fn nodes(search: &Search, style: &Style, round: usize, random: &mut Random) -> Option<u16> {
+    let range = search.usual.system.nodes();
+    if search.usual.cluster.has_hosts() {
+        None
+    } else if style.suits_fewest_nodes && round.is_multiple_of(2) && search.given.nemesis.is_none()
+    {
+        Some(range.min)
+    } else {
+        (round > 0 && random.chance(1, 4)).then(|| range.max.min(5).max(range.default))
+    }
+}
+
+/// Of the system's own options, only those with a range are varied.
+fn draw_options(search: &Search, candidate: &mut Candidate, random: &mut Random) {
+    let Some(folder) = search.usual.system.folder() else { return };
+    // A slow sync widens the gap between an early answer and its durability.
+    if random.chance(1, 2) {
+        candidate.set_option("sync-delay-ms", &5);
+    }
+    candidate.options.retain(|name, _| folder.options().iter().all(|(own, _)| own != name));
+    candidate.options.extend(folder.draw_options(Seed(random.bits())));
+}
+
+/// Sets the workload of this turn, or the usual one if that contradicts a setting. Turn 0 has the
+/// usual one.
+fn choose_workload(
+    search: &Search,
+    candidate: &mut Candidate,
+    turn: usize,
+) -> Result<PreparedTest, Failure> {
+    let (names, usual) = (&search.workloads, search.usual.workload.name);
+    let first = names.iter().position(|name| *name == usual).unwrap_or(0);
+    candidate.set("workload", names.get((first + turn) % names.len().max(1)).unwrap_or(&usual));
+    search.without_faults(candidate).or_else(|_| {
+        candidate.set("workload", &usual);
+        search.without_faults(candidate)
+    })
+}
+
+/// A strict claim holds all promises under any fault, so its runs get the widest level.
+fn level(search: &Search, test: &PreparedTest, random: &mut Random) -> usize {
+    let levels = test.claim().rungs;
+    let widest = (0..levels.len()).max_by_key(|at| levels[*at].faults.len());
+    widest.filter(|_| search.given.strict_claim).unwrap_or_else(|| menu::level(test, random))
+}
+
+/// Value of `--nemesis`. Consecutive turns go through all families and the system's own faults.
+fn nemeses_in_turn(source: &Sequences<'_>, is_given: bool, turn: usize) -> String {
+    let suits = |item: &&&Item| {
+        // A majority must stay unharmed.
+        let needs_copies = matches!(item.info.family, FaultFamily::Disk | FaultFamily::DiskLoss);
+        let is_fair = source.test.plan.nodes > 2 || !needs_copies;
+        is_given || item.is_own || is_fair && stock::stands_for_family(item, &source.items)
+    };
+    let mut names: Vec<&str> = source.items.iter().filter(suits).map(|it| &*it.name).collect();
+    let Some(first) = (turn * NEMESES_PER_RUN).checked_rem(names.len()) else {
+        return "none".into();
+    };
+    names.rotate_left(first);
+    names.truncate(NEMESES_PER_RUN);
+    names.join(",")
 }

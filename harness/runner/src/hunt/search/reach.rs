@@ -9,6 +9,7 @@ use tribunal_history::{
 };
 
 use super::memory::KnownEvent;
+use super::programs::MeasuredTimes;
 use crate::plan::PreparedTest;
 
 /// Names of the sorts of things, in the order of [`ThingSort`].
@@ -50,6 +51,7 @@ pub(crate) struct Reach {
     pub(super) began: Vec<(FaultId, Nanos)>,
     /// Number of events in all phases.
     pub(super) cost: u32,
+    pub(super) times: MeasuredTimes,
 }
 
 /// What the observations so far say about a node.
@@ -98,7 +100,10 @@ impl Reach {
             NodeView { group: Digest::of(group.as_bytes()).0, ..NodeView::default() }
         };
         let nodes = NodeId::all(test.plan.nodes).map(view).collect();
-        Reach::read(timeline, record, nodes, (load.began, load.ended.unwrap_or(Nanos::MAX)))
+        let span = (load.began, load.ended.unwrap_or(Nanos::MAX));
+        let times =
+            test.system.programs().map(|_| MeasuredTimes::of(span, &record.faults, timeline));
+        Reach { times: times.unwrap_or_default(), ..Reach::read(timeline, record, nodes, span) }
     }
 
     fn read(
@@ -135,6 +140,7 @@ impl Reach {
             events: events.collect(),
             began: began.collect(),
             cost: timeline.moments.len() as u32,
+            ..Reach::default()
         }
     }
 }

@@ -1,0 +1,115 @@
+use tribunal_engine::Timeline;
+use tribunal_history::{
+    Action, At, FaultFamily, FaultId, FaultRecord, NodeId, Observation, PlannedFault, PlannedKind,
+    Targets,
+};
+
+use super::*;
+use crate::context::Context;
+use crate::hunt::search::memory::KnownEvent;
+use crate::hunt::search::reach::Point;
+use crate::hunt::search::{Memory, Reach};
+use crate::settings::Settings;
+
+fn folder(name: &str) -> Settings {
+    let system = format!("{}/../../systems/{name}", env!("CARGO_MANIFEST_DIR"));
+    Settings { system: Some(system), cluster: Some("namespace".into()), ..Settings::default() }
+}
+
+fn search(given: &Settings) -> Search {
+    Search::new(&Context::new("store".as_ref()), given, Seed(1), Memory::default()).unwrap()
+}
+
+fn runs(search: &Search, count: u64) -> Vec<PreparedTest> {
+    (0..count).map(|number| search.propose(number).unwrap().1).collect()
+}
+
+fn faults(runs: &[PreparedTest]) -> impl Iterator<Item = &PlannedFault> {
+    runs.iter().flat_map(|run| &run.plan.schedule.faults)
+}
+
+#[test]
+fn runs_have_every_workload_and_exactly_the_claimed_families() {
+    for (name, workloads) in [("etcd", 6), ("mongodb-sharded", 3), ("redis-single", 4)] {
+        let runs = runs(&search(&folder(name)), 21);
+        let mut calm = runs.iter().filter(|run| run.plan.schedule.faults.is_empty());
+        assert_ne!(calm.next().unwrap().plan.workload, calm.next().unwrap().plan.workload);
+        let names: std::collections::BTreeSet<_> =
+            runs.iter().map(|it| &it.plan.workload).collect();
+        assert_eq!(names.len(), workloads, "{name}");
+        for family in FaultFamily::ALL {
+            // A single node has no copy of a damaged disk.
+            let is_claimed = runs[0].claim().rungs[0].faults.contains(family)
+                && (*family != FaultFamily::Disk || runs[0].plan.nodes > 1);
+            assert_eq!(faults(&runs).any(|it| it.family == *family), is_claimed, "{name} {family}");
+        }
+    }
+}
+
+#[test]
+fn a_strict_claim_adds_no_family() {
+    let fixed = Settings { strict_claim: true, ..folder("consul") };
+    assert!(faults(&runs(&search(&fixed), 21)).all(|it| it.family != FaultFamily::Disk));
+}
+
+#[test]
+fn flags_pin_what_is_otherwise_varied() {
+    let values = |run: &PreparedTest| {
+        let plan = &run.plan;
+        format!("{} {} {} {}", plan.options["snapshot-count"], plan.nodes, plan.rate, plan.workload)
+    };
+    let free = runs(&search(&folder("etcd")), 2);
+    assert!(values(&free[0]).split(' ').zip(values(&free[1]).split(' ')).all(|(a, b)| a != b));
+    let fixed = Settings {
+        options: vec!["snapshot-count=7".into()],
+        nodes: Some(4),
+        rate: Some("9".into()),
+        workload: Some("monotonic".into()),
+        nemesis: Some("pause:one".into()),
+        ..folder("etcd")
+    };
+    let pinned = runs(&search(&fixed), 12);
+    assert!(pinned.iter().all(|run| values(run) == "7 4 9 monotonic"));
+    assert!(faults(&pinned).all(|it| it.kind == PlannedKind::Pause && it.targets == Targets::One));
+}
+
+#[test]
+fn faults_follow_the_measured_failover_and_the_seen_events() {
+    let secs = Nanos::from_secs;
+    let mut kill = FaultRecord::planned(PlannedFault {
+        id: FaultId(1),
+        family: FaultFamily::Kill,
+        kind: PlannedKind::Kill,
+        targets: Targets::Leader,
+        at: At::Time(secs(1)),
+        lasts: Some(secs(25)),
+    });
+    (kill.installed, kill.healed) = (Some(secs(5)), Some(secs(33)));
+    let mut timeline = Timeline::default();
+    timeline.add(secs(25), &Observation::new(NodeId(2), Action::Becomes, "leader"), "leader");
+    let times = MeasuredTimes::of((secs(4), secs(40)), &[kill], &timeline);
+    let (prints, mut search) = (Action::Prints, search(&folder("etcd")));
+    let events = vec![KnownEvent { action: prints, shape: "saved".into(), runs: 1, times: 2 }];
+    search.learn(Candidate::default(), Reach { times, events, ..Reach::default() });
+    let mut twice = search.memory.clone();
+    twice.absorb(search.memory.clone());
+    assert_eq!(format!("{:?}", twice.times), format!("{:?}", search.memory.times));
+    let runs = runs(&search, 14);
+    assert_eq!(runs[2].plan.time_limit, secs(230));
+    let first = faults(&runs[2..3]).find(|it| it.targets == Targets::Leader).unwrap();
+    assert!(first.lasts > Some(secs(20)), "{first:?}");
+    let triggers = runs.iter().flat_map(|run| run.test().faults.values()).flat_map(|it| &it.on);
+    let lines: Vec<_> = triggers.filter(|it| it.event == prints).map(|it| &it.what).collect();
+    assert!(!lines.is_empty() && lines.iter().all(|it| *it == "saved"), "{lines:?}");
+}
+
+#[test]
+fn a_round_ends_with_a_variation_of_a_kept_run() {
+    let mut search = search(&folder("etcd"));
+    let (kept, _) = search.propose(3).unwrap();
+    let point = Point { thing: 1, time: Nanos::ZERO, node: NodeId(1), peer: None };
+    search.learn(kept.clone(), Reach { points: vec![point], ..Reach::default() });
+    let (varied, _) = search.propose(STYLES.len() as u64).unwrap();
+    assert_eq!((&varied.flags, &varied.options), (&kept.flags, &kept.options));
+    assert_ne!(varied.seed, kept.seed);
+}
