@@ -136,3 +136,20 @@ fn a_schedule_that_waits_for_a_sync_gets_a_disk() {
     let fault = json!({ "on": on("syncs", "appendonly"), "place": "node", "at": "1s" });
     run(&Tribunal::new(), &format!("--system {system} --time-limit 3s"), &[fault]).exits(0);
 }
+
+#[test]
+fn a_second_leader_of_a_term_is_expected_after_a_voter_has_lost_its_disk() {
+    let (tribunal, node) = (Tribunal::new(), |name| json!({ "nodes": [name] }));
+    let schedule = [
+        json!({ "targets": node("n3"), "lasts": "3s" }),
+        json!({
+            "family": "pause", "kind": "pause", "targets": node("n1"), "at": "2s", "lasts": "4s",
+        }),
+        json!({
+            "family": "disk-loss", "kind": { "disk": "wipe" }, "targets": node("n2"),
+            "at": "2100ms", "lasts": "100ms",
+        }),
+    ];
+    run(&tribunal, "--cluster sim --nodes 3 --time-limit 7s", &schedule).exits(0);
+    assert!(stored(&tribunal, "run.json").contains("both led term 1"));
+}

@@ -100,8 +100,8 @@ impl RunningHunt<'_> {
     pub(super) fn retest_findings(&mut self, timed: &Context) {
         self.clock.interrupt_after(self.planned.budget / 2);
         for mut finding in self.state.open_findings() {
-            let is_repeated = |it: &HuntFinding| it.fails() && it.kind == finding.kind;
             let path = self.state_folder.move_here(&mut finding);
+            let is_repeated = |it: &HuntFinding| it.fails() && it.kind == finding.kind;
             // The user dismisses a finding by removing its file.
             if self.report.findings.iter().any(is_repeated) || !path.exists() {
                 continue;

@@ -10,6 +10,8 @@ mod menu;
 mod programs;
 mod reach;
 mod sequences;
+#[cfg(test)]
+mod tests;
 mod variation;
 mod yields;
 
@@ -21,7 +23,7 @@ use tribunal_history::{Random, Seed};
 
 use crate::clusters::SIM;
 use crate::context::Context;
-use crate::failure::Failure;
+use crate::failure::{Failure, usage};
 use crate::plan::{PreparedTest, prepare, workload_names};
 use crate::settings::Settings;
 use menu::Menu;
@@ -57,6 +59,12 @@ impl Search {
     ) -> Result<Search, Failure> {
         let given = Settings { seed: Some(0), ..settings.clone() };
         let usual = prepare(&Settings { nemesis: Some("none".into()), ..given.clone() }, context)?;
+        let runs_already = usual.sites.selector.is_some()
+            || usual.system.programs().is_some_and(|it| it.existing().is_some());
+        if runs_already && settings.nemesis.is_none() {
+            let message = "these nodes run already, and a hunt may stop all of them at once";
+            return Err(usage(message, "name the faults that they may get with --nemesis"));
+        }
         let workloads = match settings.workload {
             Some(_) => vec![usual.workload.name],
             None => workload_names(&*usual.system)?,
@@ -98,10 +106,14 @@ impl Search {
             Some(_) => programs::draw(self, number, random)?,
             None => cores::draw(self, random)?,
         };
+        self.prepared(&candidate).map(|test| (candidate, test))
+    }
+
+    fn prepared(&self, candidate: &Candidate) -> Result<PreparedTest, Failure> {
         let mut test = prepare(&candidate.settings(&self.given), &self.usual.context)?;
         test.is_checked_briefly = self.is_simulated();
         test.fitting.timeline = Some(std::sync::Arc::default());
-        Ok((candidate, test))
+        Ok(test)
     }
 
     /// The test of a candidate without its faults.
