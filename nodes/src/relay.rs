@@ -178,25 +178,50 @@ impl Relay {
 /// Requests that other nodes forwarded to this leader in its epoch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct SeenRequests {
-    /// Highest request number seen from each incarnation of a node.
-    newest: VecMap<(NodeId, u64), u64>,
+    /// Highest request number seen from each incarnation of a node. Those of services count apart:
+    /// otherwise reads that overtake the renewals of a lease could end it without any fault.
+    newest: VecMap<(NodeId, u64, bool), u64>,
 }
 
 impl SeenRequests {
-    /// Whether a request is new in this epoch. Returns false for copies of earlier requests, and
+    /// Whether a request is new in this epoch. Returns false for copies and overtaken requests, and
     /// for all requests of a further incarnation once [`INCARNATIONS_MAX`] incarnations are
     /// tracked.
-    pub(crate) fn is_new(&mut self, node: NodeId, incarnation: u64, token: u64) -> bool {
+    pub(crate) fn is_new(
+        &mut self,
+        node: NodeId,
+        incarnation: u64,
+        token: u64,
+        body: &RequestBody,
+    ) -> bool {
+        let sender = (node, incarnation, matches!(body, RequestBody::Internal(_)));
         let is_full = self.newest.len() >= INCARNATIONS_MAX;
         // Earlier incarnations are kept, so that late copies of their requests are still
         // recognized.
-        let is_new = match self.newest.get(&(node, incarnation)) {
+        let is_new = match self.newest.get(&sender) {
             Some(newest) => token > *newest,
             None => !is_full,
         };
         if is_new {
-            self.newest.insert((node, incarnation), token);
+            self.newest.insert(sender, token);
         }
         is_new
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_history::{Function, Operation, Value};
+
+    use super::*;
+
+    #[test]
+    fn a_report_of_a_service_is_taken_once_although_a_read_overtook_it() {
+        let read = RequestBody::Read(Operation::new(Function::Read, Value::Nil, Value::Nil));
+        let report = RequestBody::Internal(crate::machine::encode(&7_u8));
+        let mut seen = SeenRequests::default();
+        let arrivals = [(2, &read), (1, &report), (1, &report), (2, &read)];
+        let taken = arrivals.map(|(token, body)| seen.is_new(NodeId(1), 9, token, body));
+        assert_eq!(taken, [true, true, false, false]);
     }
 }

@@ -45,7 +45,7 @@ impl MultiPaxos {
         let origin = Origin::Peer { node, incarnation, token };
         match &mut self.role {
             RoleState::Leader(leadership) if leadership.ballot.0 == ballot => {
-                if leadership.seen_requests.is_new(node, incarnation, token) {
+                if leadership.seen_requests.is_new(node, incarnation, token, &body) {
                     self.accept(origin, body, out);
                 }
             }

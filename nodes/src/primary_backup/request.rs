@@ -44,7 +44,7 @@ impl<F: Form> PrimaryBackup<F> {
         let origin = Origin::Peer { node, incarnation, token };
         match &mut self.role {
             RoleState::Primary(leadership) if self.view.number == view => {
-                if leadership.seen_requests.is_new(node, incarnation, token) {
+                if leadership.seen_requests.is_new(node, incarnation, token, &body) {
                     self.accept(at, origin, body, out);
                 }
             }

@@ -33,7 +33,7 @@ impl Raft {
         let origin = Origin::Peer { node, incarnation, token };
         match &mut self.role_state {
             RoleState::Leader(leadership) if term == self.term => {
-                if leadership.seen_requests.is_new(node, incarnation, token) {
+                if leadership.seen_requests.is_new(node, incarnation, token, &body) {
                     self.accept(at, origin, body, out);
                 }
             }
