@@ -47,8 +47,9 @@ fn a_new_system_runs_and_its_weak_option_is_found() {
     tribunal
         .call(&["shrink", "latest"])
         .exits(64)
-        .prints("your own programs cannot be simulated")
-        .prints(&format!("--system {folder}"));
+        .prints("give its folder again with --system FOLDER");
+    let without_time = ["shrink", "--system", &folder, "--time-limit", "1ns"];
+    tribunal.call(&without_time).exits(2).prints("did not fail in the same way again");
     let again = ["run", "--plan", "latest"];
     tribunal.call(&again).exits(64).prints("give its folder again with --system FOLDER");
     replace(&folder, "client.py", "\"\"\"Client for", "\"\"\"The client for");

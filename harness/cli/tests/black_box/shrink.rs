@@ -1,5 +1,7 @@
 //! Shrinking keeps the kind of failure, and the small run is reproducible in another process.
 
+mod schedules;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
@@ -148,17 +150,14 @@ fn shrunk_runs_fail_in_the_same_way() {
     }
 }
 
-#[test]
-fn an_interrupt_leaves_the_smallest_failure_so_far() {
-    let tribunal = Tribunal::new();
-    let runs = failing(&tribunal, "wal.ack_before_fsync", (10, 1));
-    let before = json(&runs[0].join("plan.json"));
+/// Shrinks the latest run until these words are printed. Returns all progress.
+fn interrupt_at(tribunal: &Tribunal, words: &str) -> String {
     let mut command = tribunal.command(&["shrink", "--time-limit", "10m"]);
     let mut child =
         command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("it starts");
     let mut stderr = BufReader::new(child.stderr.take().expect("a pipe"));
     let mut printed = String::new();
-    while !printed.contains("shrinking") {
+    while !printed.contains(words) {
         assert!(stderr.read_line(&mut printed).expect("text") > 0, "it ended: {printed}");
     }
     kill(Pid::from_raw(child.id() as i32), Signal::SIGINT).expect("SIGINT");
@@ -166,6 +165,15 @@ fn an_interrupt_leaves_the_smallest_failure_so_far() {
     // The failure is proven, which is more severe than the interrupt.
     assert_eq!(child.wait().expect("it ends").code(), Some(1), "{printed}");
     assert!(printed.contains("interrupted, so a smaller run may exist"), "{printed}");
+    printed
+}
+
+#[test]
+fn an_interrupt_leaves_the_smallest_failure_so_far() {
+    let tribunal = Tribunal::new();
+    let runs = failing(&tribunal, "wal.ack_before_fsync", (10, 1));
+    let before = json(&runs[0].join("plan.json"));
+    interrupt_at(&tribunal, "shrinking");
     let small = tribunal.store().join("latest").canonicalize().expect("latest");
     let plan = json(&small.join("plan.json"));
     assert!(

@@ -147,10 +147,11 @@ fn a_cluster_that_does_not_recover_violates_progress() {
     let args = ["run", "--cluster", "sim", "--nodes", "2", "--nemesis", "kill,partition"];
     let args = [&args[..], &["--time-limit", "20s", "--seed", "1"]].concat();
     let planted = [&args[..], &["--bug", "append.no_backoff"]].concat();
-    let outcome = Tribunal::new().call(&planted).exits(1).prints("INVALID");
-    // The next command is `replay`, because a failure to recover cannot be shrunk.
-    let outcome = outcome.prints(" replay latest");
+    let tribunal = Tribunal::new();
+    let outcome = tribunal.call(&planted).exits(1).prints("INVALID").prints(" shrink latest");
     outcome.prints("Progress is violated: for 30.0 s after the last heal no operation on n1, n2");
+    let shrunk = tribunal.call(&["shrink", "--time-limit", "2s"]).exits(1);
+    shrunk.prints("shrunk invariants: progress").prints(" replay latest");
     Tribunal::new().call(&args).exits(0).prints("VALID");
 }
 

@@ -63,6 +63,9 @@ fn a_shrunk_failure_is_small_and_gone_after_the_fix() {
     assert!(small.record().history.calls().len() <= 4, "{small}");
     assert_eq!(test(false).run_plan(&small).unwrap().status(), Status::Invalid);
     assert_eq!(test(true).run_plan(&small).unwrap().trial().violations().count(), 0);
+    let file = small.folder().join("regression.json");
+    assert_eq!(test(false).regression(&file).unwrap_err().status, Status::Invalid);
+    test(true).regression(&file).unwrap();
     let differs = test(true).replay(&small).unwrap_err();
     assert!(differs.message.contains("history.jsonl"), "{differs}");
     let runs = test(false).set("shrink", true).runs(1).unwrap();

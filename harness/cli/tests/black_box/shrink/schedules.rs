@@ -1,0 +1,77 @@
+//! Shrinking of sequences and of live runs, and the regression tests that it writes.
+
+use super::{interrupt_at, json, setting};
+use crate::support::{Ended, Tribunal};
+
+fn call(tribunal: &Tribunal, line: &str) -> Ended {
+    tribunal.call(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+fn regression_text(tribunal: &Tribunal) -> String {
+    std::fs::read_to_string(tribunal.store().join("latest/regression.json")).unwrap()
+}
+
+/// A kill that ends with the election that it causes, then a cut of the new leader.
+const SEQUENCE: &str = r#"{"tribunal_schedule": 1, "faults": [
+  {"id": 1, "family": "kill", "kind": "kill", "targets": "leader", "at": "1500ms", "lasts": "20s",
+   "until": {"event": "becomes", "what": "leader"}},
+  {"id": 2, "family": "partition", "kind": {"partition": {"shape": "one", "at_heal": "reset"}},
+   "at": {"after": {"fault": 1, "delay": 0}}, "lasts": "3s", "place": "node",
+   "on": {"event": "becomes", "what": "leader", "delay": "500ms"}}]}"#;
+
+#[test]
+fn a_run_with_triggers_is_repeated_shrunk_and_retested() {
+    let tribunal = Tribunal::new();
+    let schedule = tribunal.file("sequence.json", SEQUENCE);
+    let run =
+        "run --cluster sim --seed 1 --nodes 3 --time-limit 7s --bug read.local_leader --verify";
+    call(&tribunal, &format!("{run} --schedule {}", schedule.display())).exits(1);
+    let latest = |name: &str| tribunal.store().join("latest").join(name);
+    assert!(json(&latest("run.json"))["removals"][1].is_object(), "experiments were made");
+    call(&tribunal, "replay").exits(0).prints("the same bytes");
+    let faults = std::fs::read(latest("faults.jsonl")).unwrap();
+    call(&tribunal, "run --plan latest").exits(1);
+    assert_eq!(std::fs::read(latest("faults.jsonl")).unwrap(), faults);
+    let shrunk = call(&tribunal, "shrink --time-limit 1s").exits(1);
+    shrunk
+        .prints("faults 2 → ")
+        .prints("processes ")
+        .prints("a cut of ")
+        .prints("always with its seed");
+    assert!(std::fs::read_to_string(latest("summary.md")).unwrap().contains("violation needs"));
+    let text = regression_text(&tribunal);
+    assert!(!text.contains('/'), "{text}");
+    let retest = |text: &str, flags: &str| {
+        call(
+            &tribunal,
+            &format!("run --plan {} {flags}", tribunal.file("bug.json", text).display()),
+        )
+    };
+    retest(&text, "").exits(1).prints("failed in run 1");
+    retest(&text, "--bug none --runs 3").exits(0).prints("no violation in 3 runs");
+    retest(&text, "--bug none --runs 1 --nemesis none").exits(2).prints("at most 0 of its");
+    retest(&text.replace("\"lasts\"", "\"last\""), "").exits(64).prints("unknown field `last`");
+    retest(&text.replace("regression\": 1", "regression\": 2"), "").exits(64).prints("version 2");
+    let private = text.replace("\"runs\"", "\"options_to_give\": [\"bin\"], \"runs\"");
+    retest(&private, "").exits(64).prints("add --option bin=VALUE");
+}
+
+#[test]
+fn an_interrupted_live_shrink_keeps_only_its_best_run() {
+    let tribunal = Tribunal::new();
+    let schedule = tribunal.file(
+        "faults.json",
+        r#"{"tribunal_schedule": 1, "faults": [
+  {"id": 1, "family": "pause", "kind": "pause", "targets": "follower", "at": "0s", "lasts": "10ms"},
+  {"id": 2, "family": "client", "kind": "lose-reply", "targets": "all", "at": "500ms", "lasts": "1s"}]}"#,
+    );
+    let run = "run --nodes 3 --seed 1 --workload counter --bug session.none --time-limit 2s";
+    call(&tribunal, &format!("{run} --schedule {}", schedule.display())).exits(1);
+    let printed = interrupt_at(&tribunal, "   fails\n");
+    assert!(printed.contains("faults 2 → 1"), "{printed}");
+    let small = json(&tribunal.store().join("latest/run.json"));
+    assert_eq!(setting(&small, "needs").unwrap(), "lost replies of all nodes for 1 s");
+    assert_eq!(std::fs::read_dir(tribunal.store().join("runs")).unwrap().count(), 2);
+    let file = tribunal.file("bug.json", &regression_text(&tribunal));
+    call(&tribunal, &format!("run --plan {}", file.display())).exits(1).prints("test failed");
+}
