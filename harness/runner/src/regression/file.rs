@@ -66,7 +66,10 @@ pub(crate) fn write_regression(
     plan.nemesis = nemesis_of_given(&plan.schedule).into();
     // Otherwise a violation that the claim allows would not fail the test.
     plan.strict_claim |= trial.verdict != Verdict::Invalid;
-    let private = trial.plan.options.iter().filter(|(name, value)| is_private(name, value));
+    // Only programs of others have such texts, and only their options are free text.
+    let is_foreign = trial.fatal_texts.is_some();
+    let private =
+        trial.plan.options.iter().filter(|(name, value)| is_foreign && is_private(name, value));
     let options_to_give: Vec<String> = private.map(|(name, _)| name.clone()).collect();
     plan.options.retain(|name, _| !options_to_give.contains(name));
     let options: String =

@@ -25,7 +25,7 @@ impl Budget {
     /// Share of the time that has passed; 1 or more if no further candidate may start.
     pub(super) fn spent(&self) -> f64 {
         match self.is_interrupted() || self.limit.is_zero() {
-            true => 1.0,
+            true => f64::INFINITY,
             false => self.begun.elapsed().div_duration_f64(self.limit),
         }
     }

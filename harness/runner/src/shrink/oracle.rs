@@ -21,6 +21,9 @@ pub(super) trait Oracle {
     /// If no further run can be made.
     fn run(&mut self, candidate: &Candidate) -> Result<Option<FailedRun>, Stopped>;
 
+    /// Learns that a candidate will not be the result.
+    fn forget(&mut self, _: &Candidate) {}
+
     /// Whether a candidate has the same result in every run.
     fn is_exact(&self) -> bool;
 

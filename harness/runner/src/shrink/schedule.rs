@@ -20,7 +20,7 @@ const SEARCH_SHARE: f64 = 0.7;
 const MEASURED_MAX: u64 = 10;
 /// Largest number of rounds over the first candidates.
 const OPENING_ROUNDS_MAX: u64 = 100;
-/// Number of seeds for a candidate of an exact oracle.
+/// Number of seeds for a candidate of an exact oracle, in the second round.
 const SEEDS: u64 = 12;
 
 /// Result of the passes.
@@ -60,10 +60,13 @@ impl SchedulePasses<'_> {
     /// so none of them can be rejected.
     fn open(&mut self, original: &Candidate, failed: &FailedRun) -> Result<(), Stopped> {
         let rounds = if self.oracle.is_exact() { 1 } else { OPENING_ROUNDS_MAX };
+        let mut tried = Vec::new();
         for round in 0..rounds {
             for candidate in openings::of_round(original, failed, round) {
+                tried.push(candidate.clone());
                 if let Some(failed) = self.oracle.run(&candidate)? {
-                    self.rate.learn(Count { failed: 1, tried: round + 1 });
+                    let tried = tried.iter().filter(|it| **it == candidate).count() as u64;
+                    self.rate.learn(Count { failed: 1, tried });
                     self.accepted.push((candidate, failed));
                     return Ok(());
                 }
@@ -75,7 +78,7 @@ impl SchedulePasses<'_> {
     /// Takes steps until each is rejected. It ends, because every step makes the candidate smaller.
     fn reduce(&mut self) -> Result<(), Stopped> {
         let mut rejected: Vec<Step> = Vec::new();
-        let mut is_second_round = false;
+        let (is_exact, mut is_second_round) = (self.oracle.is_exact(), false);
         while let Some((best, failed)) = self.accepted.last() {
             let mut untried = steps::by_gain(best, failed)
                 .into_iter()
@@ -86,14 +89,20 @@ impl SchedulePasses<'_> {
                     break;
                 }
                 // Bad luck may have kept a needless fault.
-                rejected.retain(|step| !matches!(step, Step::Without(ids) if ids.len() == 1));
+                rejected.retain(|step| {
+                    !is_exact && !matches!(step, Step::Without(ids) if ids.len() == 1)
+                });
                 is_second_round = true;
                 continue;
             };
-            let accepted = match self.oracle.is_exact() {
-                true => self.try_seeds(candidate)?,
+            let accepted = match is_exact {
+                true => self.try_seeds(candidate, if is_second_round { SEEDS } else { 1 })?,
                 false => self.try_runs(candidate, &step)?,
             };
+            if accepted.is_some() && matches!(step, Step::Without(_)) {
+                // The removed faults leave new idle time.
+                rejected.retain(|step| ![Step::EarlierEnd, Step::ClosedGaps].contains(step));
+            }
             match accepted {
                 Some(accepted) => self.accepted.push(accepted),
                 None => rejected.push(step),
@@ -105,8 +114,9 @@ impl SchedulePasses<'_> {
     fn try_seeds(
         &mut self,
         mut candidate: Candidate,
+        seeds: u64,
     ) -> Result<Option<(Candidate, FailedRun)>, Stopped> {
-        for _ in 0..SEEDS {
+        for _ in 0..seeds {
             if let Some(failed) = self.oracle.run(&candidate)? {
                 return Ok(Some((candidate, failed)));
             }
@@ -131,7 +141,10 @@ impl SchedulePasses<'_> {
                     self.rate.learn(count);
                     return Ok(last.map(|failed| (candidate, failed)));
                 }
-                Some(false) => return Ok(None),
+                Some(false) => {
+                    self.oracle.forget(&candidate);
+                    return Ok(None);
+                }
                 None => {}
             }
         }

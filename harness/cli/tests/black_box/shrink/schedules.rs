@@ -23,9 +23,9 @@ const SEQUENCE: &str = r#"{"tribunal_schedule": 1, "faults": [
 fn a_run_with_triggers_is_repeated_shrunk_and_retested() {
     let tribunal = Tribunal::new();
     let schedule = tribunal.file("sequence.json", SEQUENCE);
-    let run =
-        "run --cluster sim --seed 1 --nodes 3 --time-limit 7s --bug read.local_leader --verify";
-    call(&tribunal, &format!("{run} --schedule {}", schedule.display())).exits(1);
+    let run = "run --cluster sim --seed 1 --nodes 3 --time-limit 7s --rate 60 --verify";
+    call(&tribunal, &format!("{run} --bug read.local_leader --schedule {}", schedule.display()))
+        .exits(1);
     let latest = |name: &str| tribunal.store().join("latest").join(name);
     assert!(json(&latest("run.json"))["removals"][1].is_object(), "experiments were made");
     call(&tribunal, "replay").exits(0).prints("the same bytes");
@@ -63,7 +63,8 @@ fn an_interrupted_live_shrink_keeps_only_its_best_run() {
         "faults.json",
         r#"{"tribunal_schedule": 1, "faults": [
   {"id": 1, "family": "pause", "kind": "pause", "targets": "follower", "at": "0s", "lasts": "10ms"},
-  {"id": 2, "family": "client", "kind": "lose-reply", "targets": "all", "at": "500ms", "lasts": "1s"}]}"#,
+  {"id": 2, "family": "client", "kind": "lose-reply", "targets": "all",
+   "at": "500ms", "lasts": "1s"}]}"#,
     );
     let run = "run --nodes 3 --seed 1 --workload counter --bug session.none --time-limit 2s";
     call(&tribunal, &format!("{run} --schedule {}", schedule.display())).exits(1);

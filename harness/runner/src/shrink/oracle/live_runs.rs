@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::plan::prepare_aimed;
-use crate::run::{FailureKind, FinishedRun, attempt, timed_failures};
+use crate::run::{FailureKind, FinishedRun, attempt_with, timed_failures};
 use crate::settings::Settings;
 
 /// Number of harness errors in a row that ends shrinking.
@@ -52,7 +52,9 @@ impl<'a> LiveRuns<'a> {
         settings: Settings,
         effort: Effort,
     ) -> LiveRuns<'a> {
-        let settings = Settings { stop_on_violation: true, ..settings };
+        // The whole folder of a passed run is removed, so its data needs no note.
+        let keep_data = Some("all".to_owned());
+        let settings = Settings { stop_on_violation: true, keep_data, ..settings };
         let latest = RunFolder::find(&context.store, "latest").ok();
         LiveRuns { context, settings, effort, fatal: None, examples: Vec::new(), failed: 0, latest }
     }
@@ -86,13 +88,11 @@ impl<'a> LiveRuns<'a> {
         self.effort.runs += 1;
         let number = self.effort.runs;
         let position = BatchPosition { number, of: number, failed: self.failed };
-        let done = attempt(prepared, Some(position))?;
+        let done = attempt_with(prepared, Some(position), &self.settings)?;
         if let Some(failed) = failure_in(&done.trial, &done.record, &self.effort.target) {
             self.announce(candidate, "fails");
             self.failed += 1;
-            if let Some(older) = self.take_example(candidate) {
-                discard(self.context, &older.trial.run_id);
-            }
+            self.forget(candidate);
             self.examples.push((candidate.clone(), done));
             return Ok(Some(failed));
         }
@@ -140,6 +140,12 @@ impl Oracle for LiveRuns<'_> {
             }
         }
         Err(Stopped)
+    }
+
+    fn forget(&mut self, candidate: &Candidate) {
+        if let Some(example) = self.take_example(candidate) {
+            discard(self.context, &example.trial.run_id);
+        }
     }
 
     fn is_exact(&self) -> bool {

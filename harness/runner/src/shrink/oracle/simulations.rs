@@ -11,6 +11,8 @@ use crate::run::{Examined, examine};
 /// Largest number of other seeds for the rate of the result, and of their events together.
 const RATE_SEEDS_MAX: u64 = 100;
 const RATE_EVENTS_MAX: u64 = 200_000;
+/// Share of the budget after which no further seed is tried.
+const RATE_SPENT_MAX: f64 = 1.1;
 
 /// Simulates and checks candidates.
 pub(in crate::shrink) struct Simulations {
@@ -71,7 +73,7 @@ impl Simulations {
         let (mut other, mut count) = (self.prepared.clone(), Count::default());
         let Effort { budget, target, .. } = &self.effort;
         let seeds = (RATE_EVENTS_MAX / self.events.max(1)).min(RATE_SEEDS_MAX);
-        for number in 1..=seeds {
+        for number in (1..=seeds).take_while(|_| budget.spent() < RATE_SPENT_MAX) {
             other.plan.seed = seed_of_run(self.prepared.plan.seed, number);
             let examined = examine(&other, budget.interrupts());
             if budget.is_interrupted() {

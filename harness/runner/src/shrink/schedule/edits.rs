@@ -12,6 +12,9 @@ pub(super) const GAP: Nanos = Nanos::from_secs(2);
 /// Smallest saving of time that is worth a run.
 const SAVING_MIN: Nanos = Nanos::from_secs(1);
 
+/// Faults of this duration are the background of others, and are shortened with their gaps.
+const BACKGROUND: Nanos = Nanos::from_secs(30);
+
 /// The next whole tenth of a second.
 pub(super) const fn rounded_up(time: Nanos) -> Nanos {
     Nanos::from_millis(100).times(time.0.div_ceil(100_000_000))
@@ -42,7 +45,7 @@ impl Candidate {
         }
     }
 
-    /// Aims each fault at the role that its nodes had, because the next run may have another leader.
+    /// Aims each fault at the role of its nodes, because another run may have another leader.
     pub(super) fn aim_at_roles(&mut self, failed: &FailedRun) {
         for (_, record) in &failed.faults {
             let PlannedFault { id, targets, .. } = &record.planned;
@@ -181,14 +184,19 @@ impl Candidate {
         let (mut done, limit) = (Vec::new(), self.plan.time_limit);
         for fault in &before {
             let At::Time(at) = fault.at else { continue };
-            let ends = before.iter().filter_map(|other| {
-                let start = start_time(other, failed)?;
+            let (mut quiet_from, mut is_first) = (Nanos::ZERO, true);
+            for other in &before {
+                let Some(start) = start_time(other, failed) else { continue };
                 let planned = if let At::Time(planned) = other.at { planned } else { start };
-                (planned < at).then(|| start + other.lasts.unwrap_or_default())
-            });
-            let healed = ends.max();
-            let gap = at.since(healed.map_or(Nanos::ZERO, rounded_up));
-            let saved = gap.since(shorter(gap, healed.is_none()));
+                if is_background_at(other, at) {
+                    quiet_from = quiet_from.max(start);
+                } else if planned < at {
+                    quiet_from = quiet_from.max(start + other.lasts.unwrap_or_default());
+                    is_first = false;
+                }
+            }
+            let gap = at.since(rounded_up(quiet_from));
+            let saved = gap.since(shorter(gap, is_first));
             if saved < SAVING_MIN || at >= limit || done.contains(&at) {
                 continue;
             }
@@ -199,6 +207,8 @@ impl Candidate {
                     && old >= at
                 {
                     *time = *time - saved;
+                } else if is_background_at(old, at) {
+                    moved.lasts = moved.lasts.map(|lasts| lasts - saved);
                 }
             }
         }
@@ -206,6 +216,11 @@ impl Candidate {
             self.plan.time_limit = rounded_up(self.plan.time_limit);
         }
     }
+}
+
+fn is_background_at(fault: &PlannedFault, time: Nanos) -> bool {
+    let lasts = fault.lasts.unwrap_or(Nanos::MAX);
+    matches!(fault.at, At::Time(at) if lasts >= BACKGROUND && at < time && time < at + lasts)
 }
 
 /// Start of a fault in the run, or else in the plan.

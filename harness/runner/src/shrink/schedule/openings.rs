@@ -5,7 +5,7 @@ use tribunal_history::{At, FaultId, Nanos, Place};
 use super::edits::{GAP, end_of};
 use crate::shrink::oracle::{Candidate, FailedRun};
 
-/// Candidates of a round, counted from 0.
+/// Candidates of a round, counted from 0. One on which several guesses agree gets several runs.
 pub(super) fn of_round(original: &Candidate, failed: &FailedRun, round: u64) -> Vec<Candidate> {
     let mut aimed = original.with_fixed_faults();
     aimed.aim_at_roles(failed);
@@ -24,7 +24,7 @@ pub(super) fn of_round(original: &Candidate, failed: &FailedRun, round: u64) -> 
         part
     };
     // The time of a lost write is before the fault that loses it, so later faults get a turn too.
-    let mut candidates = match round % 2 {
+    match round % 2 {
         0 => vec![
             part(begun.saturating_sub(1), begun, true),
             part(begun.saturating_sub(3), begun, true),
@@ -37,9 +37,7 @@ pub(super) fn of_round(original: &Candidate, failed: &FailedRun, round: u64) -> 
             part(0, begun, false),
             original.clone(),
         ],
-    };
-    candidates.dedup();
-    candidates
+    }
 }
 
 /// Installed faults at these positions, with those that were in force when the first began, and

@@ -38,6 +38,11 @@ pub(super) fn by_gain(candidate: &Candidate, failed: &FailedRun) -> Vec<Step> {
         Step::Without(ids.iter().copied().filter(is_idle).collect()),
         Step::Without(ids.clone()),
     ];
+    // A much shorter load makes all later runs cheaper.
+    let shorter = Step::EarlierEnd.of(candidate, failed).plan.time_limit;
+    if shorter.times(2) <= candidate.plan.time_limit {
+        steps.insert(1, Step::EarlierEnd);
+    }
     let mut size = ids.len();
     while size > 1 {
         size = size.div_ceil(2);

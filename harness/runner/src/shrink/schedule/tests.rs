@@ -44,8 +44,8 @@ const fn seconds(count: u64) -> Nanos {
     Nanos::from_secs(count)
 }
 
-/// Run in which every fault hits the leader n2, each event takes a second, and the failure comes 3 s
-/// into fault 7.
+/// Run in which every fault hits the leader n2, each event takes a second, and the failure comes
+/// 3 s into fault 7.
 fn run_of(candidate: &Candidate) -> FailedRun {
     let mut run = FailedRun { at: None, faults: Vec::new() };
     let mut roles = Roles::unknown(candidate.plan.nodes);
@@ -146,6 +146,17 @@ fn a_short_budget_keeps_the_best_so_far_or_nothing() {
     assert_eq!((ids(candidate), fresh.tried, *is_complete), (vec![7], 0, false));
     assert_eq!(candidate.plan.schedule.faults[0].at, At::Time(seconds(2)));
     assert!(shrunk(10, |_, _| 0).is_empty());
+}
+
+#[test]
+fn a_long_fault_is_shortened_with_the_gap_under_it() {
+    let mut whole = original();
+    whole.plan.schedule.faults[0].lasts = Some(seconds(83));
+    let plan = &openings::of_round(&whole, &run_of(&whole), 0)[0].plan;
+    let times: Vec<_> = plan.schedule.faults.iter().map(|it| (it.at, it.lasts)).collect();
+    let expected =
+        [(2, 13), (4, 8)].map(|(at, lasts)| (At::Time(seconds(at)), Some(seconds(lasts))));
+    assert_eq!((&times[..], plan.time_limit), (&expected[..], seconds(17)));
 }
 
 #[test]
