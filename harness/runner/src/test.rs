@@ -171,6 +171,7 @@ impl Test {
     pub fn regression(&self, file: impl AsRef<Path>) -> Result<(), Failure> {
         let name = file.as_ref().to_string_lossy().into_owned();
         let Settings { system, maelstrom, sites, options, bug, .. } = self.settings()?;
+        let bug = if bug.is_empty() { vec!["none".to_owned()] } else { bug };
         let plan = Some(name.clone());
         let settings =
             Settings { system, maelstrom, sites, options, bug, plan, ..Settings::default() };

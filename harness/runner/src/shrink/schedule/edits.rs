@@ -45,6 +45,17 @@ impl Candidate {
         }
     }
 
+    /// Makes the drawn times whole milliseconds, for those who read the result.
+    pub(super) fn round_times(&mut self) {
+        let whole = |time: Nanos| Nanos::from_millis(time.0.div_ceil(1_000_000));
+        for fault in &mut self.plan.schedule.faults {
+            fault.lasts = fault.lasts.map(whole);
+            if let At::Time(at) = &mut fault.at {
+                *at = whole(*at);
+            }
+        }
+    }
+
     /// Aims each fault at the role of its nodes, because another run may have another leader.
     pub(super) fn aim_at_roles(&mut self, failed: &FailedRun) {
         for (_, record) in &failed.faults {

@@ -9,6 +9,7 @@ use crate::shrink::oracle::{Candidate, FailedRun};
 pub(super) fn of_round(original: &Candidate, failed: &FailedRun, round: u64) -> Vec<Candidate> {
     let mut aimed = original.with_fixed_faults();
     aimed.aim_at_roles(failed);
+    aimed.round_times();
     let all = failed.faults.len();
     let begun = failed.faults.partition_point(|(start, _)| failed.at.is_none_or(|at| *start <= at));
     let part = |from: usize, to: usize, is_moved: bool| {

@@ -34,16 +34,14 @@ pub(super) fn by_gain(candidate: &Candidate, failed: &FailedRun) -> Vec<Step> {
     let is_idle = |id: &FaultId| {
         failed.fault(*id).is_none_or(|(start, _)| failed.at.is_some_and(|at| at < *start))
     };
-    let mut steps = vec![
-        Step::Without(ids.iter().copied().filter(is_idle).collect()),
-        Step::Without(ids.clone()),
-    ];
+    let mut steps = vec![Step::Without(ids.iter().copied().filter(is_idle).collect())];
     // A much shorter load makes all later runs cheaper.
     let shorter = Step::EarlierEnd.of(candidate, failed).plan.time_limit;
     if shorter.times(2) <= candidate.plan.time_limit {
-        steps.insert(1, Step::EarlierEnd);
+        steps.push(Step::EarlierEnd);
     }
-    let mut size = ids.len();
+    // Halves reach "no fault" in few runs; trying that first would mostly waste several.
+    let mut size = ids.len().max(2);
     while size > 1 {
         size = size.div_ceil(2);
         steps.extend(ids.chunks(size).map(|some| Step::Without(some.to_vec())));
