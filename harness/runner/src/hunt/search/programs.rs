@@ -36,9 +36,7 @@ pub(super) fn draw(
 ) -> Result<Candidate, Failure> {
     let (given, runs) = (&search.given, STYLES.len() as u64 + 1);
     let (round, row) = ((number / runs) as usize, (number % runs) as usize);
-    let has_times = given.fault_length.is_some() || given.fault_interval.is_some();
     if row == STYLES.len()
-        && !has_times
         && let Some(varied) = search.vary(&[], random)?
     {
         return Ok(varied);
@@ -58,10 +56,10 @@ pub(super) fn draw(
     let stock = Stock::new(&mut source, given.nemesis.as_ref().is_some_and(|it| it != "all"));
     let load = |drawn| if given.time_limit.is_some() { test.plan.time_limit } else { drawn };
     match style.faults {
-        Faults::None if given.nemesis.is_none() && !has_times => {
+        Faults::None if given.nemesis.is_none() => {
             candidate.load = load(CALM_LOAD.max(times.set_up));
         }
-        Faults::Sequences(_) if !stock.is_empty() && !has_times => {
+        Faults::Sequences(_) if !stock.is_empty() => {
             candidate.load = load(times.load());
             shapes::fill(&mut candidate, style, &stock, times, source);
         }
