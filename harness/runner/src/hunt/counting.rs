@@ -47,6 +47,9 @@ impl RunningHunt<'_> {
         }
         self.add_to_totals(&summary);
         let new = inspection.reach.map_or(0, |reach| self.search.learn(candidate, reach));
+        // With a point only for each round, a short hunt would seem to rise steadily.
+        let before = self.night.curve.last().map_or(0, |point| point.1);
+        self.night.advance(self.report.runs.made, before + new as u64);
         if let Source::Live(done) = &source {
             let mut line = self.line(done);
             if summary.status == Status::Valid {
