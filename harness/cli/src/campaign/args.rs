@@ -68,8 +68,8 @@ pub(crate) struct MergeArgs {
     /// Stores of the shards, or their folders campaigns/NAME or hunts/NAME
     #[arg(value_name = "DIR", required = true)]
     pub folders: Vec<PathBuf>,
-    /// Folder for index.html, junit.xml, summary.md and campaign.json or hunt.json [default: merged,
-    /// in the campaign's or hunt's folder of the first DIR]
+    /// Folder for index.html, junit.xml, summary.md and campaign.json or hunt.json [default:
+    /// merged, in the campaign's or hunt's folder of the first DIR]
     #[arg(long, value_name = "DIR")]
     pub output: Option<PathBuf>,
 }
