@@ -142,10 +142,7 @@ fn operations_gate(wanted: &str, installed: &[&&FaultEntry]) -> Check {
     let ok: u64 = installed.iter().map(|entry| entry.ok).sum();
     // Require a successful operation only if the faults left a majority.
     let mut survivable = installed.iter().filter(|entry| entry.record.survivable).peekable();
-    // In a storm, nearly every fault meets one that takes the majority for a part of its time.
-    let served_in_storm = installed.iter().any(|entry| entry.aim.overlaps && entry.ok > 0);
-    let answered =
-        survivable.peek().is_none() || served_in_storm || survivable.any(|entry| entry.ok > 0);
+    let answered = survivable.peek().is_none() || survivable.any(|entry| entry.ok > 0);
     let but =
         if ok > 0 && !answered { ", but none under a fault that left a majority" } else { "" };
     Check {
