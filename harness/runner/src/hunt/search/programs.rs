@@ -38,6 +38,7 @@ pub(super) fn draw(
     let (round, row) = ((number / runs) as usize, (number % runs) as usize);
     if row == STYLES.len()
         && let Some(varied) = search.vary(&[], random)?
+        && !varied.steps.is_empty()
     {
         return Ok(varied);
     }
@@ -60,7 +61,7 @@ pub(super) fn draw(
             candidate.load = load(CALM_LOAD.max(times.set_up));
         }
         Faults::Sequences(_) if !stock.is_empty() => {
-            candidate.load = load(times.load());
+            candidate.load = load(times.load(round));
             shapes::fill(&mut candidate, style, &stock, times, source);
         }
         _ => candidate.set("nemesis", &nemeses_in_turn(&source, stock.is_given, round + row)),

@@ -95,7 +95,7 @@ fn faults_follow_the_measured_failover_and_the_seen_events() {
     twice.absorb(search.memory.clone());
     assert_eq!(format!("{:?}", twice.times), format!("{:?}", search.memory.times));
     let runs = runs(&search, 14);
-    assert_eq!(runs[2].plan.time_limit, secs(230));
+    assert_eq!(runs[2].plan.time_limit, secs(200));
     let first = faults(&runs[2..3]).find(|it| it.targets == Targets::Leader).unwrap();
     assert!(first.lasts > Some(secs(20)), "{first:?}");
     let triggers = runs.iter().flat_map(|run| run.test().faults.values()).flat_map(|it| &it.on);
@@ -108,7 +108,8 @@ fn a_round_ends_with_a_variation_of_a_kept_run() {
     let mut search = search(&folder("etcd"));
     let (kept, _) = search.propose(3).unwrap();
     let point = Point { thing: 1, time: Nanos::ZERO, node: NodeId(1), peer: None };
-    search.learn(kept.clone(), Reach { points: vec![point], ..Reach::default() });
+    let began = kept.steps.iter().map(|step| (step.fault.id, Nanos::ZERO)).collect();
+    search.learn(kept.clone(), Reach { points: vec![point], began, ..Reach::default() });
     let (varied, _) = search.propose(STYLES.len() as u64).unwrap();
     assert_eq!((&varied.flags, &varied.options), (&kept.flags, &kept.options));
     assert_ne!(varied.seed, kept.seed);
