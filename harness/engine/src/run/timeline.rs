@@ -108,7 +108,8 @@ mod tests {
 
     #[test]
     fn kinds_and_moments_are_bounded() {
-        let with = |count, kinds| timeline(Action::Sends, count, &|it| (it % kinds).to_string());
+        let with =
+            |count, kinds: usize| timeline(Action::Sends, count, &|it| (it % kinds).to_string());
         assert_eq!(with(3_000, 3_000).kinds.len(), KINDS_MAX);
         assert_eq!(with(60_000, 1).moments.len(), OF_KIND_MAX as usize);
         assert_eq!(with(510_000, 11).moments.len(), MOMENTS_MAX);

@@ -1,6 +1,6 @@
 //! Chooses the next runs of a hunt, and learns from those that have ended.
 //!
-//! A run is either drawn anew, or varies a kept run at the moment at which that reached something
+//! A run is either new, or varies a kept run at the moment at which that reached something
 //! rare. The search sees only what any system shows, and never asks which bugs are planted.
 
 mod candidate;

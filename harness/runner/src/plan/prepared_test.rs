@@ -55,7 +55,7 @@ pub struct PreparedTest {
     pub thresholds: Vec<Threshold>,
     /// Whether the run leaves to its batch the gates that only one run of a batch must pass.
     pub shares_gates: bool,
-    /// Whether the judge is not told of planted bugs. Otherwise it blames them also for the
+    /// Whether the judge does not know the planted bugs. Otherwise it blames them also for the
     /// anomalies that the claim allows.
     pub(crate) is_blind: bool,
     /// Whether the checkers give up early, because thousands of other runs could use the time.

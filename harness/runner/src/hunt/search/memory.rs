@@ -1,4 +1,4 @@
-//! What a hunt has learnt: how often it reached each thing, and the runs that reached rare ones.
+//! Memory of a hunt: how often it reached each thing, and the runs that reached rare ones.
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::{Action, Random, Trigger};
@@ -185,7 +185,7 @@ impl Memory {
     }
 
     /// Draws a kept run and one of its points: the rarest and cheapest of a few. Each variation that passes the
-    /// point makes it more common, so no run is varied for ever.
+    /// point makes it more common, so no run is varied forever.
     pub(super) fn choose(
         &self,
         options: &[(&str, &str)],

@@ -42,7 +42,7 @@ pub(super) struct Point {
     pub(super) peer: Option<NodeId>,
 }
 
-/// What a search learns from a run.
+/// Facts that a search learns from a run.
 #[derive(Debug, Default)]
 pub(crate) struct Reach {
     pub(super) points: Vec<Point>,
@@ -54,7 +54,7 @@ pub(crate) struct Reach {
     pub(super) times: MeasuredTimes,
 }
 
-/// What the observations so far say about a node.
+/// State of a node according to the observations so far.
 #[derive(Clone, Copy, Default)]
 struct NodeView {
     group: u64,

@@ -1,4 +1,4 @@
-//! Which values of settings reach rare things at little cost.
+//! Yields of settings: the rare things that each value reaches, and their cost.
 
 use serde::{Deserialize, Serialize};
 
