@@ -216,7 +216,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_of_a_service_is_taken_once_although_a_read_overtook_it() {
+    fn a_report_is_taken_once_although_a_read_overtook_it() {
         let read = RequestBody::Read(Operation::new(Function::Read, Value::Nil, Value::Nil));
         let report = RequestBody::Internal(crate::machine::encode(&7_u8));
         let mut seen = SeenRequests::default();

@@ -138,7 +138,7 @@ fn a_schedule_that_waits_for_a_sync_gets_a_disk() {
 }
 
 #[test]
-fn a_second_leader_of_a_term_is_expected_after_a_voter_has_lost_its_disk() {
+fn two_leaders_in_a_term_are_expected_after_a_lost_vote() {
     let (tribunal, node) = (Tribunal::new(), |name| json!({ "nodes": [name] }));
     let schedule = [
         json!({ "targets": node("n3"), "lasts": "3s" }),

@@ -184,8 +184,8 @@ impl Memory {
         }
     }
 
-    /// Draws a kept run and one of its points: the rarest and cheapest of a few. Each variation that passes the
-    /// point makes it more common, so no run is varied forever.
+    /// Draws a kept run and one of its points: the rarest and cheapest of a few. Each variation
+    /// that passes the point makes it more common, so no run is varied forever.
     pub(super) fn choose(
         &self,
         options: &[(&str, &str)],

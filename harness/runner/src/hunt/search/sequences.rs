@@ -14,7 +14,7 @@ use crate::plan::PreparedTest;
 /// Largest number of faults that one sequence has with its repetitions.
 const REPEATED_MAX: usize = 24;
 
-/// Longest usual delay of a bad network, as for the nemesis `packet`. Promises about time rely on it.
+/// Longest usual delay of a bad network, as for `packet`. Promises about time rely on it.
 const DELAY_MAX: Nanos = Nanos::from_millis(200);
 
 /// Source of the faults of one run.

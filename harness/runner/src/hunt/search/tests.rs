@@ -106,7 +106,7 @@ fn most_branches_reach_their_point_again() {
 }
 
 #[test]
-fn a_stored_memory_keeps_what_was_reached_and_joins_itself_unchanged() {
+fn a_memory_survives_storing_and_joining_itself() {
     let memory = experienced("--system=raft").memory;
     let text = serde_json::to_vec(&memory).unwrap();
     let mut read: Memory = serde_json::from_slice(&text).unwrap();
