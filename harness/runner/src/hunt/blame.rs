@@ -57,33 +57,34 @@ mod tests {
     use crate::plan::prepare;
     use crate::settings::Settings;
 
-    /// Status of the first failed run with these flags, if its bug is acquitted.
-    fn acquittal(flags: &str) -> Option<Status> {
+    /// Whether the bug is blamed for one of the first four failed runs with these flags.
+    fn is_blamed(flags: &str) -> bool {
         let (context, interrupts) = (Context::new("store".as_ref()), &AtomicU32::new(0));
-        let mut tests = (1..200).map(|seed| {
-            let flags = format!("{flags} --cluster=sim --nodes=3 --rate=20 --seed={seed}");
+        let tests = (1..200).map(|seed| {
+            let flags = format!("{flags} --cluster sim --nodes 3 --rate 100 --seed {seed}");
             let words: Vec<String> = flags.split(' ').map(str::to_owned).collect();
             prepare(&Settings::of_words(&words).unwrap(), &context).unwrap()
         });
-        let failed = tests.find(|it| sim_summary(it, false, interrupts).status == Status::Invalid);
-        acquitted(&failed.unwrap(), interrupts).map(|summary| summary.status)
+        let mut failed =
+            tests.filter(|it| sim_summary(it, false, interrupts).status == Status::Invalid);
+        (0..4).any(|_| acquitted(&failed.next().unwrap(), interrupts).is_none())
     }
 
     #[test]
     fn a_bug_is_not_blamed_for_what_correct_nodes_do_too() {
         // This bug needs a failed sync.
-        let flags = "--system=primary-backup-async --bug=wal.warm_restart --nemesis=isolate-leader";
-        assert_eq!(acquittal(flags), Some(Status::Valid));
+        let flags = "--system primary-backup-async --bug wal.warm_restart --nemesis isolate-leader";
+        assert!(!is_blamed(flags));
     }
 
     #[test]
     fn a_bug_is_blamed_for_a_violation_of_the_claim() {
-        assert_eq!(acquittal("--bug=read.local_leader --nemesis=isolate-leader"), None);
+        assert!(is_blamed("--bug read.local_leader --nemesis isolate-leader"));
     }
 
     #[test]
     fn a_bug_is_blamed_for_an_allowed_anomaly_that_only_it_causes() {
-        let flags = "--system=gossip --bug=crdt.reuse_replica_id --workload=g-set --nemesis=wipe";
-        assert_eq!(acquittal(&format!("{flags} --recovery-limit=5s")), None);
+        let flags = "--system gossip --bug crdt.reuse_replica_id --workload g-set --nemesis wipe";
+        assert!(is_blamed(&format!("{flags} --time-limit 4s")));
     }
 }

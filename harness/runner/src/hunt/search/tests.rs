@@ -7,7 +7,8 @@ use super::*;
 use crate::run::repeat_simulation;
 
 fn search(flags: &str, memory: Memory) -> Search {
-    let words: Vec<String> = flags.split(' ').chain(["--cluster=sim"]).map(str::to_owned).collect();
+    let words: Vec<String> =
+        flags.split(' ').chain(["--cluster", "sim"]).map(str::to_owned).collect();
     let settings = Settings::of_words(&words).unwrap();
     Search::new(&Context::new("store".as_ref()), &settings, Seed(1), memory).unwrap()
 }
@@ -35,15 +36,15 @@ fn plans(search: &Search) -> Vec<Plan> {
 
 #[test]
 fn a_planted_bug_changes_no_proposal() {
-    let correct = experienced("--system=raft");
-    let mut planted = plans(&search("--bug=vote.no_persist", correct.memory.clone()));
+    let correct = experienced("--system raft");
+    let mut planted = plans(&search("--bug vote.no_persist", correct.memory.clone()));
     planted.iter_mut().for_each(|plan| plan.bugs = BugSet::default());
     assert_eq!(planted, plans(&correct));
 }
 
 #[test]
 fn given_settings_are_never_varied_and_the_others_are() {
-    let given = "--nodes=4 --workload=set --nemesis=pause --option=reads=lease --time-limit=2s";
+    let given = "--nodes 4 --workload set --nemesis pause --option reads=lease --time-limit 2s";
     let plans = plans(&experienced(given));
     for plan in &plans {
         assert_eq!((plan.nodes, &*plan.workload, plan.time_limit), (4, "set", Nanos::from_secs(2)));
@@ -58,7 +59,7 @@ fn given_settings_are_never_varied_and_the_others_are() {
 #[test]
 fn all_faults_of_a_run_belong_to_one_level_of_the_claim() {
     for system in ["three-phase-commit", "bully", "single"] {
-        let search = search(&format!("--system={system}"), Memory::default());
+        let search = search(&format!("--system {system}"), Memory::default());
         for number in 0..60 {
             let (candidate, test) = search.propose(number).unwrap();
             let level = &test.claim().rungs[candidate.level];
@@ -74,13 +75,13 @@ fn faults_wait_only_for_events_that_earlier_runs_had() {
         let steps = (100..140).flat_map(|number| search.propose(number).unwrap().0.steps);
         steps.filter_map(|step| Some(step.aim.on?.what)).collect()
     };
-    assert_eq!(triggers(&search("--system=paxos", Memory::default())), [""; 0]);
-    assert!(triggers(&experienced("--system=paxos")).iter().any(|it| it.starts_with("promise")));
+    assert_eq!(triggers(&search("--system paxos", Memory::default())), [""; 0]);
+    assert!(triggers(&experienced("--system paxos")).iter().any(|it| it.starts_with("promise")));
 }
 
 #[test]
 fn a_run_is_kept_only_if_it_reaches_something_new() {
-    let mut search = search("--system=raft", Memory::default());
+    let mut search = search("--system raft", Memory::default());
     let [first, second] = [0, 0].map(|number| search.propose(number).unwrap());
     assert!(search.learn(first.0, simulate(&first.1)) > 10);
     assert_eq!(search.learn(second.0, simulate(&second.1)), 0);
@@ -89,7 +90,7 @@ fn a_run_is_kept_only_if_it_reaches_something_new() {
 
 #[test]
 fn most_branches_reach_their_point_again() {
-    let search = experienced("--nodes=3");
+    let search = experienced("--nodes 3");
     let (mut branches, mut reached) = (0, 0);
     for number in 0..30 {
         let (kept, point) = search.memory.choose(&[], &mut Seed(number).random()).unwrap();
@@ -107,7 +108,7 @@ fn most_branches_reach_their_point_again() {
 
 #[test]
 fn a_memory_survives_storing_and_joining_itself() {
-    let memory = experienced("--system=raft").memory;
+    let memory = experienced("--system raft").memory;
     let text = serde_json::to_vec(&memory).unwrap();
     let mut read: Memory = serde_json::from_slice(&text).unwrap();
     assert_eq!(read.reached(), memory.reached());
@@ -131,8 +132,8 @@ fn cheap_and_fruitful_values_are_preferred_but_none_is_given_up() {
 
 #[test]
 fn nodes_that_run_already_get_only_named_faults() {
-    let words = "--system=etcd --cluster=kubernetes --context=a --namespace=b --selector=app=db \
-                 --agent-image=c";
+    let words = "--system etcd --cluster kubernetes --context a --namespace b --selector app=db \
+                 --agent-image c";
     let words: Vec<String> = words.split(' ').map(str::to_owned).collect();
     let (context, settings) = (Context::new("store".as_ref()), Settings::of_words(&words).unwrap());
     let refusal = Search::new(&context, &settings, Seed(1), Memory::default()).err().unwrap();

@@ -15,9 +15,12 @@ pub(super) fn vary(candidate: &mut Candidate, point: Point, source: &mut Sequenc
     // Only a simulation reaches the point again.
     let can_branch = source.test.plan.cluster == SIM
         && point.time + candidate.pace.times(5) < candidate.pace.times(LOAD_PACES_MAX);
+    let before = candidate.steps.clone();
     if can_branch && source.random.chance(3, 5) {
         branch(candidate, point, source);
-    } else {
+    }
+    // A branch may have drawn no fault.
+    if candidate.steps == before {
         alter(candidate, source);
     }
 }

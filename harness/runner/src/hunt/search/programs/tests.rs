@@ -94,7 +94,7 @@ fn faults_follow_the_measured_failover_and_the_seen_events() {
     let mut twice = search.memory.clone();
     twice.absorb(search.memory.clone());
     assert_eq!(format!("{:?}", twice.times), format!("{:?}", search.memory.times));
-    let runs = runs(&search, 14);
+    let runs = runs(&search, 42);
     assert_eq!(runs[2].plan.time_limit, secs(200));
     let first = faults(&runs[2..3]).find(|it| it.targets == Targets::Leader).unwrap();
     assert!(first.lasts > Some(secs(20)), "{first:?}");
