@@ -80,7 +80,7 @@ pub(super) const STYLES: [Style; 6] = [
         slow_of_four: 0,
         suits_fewest_nodes: true,
     },
-    // Wrong outcomes of operations that are in progress throughout a fault.
+    // Clients wait through a whole fault, so a server may give them a wrong outcome afterwards.
     Style {
         clients: Clients {
             counts: &[30],
