@@ -66,21 +66,19 @@ pub(super) fn explain(
         Violation::Cycle(proof) => cycles::argument(speaker, &Verifier { analysis, level, proof }),
     };
     // Names follow the order of invocation, so a first pass collects the transactions.
-    let mut speaker = Speaker {
-        analysis,
-        shown: Vec::new(),
-        mentioned: Vec::new().into(),
-        elements: Vec::new().into(),
-    };
+    let mut speaker = Speaker::new(analysis);
     argue(&speaker);
+    let at = match violation {
+        Violation::Direct(_) => speaker.last_end(),
+        Violation::Cycle(proof) => {
+            speaker.last_end().max(cycles::last_end(&Verifier { analysis, level, proof }))
+        }
+    };
     speaker.shown = speaker.mentioned.take();
     let mentioned = speaker.shown.len();
     speaker.shown.truncate(SHOWN_MAX);
     speaker.shown.sort_ascending();
     let argument = argue(&speaker);
-    let all = &analysis.all;
-    let calls = || speaker.shown.iter().map(|txn| all.call(*txn));
-    let at = calls().map(|call| call.completed_at.unwrap_or(call.invoked_at)).max();
     let core = match violation {
         Violation::Cycle(proof) => proof.cycle.len().max(mentioned),
         Violation::Direct(_) => mentioned,
@@ -89,7 +87,19 @@ pub(super) fn explain(
     Explanation { headline: argument.headline, subject, at, witness }
 }
 
-impl Speaker<'_> {
+impl<'a> Speaker<'a> {
+    fn new(analysis: &'a Analysis<'a>) -> Speaker<'a> {
+        let (mentioned, elements) = (Vec::new().into(), Vec::new().into());
+        Speaker { analysis, shown: Vec::new(), mentioned, elements }
+    }
+
+    /// Time at which the last of the mentioned transactions ended.
+    fn last_end(&self) -> Option<Nanos> {
+        let mentioned = self.mentioned.borrow();
+        let calls = mentioned.iter().map(|txn| self.analysis.all.call(*txn));
+        calls.map(|call| call.completed_at.unwrap_or(call.invoked_at)).max()
+    }
+
     /// Name of a transaction.
     fn txn(&self, txn: u32) -> String {
         let mut mentioned = self.mentioned.borrow_mut();

@@ -66,7 +66,9 @@ fn a_cycle_through_all_transactions_has_a_short_explanation() {
         writeln!(log, "{process} :invoke :txn [[r {key} nil] [append {next} 1]]").unwrap();
         writeln!(log, "{process} :ok :txn [[r {key} [1]] [append {next} 1]]").unwrap();
     }
-    let found = finding(checker(true, IsolationLevel::READ_COMMITTED), &record(&log));
+    let record = record(&log);
+    let found = finding(checker(true, IsolationLevel::READ_COMMITTED), &record);
+    assert_eq!(found.at, record.history.events().last().map(|event| event.time));
     let witness = found.witness.unwrap();
     assert_eq!((&found.anomaly[..], witness.core), ("G1c", count));
     assert!(

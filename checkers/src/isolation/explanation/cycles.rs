@@ -1,6 +1,6 @@
 //! Arguments for cycles of dependencies.
 
-use tribunal_history::CycleEdge;
+use tribunal_history::{CycleEdge, Nanos};
 
 use super::{Argument, Speaker};
 use crate::count::plural;
@@ -37,6 +37,20 @@ pub(super) fn argument(say: &Speaker<'_>, verifier: &Verifier<'_>) -> Argument {
         culprit: (culprit, "it closes the cycle".to_owned()),
         steps: steps.collect(),
     }
+}
+
+/// Time at which the last transaction of a proof ended, also if the argument has no room for it.
+/// A claim allows an anomaly only after its faults.
+pub(super) fn last_end(verifier: &Verifier<'_>) -> Option<Nanos> {
+    let cases = verifier.proof.choices.iter().filter_map(|choice| choice.refutes.as_ref());
+    let edges = cases.flat_map(|(_, cycle)| cycle).chain(&verifier.proof.cycle);
+    let end = |edge| {
+        // The sentence also mentions the reader that shows an order of writes.
+        let say = Speaker::new(verifier.analysis);
+        sentence(&say, verifier, edge);
+        say.last_end()
+    };
+    edges.filter_map(end).max()
 }
 
 /// Name under which the literature knows the shape of a cycle.
