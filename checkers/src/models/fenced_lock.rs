@@ -152,6 +152,8 @@ impl Notation for FencedLock {
         };
         match state.token {
             None => held,
+            // `step` counts from the lowest number while no acquire has told its token.
+            Some(token) if token < i64::MIN / 2 => format!("{held}, last token unknown"),
             Some(token) => format!("{held}, last token {token}"),
         }
     }
