@@ -282,6 +282,9 @@ impl World<'_> {
         if !output.of_core.notes.is_empty() {
             self.apply_notes(slot, &output.of_core.notes);
         }
+        if self.nodes[slot].term < self.newest_leader.1 {
+            self.check_lease(slot);
+        }
         output.of_core.notes.clear();
         output.of_core.ended.clear();
         let has_effects = !output.of_core.effects.is_empty() || output.sync.is_some();
@@ -324,17 +327,16 @@ impl World<'_> {
         }
     }
 
-    /// Checks that no earlier leader has a lease when the node in `slot` is elected for `term`.
-    fn check_leases(&mut self, slot: usize, term: u64) {
-        let (node, time, event) = (self.nodes[slot].node, self.now, self.events);
-        let earlier = self.nodes.iter().find_map(|other| {
-            let leased = other.running.as_ref()?.term_of_lease(time)?;
-            (leased < term).then_some((other.node, leased))
-        });
-        if let Some((old, leased)) = earlier {
+    /// Checks that this node has no lease of a term before that of the newest leader.
+    #[inline(never)]
+    fn check_lease(&mut self, slot: usize) {
+        let ((node, term), time, event) = (self.newest_leader, self.now, self.events);
+        let (old, running) = (self.nodes[slot].node, self.nodes[slot].running.as_ref());
+        let leased = running.and_then(|running| running.term_of_lease(time));
+        if let Some(leased) = leased.filter(|it| *it < term && self.lease_violation.is_none()) {
             let text = format!("{node} leads term {term} while {old} has a lease of term {leased}");
             let invariant = Invariant::LeaseSafety;
-            self.lease_violation.get_or_insert(Violation { invariant, node, time, event, text });
+            self.lease_violation = Some(Violation { invariant, node, time, event, text });
         }
     }
 
@@ -350,7 +352,10 @@ impl World<'_> {
                         self.replay_to(slot);
                     }
                     if role == Role::Leader {
-                        self.check_leases(slot, term);
+                        if term > self.newest_leader.1 {
+                            self.newest_leader = (self.nodes[slot].node, term);
+                        }
+                        (0..self.nodes.len()).for_each(|other| self.check_lease(other));
                     }
                 }
                 Note::Mark(_) => {}

@@ -83,8 +83,10 @@ pub(crate) struct World<'a> {
     faults: SortedMap<FaultId, FaultRecord>,
     pub(crate) invariants: Invariants,
     pub(crate) violation: Option<Violation>,
-    /// First election during a lease. The run goes on, to show whether clients notice, and because
-    /// a claim that allows this must not hide other violations.
+    /// Node that was elected for the highest term, with that term.
+    pub(crate) newest_leader: (NodeId, u64),
+    /// First lease beside a later leader. The run goes on, to show whether clients notice, and
+    /// because a claim that allows this must not hide other violations.
     pub(crate) lease_violation: Option<Violation>,
     pub(crate) marks: ReachedMarks,
     pub(crate) trace: Trace,
@@ -147,6 +149,7 @@ impl<'a> World<'a> {
             faults: SortedMap::new(),
             invariants: Invariants::default(),
             violation: None,
+            newest_leader: (NodeId(1), 0),
             lease_violation: None,
             marks: ReachedMarks::default(),
             trace: Trace::default(),

@@ -22,6 +22,16 @@ const LEASE_DIVISOR: u64 = 3;
 /// Largest error of a clock's rate that a lease survives, in parts per million.
 const CLOCK_PPM_MAX: u32 = 500_000;
 
+/// Names that the checkers give to a stale read of a register, a queue, a set and a counter.
+const STALE_READS: [&str; 6] = [
+    "stale read",
+    "not linearizable",
+    "out of order",
+    "empty while not",
+    "lost element",
+    "count too low",
+];
+
 /// Option that selects how a leader confirms its leadership before it reads.
 pub(super) const READS: NodeOption = NodeOption::words(
     "reads",
@@ -151,10 +161,8 @@ pub(super) fn claim(config: &Config) -> Claim {
     if config.has_leases {
         let faults = claim.rungs[0].faults.clone();
         let mut with_other_clocks = ClaimLevel::new(faults, Promise::NothingInvented);
-        with_other_clocks.allows =
-            ["stale read", "not linearizable", Invariant::LeaseSafety.as_str()]
-                .map(str::to_owned)
-                .into();
+        with_other_clocks.allows = STALE_READS.map(str::to_owned).into();
+        with_other_clocks.allows.push(Invariant::LeaseSafety.as_str().to_owned());
         claim.rungs[0].limits = vec![FaultLimit::ClockPpm(CLOCK_PPM_MAX)];
         claim.rungs.insert(1, with_other_clocks);
     }

@@ -27,7 +27,7 @@ const RULES: &[(&str, &str)] = &[
     ("isolation", "transactions show no anomaly that the isolation level forbids"),
     ("leader append-only", "a leader only appends to its log"),
     ("leader completeness", "every later leader has each committed entry"),
-    ("lease safety", "no leader is elected while an earlier one reads by lease"),
+    ("lease safety", "no leader reads by lease once a later one is elected"),
     (
         "linearizable",
         "each operation takes effect once, at one instant between its invocation and its end",

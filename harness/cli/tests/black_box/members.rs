@@ -41,6 +41,32 @@ fn a_stopped_clock_makes_a_stale_read_expected() {
     tribunal.call(&[&args[..], &["--strict-claim"]].concat()).exits(1);
 }
 
+#[test]
+fn a_stale_read_of_any_object_is_expected_with_such_a_clock() {
+    for (workload, seed, anomaly) in [
+        ("queue", 12, "out of order"),
+        ("set", 12, "lost element"),
+        ("counter", 2, "count too low"),
+    ] {
+        let command = format!(
+            "run --cluster sim --seed {seed} --runs 2 --workload {workload} --option reads=lease \
+             --nemesis isolate-leader,clock:freeze --overlap"
+        );
+        let ended = Tribunal::new().call(&command.split(' ').collect::<Vec<_>>());
+        ended.exits(0).prints(&format!("{anomaly} (expected)"));
+    }
+}
+
+#[test]
+fn a_lease_that_begins_after_the_next_election_is_found() {
+    let run = "run --cluster sim --seed 1 --nodes 3 --rate 5 --nemesis pause:leader --fail-on \
+               invalid --option reads=lease --option delay=slow --option heartbeat-ms=20";
+    let (tribunal, run) = (Tribunal::new(), run.split(' ').collect::<Vec<_>>());
+    tribunal.call(&run).exits(0);
+    let planted = [&run[..], &["--bug", "lease.from_answer"]].concat();
+    tribunal.call(&planted).exits(1).prints("Lease safety is violated");
+}
+
 /// Weaker levels of the claim have no checker for these objects.
 #[test]
 fn locks_and_ids_run_with_every_claim_of_raft() {
