@@ -31,6 +31,8 @@ pub enum ServiceMessage {
 pub struct Service {
     log: AnyLog,
     agent: Agent,
+    /// Requests of the agent that this leader has appended and not committed, with their indexes.
+    appended: Vec<(u64, RequestBody)>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -64,7 +66,7 @@ impl Core for Service {
             Object::Jobs => Agent::Worker(scheduler::Worker::new(me)),
             other => return Err(Refused { reason: format!("no service has the object {other}") }),
         };
-        Ok(Service { log: AnyLog::recover(config, me, disk)?, agent })
+        Ok(Service { log: AnyLog::recover(config, me, disk)?, agent, appended: Vec::new() })
     }
 
     fn handle(&mut self, at: EventContext, event: Event<ServiceMessage>, out: &mut Effects<Self>) {
@@ -83,7 +85,7 @@ impl Core for Service {
         }
         out.notes.extend(outbox.marks.into_iter().map(Note::Mark));
         for (id, body) in outbox.requests {
-            self.pass_to_log(at, own_request(id, 0, body), out);
+            self.request_once(at, (id, body), out);
         }
     }
 
@@ -146,11 +148,33 @@ impl Service {
         }
     }
 
+    /// Drops a repeated request that is in the log already. Agents repeat at a fixed interval, and
+    /// would fill a slow log faster than it commits.
+    fn request_once(
+        &mut self,
+        at: EventContext,
+        (id, body): (u64, RequestBody),
+        out: &mut Effects<Self>,
+    ) {
+        // A request with a number waits for its own answer.
+        if id == 0 && self.appended.iter().any(|(_, earlier)| *earlier == body) {
+            return;
+        }
+        let before = self.log.view().last_index();
+        self.pass_to_log(at, own_request(id, 0, body.clone()), out);
+        let log = self.log.view();
+        if log.leads() && log.last_index() > before.max(log.committed()) {
+            self.appended.push((log.last_index(), body));
+        }
+    }
+
     fn pass_to_log(&mut self, at: EventContext, event: Event<LogMessage>, out: &mut Effects<Self>) {
         for (id, response) in self.log.handle(at, event, out) {
             if let Agent::Discovery(agent) = &mut self.agent {
                 agent.on_answer(id, response);
             }
         }
+        let log = self.log.view();
+        self.appended.retain(|(index, _)| log.leads() && *index > log.committed());
     }
 }

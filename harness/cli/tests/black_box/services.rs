@@ -92,3 +92,18 @@ fn seeds_that_once_found_bugs_of_correct_nodes_are_valid() {
             .exits(0);
     }
 }
+
+#[test]
+fn repeated_ends_of_leases_do_not_flood_a_slow_log() {
+    let flags = "--system lock-service --seed 2 --nodes 4 --concurrency 40 --rate 100 \
+                 --nemesis client-cut,isolate-leader --option log=primary-backup-elected \
+                 --option transport=datagram --option delay=slow --option batch-entries=1";
+    simulate(&Tribunal::new(), &format!("{flags} --fail-on invalid,harness")).exits(0);
+}
+
+#[test]
+fn votes_that_cannot_come_in_time_are_no_lack_of_progress() {
+    let run = "run --cluster sim --system two-phase-commit --seed 9 --nodes 3 --time-limit 2s \
+               --nemesis none --option shards=raft --option timeout-ms=100 --option delay=uneven";
+    call(&Tribunal::new(), run).exits(2).prints("every node ok after the last heal");
+}

@@ -40,7 +40,9 @@ pub(super) fn progress(
     }
     let (waited, config) = (prepared.plan.recovery_limit, prepared.config()?);
     let network = Conditions::read(&prepared.plan.options).ok()?;
-    let timeout = config.election_min.min(config.commit.timeout);
+    let has_coordinators = prepared.system.option("timeout-ms").is_some();
+    let other = if has_coordinators { round_trip_limit(&config) } else { config.commit.timeout };
+    let timeout = config.election_min.min(other);
     if waited < progress_bound(&config) || network.stalls_longer_than(timeout) {
         return None;
     }
@@ -62,6 +64,13 @@ pub(super) fn progress(
         witness: None,
         cost: Cost::default(),
     })
+}
+
+/// Longest round trip with which a coordinator gets its votes in time. Its first tick may come at
+/// once, and a replicated shard needs a second round trip for its vote.
+fn round_trip_limit(config: &Config) -> Nanos {
+    let (commit, trips) = (&config.commit, 1 + u64::from(config.commit.is_replicated));
+    Nanos((commit.timeout.0 - commit.timeout.0 / u64::from(commit.ticks.max(1))) / trips)
 }
 
 /// Time within which a cluster without faults must serve requests: twenty election timeouts, and
