@@ -93,6 +93,10 @@ pub fn stable_words(text: &str) -> impl Iterator<Item = &str> + Clone {
 /// Writes into `out` the [`stable_words`] of a text, separated by single spaces, up to 160 bytes.
 pub fn shape(text: &str, out: &mut String) {
     out.clear();
+    if text.len() < SHAPE_BYTES_MAX && shape_of_ascii(text, out) {
+        return;
+    }
+    out.clear();
     for word in stable_words(text) {
         if out.len() + word.len() >= SHAPE_BYTES_MAX {
             break;
@@ -102,6 +106,28 @@ pub fn shape(text: &str, out: &mut String) {
         }
         out.push_str(word);
     }
+}
+
+/// As [`shape`], in one pass: a hunt needs it for every message. False if the text is not ASCII.
+fn shape_of_ascii(text: &str, out: &mut String) -> bool {
+    let (mut start, mut has_digit) = (0, false);
+    for at in 0..=text.len() {
+        match text.as_bytes().get(at) {
+            Some(b'a'..=b'z' | b'A'..=b'Z') => {}
+            Some(b'0'..=b'9') => has_digit = true,
+            Some(0x80..) => return false,
+            _ => {
+                if at > start && !has_digit {
+                    if !out.is_empty() {
+                        out.push(' ');
+                    }
+                    out.push_str(&text[start..at]);
+                }
+                (start, has_digit) = (at + 1, false);
+            }
+        }
+    }
+    true
 }
 
 #[cfg(test)]

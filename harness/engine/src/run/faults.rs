@@ -42,6 +42,8 @@ pub(super) struct FaultTracker {
     /// Result of [`FaultTracker::next_due`], or [`Nanos::MAX`] for none, if no fault has changed
     /// since a pass that found nothing to start. It spares most events a pass over the schedule.
     idle_until: Option<Nanos>,
+    /// Indices of the faults that an event can start or end, as of that pass.
+    listening: Vec<usize>,
     /// Indices of the installed faults for which an operation can still count.
     counting: Vec<usize>,
     /// Faults that the cluster does not support, with the reasons.
@@ -147,6 +149,7 @@ impl FaultTracker {
             marks: marks.collect(),
             observing_until: None,
             idle_until: None,
+            listening: Vec::new(),
             counting: Vec::new(),
             unsupported: BTreeMap::new(),
             spared: BTreeMap::new(),
@@ -256,6 +259,7 @@ impl FaultTracker {
         // A fault that was skipped now can be the reason to skip another one in the next pass.
         if out.len() == commands {
             self.idle_until = Some(self.next_due(load).unwrap_or(Nanos::MAX));
+            self.find_listening(load);
         }
     }
 

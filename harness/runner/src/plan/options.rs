@@ -45,9 +45,11 @@ pub(super) fn options(
         }
         options.insert(LEVEL.to_owned(), levels.clone());
     }
-    let known = known(system);
+    let mut known = known(system);
     for (name, value) in &options {
         if !known.contains(&name.as_str()) {
+            known.sort_with(Ord::cmp);
+            known.dedup();
             return Err(suggest::unknown("option", name, &known));
         }
         if let Some(node) = system.option(name) {
@@ -91,8 +93,6 @@ fn known(system: &dyn SystemUnderTest) -> Vec<&str> {
     known.extend(own);
     known.push(LEVEL);
     known.extend(system.programs().iter().flat_map(|_| DISK_OPTIONS));
-    known.sort_with(Ord::cmp);
-    known.dedup();
     known
 }
 

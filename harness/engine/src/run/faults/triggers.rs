@@ -97,6 +97,21 @@ impl FaultTracker {
         })
     }
 
+    /// Notes the faults that wait for an event, and for no other fault.
+    pub(super) fn find_listening(&mut self, load: Nanos) {
+        self.listening.clear();
+        for (index, entry) in self.entries.iter().enumerate() {
+            let listens = match entry.stage {
+                Stage::Waiting => entry.start.is_some() && self.earliest(entry, load).is_some(),
+                Stage::Active(_) => entry.end.is_some(),
+                _ => false,
+            };
+            if listens {
+                self.listening.push(index);
+            }
+        }
+    }
+
     /// Takes an observation during the load. Returns true if it makes a start or a heal due.
     pub(in crate::run) fn saw(
         &mut self,
@@ -106,7 +121,11 @@ impl FaultTracker {
     ) -> bool {
         let matches = |wait: &Option<Wait>| wait.as_ref().is_some_and(|it| it.matches(seen, shape));
         let mut is_due = false;
-        for index in 0..self.entries.len() {
+        if self.idle_until.is_none() {
+            self.find_listening(load);
+        }
+        for place in 0..self.listening.len() {
+            let index = self.listening[place];
             let entry = &self.entries[index];
             match entry.stage {
                 Stage::Waiting
