@@ -15,6 +15,8 @@ use crate::settings::Settings;
 
 /// Of this number of runs, at least one must be conclusive.
 const RUNS_FOR_ONE_VALID: u64 = 10;
+/// End of the name of the gate which says that a fault had an effect.
+const INSTALLED: &str = " faults installed";
 const MORE: &str = "raise --budget or --runs";
 
 /// Faults under which a valid hunt has had operations.
@@ -52,20 +54,32 @@ impl RequiredFaults {
         let is_met = |is_meant: &dyn Fn(&str) -> bool| {
             shared.iter().any(|row| is_meant(&row.name) && row.passed == Some(true))
         };
+        let had_operations = |fault: &str| {
+            let gate = format!("{}{fault}", Check::OPERATIONS_UNDER);
+            match shared.iter().find(|row| row.name == gate) {
+                Some(row) => row.passed == Some(true),
+                // Live runs only count the operations under faults that leave no majority.
+                None => is_met(&|name| name.strip_suffix(INSTALLED) == Some(fault)),
+            }
+        };
+        let had_any = shared.iter().any(|row| {
+            let fault = row.name.strip_prefix(Check::OPERATIONS_UNDER);
+            fault.or(row.name.strip_suffix(INSTALLED)).is_some_and(had_operations)
+        });
         let mut lacking = Vec::new();
         if !is_met(&|name| name.starts_with(SERVICE_GATE)) {
             lacking
                 .push((SERVICE_GATE.to_owned(), "examine the client with `tribunal run`".into()));
         }
         match self {
-            RequiredFaults::Any if is_met(&|name| name.starts_with(Check::OPERATIONS_UNDER)) => {}
+            RequiredFaults::Any if had_any => {}
             RequiredFaults::Any => {
                 lacking.push(("operations under a fault".into(), "give --nemesis none".into()));
             }
             RequiredFaults::Each(faults) => lacking.extend(faults.iter().filter_map(|fault| {
                 let gate = format!("{}{fault}", Check::OPERATIONS_UNDER);
                 let remedy = format!("leave {fault} out of --nemesis");
-                (!is_met(&|name| name == gate)).then_some((gate, remedy))
+                (!had_operations(fault)).then_some((gate, remedy))
             })),
         }
         shared.retain(|row| lacking.iter().all(|(name, _)| *name != row.name));
@@ -139,6 +153,15 @@ mod tests {
         let named = RequiredFaults::Each(vec!["kill".into(), "clock".into()]);
         assert_eq!(judged(&named, 2, &[SERVED, KILL, CLOCK])[0], "operations under clock");
         assert_eq!(judged(&named, 2, &[SERVED, KILL])[0], "operations under clock");
+    }
+
+    #[test]
+    fn faults_that_leave_no_majority_are_evidence_too() {
+        let killed = ("kill faults installed", true);
+        for required in [RequiredFaults::Any, RequiredFaults::Each(vec!["kill".into()])] {
+            assert_eq!(judged(&required, 2, &[SERVED, killed])[0], "");
+            assert_ne!(judged(&required, 2, &[SERVED, killed, (KILL.0, false)])[0], "");
+        }
     }
 
     #[test]
