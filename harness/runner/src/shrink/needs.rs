@@ -1,7 +1,7 @@
 //! The faults of a failed run in words.
 
 use tribunal_history::{
-    Direction, FaultAim, FaultRecord, Link, Nanos, PartitionShape, Place, PlannedFault,
+    Action, Direction, FaultAim, FaultRecord, Link, Nanos, PartitionShape, Place, PlannedFault,
     PlannedKind, Targets,
 };
 
@@ -49,6 +49,8 @@ pub(super) fn schedule_lines(run: &FinishedRun) -> Vec<String> {
 fn phrase(fault: &FaultRecord, run: &FinishedRun) -> String {
     let aim = run.record.test().aim(fault.planned.id);
     let start = match &aim.on {
+        // Each sequence of a live hunt begins so. It says only that the system serves.
+        Some(on) if on.event == Action::Answers && on.what == "ok" => String::new(),
         Some(on) if on.delay == Nanos::ZERO => format!("when {on}, "),
         Some(on) => format!("{on}, "),
         None => String::new(),

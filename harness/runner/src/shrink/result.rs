@@ -117,7 +117,7 @@ impl Reduced {
             format!("  {runs} {noun} in {}{}", budget.took(), self.stop_remark()),
         ];
         for (other, count) in others.iter().take(OTHERS_MAX) {
-            lines.push(format!("  {count} {noun} failed in another way: {other}"));
+            lines.push(format!("  {count} of them failed in another way: {other}"));
         }
         lines
     }
