@@ -135,6 +135,21 @@ fn the_budget_ends_a_live_run_which_then_is_no_evidence() {
 }
 
 #[test]
+fn a_killed_hunt_leaves_no_nodes_and_the_next_one_starts() {
+    let tribunal = Tribunal::new();
+    let line = "hunt --system single --cluster process --nemesis none --time-limit 10m";
+    let mut long = tribunal.command(&words(line));
+    let mut long = long.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+    wait_until("a node runs", || !nodes_of(&tribunal.store()).is_empty());
+    long.kill().unwrap();
+    long.wait().unwrap();
+    wait_until("the node is gone", || nodes_of(&tribunal.store()).is_empty());
+    let next = tribunal.call(&words(&format!("{line} --budget 1s --format json"))).exits(2);
+    let next: Value = serde_json::from_str(&next.stdout).unwrap();
+    assert_eq!(next["nights"].as_array().unwrap().len(), 2);
+}
+
+#[test]
 fn only_the_third_harness_error_in_a_row_ends_a_hunt() {
     if !has_program("python3") {
         return;

@@ -16,6 +16,8 @@ const SEEDS: u64 = 40;
 /// less than one of a thousand comparisons.
 const SHOWN_MIN: u64 = 10;
 
+const INVARIANTS: &str = "invariants";
+
 /// The summary of a failed run as an ordinary system would get it, if its planted bugs are not to
 /// blame.
 pub(super) fn acquitted(planted: &PreparedTest, interrupts: &AtomicU32) -> Option<SimSummary> {
@@ -34,7 +36,9 @@ pub(super) fn acquitted(planted: &PreparedTest, interrupts: &AtomicU32) -> Optio
     let mut shown = Vec::new();
     for number in 0..=SEEDS {
         let usual = sim_summary(&correct, false, interrupts).expected;
-        kinds.retain(|kind| !usual.contains(kind));
+        // The first violated invariant hides the others, and any change of timing can swap them.
+        let hides = usual.iter().any(|it| it.checker == INVARIANTS);
+        kinds.retain(|kind| !(usual.contains(kind) || hides && kind.checker == INVARIANTS));
         if number > 0 && !kinds.is_empty() {
             shown.push(sim_summary(&blind, false, interrupts).expected);
         }

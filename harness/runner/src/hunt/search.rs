@@ -10,6 +10,7 @@ mod menu;
 mod programs;
 mod reach;
 mod sequences;
+mod storms;
 #[cfg(test)]
 mod tests;
 mod variation;
@@ -124,13 +125,9 @@ impl Search {
         prepare(&settings, &self.usual.context)
     }
 
-    /// A variation of a kept run with these options; `None` if there is none.
-    fn vary(
-        &self,
-        options: &[(&str, &str)],
-        random: &mut Random,
-    ) -> Result<Option<Candidate>, Failure> {
-        let Some((kept, point)) = self.memory.choose(options, random) else { return Ok(None) };
+    /// A variation of a kept run of this variant of the protocol; `None` if there is none.
+    fn vary(&self, variant: u32, random: &mut Random) -> Result<Option<Candidate>, Failure> {
+        let Some((kept, point)) = self.memory.choose(variant, random) else { return Ok(None) };
         let mut candidate = Candidate { is_varied: true, ..kept.clone() };
         let test = self.without_faults(&candidate)?;
         let mut sequences = Sequences::new(self, &test, &candidate, random);

@@ -8,7 +8,7 @@ use tribunal_history::{At, FaultAim, FaultId, Nanos, Place, PlannedFault, Random
 use crate::settings::Settings;
 
 /// Largest number of faults of a run.
-pub(super) const STEPS_MAX: usize = 80;
+pub(super) const STEPS_MAX: usize = 120;
 
 /// Everything that the search chooses for a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,6 +23,8 @@ pub(crate) struct Candidate {
     pub(super) pace: Nanos,
     /// Position of the level of the claim whose faults the run gets.
     pub(super) level: usize,
+    /// Number of the variant of the protocol.
+    pub(super) variant: u32,
     /// Whether the run varies another.
     pub(super) is_varied: bool,
     /// Faults in order of their ids.

@@ -20,7 +20,7 @@ const EVENTS_MAX: usize = 4_000;
 const RIVALS: usize = 3;
 const LOOKS_MAX: usize = 100;
 /// Cost of preparing a run, in events.
-const RUN_COST: u32 = 300;
+const RUN_COST: u32 = 700;
 /// Number of kept runs from which on yields count.
 const FIRST_KEPT: usize = 30;
 
@@ -53,6 +53,14 @@ pub(super) struct KnownEvent {
     pub(super) runs: u32,
     /// Number of times in all these runs.
     pub(super) times: u64,
+    /// One bit for each variant of the protocol that had it.
+    pub(super) variants: u64,
+}
+
+impl KnownEvent {
+    const fn is_of(&self, variant: u32) -> bool {
+        self.variants & 1u64.rotate_left(variant) != 0
+    }
 }
 
 /// Number of runs that reached each thing. Only those above 0 are stored.
@@ -115,8 +123,9 @@ impl Memory {
         }
         self.yields.absorb(other.yields);
         for theirs in other.events {
-            if let Some(ours) = self.known(&theirs).filter(|ours| ours.runs < theirs.runs) {
-                *ours = theirs;
+            if let Some(ours) = self.known(&theirs) {
+                ours.variants |= theirs.variants;
+                (ours.runs, ours.times) = (ours.runs, ours.times).max((theirs.runs, theirs.times));
             }
         }
         for kept in other.kept {
@@ -127,12 +136,13 @@ impl Memory {
     }
 
     pub(super) fn learn(&mut self, mut candidate: Candidate, reach: Reach) -> usize {
-        let Reach { mut points, events, began, cost, times } = reach;
+        let Reach { mut points, events, began, cost, times, is_unknown } = reach;
         let cost = RUN_COST + cost;
         let mut gain = 0.0;
         self.times.absorb(times);
         for event in events {
             if let Some(known) = self.known(&event) {
+                known.variants |= 1u64.rotate_left(candidate.variant);
                 known.runs = known.runs.saturating_add(1);
                 known.times = known.times.saturating_add(event.times);
             }
@@ -145,7 +155,8 @@ impl Memory {
         });
         // The first runs gain much whatever their settings, and variations repeat their parents.
         if !candidate.is_varied && self.kept.len() >= FIRST_KEPT {
-            self.yields.add(&candidate, Yield { runs: 1.0, gain, cost: cost.into() });
+            let judged = f64::from(u8::from(!is_unknown));
+            self.yields.add(&candidate, Yield { runs: 1.0, judged, gain, cost: cost.into() });
         }
         let new = points.len();
         if new > 0 {
@@ -186,17 +197,9 @@ impl Memory {
 
     /// Draws a kept run and one of its points: the rarest and cheapest of a few. Each variation
     /// that passes the point makes it more common, so no run is varied forever.
-    pub(super) fn choose(
-        &self,
-        options: &[(&str, &str)],
-        random: &mut Random,
-    ) -> Option<(&Candidate, Point)> {
+    pub(super) fn choose(&self, variant: u32, random: &mut Random) -> Option<(&Candidate, Point)> {
         let drawn = (0..LOOKS_MAX).filter_map(|_| {
-            let kept = random.pick(&self.kept)?;
-            let has = |(name, value): &(&str, &str)| {
-                kept.candidate.options.get(*name).is_some_and(|it| it == value)
-            };
-            options.iter().all(has).then_some(())?;
+            let kept = random.pick(&self.kept).filter(|it| it.candidate.variant == variant)?;
             Some((kept, *random.pick(&kept.points)?))
         });
         let spent = |(kept, point): &(&Kept, Point)| {
@@ -205,12 +208,19 @@ impl Memory {
         drawn.take(RIVALS).min_by_key(spent).map(|(kept, point)| (&kept.candidate, point))
     }
 
+    pub(super) fn has_event(&self, event: &Trigger, variant: u32) -> bool {
+        let key = (event.event, &event.what);
+        let found = self.events.binary_search_by(|it| (it.action, &it.shape).cmp(&key));
+        found.is_ok_and(|at| self.events[at].is_of(variant))
+    }
+
     /// Draws an event. It prefers those that many runs have, but only a few times each: they mark
     /// the moments at which a system changes.
-    pub(super) fn event(&self, random: &mut Random) -> Option<Trigger> {
+    pub(super) fn event(&self, variant: u32, random: &mut Random) -> Option<Trigger> {
         let weight = |event: &KnownEvent| {
             let each = event.times / u64::from(event.runs.max(1));
             let share = match event.action {
+                _ if !event.is_of(variant) => 0,
                 Action::Becomes => 12,
                 Action::Answers => 1,
                 _ => 3,

@@ -94,11 +94,11 @@ pub(super) fn members(test: &PreparedTest) -> Option<ChangingMembers> {
 /// Draws the position of a level of the claim. Levels that allow anomalies can show fewer bugs, and
 /// so can those with few faults.
 pub(super) fn level(test: &PreparedTest, random: &mut Random) -> usize {
-    let weight = |level: &ClaimLevel| match level.allows.is_empty() {
-        true => 4 + 2 * level.faults.len() as u64,
-        false => 2,
-    };
-    weighted(random, &test.claim().rungs.iter().map(weight).collect::<Vec<_>>()).unwrap_or(0)
+    let strict = |it: &ClaimLevel| it.allows.is_empty().then_some(1 + 3 * it.faults.len() as u64);
+    let levels = test.claim().rungs;
+    let weak = (levels.iter().filter_map(strict).sum::<u64>() / 8).max(2);
+    let weights: Vec<u64> = levels.iter().map(|level| strict(level).unwrap_or(weak)).collect();
+    weighted(random, &weights).unwrap_or(0)
 }
 
 /// Draws a position in proportion to its weight; `None` if all weights are 0.

@@ -37,7 +37,7 @@ pub(super) fn draw(
     let (given, runs) = (&search.given, STYLES.len() as u64 + 1);
     let (round, row) = ((number / runs) as usize, (number % runs) as usize);
     if row == STYLES.len()
-        && let Some(varied) = search.vary(&[], random)?
+        && let Some(varied) = search.vary(0, random)?
         && !varied.steps.is_empty()
     {
         return Ok(varied);

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use tribunal_engine::{Moment, MomentKind, Timeline, hit_nodes};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
-    Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial,
+    Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial, Verdict,
 };
 
 use super::memory::KnownEvent;
@@ -52,6 +52,8 @@ pub(crate) struct Reach {
     /// Number of events in all phases.
     pub(super) cost: u32,
     pub(super) times: MeasuredTimes,
+    /// Whether a checker had no verdict.
+    pub(super) is_unknown: bool,
 }
 
 /// State of a node according to the observations so far.
@@ -103,7 +105,11 @@ impl Reach {
         let span = (load.began, load.ended.unwrap_or(Nanos::MAX));
         let times =
             test.system.programs().map(|_| MeasuredTimes::of(span, &record.faults, timeline));
-        Reach { times: times.unwrap_or_default(), ..Reach::read(timeline, record, nodes, span) }
+        Reach {
+            times: times.unwrap_or_default(),
+            is_unknown: trial.findings.iter().any(|it| it.verdict == Verdict::Unknown),
+            ..Reach::read(timeline, record, nodes, span)
+        }
     }
 
     fn read(
@@ -131,6 +137,7 @@ impl Reach {
             action: kind.action,
             shape: kind.shape.clone(),
             runs: 1,
+            variants: 0,
             times,
         });
         let began =
@@ -162,8 +169,10 @@ fn changes(record: &Record, nodes: u16) -> Vec<Change> {
 
 impl Pass {
     fn add(&mut self, sort: ThingSort, parts: &[u64]) {
-        let mut digest = parts.len() as u64;
-        for part in parts {
+        let (mut digest, mut rest) = (parts.len() as u64, parts);
+        // This crate is optimised for size, where an iterator costs a call for each part.
+        while let [part, others @ ..] = rest {
+            rest = others;
             digest = (digest >> 29 ^ digest ^ *part).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         }
         let thing = sort as usize * THINGS_OF_SORT + (digest >> 48) as usize;

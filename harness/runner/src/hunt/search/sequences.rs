@@ -5,10 +5,12 @@ use tribunal_history::{
     PartitionShape, Place, PlannedKind, Random, Seed, Targets, Trigger,
 };
 use tribunal_nemesis::{FaultTimes, GenerateOptions};
+use tribunal_sim::{Conditions, Delay};
 
 use super::candidate::Step;
 use super::menu::{Item, has_nodes_for, members, weighted};
 use super::{Candidate, Memory, Search, one_of};
+use crate::clusters::SIM;
 use crate::plan::PreparedTest;
 
 /// Largest number of faults that one sequence has with its repetitions.
@@ -28,6 +30,11 @@ pub(super) struct Sequences<'a> {
     own_families: Vec<FaultFamily>,
     options: GenerateOptions,
     pace: Nanos,
+    variant: u32,
+    /// Whether the run has many cuts already.
+    pub(super) has_cuts: bool,
+    /// Usual time for a message and a sync; `None` in a live run.
+    hop: Option<Nanos>,
 }
 
 impl Step {
@@ -82,6 +89,9 @@ impl<'a> Sequences<'a> {
             own_families,
             options,
             pace: candidate.pace,
+            variant: candidate.variant,
+            has_cuts: false,
+            hop: hop(test),
         }
     }
 
@@ -108,9 +118,9 @@ impl<'a> Sequences<'a> {
 
     /// Makes all links slow or lossy during the whole load, on the scale of the system's timeouts.
     /// As a setting, that could also keep correct nodes from recovering.
-    fn add_bad_network(&mut self, candidate: &mut Candidate) {
+    pub(super) fn add_bad_network(&mut self, candidate: &mut Candidate) {
         let has_packets = self.items.iter().any(|item| item.name == "packet");
-        if !has_packets || self.test.plan.cluster != crate::clusters::SIM {
+        if !has_packets || self.test.plan.cluster != SIM {
             return;
         }
         let mut fault =
@@ -122,6 +132,7 @@ impl<'a> Sequences<'a> {
             fault.reorder_ppm = one_of(self.random, &[700_000, 900_000]);
         }
         fault.jitter = fault.delay;
+        self.hop = self.hop.map(|hop| if fault.reorder_ppm == 0 { hop + fault.delay } else { hop });
         let fault = tribunal_history::PlannedFault {
             id: FaultId(0),
             family: FaultFamily::Packet,
@@ -195,7 +206,18 @@ impl<'a> Sequences<'a> {
 
     /// Draws a fault with its length; `None` if the run can have none.
     pub(super) fn fault(&mut self) -> Option<Step> {
-        let item = self.item()?;
+        // Some nemeses have no fault that suits any time.
+        (0..3).find_map(|_| self.item().and_then(|item| self.fault_of(item)))
+    }
+
+    /// As [`Sequences::fault`], from some of the nemeses.
+    pub(super) fn fault_among(&mut self, is_wanted: &dyn Fn(&Item) -> bool) -> Option<Step> {
+        let items: Vec<&Item> = self.items.iter().copied().filter(|it| is_wanted(it)).collect();
+        let item = *self.random.pick(&items)?;
+        self.fault_of(item)
+    }
+
+    fn fault_of(&mut self, item: &Item) -> Option<Step> {
         // Some nemeses draw other kinds in later turns.
         let mut steps = self.generate(item, Nanos::from_secs(1), Nanos::from_secs(3));
         let is_live = self.test.system.programs().is_some();
@@ -217,11 +239,22 @@ impl<'a> Sequences<'a> {
         Some(step)
     }
 
+    /// Whether the run's level of the claim allows anomalies.
+    pub(super) fn allows_anomalies(&self) -> bool {
+        self.level.as_ref().is_some_and(|level| !level.allows.is_empty())
+    }
+
+    /// Whether earlier runs had this event.
+    pub(super) fn has_seen(&self, event: &Trigger) -> bool {
+        self.memory.has_event(event, self.variant)
+    }
+
     /// Most lengths are around a failover. A restart also matters if nobody notices it.
     pub(super) fn length(&mut self, step: &Step) -> Nanos {
         let restarts = matches!(step.fault.kind, PlannedKind::Kill | PlannedKind::Power);
         match self.random.below(6) {
             0..=2 if restarts => self.time(-9, -4),
+            3 if restarts && self.has_cuts => self.time(-9, -4),
             0 => self.time(-4, 0),
             3 if self.random.chance(1, 2) => self.time(2, 4),
             4 => self.time(0, 3),
@@ -231,8 +264,8 @@ impl<'a> Sequences<'a> {
 
     /// Draws an event that earlier runs had.
     pub(super) fn trigger(&mut self) -> Option<Trigger> {
-        let mut trigger = self.memory.event(self.random)?;
-        let is_simulated = self.test.plan.cluster == crate::clusters::SIM;
+        let mut trigger = self.memory.event(self.variant, self.random)?;
+        let is_simulated = self.test.plan.cluster == SIM;
         if trigger.event == Action::Receives && is_simulated && self.random.chance(1, 2) {
             trigger.event = Action::Sends;
         }
@@ -240,9 +273,21 @@ impl<'a> Sequences<'a> {
         Some(trigger)
     }
 
-    /// Time from an event to a fault: none, or anything up to the pace.
+    /// Time from an event to a fault: none, that of a few messages, or anything up to the pace.
     pub(super) fn delay(&mut self) -> Nanos {
-        if self.random.chance(2, 5) { Nanos::ZERO } else { self.time(-9, 0) }
+        match self.random.below(10) {
+            0..3 => Nanos::ZERO,
+            3..8 => self.hops(5),
+            _ => self.time(-9, 0),
+        }
+    }
+
+    /// Draws the time of up to this many messages in a row.
+    pub(super) fn hops(&mut self, most: u64) -> Nanos {
+        match self.hop {
+            Some(hop) => Nanos(self.random.below(hop.times(most).0)),
+            None => self.time(-9, 0),
+        }
     }
 
     /// Draws a time between the pace times 2^`low` and 2^`high`; each doubling is equally likely.
@@ -259,20 +304,24 @@ impl<'a> Sequences<'a> {
 
     /// Draws a family, and then one of its nemeses.
     pub(super) fn item(&mut self) -> Option<&'a Item> {
+        // Most variants differ only in their targets.
+        let part = |item: &Item| if item.name.contains(':') { 1 } else { 2 };
+        let mut parts = [0; FaultFamily::ALL.len()];
+        self.items.iter().for_each(|item| parts[item.info.family as usize] += part(item));
         let weight = |item: &&Item| {
             let family = item.info.family;
             // Most published failures of replicated systems need a cut or a crash.
             let share = match family {
+                FaultFamily::Partition if self.has_cuts => 2,
                 FaultFamily::Partition => 6,
-                FaultFamily::Membership if self.options.members.is_some() => 6,
+                FaultFamily::Membership if self.options.members.is_some() && !self.has_cuts => 6,
+                FaultFamily::Kill if self.has_cuts => 4,
+                FaultFamily::Pause if self.has_cuts => 3,
                 FaultFamily::Kill | FaultFamily::Power | FaultFamily::Pause => 2,
                 _ => 1,
             };
             let share = if self.own_families.contains(&family) { share * 12 } else { share };
-            // Most variants differ only in their targets.
-            let part = |it: &&Item| if it.name.contains(':') { 1 } else { 2 };
-            let all: u64 = self.items.iter().filter(|it| it.info.family == family).map(part).sum();
-            share * 1_000 * part(item) / all
+            share * 1_000 * part(item) / parts[family as usize]
         };
         let weights: Vec<u64> = self.items.iter().map(weight).collect();
         Some(self.items[weighted(self.random, &weights)?])
@@ -306,6 +355,17 @@ impl<'a> Sequences<'a> {
             family == item.info.family || is_claimed && has_nodes_for(self.test, family)
         };
         schedule.faults.into_iter().zip(aims).map(step).filter(fits).collect()
+    }
+}
+
+fn hop(test: &PreparedTest) -> Option<Nanos> {
+    let network = Conditions::read(&test.plan.options).ok()?;
+    let delay = if network.is_uneven { Delay::JITTER } else { network.delay };
+    match (delay.usual(), network.sync.usual()) {
+        (Delay::Constant(message), Delay::Constant(sync)) if test.plan.cluster == SIM => {
+            Some(message + sync)
+        }
+        _ => None,
     }
 }
 

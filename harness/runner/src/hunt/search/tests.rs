@@ -80,6 +80,41 @@ fn faults_wait_only_for_events_that_earlier_runs_had() {
 }
 
 #[test]
+fn faults_wait_for_no_event_of_another_variant() {
+    let mut search = search("--system raft", Memory::default());
+    let (candidate, test) = search.propose(0).unwrap();
+    let known = candidate.variant;
+    search.learn(candidate, simulate(&test));
+    let runs = (100..160).map(|number| search.propose(number).unwrap().0);
+    let waiting = runs.filter(|run| run.steps.iter().any(|step| step.aim.on.is_some()));
+    let variants: Vec<u32> = waiting.map(|run| run.variant).collect();
+    assert!(!variants.is_empty() && variants.iter().all(|it| *it == known), "{variants:?}");
+}
+
+#[test]
+fn storms_have_valid_schedules_and_many_elections() {
+    for nodes in [2, 3, 5] {
+        let fixed =
+            format!("--nodes {nodes} --rate 1 --option reads=ask --option membership=fixed");
+        let search = experienced(&fixed);
+        // `propose` would draw again after an invalid schedule.
+        let runs = (0..30).map(|number| search.draw(number, &mut Seed(number).random()).unwrap());
+        let storms = runs.filter(|(run, _)| run.flags["load"].starts_with("Storm"));
+        let events = storms.flat_map(|(_, test)| simulate(&test).events);
+        let most = events.filter(|it| it.shape == "leader").map(|it| it.times).max();
+        assert!(most >= Some(6), "{nodes} nodes: {most:?}");
+    }
+}
+
+#[test]
+fn loads_without_verdicts_become_rare_but_are_not_given_up() {
+    let (mut yields, mut thin) = (Yields::default(), Candidate::default());
+    thin.set("load", &"thin");
+    (0..200).for_each(|_| yields.add(&thin, Yield { runs: 1.0, ..Yield::default() }));
+    assert_eq!([yields.judged("load", "thin"), yields.judged("load", "untried")], [5, 100]);
+}
+
+#[test]
 fn a_run_is_kept_only_if_it_reaches_something_new() {
     let mut search = search("--system raft", Memory::default());
     let [first, second] = [0, 0].map(|number| search.propose(number).unwrap());
@@ -90,11 +125,11 @@ fn a_run_is_kept_only_if_it_reaches_something_new() {
 
 #[test]
 fn most_branches_reach_their_point_again() {
-    let search = experienced("--nodes 3");
+    let search = experienced("--nodes 3 --option reads=ask --option membership=fixed");
     let (mut branches, mut reached) = (0, 0);
-    for number in 0..30 {
-        let (kept, point) = search.memory.choose(&[], &mut Seed(number).random()).unwrap();
-        let varied = search.vary(&[], &mut Seed(number).random()).unwrap().unwrap();
+    for number in 0..40 {
+        let (kept, point) = search.memory.choose(0, &mut Seed(number).random()).unwrap();
+        let varied = search.vary(0, &mut Seed(number).random()).unwrap().unwrap();
         if varied.seed == kept.seed {
             assert_ne!(varied.steps, kept.steps);
             let points = simulate(&search.prepared(&varied).unwrap()).points;
@@ -122,7 +157,7 @@ fn cheap_and_fruitful_values_are_preferred_but_none_is_given_up() {
     let runs = [(3, 9.0, 100.0), (5, 9.0, 900.0), (7, 0.0, 900.0)].map(|(nodes, gain, cost)| {
         let mut candidate = Candidate::default();
         candidate.set("nodes", &nodes);
-        yields.add(&candidate, Yield { runs: 1.0, gain, cost });
+        yields.add(&candidate, Yield { runs: 1.0, judged: 1.0, gain, cost });
         candidate
     });
     let [cheap, costly, barren] = runs.map(|candidate| yields.weight(&candidate));

@@ -4,11 +4,11 @@ use tribunal_history::{Link, Nanos, Targets};
 
 use super::reach::Point;
 use super::sequences::Sequences;
-use super::{Candidate, one_of};
+use super::{Candidate, one_of, storms};
 use crate::clusters::SIM;
 
 /// Longest load of a variation, in paces.
-const LOAD_PACES_MAX: u64 = 50;
+const LOAD_PACES_MAX: u64 = 60;
 
 /// Changes a kept run, which reached something rare at `point`.
 pub(super) fn vary(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
@@ -66,8 +66,10 @@ fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
         step.follow(last, if last.is_some() { delay } else { at });
         last = candidate.push(step).or(last);
     }
-    if source.random.chance(1, 4) {
-        source.add_repeated(candidate, at);
+    match source.random.below(6) {
+        0 => source.add_repeated(candidate, at),
+        1..4 if !keeps_rest => storms::fill(candidate, at, source),
+        _ => {}
     }
 }
 

@@ -15,6 +15,8 @@ const FACTOR_MAX: f64 = 2.5;
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub(super) struct Yield {
     pub(super) runs: f64,
+    /// Number of runs whose checkers all had a verdict.
+    pub(super) judged: f64,
     /// Things reached, each divided by the number of runs that have reached it.
     pub(super) gain: f64,
     /// Number of events. Real time would make a search unrepeatable.
@@ -39,6 +41,7 @@ impl Yields {
         let add = |sum: &mut Yield| {
             *sum = Yield {
                 runs: sum.runs + run.runs,
+                judged: sum.judged + run.judged,
                 gain: sum.gain + run.gain,
                 cost: sum.cost + run.cost,
             }
@@ -55,7 +58,9 @@ impl Yields {
         self.runs = self.runs.wrapping_add(1);
         if self.runs.is_multiple_of(HALF_LIFE) {
             for sum in self.values.iter_mut().map(|it| &mut it.2).chain([&mut self.all]) {
-                *sum = Yield { runs: sum.runs / 2.0, gain: sum.gain / 2.0, cost: sum.cost / 2.0 };
+                for part in [&mut sum.runs, &mut sum.judged, &mut sum.gain, &mut sum.cost] {
+                    *part /= 2.0;
+                }
             }
         }
     }
@@ -77,6 +82,12 @@ impl Yields {
         let Ok(at) = self.position(name, value) else { return 1_000 };
         let (mean, own) = (self.all.cost / self.all.runs, self.values[at].2);
         ((1e3 * (own.runs + 1.0) / (own.cost / mean + 1.0)) as u64).clamp(50, 20_000)
+    }
+
+    /// Of 100 runs with this value, the number that get a verdict; at least 5.
+    pub(super) fn judged(&self, name: &str, value: &str) -> u64 {
+        let own = self.position(name, value).map(|at| self.values[at].2).unwrap_or_default();
+        ((1e2 * (own.judged + 1.0) / (own.runs + 1.0)) as u64).clamp(5, 100)
     }
 
     /// Takes the yields of another shard, if they rest on more runs.

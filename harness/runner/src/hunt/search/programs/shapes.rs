@@ -38,6 +38,8 @@ pub(super) enum Shape {
     Relay,
     /// A failover or a crash while the clients are cut off.
     Unseen,
+    /// A node or its clients stall until leases and sessions have ended, and then go on.
+    Stall,
     /// A fault at an event that another may provoke.
     AtEvent,
 }
@@ -86,6 +88,7 @@ impl Writer<'_> {
         let (sample, lasts) = match shape {
             Shape::Failover | Shape::Successor => self.failover(),
             Shape::Crash => self.crash(),
+            Shape::Stall => self.stall(),
             Shape::Unseen => return self.unseen(),
             Shape::Single | Shape::AtEvent => self.any(ANY),
             Shape::Nested | Shape::Relay => (self.any(OUTAGES).0, self.tenths(12, 25)),
@@ -184,6 +187,22 @@ impl Writer<'_> {
             }
         }
         (sample, self.tenths(12, 25))
+    }
+
+    fn stall(&mut self) -> (Sample, Nanos) {
+        let mut sample =
+            self.stock.pick(&[Pause, Pause, Client, Client, Clock], self.source.random);
+        if !self.stock.is_given && sample.fault.family == Client {
+            sample.fault.kind = PlannedKind::ClientCut { at_heal: LinkHeal::Deliver };
+            sample.fault.targets = Targets::One;
+        } else if !self.stock.is_given && matches!(sample.fault.family, Pause | Clock) {
+            sample.fault.targets = Targets::Leader;
+        }
+        let most = self.times.stall().as_millis();
+        let lasts = Nanos::from_millis(self.source.random.between(most / 2, most));
+        // A wrong clock ends leases without a wait.
+        let lasts = if sample.fault.family == Clock { self.times.failover } else { lasts };
+        (sample, lasts)
     }
 
     fn crash(&mut self) -> (Sample, Nanos) {

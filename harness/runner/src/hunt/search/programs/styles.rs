@@ -3,7 +3,7 @@
 use tribunal_history::{Nanos, Random};
 
 use super::shapes::Shape::{
-    self, AtEvent, Crash, Failover, Nested, Relay, Single, Successor, Unseen,
+    self, AtEvent, Crash, Failover, Nested, Relay, Single, Stall, Successor, Unseen,
 };
 use super::times::Times;
 use crate::hunt::search::{Candidate, one_of};
@@ -50,7 +50,7 @@ const MIXED: Style = Style {
     suits_fewest_nodes: false,
 };
 
-pub(super) const STYLES: [Style; 6] = [
+pub(super) const STYLES: [Style; 7] = [
     // First, because the others need the time of a failover.
     Style { faults: Faults::Fitted, ..MIXED },
     // Races between clients, also in the creation of keys.
@@ -60,7 +60,8 @@ pub(super) const STYLES: [Style; 6] = [
             rate: "max",
             keys: &[3, 6],
             writes_per_key: &[2, 4, 8],
-            ..USUAL
+            // Under full load, clients that give up and start again would overload the machine.
+            are_patient: true,
         },
         faults: Faults::None,
         suits_fewest_nodes: true,
@@ -93,6 +94,19 @@ pub(super) const STYLES: [Style; 6] = [
         slow_of_four: 3,
         ..MIXED
     },
+    // Requests and answers that arrive after others have taken over the same keys.
+    Style {
+        clients: Clients {
+            counts: &[12, 18],
+            keys: &[2, 4],
+            writes_per_key: &[1_024],
+            are_patient: true,
+            ..USUAL
+        },
+        faults: Faults::Sequences(&[Stall]),
+        slow_of_four: 0,
+        ..MIXED
+    },
     MIXED,
 ];
 
@@ -101,7 +115,7 @@ impl Clients {
         candidate.set("concurrency", &one_of(random, self.counts));
         candidate.set("rate", &self.rate);
         let timeout = match self.are_patient {
-            true => (times.failover + times.restart).times(5),
+            true => (times.failover + times.restart).times(5).max(times.stall().times(2)),
             false => one_of(random, &[Nanos::from_secs(1), times.failover.times(2)]),
         };
         candidate.set("operation-timeout", &format!("{}s", timeout.as_millis().div_ceil(1_000)));

@@ -31,7 +31,7 @@ fn faults(runs: &[PreparedTest]) -> impl Iterator<Item = &PlannedFault> {
 #[test]
 fn runs_have_every_workload_and_exactly_the_claimed_families() {
     for (name, workloads) in [("etcd", 6), ("mongodb-sharded", 3), ("redis-single", 4)] {
-        let runs = runs(&search(&folder(name)), 21);
+        let runs = runs(&search(&folder(name)), 24);
         let mut calm = runs.iter().filter(|run| run.plan.schedule.faults.is_empty());
         assert_ne!(calm.next().unwrap().plan.workload, calm.next().unwrap().plan.workload);
         let names: std::collections::BTreeSet<_> =
@@ -44,6 +44,15 @@ fn runs_have_every_workload_and_exactly_the_claimed_families() {
             assert_eq!(faults(&runs).any(|it| it.family == *family), is_claimed, "{name} {family}");
         }
     }
+}
+
+#[test]
+fn the_clients_of_a_stall_wait_until_it_ends() {
+    let (_, run) = search(&folder("etcd-lock")).propose(5).unwrap();
+    let stalls = run.plan.schedule.faults.iter().filter(|it| it.family != FaultFamily::Clock);
+    let lengths: Vec<_> = stalls.filter_map(|fault| fault.lasts).collect();
+    let range = Nanos::from_secs(4)..run.plan.operation_timeout;
+    assert!(!lengths.is_empty() && lengths.iter().all(|it| range.contains(it)), "{lengths:?}");
 }
 
 #[test]
@@ -89,7 +98,8 @@ fn faults_follow_the_measured_failover_and_the_seen_events() {
     timeline.add(secs(25), &Observation::new(NodeId(2), Action::Becomes, "leader"), "leader");
     let times = MeasuredTimes::of((secs(4), secs(40)), &[kill], &timeline);
     let (prints, mut search) = (Action::Prints, search(&folder("etcd")));
-    let events = vec![KnownEvent { action: prints, shape: "saved".into(), runs: 1, times: 2 }];
+    let events =
+        vec![KnownEvent { action: prints, shape: "saved".into(), runs: 1, times: 2, variants: 0 }];
     search.learn(Candidate::default(), Reach { times, events, ..Reach::default() });
     let mut twice = search.memory.clone();
     twice.absorb(search.memory.clone());

@@ -31,12 +31,17 @@ pub(super) struct Times {
 }
 
 impl Times {
+    /// Longest stall. Leases seldom follow the time of a failover, and last for seconds.
+    pub(super) fn stall(&self) -> Nanos {
+        self.failover.times(2) + Nanos::from_secs(6)
+    }
+
     /// Duration of a load that has several sequences and is worth its set-up. Early rounds are
     /// short, so that a slow system soon meets every style.
     pub(super) fn load(&self, round: usize) -> Nanos {
         let wanted = (self.failover + self.restart).times(10).max(self.set_up.times(3));
         let most = Nanos::from_secs(60).times(round as u64 + 1).max(self.failover.times(10));
-        wanted.max(Nanos::from_secs(30)).min(most)
+        wanted.max(Nanos::from_secs(40)).min(most)
     }
 }
 
