@@ -120,6 +120,11 @@ impl Relay {
         self.incarnation = incarnation;
     }
 
+    /// Id of the current incarnation.
+    pub(crate) fn incarnation(&self) -> u64 {
+        self.incarnation
+    }
+
     /// Number of requests without an answer.
     pub(crate) fn len(&self) -> usize {
         self.waiting.len()

@@ -147,6 +147,17 @@ const NO_EPOCH: BugInfo = BugInfo {
     ..RING_FIRST
 };
 
+/// Not in [`Planted`], because that is part of the stored format of a shard.
+pub(super) const CHECKPOINT_DROPS_COMMITS: BugInfo = BugInfo {
+    name: "2pc.checkpoint_drops_commits",
+    about: "a checkpoint omits the commits that not all participants have confirmed",
+    nemesis: "restart-storm",
+    workload: "bank",
+    options: &["compact-entries=10"],
+    flags: &[],
+    seen_in: "a risk of presumed abort, where no record means abort",
+};
+
 pub(super) const OF_TWO_PHASES: &[BugInfo] = &[
     DECIDE_BEFORE_LOG,
     ACK_BEFORE_DURABLE,
@@ -159,6 +170,7 @@ pub(super) const OF_TWO_PHASES: &[BugInfo] = &[
     COPY_FIRST,
     DROPS_PREPARED,
     NO_EPOCH,
+    CHECKPOINT_DROPS_COMMITS,
 ];
 
 pub(super) const OF_THREE_PHASES: &[BugInfo] =

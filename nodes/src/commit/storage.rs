@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, NodeId, Note};
 
+use super::bugs::CHECKPOINT_DROPS_COMMITS;
 use super::command::{Applied, Command};
 use super::placement::Ring;
 use super::{Commit, Message, Record, Shard};
@@ -107,6 +108,17 @@ impl Storage {
     }
 }
 
+impl Shard {
+    /// The planted bug `2pc.checkpoint_drops_commits`: a copy without the records of commits.
+    fn without_commits(&self) -> Shard {
+        let mut shard = self.clone();
+        for slot in shard.slots.values_mut() {
+            slot.committed = SortedMap::new();
+        }
+        shard
+    }
+}
+
 impl OwnShard {
     pub(super) fn renumber_writes(&mut self, durable: WriteId) {
         for (write, ..) in &mut self.waiting {
@@ -134,7 +146,11 @@ impl Commit {
         if own.records >= self.config.compact_entries {
             own.records = 0;
             let tail = vec![Record::Incarnation(self.incarnation)];
-            out.write(vec![WriteOp::Checkpoint { snapshot: encode(&own.shard).into(), tail }]);
+            let snapshot = match self.config.bugs.has(CHECKPOINT_DROPS_COMMITS.name) {
+                true => encode(&own.shard.without_commits()),
+                false => encode(&own.shard),
+            };
+            out.write(vec![WriteOp::Checkpoint { snapshot: snapshot.into(), tail }]);
             out.note(Note::Mark(CoverageMark::Compacted));
         }
         if own.is_synced {

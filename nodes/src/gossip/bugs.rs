@@ -57,5 +57,22 @@ pub(super) const NO_TIEBREAK: BugInfo = BugInfo {
     ..NO_REVIVAL
 };
 
-pub(super) const BUGS: &[BugInfo] =
-    &[NO_REVIVAL, INCARNATION_RESET, REUSE_REPLICA_ID, SUM_MERGE, FORGETS_REMOVALS, NO_TIEBREAK];
+pub(super) const SENDS_BEFORE_DURABLE: BugInfo = BugInfo {
+    name: "crdt.sends_before_durable",
+    about: "a node sends updates that are not durable, and reuses their numbers after a crash",
+    nemesis: "disk:slow,crash-at-send",
+    workload: "g-set",
+    options: &["period-ms=50"],
+    flags: &["--nodes 3", "--time-limit 10s", "--overlap"],
+    seen_in: "a risk of every replica that numbers its updates and writes in the background",
+};
+
+pub(super) const BUGS: &[BugInfo] = &[
+    NO_REVIVAL,
+    INCARNATION_RESET,
+    REUSE_REPLICA_ID,
+    SUM_MERGE,
+    FORGETS_REMOVALS,
+    NO_TIEBREAK,
+    SENDS_BEFORE_DURABLE,
+];

@@ -8,7 +8,7 @@ use tribunal_history::{
     CoverageMark, Function, Nanos, NodeId, Note, Object, Operation, Seed, Value,
 };
 
-use super::bugs::REUSE_REPLICA_ID;
+use super::bugs::{REUSE_REPLICA_ID, SENDS_BEFORE_DURABLE};
 use super::crdt::Update;
 use super::replica::{Delta, Replica, Versions};
 use super::swim::{News, Output, Probe, Swim};
@@ -190,6 +190,10 @@ impl Gossip {
         let deltas = replica.deltas_for(&versions, DELTA_UPDATES_MAX);
         let own = (may_ask && replica.is_behind(&versions)).then(|| replica.versions.clone());
         if !deltas.is_empty() || own.is_some() {
+            // The planted bug `crdt.sends_before_durable`: the updates wait for no write.
+            if self.config.bugs.has(SENDS_BEFORE_DURABLE.name) {
+                return out.send_after(from, Message::Deltas(deltas, own), WriteId::NONE);
+            }
             // Waits for all writes, so that no number of an update is used again after a crash.
             out.send(from, Message::Deltas(deltas, own));
         }

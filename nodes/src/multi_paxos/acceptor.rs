@@ -20,7 +20,7 @@ impl MultiPaxos {
         }
         // This node cannot send votes that it has compacted. A candidate that needs them is too far
         // behind to lead; the node with the most applied slots can lead.
-        if first <= self.compacted {
+        if !self.has_votes_from(first) {
             return;
         }
         if ballot > self.promised {
@@ -37,6 +37,12 @@ impl MultiPaxos {
         let listed: Vec<(u64, Vote)> = votes.by_ref().take(count).collect();
         let next = votes.next().map(|(slot, _vote)| slot);
         out.send(from, Message::Promise { ballot, from: first, votes: listed, next });
+    }
+
+    /// Whether this node still has all its votes from slot `first` on.
+    pub(super) fn has_votes_from(&self, first: u64) -> bool {
+        // The planted bug `paxos.promises_compacted`: compacted slots count as empty.
+        first > self.compacted || self.planted.promises_compacted
     }
 
     /// Phase 2b: votes for the leader's values.

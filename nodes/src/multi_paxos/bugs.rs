@@ -45,6 +45,27 @@ const NO_SESSIONS_IN_SNAPSHOT: BugInfo = BugInfo {
     seen_in: "section 6.3 of Ongaro's thesis (2014) requires sessions in snapshots",
 };
 
+const DROPS_VOTES: BugInfo = BugInfo {
+    name: "snapshot.drops_votes",
+    about: "a checkpoint omits the votes for slots that are not applied yet",
+    nemesis: "kill:all",
+    workload: "register",
+    options: &["compact-entries=10", "delay=slow"],
+    flags: &["--nodes 3"],
+    seen_in: "a risk of every checkpoint that replaces the whole log",
+};
+
+const PROMISES_COMPACTED: BugInfo = BugInfo {
+    name: "paxos.promises_compacted",
+    about: "an acceptor promises although it has compacted votes that the candidate needs",
+    nemesis: "restart-storm,isolate-leader",
+    workload: "register",
+    // A node that lags must become a candidate before it receives a snapshot.
+    options: &["heartbeat-ms=20", "election-ms=100", "compact-entries=10", "delay=slow"],
+    flags: &["--nodes 3", "--time-limit 10s", "--overlap"],
+    seen_in: "a risk of every acceptor for which a compacted slot looks like an empty one",
+};
+
 /// Options for a lossy network: lost messages leave gaps in the votes of single nodes.
 const LOSSY_LINKS: &[&str] = &["transport=datagram", "loss-ppm=100000"];
 
@@ -58,6 +79,8 @@ pub(super) const BUGS: &[BugInfo] = &[
     NO_SESSIONS,
     ACK_BEFORE_FSYNC,
     WARM_RESTART,
+    DROPS_VOTES,
+    PROMISES_COMPACTED,
 ];
 
 /// Flags of the planted bugs, read once from the configuration.
@@ -68,6 +91,8 @@ pub(super) struct Planted {
     pub(super) before_recovery: bool,
     pub(super) no_sessions_in_snapshot: bool,
     pub(super) local_leader: bool,
+    pub(super) drops_votes: bool,
+    pub(super) promises_compacted: bool,
 }
 
 impl Planted {
@@ -78,6 +103,8 @@ impl Planted {
             before_recovery: config.bugs.has(BEFORE_RECOVERY.name),
             no_sessions_in_snapshot: config.bugs.has(NO_SESSIONS_IN_SNAPSHOT.name),
             local_leader: config.bugs.has(LOCAL_LEADER.name),
+            drops_votes: config.bugs.has(DROPS_VOTES.name),
+            promises_compacted: config.bugs.has(PROMISES_COMPACTED.name),
         }
     }
 }

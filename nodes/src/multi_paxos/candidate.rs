@@ -72,7 +72,7 @@ impl MultiPaxos {
         first: u64,
         out: &mut Effects<MultiPaxos>,
     ) {
-        let granted = ballot > self.promised && first > self.compacted && !self.has_leader(at);
+        let granted = ballot > self.promised && self.has_votes_from(first) && !self.has_leader(at);
         let message = Message::PreVoteReply { ballot, granted, promised: self.promised };
         // Waits for no write: the reply promises nothing.
         out.send_after(from, message, WriteId::NONE);

@@ -187,7 +187,9 @@ impl MultiPaxos {
     fn checkpoint(&mut self, snapshot: Snapshot, compacted: u64, out: &mut Effects<MultiPaxos>) {
         self.compacted = self.compacted.max(compacted);
         self.votes.retain(|slot, _| *slot > self.compacted);
-        let votes = self.votes.iter();
+        // The planted bug `snapshot.drops_votes`: votes after the snapshot stay only in memory.
+        let last_kept = if self.planted.drops_votes { snapshot.index } else { u64::MAX };
+        let votes = self.votes.iter().filter(|(slot, _vote)| **slot <= last_kept);
         let votes = votes.map(|(slot, vote)| Record::Vote { slot: *slot, vote: vote.clone() });
         let tail = std::iter::once(Record::Promise(self.promised)).chain(votes).collect();
         let write = out.write(vec![WriteOp::Checkpoint { snapshot: snapshot.bytes.clone(), tail }]);

@@ -55,6 +55,17 @@ const NO_NEWEST_LOG: BugInfo = BugInfo {
     seen_in: "Redis Sentinel ranks replicas by priority before replication offset",
 };
 
+const STAYS_READY: BugInfo = BugInfo {
+    name: "pb.stays_ready",
+    about: "a backup that was ready in an earlier view can be promoted before it catches up",
+    nemesis: "restart-storm,partition",
+    workload: "register",
+    // The primary must fail while a returned backup catches up.
+    options: &["heartbeat-ms=20", "election-ms=100", "delay=slow", "batch-entries=1"],
+    flags: &["--time-limit 10s", "--overlap"],
+    seen_in: "a risk of every manager whose list of current replicas outlives a view",
+};
+
 /// Every bug that can be planted in `primary-backup`, the synchronous form.
 pub(super) const BUGS: &[BugInfo] = &[
     ALONE_IF_SILENT,
@@ -65,6 +76,7 @@ pub(super) const BUGS: &[BugInfo] = &[
     NO_SESSIONS,
     ACK_BEFORE_FSYNC,
     WARM_RESTART,
+    STAYS_READY,
 ];
 
 /// Bugs of the variants that lose changes by design. Their claims allow the effects of all other
@@ -83,6 +95,7 @@ pub(super) struct Planted {
     pub(super) shows_unreplicated: bool,
     pub(super) truncate_to_committed: bool,
     pub(super) no_newest_log: bool,
+    pub(super) stays_ready: bool,
 }
 
 impl Planted {
@@ -93,6 +106,7 @@ impl Planted {
             shows_unreplicated: config.bugs.has(SHOWS_UNREPLICATED.name),
             truncate_to_committed: config.bugs.has(TRUNCATE_TO_COMMITTED.name),
             no_newest_log: config.bugs.has(NO_NEWEST_LOG.name),
+            stays_ready: config.bugs.has(STAYS_READY.name),
         }
     }
 }

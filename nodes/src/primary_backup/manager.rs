@@ -134,7 +134,10 @@ impl<F: super::Form> PrimaryBackup<F> {
 
     fn form_view(&mut self, primary: NodeId, backups: Vec<NodeId>, out: &mut Effects<Self>) {
         self.view = View { number: self.view.number + 1, primary, backups };
-        if let RoleState::Manager(manager) = &mut self.role {
+        // The planted bug `pb.stays_ready`: reports from earlier views still count.
+        if let RoleState::Manager(manager) = &mut self.role
+            && !self.planted.stays_ready
+        {
             manager.ready.clear();
         }
         out.write(vec![WriteOp::Record(Record::View(self.view.clone()))]);

@@ -332,6 +332,64 @@ const PREVOTE_STUCK: BugInfo = BugInfo {
     seen_in: "databendlabs/openraft #1796",
 };
 
+/// A node without entries after its snapshot votes for a candidate that lacks its entries.
+const LAST_TERM_ZERO: BugInfo = BugInfo {
+    name: "snapshot.last_term_zero",
+    about: "a voter whose whole log is in its snapshot takes 0 for its last term",
+    nemesis: "restart-storm,isolate-leader",
+    workload: "register",
+    // A compaction after fewer than four entries keeps no applied entry in the log.
+    options: &["heartbeat-ms=20", "election-ms=100", "compact-entries=3", "delay=slow"],
+    flags: &["--nodes 3", "--time-limit 10s", "--overlap"],
+    seen_in: "RedisLabs/raft #2: the last term of the log was 0 after a snapshot",
+};
+
+/// A follower misses the changes of members that a snapshot covers.
+const KEEPS_MEMBERS: BugInfo = BugInfo {
+    name: "snapshot.keeps_members",
+    about: "a follower that replaces its log by a snapshot keeps the members that it knew",
+    nemesis: "membership:rejoin,partition",
+    workload: "register",
+    options: &["membership=single", "joiners=2", "compact-entries=10"],
+    flags: &["--overlap"],
+    seen_in: "databendlabs/openraft #1808: stale members survived a snapshot",
+};
+
+/// A client gets the answer to a request that its node forwarded before a restart.
+const STALE_ANSWER: BugInfo = BugInfo {
+    name: "forward.stale_answer",
+    about: "a follower answers a new request with the answer to one from before its restart",
+    nemesis: "restart-storm:followers,packet:replay",
+    workload: "register",
+    // An old answer must arrive while a new request with the same number waits.
+    options: &["transport=datagram", "delay=slow"],
+    flags: &["--nodes 3", "--overlap"],
+    seen_in: "a risk of every proxy that numbers its requests from 1 after a restart",
+};
+
+/// A command takes effect although its client heard that it failed.
+const REFUSES_PENDING: BugInfo = BugInfo {
+    name: "stepdown.refuses_pending",
+    about: "a leader that steps down refuses waiting commands, which may still be committed",
+    nemesis: "partition:one-way",
+    workload: "register",
+    options: &[],
+    flags: &[],
+    seen_in: "a risk of every server that reports an unknown outcome as a failure",
+};
+
+/// A power cut of the leader leaves a committed entry on a minority.
+const UNSYNCED_SELF: BugInfo = BugInfo {
+    name: "commit.counts_unsynced_self",
+    about: "a leader counts its own copy of an entry before that is durable",
+    nemesis: "disk:slow,crash-at-sync,partition",
+    workload: "register",
+    // The next leader must be elected without the only follower that has the entry.
+    options: &["heartbeat-ms=10", "election-ms=40"],
+    flags: &["--nodes 3", "--rate 100", "--time-limit 10s", "--overlap"],
+    seen_in: "a risk of every leader that writes in parallel with its followers",
+};
+
 /// Every bug that can be planted in this protocol.
 pub(super) const BUGS: &[BugInfo] = &[
     LOCAL_LEADER,
@@ -367,6 +425,11 @@ pub(super) const BUGS: &[BugInfo] = &[
     ANY_AUTHORITY,
     UNCHECKED_FORWARDS,
     OUTSIDE_SNAPSHOT,
+    LAST_TERM_ZERO,
+    KEEPS_MEMBERS,
+    STALE_ANSWER,
+    REFUSES_PENDING,
+    UNSYNCED_SELF,
 ];
 
 /// Flags of the bugs that are planted in the core, read once from the configuration.
@@ -399,6 +462,11 @@ pub(super) struct Planted {
     pub(super) learner_refuses: bool,
     pub(super) removed_disturbs: bool,
     pub(super) prevote_stuck: bool,
+    pub(super) last_term_zero: bool,
+    pub(super) keeps_members: bool,
+    pub(super) stale_answer: bool,
+    pub(super) refuses_pending: bool,
+    pub(super) unsynced_self: bool,
 }
 
 impl Planted {
@@ -432,6 +500,11 @@ impl Planted {
             learner_refuses: has(LEARNER_REFUSES),
             removed_disturbs: has(REMOVED_DISTURBS),
             prevote_stuck: has(PREVOTE_STUCK),
+            last_term_zero: has(LAST_TERM_ZERO),
+            keeps_members: has(KEEPS_MEMBERS),
+            stale_answer: has(STALE_ANSWER),
+            refuses_pending: has(REFUSES_PENDING),
+            unsynced_self: has(UNSYNCED_SELF),
         }
     }
 }

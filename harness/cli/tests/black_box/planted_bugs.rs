@@ -53,6 +53,16 @@ const SEEDS: &[(&str, u32)] = &[
     ("task.commits_twice", 1),
     ("task.endless_lease", 1),
     ("task.early_output", 1),
+    ("snapshot.last_term_zero", 11),
+    ("snapshot.keeps_members", 53),
+    ("forward.stale_answer", 5),
+    ("stepdown.refuses_pending", 3),
+    ("commit.counts_unsynced_self", 10),
+    ("snapshot.drops_votes", 2),
+    ("paxos.promises_compacted", 2),
+    ("pb.stays_ready", 26),
+    ("2pc.checkpoint_drops_commits", 8),
+    ("crdt.sends_before_durable", 3),
 ];
 
 #[test]
