@@ -46,12 +46,19 @@ def seconds_to_violation(command: list[str], limit: int) -> float:
             resource.prlimit(child.pid, resource.RLIMIT_CPU, (limit, limit))
             before = os.times()
             output = child.communicate()[0]
-    after = os.times()
-    if child.returncode == -signal.SIGKILL:
-        return math.inf
-    if child.returncode != 1:
-        sys.exit(f"{output[-2000:]}\nerror: exit code {child.returncode}: {' '.join(command)}")
-    return sum(after[2:4]) - sum(before[2:4])
+        after = os.times()
+        if child.returncode == -signal.SIGKILL:
+            return math.inf
+        if child.returncode != 1:
+            sys.exit(f"{output[-2000:]}\nerror: exit code {child.returncode}: {' '.join(command)}")
+        control = [command[0], "run", "--plan", "latest", "--bug", "none", "--store", store]
+        ended = subprocess.run(control, capture_output=True, env=variables, check=False)
+        if ended.returncode not in (0, 2):
+            sys.exit(f"error: the run also fails without its bug: {' '.join(command)}")
+    seconds = sum(after[2:4]) - sum(before[2:4])
+    found = re.search(r"found in run .*|seed \d+ +✗.*", output)
+    print(*command[-6:], f"{seconds:.1f} s:", found[0] if found else "", file=sys.stderr)
+    return seconds
 
 
 def main() -> None:

@@ -196,6 +196,27 @@ jobs:
           retention-days: 30
           if-no-files-found: ignore
 
+  hunts:
+    name: hunts in correct nodes
+    runs-on: ubuntu-latest
+    timeout-minutes: 110
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - name: an hour on all cores, shared among the systems of the simulator
+        timeout-minutes: 100
+        run: exec .ci/correct-hunts 3600 --seed "$NIGHT"
+      - uses: actions/upload-artifact@v7
+        if: ${{ !cancelled() }}
+        with:
+          name: hunts
+          path: |
+            store/batches/
+            store/runs/
+          retention-days: 30
+          if-no-files-found: ignore
+
   machines:
     name: ${{ matrix.scenarios }} on rigs
     runs-on: ubuntu-latest
