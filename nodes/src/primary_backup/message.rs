@@ -54,12 +54,12 @@ pub enum Message {
         /// Last index up to which the backup's log is durable.
         index: u64,
     },
-    /// Backup to primary: asks for everything after the state that the backup has applied. An
+    /// Backup to primary: asks for everything after the entries that the backup is sure of. An
     /// elected server also sends it to the server whose log it copies before it leads.
     Join {
         /// Number of the view that the sender is in.
         view: u64,
-        /// Last entry that the backup has applied.
+        /// Last entry that the backup has applied, or has copied in this view.
         applied: Position,
         /// Progress of a snapshot transfer: the last index that the snapshot covers, and the number
         /// of bytes received.

@@ -90,7 +90,7 @@ impl<F: Form> PrimaryBackup<F> {
         Some(peer)
     }
 
-    /// Handles a backup that asks for everything after its applied entries.
+    /// Handles a backup that asks for everything after an entry.
     pub(super) fn on_join(
         &mut self,
         at: EventContext,

@@ -124,12 +124,13 @@ impl<F: Form> PrimaryBackup<F> {
         }
     }
 
-    /// Asks for everything after the applied entries. A take-over has no acknowledgements, and so
-    /// asks again after each part.
+    /// Asks for everything after the entries that are applied or were copied in this view. A
+    /// take-over has no acknowledgements, and so asks again after each part.
     pub(super) fn ask_to_join(&mut self, out: &mut Effects<Self>) {
         let (Some(source), last) = (self.source(), self.log.last()) else { return };
         let RoleState::Backup(following) = &mut self.role else { return };
-        let copied = following.matched.filter(|_| following.take_over.is_some()).unwrap_or(0);
+        // If each lost update restarted the copy, a long uncommitted tail would never arrive.
+        let copied = following.matched.unwrap_or(0).min(last.index);
         let known = self.log.position(copied.max(self.machine.applied()));
         let Some(applied) = known else { return };
         following.has_asked = true;

@@ -107,3 +107,12 @@ fn votes_that_cannot_come_in_time_are_no_lack_of_progress() {
                --nemesis none --option shards=raft --option timeout-ms=100 --option delay=uneven";
     call(&Tribunal::new(), run).exits(2).prints("every node ok after the last heal");
 }
+
+#[test]
+fn a_backup_copies_a_long_tail_although_updates_are_lost() {
+    let run = "run --cluster sim --system primary-backup-bully --seed 1 --nodes 3 --rate 100 \
+               --concurrency 40 --workload rw-register --nemesis isolate-leader --time-limit 15s \
+               --option transport=datagram --option delay=jitter --option batch-entries=1 \
+               --option loss-ppm=20000 --fail-on invalid,harness";
+    call(&Tribunal::new(), run).exits(0);
+}
