@@ -58,7 +58,7 @@ impl RequiredFaults {
             let gate = format!("{}{fault}", Check::OPERATIONS_UNDER);
             match shared.iter().find(|row| row.name == gate) {
                 Some(row) => row.passed == Some(true),
-                // Live runs only count the operations under faults that leave no majority.
+                // A live run gives this gate no result if its faults left no majority.
                 None => is_met(&|name| name.strip_suffix(INSTALLED) == Some(fault)),
             }
         };
