@@ -22,6 +22,7 @@ mod dependencies;
 mod execution;
 mod explanation;
 mod finding;
+mod forbidden;
 mod graph;
 mod groups;
 mod independent;
@@ -57,8 +58,8 @@ use transactions::Datatype;
 ///
 /// Time and memory are linear in the history, including the lengths of the lists that were read,
 /// with these exceptions. *Causal* takes time proportional to steps × processes. For
-/// serializability and snapshot isolation the order of writes that no read reveals is searched for,
-/// which is NP-complete; if [`Budget::states`] for each key are not enough, the verdict is
+/// *prefix* and the levels that forbid lost updates, the order of writes that no read reveals is
+/// searched for, which is NP-complete; if [`Budget::states`] for each key are not enough, the verdict is
 /// *unknown*.
 ///
 /// ```

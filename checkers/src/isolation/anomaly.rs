@@ -78,7 +78,7 @@ impl Anomaly {
             Anomaly::GarbageRead { .. } | Anomaly::DuplicateElements { .. } => true,
             Anomaly::CyclicVersions { .. } => base.implies(Base::ReadUncommitted),
             Anomaly::Internal { .. } => base.implies(Base::ReadAtomic),
-            Anomaly::LostUpdate { .. } => base.has_rw_edges(),
+            Anomaly::LostUpdate { .. } => base.forbids_lost_updates(),
             _ => base.implies(Base::ReadCommitted),
         }
     }

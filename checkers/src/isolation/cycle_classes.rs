@@ -55,7 +55,8 @@ fn forbids(level: IsolationLevel, class: Class, order: Order) -> bool {
     let by_base = match class {
         Class::G0 => level.base.implies(Base::ReadUncommitted),
         Class::G1c => level.base.implies(Base::ReadCommitted),
-        Class::Single | Class::Nonadjacent => level.base.has_rw_edges(),
+        Class::Single => level.base.implies(Base::ConsistentView),
+        Class::Nonadjacent => level.base.has_rw_edges() && level.base != Base::Prefix,
         Class::G2 => level.base.implies(Base::RepeatableRead),
     };
     by_base && level.order >= order
@@ -67,7 +68,7 @@ impl Cycles {
     }
 }
 
-/// Read atomic and causal forbid only some cycles with an anti-dependency. Searches for one of
+/// The levels of `visibility` forbid only some cycles with an anti-dependency. Searches for one of
 /// these if a cycle without anti-dependencies has ended the check of the level.
 fn add_hidden_write(
     analysis: &Analysis<'_>,
@@ -75,7 +76,7 @@ fn add_hidden_write(
     cycles: &mut Cycles,
     meter: &Meter<'_>,
 ) -> Result<(), Obstacle> {
-    if !matches!(asked.base, Base::ReadAtomic | Base::Causal)
+    if !matches!(asked.base, Base::MonotonicAtomicView | Base::ReadAtomic | Base::Causal)
         || cycles.free.contains(&asked)
         || cycles.has(Class::Single.name(Order::None))
     {

@@ -1,6 +1,6 @@
 //! Decides whether transactions have an isolation level.
 
-use std::cell::Cell;
+use std::cell::{Cell, OnceCell};
 
 use tribunal_history::{Call, History, ValueId};
 
@@ -31,7 +31,8 @@ const ITEMS_MAX: u64 = 400_000_000;
 pub(super) struct Analysis<'a> {
     pub all: Transactions<'a>,
     pub reads: Reads,
-    pub versions: Versions,
+    /// Versions with chains of updates, and without them.
+    versions: [OnceCell<Versions>; 2],
     pub inference: Inference,
     pub facts: Vec<Fact>,
 }
@@ -135,9 +136,16 @@ impl<'a> Analysis<'a> {
         meter.poll()?;
         let mut reads = Reads::of(&all).map_err(Obstacle::Malformed)?;
         let facts = inference::facts(&all, &mut reads, checker.inference, meter)?;
-        let versions = Versions::of(&all, &reads);
+        let versions = Default::default();
         meter.states_max.set(meter.states_max.get().saturating_mul(all.keys.len().max(1) as u64));
         Ok(Analysis { all, reads, versions, inference: checker.inference, facts })
+    }
+
+    /// Versions of all keys, in the order that reads reveal under these rules.
+    pub(super) fn versions(&self, base: Base) -> &Versions {
+        let follows_updates = base != Base::Prefix;
+        self.versions[usize::from(follows_updates)]
+            .get_or_init(|| Versions::of(&self.all, &self.reads, follows_updates))
     }
 
     /// Whether a transaction counts as committed. Levels that allow dirty reads prove nothing by
@@ -229,10 +237,10 @@ fn sort_level(dependencies: &Dependencies<'_>, meter: &Meter<'_>) -> Result<Sort
     };
     match dependencies.level.base {
         Base::NothingInvented | Base::ReadUncommitted | Base::ReadCommitted => Ok(Ok(order)),
-        Base::ReadAtomic | Base::Causal => visibility::sort(dependencies, order, meter),
-        Base::RepeatableRead | Base::Snapshot | Base::Serializable => {
-            order_search::sort(dependencies, (&graph, order), meter)
+        Base::MonotonicAtomicView | Base::ReadAtomic | Base::Causal => {
+            visibility::sort(dependencies, order, meter)
         }
+        _ => order_search::sort(dependencies, (&graph, order), meter),
     }
 }
 

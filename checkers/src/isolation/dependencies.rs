@@ -12,6 +12,7 @@ use super::level::{Base, IsolationLevel, Order};
 use super::proof::{Basis, Edge, Reason};
 use super::reads::INITIAL;
 use super::transactions::Datatype;
+use super::versions::Versions;
 
 /// Edge between two vertices, with its meaning.
 #[derive(Clone, Copy, Debug)]
@@ -43,7 +44,8 @@ pub(super) enum Link {
 /// Under snapshot isolation a transaction has two vertices, its begin and its commit.
 /// Anti-dependencies lead from a begin to a commit, and all other edges from a commit to a begin.
 /// So no cycle has two anti-dependencies in a row, which this level allows (Cerone and Gotsman,
-/// *Analysing Snapshot Isolation*, 2016). At other levels both are one vertex.
+/// *Analysing Snapshot Isolation*, 2016). Under *prefix* an overwrite leads to a commit too, because
+/// the writer need not see the other one. At other levels both are one vertex.
 ///
 /// Further vertices keep the number of edges linear: one for each key, and one for each *moment*,
 /// which is a group of completions without an invocation between them.
@@ -60,7 +62,7 @@ pub(super) struct Dependencies<'a> {
 
 impl<'a> Dependencies<'a> {
     pub(super) fn new(analysis: &'a Analysis<'a>, level: IsolationLevel) -> Dependencies<'a> {
-        let split = u32::from(level.base == Base::Snapshot);
+        let split = u32::from(level.base.has_snapshots());
         let (moments_of, moments) =
             if level.order == Order::Realtime { moments(analysis) } else { (Vec::new(), 0) };
         Dependencies { analysis, level, split, moments_of, moments }
@@ -74,6 +76,16 @@ impl<'a> Dependencies<'a> {
     #[inline]
     pub(super) const fn commit(&self, txn: u32) -> u32 {
         txn << self.split | self.split
+    }
+
+    /// Vertex of a transaction that comes after the commits which it overwrites.
+    #[inline]
+    pub(super) const fn overwrite(&self, txn: u32) -> u32 {
+        if matches!(self.level.base, Base::Prefix) { self.commit(txn) } else { self.begin(txn) }
+    }
+
+    pub(super) fn versions(&self) -> &'a Versions {
+        self.analysis.versions(self.level.base)
     }
 
     /// Transaction of a vertex; `None` for keys and moments.
@@ -98,7 +110,7 @@ impl<'a> Dependencies<'a> {
     pub(super) fn each(&self, take: &mut dyn FnMut(Hop)) {
         let Analysis { all, reads, facts, .. } = self.analysis;
         let base = self.level.base;
-        if base == Base::Snapshot {
+        if base.has_snapshots() {
             for txn in 0..all.len() {
                 take(Hop { from: self.begin(txn), to: self.commit(txn), link: Link::Inside });
             }
@@ -113,7 +125,10 @@ impl<'a> Dependencies<'a> {
         }
         if all.datatype == Datatype::List && base == Base::ReadUncommitted {
             (0..all.keys.len() as u32).for_each(|key| self.of_certain_appends(key, take));
-        } else if all.datatype == Datatype::List || base.has_rw_edges() {
+        } else if all.datatype == Datatype::List
+            || base.forbids_lost_updates()
+            || base.has_rw_edges()
+        {
             let mut successor = vec![NONE; all.steps.len()];
             for key in 0..all.keys.len() as u32 {
                 self.of_versions(key, &mut successor, take);
@@ -137,6 +152,7 @@ impl<'a> Dependencies<'a> {
         let (from, to) = reason.steps().expect("invariant: only steps depend on each other here");
         let (from, to) = match reason {
             Reason::Rw { .. } => (self.begin(all.txn(from)), self.commit(all.txn(to))),
+            Reason::Ww { .. } => (self.commit(all.txn(from)), self.overwrite(all.txn(to))),
             _ => (self.commit(all.txn(from)), self.begin(all.txn(to))),
         };
         Hop { from, to, link: Link::Direct(reason) }
@@ -154,7 +170,7 @@ impl<'a> Dependencies<'a> {
     /// Edges of a list at read uncommitted, where lists may disagree and may show transactions that
     /// did not commit. The order is known up to the first fork, and all other appends come later.
     fn of_certain_appends(&self, key: u32, take: &mut dyn FnMut(Hop)) {
-        let Analysis { all, reads, versions, .. } = self.analysis;
+        let (Analysis { all, reads, .. }, versions) = (self.analysis, self.versions());
         let is_committed = |write: &&u32| self.analysis.commits(all.txn(**write), self.level);
         let is_ordered =
             |write: &&u32| reads.position[**write as usize] < reads.keys[key as usize].fork;
@@ -173,7 +189,7 @@ impl<'a> Dependencies<'a> {
 
     /// Edges from the known order of a key's versions. `successor` gets the next version of each.
     fn of_versions(&self, key: u32, successor: &mut [u32], take: &mut dyn FnMut(Hop)) {
-        let Analysis { all, reads, versions, .. } = self.analysis;
+        let (Analysis { all, reads, .. }, versions) = (self.analysis, self.versions());
         let (chains, basis) = (versions.chains(key), Basis::Known);
         for pair in chains.clone().flat_map(|chain| versions.writes(chain).windows(2)) {
             let (earlier, later) = (pair[0], pair[1]);
@@ -199,15 +215,14 @@ impl<'a> Dependencies<'a> {
                 INITIAL => first,
                 source => successor[source as usize],
             };
-            // The cycle of a lost update has its own name, under which a claim may allow it.
-            if later != NONE && !reads.is_in_lost_update(all, read) {
+            if later != NONE && !versions.leaves_out(all, reads, read) {
                 self.direct(Reason::Rw { read, later, basis }, take);
             }
         }
         let mut has_updater = false;
         for &read in versions.last_reads(chains.start) {
             let (txn, link) = (all.txn(read), Link::ToKey { read });
-            if all.last_write(txn, key) == NONE {
+            if self.level.base == Base::Prefix || all.last_write(txn, key) == NONE {
                 take(Hop { from: self.begin(txn), to: self.key_vertex(key), link });
             } else if !std::mem::replace(&mut has_updater, true) {
                 // A path through the key's vertex would lead this reader back to itself. A second

@@ -8,8 +8,8 @@ use super::groups::NONE;
 pub(super) struct Execution<'a> {
     /// Committed transactions, in the order of their commits.
     pub commits: Vec<u32>,
-    /// For each committed transaction, the number of commits before it began. Only under snapshot
-    /// isolation can others commit between its begin and its commit.
+    /// For each committed transaction, the number of commits before it began. Only at levels with
+    /// snapshots can others commit between its begin and its commit.
     pub snapshots: Vec<u32>,
     /// For each read, the newest write of another transaction that it saw:
     /// [`Reads::source`](super::reads::Reads::source).

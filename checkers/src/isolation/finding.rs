@@ -29,10 +29,8 @@ pub(super) fn judged(
     initial: ValueId,
     budget: &Budget<'_>,
 ) -> Judged {
-    // This level takes quadratic time, so first try a stronger one that is fast.
-    if checker.level == IsolationLevel::CAUSAL_CERONE {
-        let causal = Isolation { level: IsolationLevel::CAUSAL, ..*checker };
-        let stronger = judged(&causal, calls.clone(), initial, budget);
+    if let Some(level) = checker.level.shortcut() {
+        let stronger = judged(&Isolation { level, ..*checker }, calls.clone(), initial, budget);
         if stronger.findings.is_empty() {
             return stronger;
         }
@@ -95,7 +93,19 @@ fn not_judged(level: IsolationLevel) -> Vec<String> {
         Base::ReadCommitted => {
             Some("lost updates, and reads that miss writes, even those of their own transaction")
         }
+        Base::CursorStability => {
+            Some("reads that miss writes to keys which their transaction does not write")
+        }
+        Base::MonotonicAtomicView => {
+            Some("lost updates, and reads that miss a transaction which only later reads show")
+        }
+        Base::ConsistentView => Some(
+            "write skew, long forks, and whether a read shows the writes of its own transaction",
+        ),
         Base::ReadAtomic | Base::Causal => Some("lost updates, write skew and long forks"),
+        Base::UpdateAtomic => Some("write skew, long forks, and reads that miss indirect causes"),
+        Base::ParallelSnapshot => Some("write skew and long forks"),
+        Base::Prefix => Some("lost updates and write skew"),
         Base::RepeatableRead => Some("whether a read shows the writes of its own transaction"),
         Base::Snapshot => Some("write skew"),
         Base::Serializable => None,

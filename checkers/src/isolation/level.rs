@@ -16,8 +16,14 @@ pub(super) enum Base {
     NothingInvented,
     ReadUncommitted,
     ReadCommitted,
+    CursorStability,
+    MonotonicAtomicView,
+    ConsistentView,
     ReadAtomic,
+    UpdateAtomic,
     Causal,
+    ParallelSnapshot,
+    Prefix,
     RepeatableRead,
     Snapshot,
     Serializable,
@@ -41,12 +47,15 @@ const fn level(name: &'static str, base: Base, order: Order) -> IsolationLevel {
 const ALIASES: &[(&str, &str)] = &[
     ("pl-1", "read-uncommitted"),
     ("pl-2", "read-committed"),
+    ("pl-cs", "cursor-stability"),
+    ("pl-2+", "consistent-view"),
     ("pl-2.99", "repeatable-read"),
     ("pl-si", "snapshot-isolation"),
     ("pl-3", "serializable"),
     ("pl-ss", "strict-serializable"),
     ("strong-session-pl-1", "strong-session-read-uncommitted"),
     ("strong-session-pl-2", "strong-session-read-committed"),
+    ("strong-session-pl-2+", "strong-session-consistent-view"),
     ("strong-pl-1", "strong-read-uncommitted"),
     ("strong-pl-2", "strong-read-committed"),
     ("conflict-serializable", "serializable"),
@@ -71,9 +80,6 @@ impl IsolationLevel {
     pub const READ_ATOMIC: Self = level("read-atomic", Base::ReadAtomic, Order::None);
     /// A transaction sees all writes that causally precede it, in one order for all.
     pub const CAUSAL: Self = level("causal", Base::Causal, Order::Process);
-    /// As [`Self::CAUSAL`], but only reads are causes, and not the order of a process. It takes
-    /// quadratic time, so it is not in [`Self::ALL`] and is judged only on request.
-    pub(super) const CAUSAL_CERONE: Self = level("causal-cerone", Base::Causal, Order::None);
     /// No cycle of dependencies on single keys: Adya's PL-2.99.
     pub const REPEATABLE_READ: Self = level("repeatable-read", Base::RepeatableRead, Order::None);
     /// Each transaction reads one snapshot, and concurrent ones write different keys.
@@ -87,7 +93,7 @@ impl IsolationLevel {
     pub const STRICT_SERIALIZABLE: Self =
         level("strict-serializable", Base::Serializable, Order::Realtime);
 
-    /// All levels. No level implies a later one.
+    /// Levels that are judged after every violation. No level implies a later one.
     pub const ALL: &[IsolationLevel] = &[
         Self::READ_UNCOMMITTED,
         Self::READ_COMMITTED,
@@ -106,6 +112,20 @@ impl IsolationLevel {
         Self::STRICT_SERIALIZABLE,
     ];
 
+    /// Levels that are judged only on request.
+    const ON_REQUEST: &[IsolationLevel] = &[
+        level("causal-cerone", Base::Causal, Order::None),
+        level("cursor-stability", Base::CursorStability, Order::None),
+        level("monotonic-atomic-view", Base::MonotonicAtomicView, Order::None),
+        level("consistent-view", Base::ConsistentView, Order::None),
+        level("update-atomic", Base::UpdateAtomic, Order::None),
+        level("parallel-snapshot-isolation", Base::ParallelSnapshot, Order::None),
+        level("prefix", Base::Prefix, Order::None),
+        level("strong-session-monotonic-atomic-view", Base::MonotonicAtomicView, Order::Process),
+        level("strong-session-consistent-view", Base::ConsistentView, Order::Process),
+        level("strong-session-read-atomic", Base::ReadAtomic, Order::Process),
+    ];
+
     /// Level with this name or another one of its names, in any case and also as a Clojure keyword.
     pub fn named(name: &str) -> Option<IsolationLevel> {
         let name = normalized(name);
@@ -114,9 +134,22 @@ impl IsolationLevel {
         Self::with_names().find(|level| level.name == name)
     }
 
-    /// Levels that users can ask for.
-    pub(super) fn with_names() -> impl Iterator<Item = IsolationLevel> {
-        Self::ALL.iter().copied().chain([Self::CAUSAL_CERONE])
+    /// Levels that users can ask for: [`Self::ALL`], then those that are judged only on request.
+    pub fn with_names() -> impl Iterator<Item = IsolationLevel> {
+        Self::ALL.iter().chain(Self::ON_REQUEST).copied()
+    }
+
+    /// Stronger level whose check is faster, so that it is worth trying first.
+    pub(super) const fn shortcut(self) -> Option<IsolationLevel> {
+        match (self.base, self.order) {
+            // Without processes, the check takes quadratic time.
+            (Base::Causal, Order::None) => Some(Self::CAUSAL),
+            // Anti-dependencies force most orders of writes that these levels have to guess.
+            (Base::ConsistentView | Base::UpdateAtomic | Base::ParallelSnapshot, order) => {
+                Some(self.with(Base::Snapshot, order))
+            }
+            _ => None,
+        }
     }
 
     /// Name of the level, such as `snapshot-isolation`.
@@ -152,19 +185,72 @@ impl fmt::Display for IsolationLevel {
 }
 
 impl Base {
+    /// One bit for these rules and for all that they imply.
+    const fn implied(self) -> u16 {
+        let weaker = match self {
+            Base::NothingInvented => 0,
+            Base::ReadUncommitted => Base::NothingInvented.implied(),
+            Base::ReadCommitted => Base::ReadUncommitted.implied(),
+            Base::CursorStability | Base::MonotonicAtomicView => Base::ReadCommitted.implied(),
+            Base::ConsistentView => Base::CursorStability.and(Base::MonotonicAtomicView),
+            Base::ReadAtomic => Base::MonotonicAtomicView.implied(),
+            Base::UpdateAtomic => Base::ReadAtomic.and(Base::CursorStability),
+            Base::Causal => Base::ReadAtomic.implied(),
+            Base::ParallelSnapshot => {
+                Base::Causal.and(Base::UpdateAtomic) | Base::ConsistentView.implied()
+            }
+            Base::Prefix => Base::Causal.implied(),
+            Base::RepeatableRead => Base::ConsistentView.implied(),
+            Base::Snapshot => Base::ParallelSnapshot.and(Base::Prefix),
+            Base::Serializable => Base::Snapshot.and(Base::RepeatableRead),
+        };
+        weaker | 1 << self as u16
+    }
+
+    const fn and(self, other: Base) -> u16 {
+        self.implied() | other.implied()
+    }
+
     #[inline]
     pub(super) const fn implies(self, other: Base) -> bool {
-        // Apart from repeatable read, the variants ascend. Replays ask for each transaction.
-        match (self, other) {
-            (Base::RepeatableRead, Base::ReadAtomic | Base::Causal)
-            | (Base::Snapshot, Base::RepeatableRead) => false,
-            _ => self as u8 >= other as u8,
-        }
+        // Replays ask for each transaction, so the answers come from a table.
+        const IMPLIED: [u16; 14] = [
+            Base::NothingInvented.implied(),
+            Base::ReadUncommitted.implied(),
+            Base::ReadCommitted.implied(),
+            Base::CursorStability.implied(),
+            Base::MonotonicAtomicView.implied(),
+            Base::ConsistentView.implied(),
+            Base::ReadAtomic.implied(),
+            Base::UpdateAtomic.implied(),
+            Base::Causal.implied(),
+            Base::ParallelSnapshot.implied(),
+            Base::Prefix.implied(),
+            Base::RepeatableRead.implied(),
+            Base::Snapshot.implied(),
+            Base::Serializable.implied(),
+        ];
+        IMPLIED[self as usize] >> other as u16 & 1 == 1
     }
 
     /// Whether anti-dependencies are edges of the level's graph.
     pub(super) const fn has_rw_edges(self) -> bool {
-        matches!(self, Base::RepeatableRead | Base::Snapshot | Base::Serializable)
+        matches!(self, Base::Prefix | Base::RepeatableRead | Base::Snapshot | Base::Serializable)
+    }
+
+    /// Whether a transaction reads at its begin, and others may commit before it does.
+    pub(super) const fn has_snapshots(self) -> bool {
+        matches!(self, Base::Prefix | Base::Snapshot)
+    }
+
+    /// Whether the write of a transaction directly follows the version that it read.
+    pub(super) const fn forbids_lost_updates(self) -> bool {
+        self.implies(Base::CursorStability)
+    }
+
+    /// Whether a transaction must see the writers that it overwrites, but not all earlier commits.
+    pub(super) const fn follows_writes(self) -> bool {
+        self.forbids_lost_updates() && !self.has_rw_edges()
     }
 }
 
@@ -178,6 +264,17 @@ mod tests {
             assert!(IsolationLevel::STRICT_SERIALIZABLE.implies(*level));
             assert!(IsolationLevel::ALL[place + 1..].iter().all(|later| !level.implies(*later)));
         }
+    }
+
+    #[test]
+    fn implication_is_a_partial_order() {
+        let levels = IsolationLevel::with_names;
+        for (one, other) in levels().flat_map(|one| levels().map(move |other| (one, other))) {
+            assert_eq!(one.implies(other) && other.implies(one), one == other);
+            let is_passed_on = |third| !other.implies(third) || one.implies(third);
+            assert!(!one.implies(other) || levels().all(is_passed_on), "{one}, {other}");
+        }
+        assert!(levels().all(|level| level.shortcut().is_none_or(|it| it.implies(level))));
     }
 
     #[test]

@@ -5,16 +5,10 @@ use std::fmt;
 use super::level::{IsolationLevel, normalized};
 
 /// Levels of Elle without a checker, then a weaker and a stronger level that have one.
-const UNCHECKED: [(&str, &str, &str); 6] = [
-    ("monotonic-atomic-view", "read-committed", "read-atomic"),
-    (
-        "cursor-stability pl-cs monotonic-view pl-2l monotonic-snapshot-read pl-msr \
-         consistent-view pl-2+ forward-consistent-view pl-fcv",
-        "read-committed",
-        "snapshot-isolation",
-    ),
-    ("update-atomic", "read-atomic", "snapshot-isolation"),
-    ("parallel-snapshot-isolation prefix", "causal-cerone", "snapshot-isolation"),
+const UNCHECKED: [(&str, &str, &str); 5] = [
+    ("monotonic-view pl-2l", "read-committed", "consistent-view"),
+    ("monotonic-snapshot-read pl-msr", "read-committed", "snapshot-isolation"),
+    ("forward-consistent-view pl-fcv", "consistent-view", "snapshot-isolation"),
     ("update-serializable pl-3u view-serializable 1sr", "read-committed", "serializable"),
     ("session-serializable", "read-committed", "strong-session-serializable"),
 ];
@@ -84,7 +78,7 @@ mod tests {
         let read = |names| IsolationLevels::named(names).map(|it| it.to_string());
         assert_eq!(read("PL-2, :serializable,PL-3").unwrap(), "serializable");
         assert_eq!(read("strong-PL-2,PL-SI").unwrap(), "snapshot-isolation,strong-read-committed");
-        assert_eq!(read("serializable,prefix"), Err("prefix"));
+        assert_eq!(read("serializable,pl-3u"), Err("pl-3u"));
         assert_eq!(read(""), Err(""));
     }
 

@@ -1,5 +1,5 @@
-//! Search for an order of the writes that no read reveals, for serializability and snapshot
-//! isolation.
+//! Search for an order of the writes that no read reveals, for *prefix* and the levels that forbid
+//! lost updates.
 //!
 //! For two chains of versions of one key, one comes first: its last writer and the readers of its
 //! last version come before the first writer of the other. The search goes through a topological
@@ -8,18 +8,26 @@
 //! Otherwise the search assumes one. After a contradiction it takes back the latest assumption
 //! involved and keeps the others (Ginsberg, *Dynamic Backtracking*, 1993).
 //!
+//! At levels whose graph has no anti-dependencies, `missed_writes` looks at each transaction on the
+//! way. A write that it must not miss is a contradiction like any other.
+//!
 //! In recorded histories the order of the invocations is nearly right, so each correction is local.
 
+mod missed_writes;
 mod ordered_graph;
 mod to_proof;
 
+use std::collections::HashMap;
+
+use foldhash::fast::FixedState;
 use tribunal_history::sorted::Sort;
 
-use super::decide::{Analysis, Meter, Obstacle, Sorted};
-use super::dependencies::Dependencies;
+use super::decide::{Meter, Obstacle, Sorted};
+use super::dependencies::{Dependencies, Hop};
 use super::graph::Graph;
 use super::groups::{Groups, NONE};
 use super::level::Base;
+use missed_writes::{Logs, Tie};
 use ordered_graph::{Arrow, OrderedGraph};
 
 /// Memory in bytes for each vertex, and for each decision without its lists.
@@ -32,9 +40,17 @@ struct Decision {
     first: u32,
     second: u32,
     /// `None` for an assumption. Otherwise the opposite assumption and the cycle that it led to.
-    refutes: Option<(u32, Box<[Arrow]>)>,
+    refutes: Option<(u32, Box<[Part]>)>,
     /// Assumptions on which the decision depends, in order.
     assumptions: Box<[u32]>,
+}
+
+/// Edge of a cycle.
+#[derive(Clone, Copy, Debug)]
+enum Part {
+    Arrow(Arrow),
+    /// Dependency that needs no decision, and that the graph may lack.
+    Known(Hop),
 }
 
 struct Search<'a> {
@@ -44,6 +60,8 @@ struct Search<'a> {
     decisions: Vec<Decision>,
     /// Decisions in force that depend on an assumption, in order.
     revocable: Vec<u32>,
+    /// Last decision for each order of two chains, at levels that look for missed writes.
+    decided: HashMap<(u32, u32), u32, FixedState>,
 }
 
 /// Order of the vertices in which no chains overlap, or the proof that there is none. `order` is a
@@ -54,8 +72,9 @@ pub(super) fn sort(
     meter: &Meter<'_>,
 ) -> Result<Sorted, Obstacle> {
     let all = &dependencies.analysis.all;
-    let open = open_chains(dependencies);
-    if open.is_empty() {
+    let (open, follows_writes) =
+        (open_chains(dependencies), dependencies.level.base.follows_writes());
+    if open.is_empty() && !follows_writes {
         return Ok(Ok(order));
     }
     drop(order);
@@ -63,38 +82,51 @@ pub(super) fn sort(
     let rank = |vertex| dependencies.txn_of(vertex).map_or(0, |txn| txn + 1);
     let graph = OrderedGraph::new(graph, graph.order_by(&rank));
     let chains_of = Groups::of(graph.len(), &open);
-    let mut search =
-        Search { dependencies, meter, graph, decisions: Vec::new(), revocable: Vec::new() };
+    let (decisions, revocable) = (Vec::new(), Vec::new());
+    let decided = HashMap::with_hasher(FixedState::with_seed(0x6465_6369));
+    let mut search = Search { dependencies, meter, graph, decisions, revocable, decided };
+    let mut logs = follows_writes.then(|| Logs::new(dependencies, meter)).transpose()?;
     // For each key, the last chain that began before `position`.
     let mut newest = vec![NONE; all.keys.len()];
     // Changes of `newest`: position, key, and the chain before.
     let mut changes: Vec<(u32, u32, u32)> = Vec::new();
     let mut position = 0;
-    'positions: while let Some(vertex) = search.graph.vertex_at(position) {
+    while let Some(vertex) = search.graph.vertex_at(position) {
+        let mut overlap = None;
         for &chain in chains_of.get(vertex) {
-            let key = all.step(dependencies.analysis.versions.first(chain)).key;
+            let key = all.step(dependencies.versions().first(chain)).key;
             let before = std::mem::replace(&mut newest[key as usize], chain);
             changes.push((position, key, before));
-            if before == NONE || search.lateness(before, chain)? == 0 {
-                continue;
+            if before != NONE && search.lateness(before, chain)? != 0 {
+                overlap = Some((before, chain));
+                break;
             }
-            if let Some(cycle) = search.separate(before, chain)? {
-                return Ok(Err(to_proof::proof(dependencies, &search.decisions, &cycle)));
-            }
-            position = position.min(search.graph.take_first_moved());
-            while let Some((_, key, before)) = changes.pop_if(|(at, ..)| *at >= position) {
-                newest[key as usize] = before;
-            }
-            continue 'positions;
         }
-        position += 1;
+        let contradiction = if let Some((before, chain)) = overlap {
+            search.separate(before, chain)?
+        } else if let Some(logs) = &mut logs
+            && let Some(ties) = logs.add(vertex, position)?
+        {
+            search.avoid(&ties)?
+        } else {
+            position += 1;
+            continue;
+        };
+        if let Some(cycle) = contradiction {
+            return Ok(Err(to_proof::proof(dependencies, &search.decisions, &cycle)));
+        }
+        position = position.min(search.graph.take_first_moved());
+        while let Some((_, key, before)) = changes.pop_if(|(at, ..)| *at >= position) {
+            newest[key as usize] = before;
+        }
+        logs.iter_mut().for_each(|logs| logs.go_back_to(position));
     }
     Ok(Ok(search.graph.into_order()))
 }
 
 /// Chains whose order matters, each after the commit of its first writer.
 fn open_chains(dependencies: &Dependencies<'_>) -> Vec<(u32, u32)> {
-    let Analysis { all, versions, .. } = dependencies.analysis;
+    let (all, versions) = (&dependencies.analysis.all, dependencies.versions());
     let mut open = Vec::new();
     for key in 0..all.keys.len() as u32 {
         let chains = versions.chains(key).start + 1..versions.chains(key).end;
@@ -113,12 +145,14 @@ impl Search<'_> {
     /// those from its last readers. Each of the two lists has one target.
     fn arrows(&self, (first, second): (u32, u32), decision: u32) -> ([Arrow; 1], Vec<Arrow>) {
         let dependencies = self.dependencies;
-        let Analysis { all, versions, .. } = dependencies.analysis;
+        let (all, versions) = (&dependencies.analysis.all, dependencies.versions());
         let writer = all.txn(versions.first(second));
         let from = dependencies.commit(all.txn(versions.last(first)));
-        let ww = Arrow { from, to: dependencies.begin(writer), decision, read: NONE };
+        let ww = Arrow { from, to: dependencies.overwrite(writer), decision, read: NONE };
         let to = dependencies.commit(writer);
-        let reads = versions.last_reads(first).iter().filter(|read| all.txn(**read) != writer);
+        let has_rw_edges = dependencies.level.base.has_rw_edges();
+        let reads = if has_rw_edges { versions.last_reads(first) } else { &[] };
+        let reads = reads.iter().filter(|read| all.txn(**read) != writer);
         let rw = reads.map(|&read| Arrow {
             from: dependencies.begin(all.txn(read)),
             to,
@@ -136,43 +170,83 @@ impl Search<'_> {
     }
 
     /// Cycle that the order of two chains would close, with `decision` as the reason of its edge.
-    fn cycle(&mut self, chains: (u32, u32), decision: u32) -> Result<Option<Vec<Arrow>>, Obstacle> {
+    fn cycle(&mut self, chains: (u32, u32), decision: u32) -> Result<Option<Vec<Part>>, Obstacle> {
         // A cycle through both targets contains one through the first: a begin leads to its commit.
         let (ww, rw) = self.arrows(chains, decision);
-        match self.graph.cycle_with(&ww, self.meter)? {
-            Some(cycle) => Ok(Some(cycle)),
-            None => self.graph.cycle_with(&rw, self.meter),
-        }
+        let arrows = match self.graph.cycle_with(&ww, self.meter)? {
+            Some(cycle) => Some(cycle),
+            None => self.graph.cycle_with(&rw, self.meter)?,
+        };
+        Ok(arrows.map(|arrows| arrows.into_iter().map(Part::Arrow).collect()))
     }
 
     /// Orders two chains that overlap. Returns a cycle that needs no assumption if that is not
     /// possible.
-    fn separate(&mut self, one: u32, other: u32) -> Result<Option<Vec<Arrow>>, Obstacle> {
+    fn separate(&mut self, one: u32, other: u32) -> Result<Option<Vec<Part>>, Obstacle> {
         let moves_less = self.lateness(one, other)? <= self.lateness(other, one)?;
         let (first, second) = if moves_less { (one, other) } else { (other, one) };
         let next = self.decisions.len() as u32;
         // A forced order stays true, while an assumption may have to be taken back.
-        let mut decision = match self.cycle((second, first), next)? {
+        let decision = match self.cycle((second, first), next)? {
             Some(cycle) => {
                 self.assume(second, first)?;
                 self.take_back(next, cycle)?
             }
             None => self.assume(first, second)?,
         };
+        self.enforce(decision)
+    }
+
+    /// Reverses an order of chains on which a cycle with a missed write depends. Returns a cycle
+    /// that needs no assumption if that is not possible.
+    fn avoid(&mut self, ties: &[Tie]) -> Result<Option<Vec<Part>>, Obstacle> {
+        let mut cycle = Vec::new();
+        for &Tie { hop, chains, read } in ties {
+            let Some(chains) = chains else {
+                cycle.push(Part::Known(hop));
+                continue;
+            };
+            let known = self.decided.get(&chains).filter(|it| !self.graph.is_removed(**it));
+            let decision = match known {
+                Some(decision) => *decision,
+                None => {
+                    // So far the two chains have this order by chance, so it closes no cycle.
+                    let assumption = self.assume(chains.0, chains.1)?;
+                    self.add(assumption)?;
+                    assumption
+                }
+            };
+            cycle.push(Part::Arrow(Arrow { from: hop.from, to: hop.to, decision, read }));
+        }
+        let Some(&latest) = self.assumptions(&cycle).last() else { return Ok(Some(cycle)) };
+        let opposite = self.take_back(latest, cycle)?;
+        self.enforce(opposite)
+    }
+
+    /// Puts a decision in force, or else the opposite of an assumption that stands in its way.
+    /// Returns a cycle that needs no assumption if there is none.
+    fn enforce(&mut self, mut decision: u32) -> Result<Option<Vec<Part>>, Obstacle> {
         loop {
             let Decision { first, second, .. } = self.decisions[decision as usize];
             let Some(cycle) = self.cycle((first, second), decision)? else { break };
             let Some(&latest) = self.assumptions(&cycle).last() else { return Ok(Some(cycle)) };
             decision = self.take_back(latest, cycle)?;
         }
+        self.add(decision).map(|()| None)
+    }
+
+    /// Adds the edges of a decision that closes no cycle.
+    fn add(&mut self, decision: u32) -> Result<(), Obstacle> {
         let Decision { first, second, ref assumptions, .. } = self.decisions[decision as usize];
+        if self.dependencies.level.base.follows_writes() {
+            self.decided.insert((first, second), decision);
+        }
         if !assumptions.is_empty() {
             self.revocable.push(decision);
         }
         let (ww, rw) = self.arrows((first, second), decision);
         self.graph.add(&ww, self.meter)?;
-        self.graph.add(&rw, self.meter)?;
-        Ok(None)
+        self.graph.add(&rw, self.meter)
     }
 
     fn assume(&mut self, first: u32, second: u32) -> Result<u32, Obstacle> {
@@ -182,7 +256,7 @@ impl Search<'_> {
 
     /// Removes an assumption that led to a cycle, and all decisions that depend on it. Returns the
     /// opposite decision.
-    fn take_back(&mut self, assumption: u32, cycle: Vec<Arrow>) -> Result<u32, Obstacle> {
+    fn take_back(&mut self, assumption: u32, cycle: Vec<Part>) -> Result<u32, Obstacle> {
         let later = self.revocable.split_off(self.revocable.partition_point(|it| *it < assumption));
         self.meter.visit(later.len() as u64)?;
         for decision in later {
@@ -207,9 +281,11 @@ impl Search<'_> {
     }
 
     /// Assumptions on which a cycle depends, in order.
-    fn assumptions(&self, cycle: &[Arrow]) -> Vec<u32> {
-        let decisions =
-            cycle.iter().filter_map(|arrow| self.decisions.get(arrow.decision as usize));
+    fn assumptions(&self, cycle: &[Part]) -> Vec<u32> {
+        let decisions = cycle.iter().filter_map(|part| match part {
+            Part::Arrow(arrow) => self.decisions.get(arrow.decision as usize),
+            Part::Known(_) => None,
+        });
         let mut all: Vec<u32> = decisions.flat_map(|it| it.assumptions.iter().copied()).collect();
         all.sort_ascending();
         all.dedup();

@@ -4,6 +4,7 @@ use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Completion, ValueId};
 
 use super::decide::Analysis;
+use super::forbidden::is_forbidden;
 use super::groups::NONE;
 use super::inference::{Fact, Rule};
 use super::level::{Base, IsolationLevel, Order};
@@ -44,7 +45,7 @@ pub(super) struct Edge {
     pub reason: Reason,
 }
 
-/// Order of two writes that the history does not show. At levels with anti-dependencies, each write
+/// Order of two writes that the history does not show. Where lost updates are forbidden, each write
 /// stands for the chain of updates that begins with it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Choice {
@@ -163,7 +164,7 @@ impl Proof {
     }
 }
 
-fn count(cycle: &[Edge], kind: &str) -> usize {
+pub(super) fn count(cycle: &[Edge], kind: &str) -> usize {
     cycle.iter().filter(|edge| edge.reason.kind() == kind).count()
 }
 
@@ -172,25 +173,8 @@ pub(super) fn with_next(cycle: &[Edge]) -> impl Iterator<Item = (&Edge, &Edge)> 
     cycle.iter().zip(cycle.iter().cycle().skip(1))
 }
 
-fn has_adjacent_rw(cycle: &[Edge]) -> bool {
+pub(super) fn has_adjacent_rw(cycle: &[Edge]) -> bool {
     with_next(cycle).any(|(edge, next)| (edge.reason.kind(), next.reason.kind()) == ("rw", "rw"))
-}
-
-/// Whether a level forbids cycles with these kinds of edges.
-fn is_forbidden(cycle: &[Edge], level: IsolationLevel) -> bool {
-    let count = |kind| count(cycle, kind);
-    let respects_order = (count("realtime") == 0 || level.order == Order::Realtime)
-        && (count("process") == 0 || level.order >= Order::Process);
-    let by_base = match (level.base, count("rw")) {
-        (Base::NothingInvented, _) => false,
-        (Base::ReadUncommitted, rw) => rw == 0 && count("wr") == 0,
-        (_, 0) | (Base::RepeatableRead | Base::Serializable, _) => true,
-        (Base::ReadAtomic, 1) => cycle.len() == 2 && count("wr") == 1,
-        (Base::Causal, 1) => count("ww") == 0,
-        (Base::Snapshot, _) => !has_adjacent_rw(cycle),
-        (Base::ReadCommitted | Base::ReadAtomic | Base::Causal, _) => false,
-    };
-    respects_order && by_base
 }
 
 /// Checks a proof by the values in the history. It trusts neither the graph nor the search.
@@ -234,7 +218,7 @@ impl Verifier<'_> {
                 return None;
             }
         }
-        (cycle.len() > 1 && is_forbidden(cycle, self.level)).then_some(open)
+        (cycle.len() > 1 && is_forbidden(&self.analysis.all, cycle, self.level)).then_some(open)
     }
 
     fn holds(&self, edge: &Edge) -> bool {
@@ -333,7 +317,7 @@ impl Verifier<'_> {
         let mut own = all.steps_on(step.txn, step.key).iter();
         let read = *own.find(|step| reads.source[**step as usize] != NONE)?;
         let source = reads.source[read as usize];
-        let counts = all.datatype == Datatype::Register && self.level.base.has_rw_edges();
+        let counts = all.datatype == Datatype::Register && self.level.base.forbids_lost_updates();
         (counts && self.saw(read, source)).then_some((read, source))
     }
 

@@ -4,6 +4,7 @@
 //! that it is said to have seen. It uses no graph and no result of the search besides the
 //! execution, so a *valid* verdict trusts only this module and the reading of the steps.
 
+mod dependent;
 mod dirty_reads;
 mod key_promises;
 #[cfg(test)]
@@ -60,7 +61,21 @@ pub(super) fn replay(
     }
     match level.base {
         Base::NothingInvented => return Ok(()),
-        Base::ReadAtomic => replay.check_atomic()?,
+        Base::CursorStability => replay.check_cursors()?,
+        Base::MonotonicAtomicView => replay.check_monotonic()?,
+        Base::ReadAtomic => {
+            replay.check_atomic()?;
+            if level.needs_process_order() {
+                replay.check_own_writes()?;
+            }
+        }
+        Base::UpdateAtomic => {
+            replay.check_atomic()?;
+            replay.check_dependencies(false, false)?;
+        }
+        Base::ConsistentView | Base::ParallelSnapshot => {
+            replay.check_dependencies(true, level.needs_process_order())?;
+        }
         Base::Causal => replay.check_causal(level.needs_process_order())?,
         _ => {}
     }
@@ -90,7 +105,7 @@ impl<'a> Replay<'a> {
         for (number, &txn) in (0..).zip(&execution.commits) {
             replay.require(replay.place(txn) == number, txn, "commits twice")?;
             let snapshot = replay.snapshot(txn);
-            let fits = snapshot == number || base == Base::Snapshot && snapshot < number;
+            let fits = snapshot == number || base.has_snapshots() && snapshot < number;
             replay.require(fits, txn, "begins at a wrong place")?;
         }
         for (txn, call) in (0..).zip(&all.calls) {
@@ -180,7 +195,8 @@ impl<'a> Replay<'a> {
                 let end = self.length[number as usize] as usize;
                 written = end - written.len() - 1..end;
                 let is_first = log[..written.start].last().is_none_or(is_in_snapshot);
-                self.require(is_first, txn, "writes a key that a concurrent one wrote")?;
+                let may_write = is_first || self.base == Base::Prefix;
+                self.require(may_write, txn, "writes a key that a concurrent one wrote")?;
                 continue;
             }
             if step.ending != Ending::Ok {

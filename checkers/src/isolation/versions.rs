@@ -24,16 +24,22 @@ pub(super) struct Versions {
     key_starts: Vec<u32>,
     /// External reads that saw the last version of each chain.
     last_reads: Groups,
+    /// Whether an update directly follows the version that it read.
+    follows_updates: bool,
 }
 
 impl Versions {
-    /// O(steps).
-    pub(super) fn of(all: &Transactions<'_>, reads: &Reads) -> Versions {
-        let (writes, last_reads) = (Vec::new(), Groups::default());
-        let mut versions =
-            Versions { writes, chain_starts: Vec::new(), key_starts: Vec::new(), last_reads };
+    /// Without `follows_updates`, each write of a register is a chain of its own. O(steps).
+    pub(super) fn of(all: &Transactions<'_>, reads: &Reads, follows_updates: bool) -> Versions {
+        let mut versions = Versions {
+            writes: Vec::new(),
+            chain_starts: Vec::new(),
+            key_starts: Vec::new(),
+            last_reads: Groups::default(),
+            follows_updates,
+        };
         let mut is_update = vec![false; all.steps.len()];
-        reads.lost.iter().for_each(|(_, write)| is_update[*write as usize] = true);
+        reads.lost.iter().for_each(|(_, write)| is_update[*write as usize] = follows_updates);
         // For each write, the chain that it ends.
         let mut ends = vec![NONE; all.steps.len()];
         let mut last_reads = Vec::new();
@@ -59,7 +65,7 @@ impl Versions {
                     INITIAL => initial_ends,
                     write => ends[write as usize],
                 };
-                if chain != NONE && !reads.is_in_lost_update(all, read) {
+                if chain != NONE && !versions.leaves_out(all, reads, read) {
                     last_reads.push((chain, read));
                 }
             }
@@ -107,7 +113,9 @@ impl Versions {
         is_update: &mut [bool],
     ) {
         let steps = all.by_key.get(key);
+        let follows_updates = self.follows_updates;
         let updated_by = |write: u32| match write {
+            _ if !follows_updates => NONE,
             INITIAL => reads.keys[key as usize].initial_updated_by,
             _ => reads.updated_by[write as usize],
         };
@@ -126,6 +134,12 @@ impl Versions {
                 next = updated_by(next);
             }
         }
+    }
+
+    /// Whether a read has no anti-dependencies because it is part of a lost update. That cycle has
+    /// its own name, under which a claim may allow it.
+    pub(super) fn leaves_out(&self, all: &Transactions<'_>, reads: &Reads, read: u32) -> bool {
+        self.follows_updates && reads.is_in_lost_update(all, read)
     }
 
     /// Chains of a key. The first one begins with the initial value.

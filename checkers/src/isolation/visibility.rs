@@ -1,4 +1,5 @@
-//! Levels at which a transaction must see certain others: read atomic and causal.
+//! Levels at which a transaction must see certain others: monotonic atomic view, read atomic and
+//! causal.
 //!
 //! If a transaction reads a key from one write and must see another write of this key, the other
 //! write comes first. The level holds if these orders and the dependencies have no cycle (Biswas
@@ -6,9 +7,10 @@
 //!
 //! A transaction that reads a list sees the transactions of all its elements.
 
-use std::collections::VecDeque;
+use std::collections::{HashMap, VecDeque};
 use std::mem::replace;
 
+use foldhash::fast::FixedState;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::decide;
@@ -37,7 +39,8 @@ struct Hidden {
 struct Visibility<'a> {
     analysis: &'a Analysis<'a>,
     meter: &'a Meter<'a>,
-    /// Transaction before each one in its process. Empty for read atomic.
+    base: Base,
+    /// Transaction before each one in its process. Empty unless the level is causal.
     before: Vec<u32>,
     /// Writes that must come before the source of their read.
     forced: Vec<Hidden>,
@@ -52,10 +55,10 @@ pub(super) fn sort(
     order: Vec<u32>,
     meter: &Meter<'_>,
 ) -> Result<Sorted, Obstacle> {
-    let analysis = dependencies.analysis;
+    let (analysis, base) = (dependencies.analysis, dependencies.level.base);
     let mut search =
-        Visibility { analysis, meter, before: Vec::new(), forced: Vec::new(), missed: None };
-    if dependencies.level.base == Base::Causal {
+        Visibility { analysis, meter, base, before: Vec::new(), forced: Vec::new(), missed: None };
+    if base == Base::Causal {
         search.before = match dependencies.level.needs_process_order() {
             true => process_predecessors(analysis),
             false => vec![NONE; analysis.all.calls.len()],
@@ -63,6 +66,9 @@ pub(super) fn sort(
         search.follow_causes(order.clone())?;
     } else {
         search.follow_reads(&order)?;
+        if base == Base::ReadAtomic && dependencies.level.needs_process_order() {
+            search.follow_processes()?;
+        }
     }
     if let Some(hidden) = search.missed {
         return Ok(Err(Proof { choices: Vec::new(), cycle: search.cycle(hidden, Basis::Known) }));
@@ -108,11 +114,11 @@ impl<'a> Places<'a> {
 
     /// Lower bound of the places of the writes to a key that a read with these writes missed.
     fn first_missed(&self, key: u32, seen: &[u32]) -> u32 {
-        let Analysis { all, versions, .. } = self.analysis;
+        let all = &self.analysis.all;
         if all.datatype == Datatype::Register {
             return 0;
         }
-        let next = versions.listed(key).get(seen.len());
+        let next = self.analysis.versions(Base::ReadCommitted).listed(key).get(seen.len());
         let listed = next.map_or(NONE, |write| self.of_txn[all.txn(*write) as usize]);
         listed.min(self.of_unread[key as usize])
     }
@@ -150,20 +156,21 @@ impl Visibility<'_> {
 
     /// Committed writes that an external read saw, the oldest first.
     fn seen_by(&self, read: u32) -> &[u32] {
-        let Analysis { all, reads, versions, .. } = self.analysis;
+        let Analysis { all, reads, .. } = self.analysis;
         match &reads.source[read as usize] {
             &INITIAL => &[],
             source if all.datatype == Datatype::Register => std::slice::from_ref(source),
             source => {
-                let listed = versions.listed(all.step(read).key);
+                let listed = self.analysis.versions(self.base).listed(all.step(read).key);
                 let position = |write: &u32| reads.position[*write as usize];
                 &listed[..listed.partition_point(|write| position(write) <= position(source))]
             }
         }
     }
 
-    /// Read atomic: a transaction sees all writes of those that it saw. O(steps^1.5 × log), where
-    /// each element of a list that was read counts as a step.
+    /// A transaction sees all writes of those that it saw: in all its reads at read atomic, and in
+    /// its later reads at monotonic atomic view. O(steps^1.5 × log), where each element of a list
+    /// that was read counts as a step.
     fn follow_reads(&mut self, order: &[u32]) -> Result<(), Obstacle> {
         let Analysis { all, reads, .. } = self.analysis;
         let (mut writers, mut own) = (Vec::new(), Vec::new());
@@ -182,19 +189,21 @@ impl Visibility<'_> {
             let missed = |&(key, read): &(u32, u32)| places.first_missed(key, self.seen_by(read));
             let since = own.iter().map(missed).min().unwrap_or(0);
             writers.clear();
-            for &(_, read) in &own {
+            for read in self.reads_of(txn) {
                 let seen = self.seen_by(read).iter().rev().map(|write| all.txn(*write));
                 let recent = seen.take_while(|writer| places.of_txn[*writer as usize] >= since);
                 let is_new =
                     |it: &u32| *it != txn && replace(&mut seen_by[*it as usize], txn) != txn;
-                writers.extend(recent.filter(is_new));
+                let first = if self.base == Base::MonotonicAtomicView { read + 1 } else { 0 };
+                writers.extend(recent.filter(is_new).map(|writer| (writer, first)));
             }
-            for &writer in &writers {
+            // `first` is the first step that must see the writer.
+            for &(writer, first) in &writers {
                 let steps = all.steps_of(writer);
                 self.meter.pass(steps.len().min(own.len()) as u64)?;
                 // Go through the shorter of the two transactions.
                 if steps.len() > 4 * own.len() {
-                    for &(key, read) in &own {
+                    for &(key, read) in own.iter().filter(|(_, read)| *read >= first) {
                         let write = all.last_write(writer, key);
                         if write != NONE {
                             self.must_see(Hidden { read, write })?;
@@ -203,9 +212,36 @@ impl Visibility<'_> {
                     continue;
                 }
                 for write in steps.filter(|step| reads.is_final_write(all, *step)) {
-                    if let Ok(place) = own.binary_search_by_key(&all.step(write).key, |it| it.0) {
-                        self.must_see(Hidden { read: own[place].1, write })?;
+                    let key = all.step(write).key;
+                    let later = &own[own.partition_point(|it| *it < (key, first))..];
+                    // At read atomic, all reads of a key return the same.
+                    let count = if self.base == Base::ReadAtomic { 1 } else { later.len() };
+                    for &(_, read) in later.iter().take(count).take_while(|it| it.0 == key) {
+                        self.must_see(Hidden { read, write })?;
                     }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// A transaction sees the last write of its process to each key. O(steps).
+    fn follow_processes(&mut self) -> Result<(), Obstacle> {
+        let Analysis { all, reads, .. } = self.analysis;
+        let mut last = HashMap::with_hasher(FixedState::with_seed(0x6c61_7374));
+        for key in 0..all.keys.len() as u32 {
+            let steps = all.by_key.get(key);
+            self.meter.pass(steps.len() as u64)?;
+            for &step in steps {
+                let process = all.call(all.txn(step)).process;
+                if reads.is_final_write(all, step) {
+                    last.insert(process, step);
+                } else if reads.source[step as usize] != NONE
+                    && let Some(&write) = last.get(&process)
+                    && all.step(write).key == key
+                    && all.txn(write) != all.txn(step)
+                {
+                    self.must_see(Hidden { read: step, write })?;
                 }
             }
         }
@@ -335,6 +371,9 @@ impl Visibility<'_> {
         let mut onward: SortedMap<u32, Edge> = SortedMap::new();
         let mut waiting = VecDeque::from([reader]);
         while let Some(to) = waiting.pop_front().filter(|_| !onward.contains_key(&writer)) {
+            if to != reader && self.base != Base::Causal {
+                break;
+            }
             let wr = |read: u32| {
                 let writes = self.seen_by(read).iter().rev().filter(move |it| all.txn(**it) != to);
                 writes.map(move |&write| (all.txn(write), Reason::Wr { write, read }))
@@ -346,6 +385,10 @@ impl Visibility<'_> {
                     waiting.push_back(from);
                 }
             }
+        }
+        // No read leads from the writer to the reader, so their process does.
+        if !onward.contains_key(&writer) {
+            onward.insert(writer, Edge { from: writer, to: reader, reason: Reason::Process });
         }
         let reason = Reason::Rw { read: hidden.read, later: hidden.write, basis };
         let first = Edge { from: reader, to: writer, reason };

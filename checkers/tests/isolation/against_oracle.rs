@@ -43,7 +43,7 @@ fn compare_with_promises(count: u64) {
 
 /// Longer histories make the search take assumptions back.
 fn compare_longer(count: u64) {
-    let is_searched = |(_, rule, _): &Level| *rule >= Rule::RepeatableRead;
+    let is_searched = |(_, rule, _): &Level| *rule >= Rule::UpdateAtomic;
     let levels: Vec<Level> = LEVELS.into_iter().filter(is_searched).collect();
     compare(false, (count, 9), &levels, Promises::None);
 }
@@ -93,7 +93,7 @@ fn long_histories_have_the_level_of_their_store_only() {
             let shape = Shape { mode, has_lists, transactions: 3_000, clients: 10, keys: 5 };
             let record = record(&run(shape, &mut Seed(number).random()), has_lists);
             let promise = mode.promise().map(level);
-            for &asked in IsolationLevel::ALL {
+            for asked in IsolationLevel::with_names() {
                 let found = finding(checker(has_lists, asked), &record);
                 let context = format!("{shape:?} at {asked}: {}", found.summary);
                 assert_ne!(found.verdict, Verdict::Unknown, "{context}");
@@ -114,7 +114,7 @@ fn true_promises_about_keys_refute_nothing() {
         let shape =
             Shape { mode: Mode::Serial, has_lists: false, transactions: 60, clients: 5, keys: 3 };
         let record = record(&run(shape, &mut Seed(number).random()), false);
-        for &asked in IsolationLevel::ALL {
+        for asked in IsolationLevel::with_names() {
             let found = finding(checker(false, asked).inferring(inference), &record);
             assert_eq!(found.verdict, Verdict::Valid, "{number} at {asked}: {found:#?}");
         }

@@ -10,8 +10,8 @@ use crate::{checker, findings};
 /// Verdict and anomalies at every level.
 fn results(txns: &[Txn], has_lists: bool) -> Vec<(Verdict, Vec<String>)> {
     let record = record(txns, has_lists);
-    let result = |level: &IsolationLevel| {
-        let checker = checker(has_lists, *level);
+    let result = |level: IsolationLevel| {
+        let checker = checker(has_lists, level);
         let found = findings(checker, &record);
         let invalid = found.iter().filter(|finding| finding.verdict == Verdict::Invalid);
         let mut names: Vec<String> = invalid.map(|finding| finding.anomaly.clone()).collect();
@@ -19,7 +19,7 @@ fn results(txns: &[Txn], has_lists: bool) -> Vec<(Verdict, Vec<String>)> {
         names.sort_unstable();
         (found[0].verdict, names)
     };
-    IsolationLevel::ALL.iter().map(result).collect()
+    IsolationLevel::with_names().map(result).collect()
 }
 
 /// Whether two lists of a key disagree. Read uncommitted judges their order only up to the fork, so
@@ -65,9 +65,9 @@ fn check_relations(count: u64) {
         let txns = sample(has_lists, number, 12);
         let chosen = (number / 16) as usize % txns.len();
         let before = results(&txns, has_lists);
-        let verdicts = || IsolationLevel::ALL.iter().zip(before.iter().map(|it| it.0));
+        let verdicts = || IsolationLevel::with_names().zip(before.iter().map(|it| it.0));
         for (stronger, _) in verdicts().filter(|(_, verdict)| *verdict == Verdict::Valid) {
-            let mut weaker = verdicts().filter(|(level, _)| stronger.implies(**level));
+            let mut weaker = verdicts().filter(|(level, _)| stronger.implies(*level));
             assert!(weaker.all(|(_, it)| it == Verdict::Valid), "{stronger}: {txns:?}");
         }
         assert_eq!(results(&with_failure(&txns, chosen), has_lists), before, "{chosen}: {txns:?}");

@@ -1,9 +1,11 @@
 //! Brute-force oracle. It tries every set of committed transactions and every order of them, and
 //! knows neither sources of reads nor graphs.
 //!
-//! - Read uncommitted, read committed and repeatable read are PL-1, PL-2 and PL-2.99 of Adya, *Weak
-//!   Consistency* (1999). A graph has no cycle if all its edges point forward in some order, which
-//!   is then the order of each key's versions too.
+//! - Read uncommitted, read committed, cursor stability, consistent view and repeatable read are
+//!   PL-1, PL-2, PL-CS, PL-2+ and PL-2.99 of Adya, *Weak Consistency* (1999). A graph has no cycle
+//!   if all its edges point forward in some order, which is then the order of each key's versions
+//!   too.
+//! - Monotonic atomic view is that of Bailis et al., *Highly Available Transactions* (VLDB 2014).
 //! - The other levels also have the axioms of Cerone, Bernardi and Gotsman, *A Framework for
 //!   Transactional Consistency Models with Atomic Visibility* (CONCUR 2015). The order is their
 //!   arbitration, and the oracle tries every set of visible transactions. Biswas and Enea (OOPSLA
@@ -14,7 +16,7 @@ use crate::store::{End, Step, Txn};
 /// Name of a level, and its definition.
 pub(crate) type Level = (&'static str, Rule, Order);
 
-pub(crate) const LEVELS: [Level; 17] = [
+pub(crate) const LEVELS: [Level; 26] = [
     ("nothing-invented", Rule::NothingInvented, Order::Any),
     ("read-uncommitted", Rule::Uncommitted, Order::Any),
     ("strong-session-read-uncommitted", Rule::Uncommitted, Order::Session),
@@ -22,7 +24,16 @@ pub(crate) const LEVELS: [Level; 17] = [
     ("read-committed", Rule::Committed, Order::Any),
     ("strong-session-read-committed", Rule::Committed, Order::Session),
     ("strong-read-committed", Rule::Committed, Order::RealTime),
+    ("cursor-stability", Rule::Cursor, Order::Any),
+    ("monotonic-atomic-view", Rule::MonotonicView, Order::Any),
+    ("strong-session-monotonic-atomic-view", Rule::MonotonicView, Order::Session),
     ("read-atomic", Rule::Atomic, Order::Any),
+    ("strong-session-read-atomic", Rule::Atomic, Order::Session),
+    ("update-atomic", Rule::UpdateAtomic, Order::Any),
+    ("consistent-view", Rule::ConsistentView, Order::Any),
+    ("strong-session-consistent-view", Rule::ConsistentView, Order::Session),
+    ("parallel-snapshot-isolation", Rule::ParallelSnapshot, Order::Any),
+    ("prefix", Rule::Prefix, Order::Any),
     ("causal-cerone", Rule::Causal, Order::Any),
     ("causal", Rule::Causal, Order::Session),
     ("repeatable-read", Rule::RepeatableRead, Order::Any),
@@ -42,10 +53,22 @@ pub(crate) enum Rule {
     Uncommitted,
     /// No G1.
     Committed,
+    /// No G1 and no G-cursor.
+    Cursor,
+    /// No G1, and a read sees all writes of the transactions that earlier reads of its own saw.
+    MonotonicView,
     /// INT and EXT.
     Atomic,
     /// INT, EXT and TRANSVIS.
     Causal,
+    /// INT, EXT and NOCONFLICT.
+    UpdateAtomic,
+    /// No G1 and no G-single.
+    ConsistentView,
+    /// INT, EXT, TRANSVIS and NOCONFLICT.
+    ParallelSnapshot,
+    /// INT, EXT and PREFIX.
+    Prefix,
     /// No G1 and no G2-item.
     RepeatableRead,
     /// INT, EXT, PREFIX and NOCONFLICT.
@@ -219,8 +242,15 @@ impl<'a> Oracle<'a> {
     fn visible_sets(&self, txn: &Txn, order: &[Placed<'_>]) -> Vec<u32> {
         let everything = (1_u32 << order.len()) - 1;
         let candidates: Vec<u32> = match self.rule {
-            Rule::Atomic | Rule::Causal => (0..=everything).collect(),
-            Rule::Snapshot => (0..=order.len()).map(|count| (1 << count) - 1).collect(),
+            Rule::Cursor | Rule::MonotonicView | Rule::ConsistentView => {
+                return self.dependencies(txn, order).into_iter().collect();
+            }
+            Rule::Atomic | Rule::Causal | Rule::UpdateAtomic | Rule::ParallelSnapshot => {
+                (0..=everything).collect()
+            }
+            Rule::Snapshot | Rule::Prefix => {
+                (0..=order.len()).map(|count| (1 << count) - 1).collect()
+            }
             Rule::Serial => vec![everything],
             _ => return vec![0],
         };
@@ -230,7 +260,7 @@ impl<'a> Oracle<'a> {
             let visible = (0..order.len()).filter(|it| is_visible(*it)).map(|it| order[it]);
             let mut hidden = (0..order.len()).filter(|it| !is_visible(*it)).map(|it| order[it].0);
             let conflicts = |other: &Txn| {
-                self.rule == Rule::Snapshot
+                matches!(self.rule, Rule::Snapshot | Rule::UpdateAtomic | Rule::ParallelSnapshot)
                     && writes(txn).any(|(key, _)| written(&other.steps, key).next().is_some())
             };
             let returns_its_state = |(own, key, result): (&[Step], u64, &[i64])| {
@@ -239,13 +269,54 @@ impl<'a> Oracle<'a> {
             };
             if sets.iter().all(|smaller| smaller & !set != 0)
                 && !hidden.any(|other| self.precedes(other, txn) || conflicts(other))
-                && (self.rule != Rule::Causal || visible.clone().all(|(_, its)| its & !set == 0))
+                && (!matches!(self.rule, Rule::Causal | Rule::ParallelSnapshot)
+                    || visible.clone().all(|(_, its)| its & !set == 0))
                 && reads(txn).all(returns_its_state)
             {
                 sets.push(set);
             }
         }
         sets
+    }
+
+    /// Earlier transactions from which dependencies lead to this one; `None` if it has an
+    /// anti-dependency on one that the level makes it see.
+    fn dependencies(&self, txn: &Txn, order: &[Placed<'_>]) -> Option<u32> {
+        let those = |fits: &dyn Fn(&Txn) -> bool| -> u32 {
+            order
+                .iter()
+                .enumerate()
+                .map(|(place, (other, _))| u32::from(fits(other)) << place)
+                .sum()
+        };
+        let writers = |key: u64| those(&|other| written(&other.steps, key).next().is_some());
+        let overwritten = writes(txn).fold(0, |set, (key, _)| set | writers(key));
+        // For each read: its key, the transactions that it saw, and the writers that it missed.
+        let mut results = Vec::new();
+        for (own, key, result) in reads(txn) {
+            let saw = those(&|other| written(&other.steps, key).any(|it| result.contains(&it)));
+            let is_own = written(own, key).any(|value| result.contains(&value));
+            let later = u32::MAX << (u32::BITS - saw.leading_zeros());
+            results.push((key, saw, if is_own { 0 } else { writers(key) & later }));
+        }
+        let mut direct = overwritten | those(&|other| self.precedes(other, txn));
+        direct |= results.iter().fold(0, |set, (_, saw, _)| set | saw);
+        let theirs = (0..order.len()).filter(|place| direct >> place & 1 == 1);
+        let all = theirs.fold(direct, |set, place| set | order[place].1);
+        let mut so_far = 0;
+        for (key, saw, missed) in results {
+            let must_see = match self.rule {
+                Rule::Cursor if written(&txn.steps, key).next().is_some() => writers(key),
+                Rule::Cursor => 0,
+                Rule::MonotonicView => so_far,
+                _ => all,
+            };
+            if missed & must_see != 0 {
+                return None;
+            }
+            so_far |= saw;
+        }
+        Some(all)
     }
 
     /// Versions of a register that a transaction shows, as numbers of commits: those of others that

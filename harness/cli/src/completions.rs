@@ -98,7 +98,7 @@ fn names(arg: &Arg) -> Option<Vec<PossibleValue>> {
             bugs.into_iter().map(|(name, about)| value(name, about)).collect()
         }
         "consistency_model" => {
-            IsolationLevel::ALL.iter().map(|level| PossibleValue::new(level.name())).collect()
+            IsolationLevel::with_names().map(|level| PossibleValue::new(level.name())).collect()
         }
         // The parser's names must be static. The process ends after one script.
         "topic" => {

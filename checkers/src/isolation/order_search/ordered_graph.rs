@@ -138,6 +138,11 @@ impl<'a> OrderedGraph<'a> {
     }
 
     #[inline]
+    pub(super) fn is_removed(&self, decision: u32) -> bool {
+        self.is_removed.get(decision as usize) == Some(&true)
+    }
+
+    #[inline]
     fn place_of(&self, vertex: u32) -> Option<u32> {
         let place = self.places[vertex as usize];
         self.reached.get(place as usize).filter(|(arrow, _)| arrow.to == vertex).map(|_| place)
@@ -165,7 +170,7 @@ impl<'a> OrderedGraph<'a> {
             }
             let mut next = self.newest[from as usize];
             while let Some(&(arrow, before)) = self.added.get(next as usize) {
-                if self.is_removed.get(arrow.decision as usize) != Some(&true) {
+                if !self.is_removed(arrow.decision) {
                     self.follow(arrow, place, end);
                 }
                 (next, count) = (before, count + 1);

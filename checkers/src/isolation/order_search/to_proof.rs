@@ -2,8 +2,8 @@
 
 use tribunal_history::sorted::{SortedMap, SortedSet};
 
-use super::Decision;
 use super::ordered_graph::Arrow;
+use super::{Decision, Part};
 use crate::isolation::dependencies::{Dependencies, Hop, Link};
 use crate::isolation::groups::NONE;
 use crate::isolation::proof::{Basis, Choice, Edge, Proof, Reason};
@@ -12,14 +12,15 @@ use crate::isolation::proof::{Basis, Choice, Edge, Proof, Reason};
 pub(super) fn proof(
     dependencies: &Dependencies<'_>,
     decisions: &[Decision],
-    cycle: &[Arrow],
+    cycle: &[Part],
 ) -> Proof {
-    let versions = &dependencies.analysis.versions;
+    let versions = dependencies.versions();
     let mut used = SortedSet::new();
     let mut links: SortedMap<(u32, u32), Option<Link>> = SortedMap::new();
     let mut waiting = vec![cycle];
-    while let Some(arrows) = waiting.pop() {
-        for arrow in arrows {
+    while let Some(parts) = waiting.pop() {
+        for part in parts {
+            let Part::Arrow(arrow) = part else { continue };
             if arrow.decision == NONE {
                 links.insert((arrow.from, arrow.to), None);
             } else if used.insert(arrow.decision)
@@ -39,7 +40,11 @@ pub(super) fn proof(
     });
     let used: Vec<u32> = used.into_iter().collect();
     let number = |decision: u32| used.partition_point(|it| *it < decision) as u32;
-    let hop = |&Arrow { from, to, decision, read }: &Arrow| {
+    let hop = |part: &Part| {
+        let Arrow { from, to, decision, read } = match *part {
+            Part::Arrow(arrow) => arrow,
+            Part::Known(hop) => return hop,
+        };
         let Some(Decision { first, second, .. }) = decisions.get(decision as usize) else {
             let link = links[&(from, to)].expect("invariant: the graph has these edges");
             return Hop { from, to, link };
@@ -50,8 +55,8 @@ pub(super) fn proof(
             _ => Reason::Rw { read, later, basis },
         })
     };
-    let edges = |arrows: &[Arrow]| -> Vec<Edge> {
-        let mut edges = dependencies.edges(&arrows.iter().map(hop).collect::<Vec<_>>());
+    let edges = |parts: &[Part]| -> Vec<Edge> {
+        let mut edges = dependencies.edges(&parts.iter().map(hop).collect::<Vec<_>>());
         dependencies.analysis.simplify(&mut edges);
         edges
     };

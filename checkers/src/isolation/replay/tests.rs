@@ -42,7 +42,23 @@ fn is_accepted(level: &str, promises: &str, txns: &[&str], lie: fn(&mut [u32])) 
 #[test]
 fn each_level_refuses_what_the_next_weaker_one_accepts() {
     let both = "[append 1 1] [append 2 1]";
-    let cases: [(&str, &str, &[&str]); 10] = [
+    let lost: &[&str] = &["[r 1 nil] [w 1 1]", "[r 1 nil] [w 1 2]"];
+    let fork: &[&str] = &["[w 1 1]", "[w 2 1]", "[r 1 1] [r 2 nil]", "[r 1 nil] [r 2 1]"];
+    let indirect: &[&str] = &["[w 1 1]", "[r 1 1] [w 2 1]", "[r 2 1] [r 1 nil]"];
+    let cases: [(&str, &str, &[&str]); 19] = [
+        ("prefix", "cursor-stability", lost),
+        ("causal", "update-atomic", lost),
+        ("read-committed", "consistent-view", lost),
+        ("cursor-stability", "monotonic-atomic-view", &[both, "[r 1 [1]] [r 2 []]"]),
+        ("monotonic-atomic-view", "read-atomic", &[both, "[r 2 []] [r 1 [1]]"]),
+        ("update-atomic", "consistent-view", indirect),
+        ("consistent-view", "parallel-snapshot-isolation", &["[w 1 1] [r 1 nil]"]),
+        ("parallel-snapshot-isolation", "prefix", fork),
+        (
+            "cursor-stability",
+            "update-atomic",
+            &["[w 1 1] [w 2 1] [r 3 nil]", "[w 1 2] [w 3 1] [r 2 nil]"],
+        ),
         ("read-uncommitted", "read-committed", &["[w 1 1] [w 1 2]", "[r 1 1]"]),
         ("read-uncommitted", "read-committed", &["[append 1 1] [r 1 [1 2]]", "[append 1 2]"]),
         ("read-uncommitted", "read-committed", &["[r 1 [1]] [append 1 1]"]),

@@ -1,4 +1,5 @@
-//! Replay of read atomic and causal: no read misses a write of a transaction that its own sees.
+//! Replay of monotonic atomic view, read atomic and causal: no read misses a write of a
+//! transaction that its own sees.
 
 use tribunal_history::sorted::SortedMap;
 
@@ -13,7 +14,7 @@ const WIDTH: usize = 8;
 /// For each process of a pass, one more than the place of a commit.
 type Clock = [u32; WIDTH];
 
-const FLAW: &str = "misses a write of a transaction that it sees";
+pub(super) const FLAW: &str = "misses a write of a transaction that it sees";
 
 fn joined(one: Clock, other: Clock) -> Clock {
     std::array::from_fn(|column| one[column].max(other[column]))
@@ -21,9 +22,70 @@ fn joined(one: Clock, other: Clock) -> Clock {
 
 impl Replay<'_> {
     /// Key of each read of a transaction, and the number of writes of others that it saw.
-    fn reads_of(&self, txn: u32) -> impl Iterator<Item = (u32, usize)> {
+    pub(super) fn reads_of(&self, txn: u32) -> impl Iterator<Item = (u32, usize)> {
         let all = self.all;
         all.steps_of(txn).filter_map(move |step| Some((all.step(step).key, self.seen(step)?)))
+    }
+
+    /// Place of the first commit that a read of the transaction missed; [`NONE`] if there is none.
+    pub(super) fn first_missed(&self, txn: u32) -> u32 {
+        let missed = self.reads_of(txn).filter_map(|(key, seen)| self.log.get(key).get(seen));
+        missed.map(|write| self.committed_at(*write)).min().unwrap_or(NONE)
+    }
+
+    /// Transactions whose values a read returned, the last first, if they committed from `since` on.
+    fn writers(&self, (key, seen): (u32, usize), since: u32) -> impl Iterator<Item = u32> {
+        let first = if self.all.datatype == Datatype::List { 0 } else { seen.max(1) - 1 };
+        let writers = self.log.get(key)[first..seen].iter().map(|write| self.all.txn(*write));
+        writers.rev().take_while(move |writer| self.place(*writer) >= since)
+    }
+
+    /// A read sees the transactions whose values the earlier reads of its own returned.
+    pub(super) fn check_monotonic(&self) -> Result<(), Obstacle> {
+        let all = self.all;
+        // For each key, a transaction and the number of writes that its further reads must see.
+        let mut least = vec![(NONE, 0); all.keys.len()];
+        let mut seen_by = vec![NONE; all.calls.len()];
+        for &txn in &self.execution.commits {
+            let since = self.first_missed(txn);
+            for (key, seen) in self.reads_of(txn) {
+                self.require(
+                    least[key as usize].0 != txn || least[key as usize].1 <= seen,
+                    txn,
+                    FLAW,
+                )?;
+                for writer in self.writers((key, seen), since) {
+                    if std::mem::replace(&mut seen_by[writer as usize], txn) == txn {
+                        continue;
+                    }
+                    self.meter.pass(all.steps_of(writer).len() as u64)?;
+                    for step in all.steps_of(writer) {
+                        let (known, length) = (
+                            &mut least[all.step(step).key as usize],
+                            self.length[step as usize] as usize,
+                        );
+                        *known = (txn, if known.0 == txn { known.1.max(length) } else { length });
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// A transaction sees the writes of the earlier ones of its process.
+    pub(super) fn check_own_writes(&self) -> Result<(), Obstacle> {
+        let all = self.all;
+        for key in 0..all.keys.len() as u32 {
+            let mut written = SortedMap::new();
+            for own in self.transactions_on(key) {
+                let txn = all.txn(own[0]);
+                let least = written.entry(all.call(txn).process).or_insert(0);
+                let mut seen = own.iter().filter_map(|step| self.seen(*step));
+                self.require(seen.all(|seen| seen >= *least as usize), txn, FLAW)?;
+                *least = own.iter().map(|step| self.length[*step as usize]).fold(*least, u32::max);
+            }
+        }
+        Ok(())
     }
 
     /// A transaction sees those whose values its reads returned.
@@ -41,14 +103,10 @@ impl Replay<'_> {
             let misses = |key: u32, write: u32| {
                 write != NONE && least[key as usize] < self.length[write as usize] as usize
             };
-            // The reads miss no write that committed before this place.
-            let missed = reads.iter().filter_map(|&(key, seen)| self.log.get(key).get(seen));
-            let since = missed.map(|write| self.committed_at(*write)).min().unwrap_or(NONE);
+            let since = self.first_missed(txn);
             // A single read ends at a commit, so it has all writes to its key of those before.
-            for &(key, seen) in reads.iter().filter(|_| reads.len() > 1) {
-                let first = if all.datatype == Datatype::List { 0 } else { seen.max(1) - 1 };
-                let writers = self.log.get(key)[first..seen].iter().map(|write| all.txn(*write));
-                for writer in writers.rev().take_while(|writer| self.place(*writer) >= since) {
+            for &read in reads.iter().filter(|_| reads.len() > 1) {
+                for writer in self.writers(read, since) {
                     self.meter.pass(1)?;
                     if std::mem::replace(&mut seen_by[writer as usize], txn) == txn {
                         continue;

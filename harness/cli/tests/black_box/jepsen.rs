@@ -76,7 +76,7 @@ fn refusals_name_what_to_type_instead() {
         ("run --consistency-model serializable", "has no transactions"),
         ("run -w bank --consistency-model read-committed", "may lose money"),
         ("run -w wr --consistency-model PL-3,monotonic-atomic-view", "give read-atomic"),
-        ("check - --consistency-model PL-2+", "give snapshot-isolation"),
+        ("check - --consistency-model PL-FCV", "give snapshot-isolation"),
     ] {
         call(&Tribunal::new(), line).exits(64).prints(tip);
     }

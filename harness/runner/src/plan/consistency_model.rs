@@ -23,7 +23,7 @@ pub fn isolation_levels(names: &str) -> Result<IsolationLevels, Failure> {
     IsolationLevels::named(names).map_err(|name| match IsolationLevels::advice(name) {
         Some(advice) => usage(format!("no checker decides the consistency model '{name}'"), advice),
         None => {
-            let known: Vec<_> = IsolationLevel::ALL.iter().map(|level| level.name()).collect();
+            let known: Vec<_> = IsolationLevel::with_names().map(IsolationLevel::name).collect();
             suggest::unknown("consistency model", name, &known)
         }
     })
@@ -87,7 +87,14 @@ impl PreparedTest {
         if !self.system.claim_of(&self.plan).rungs.iter().any(|it| is_about_isolation(it.promise)) {
             return refuse("has no claimed level to replace", "add a level to the system's claim");
         }
-        match promise_of(isolation_levels(names)?, object) {
+        let levels = isolation_levels(names)?;
+        let keeps_money = |level: IsolationLevel| {
+            IsolationLevel::named("pl-2+").is_some_and(|it| level.implies(it))
+        };
+        match promise_of(levels, object) {
+            None if levels.iter().any(keeps_money) => {
+                refuse("has no checker for this level", "use --workload append")
+            }
             None => refuse("may lose money at this level", "use --workload append"),
             promise => Ok(promise),
         }
