@@ -42,7 +42,7 @@ pub use inference::Inference;
 pub use level::IsolationLevel;
 pub use levels::IsolationLevels;
 
-use tribunal_history::{Finding, Record};
+use tribunal_history::{EventKind, Finding, History, Record};
 
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
@@ -101,6 +101,14 @@ impl Isolation {
     #[must_use]
     pub const fn at_levels(self, levels: IsolationLevels) -> Isolation {
         Isolation { levels: Some(levels), ..self }
+    }
+
+    /// Memory in bytes that a check of these transactions needs at least. With less in
+    /// [`Budget::bytes`] its verdict is *unknown*, unless they have keys. O(events).
+    pub fn least_bytes(history: &History) -> u64 {
+        let invocations = history.events().iter().filter(|it| it.kind == EventKind::Invoke);
+        let steps = invocations.map(|it| history.values().list(it.value).map_or(0, <[_]>::len));
+        steps.map(|steps| decide::TRANSACTION_BYTES + steps as u64 * decide::STEP_BYTES).sum()
     }
 
     /// The same checker with further promises about the order of each key's writes.

@@ -15,4 +15,5 @@ pub(crate) mod online;
 pub(crate) mod operations;
 pub(crate) mod recorder;
 pub(crate) mod report;
+pub(crate) mod superseded;
 pub(crate) mod witness;

@@ -21,8 +21,8 @@ use crate::{Budget, Malformed};
 
 /// Upper bounds of the memory for each transaction and each step in bytes, without the parts that
 /// [`Meter::reserve`] counts as they grow.
-const TRANSACTION_BYTES: u64 = 160;
-const STEP_BYTES: u64 = 80;
+pub(super) const TRANSACTION_BYTES: u64 = 160;
+pub(super) const STEP_BYTES: u64 = 80;
 
 /// Largest number of steps and transactions together, so that numbers of edges fit into 32 bits.
 const ITEMS_MAX: u64 = 400_000_000;

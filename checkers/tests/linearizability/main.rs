@@ -20,3 +20,4 @@ mod oracle;
 mod recorder;
 mod sequential_spec;
 mod stateright;
+mod superseded;

@@ -10,7 +10,8 @@ use std::path::Path;
 use tribunal_history::reading::ReadOptions;
 use tribunal_reports::render_html;
 use tribunal_runner::unstable::check::{
-    Judge, Judged, ModelFlags, Programs, Subject, Target, model_named, refuse_overwrite, targets,
+    Judge, Judged, ModelFlags, Programs, Subject, Target, Window, model_named, refuse_overwrite,
+    targets,
 };
 use tribunal_runner::unstable::{parse_time, without_controls};
 
@@ -45,6 +46,7 @@ pub(crate) fn command(cli: &Cli, args: &CheckArgs) -> Result<Exit, Failure> {
         limit,
         states,
         bytes,
+        window: Window { operations: args.window(), keys_finish: args.keys_finish },
     };
     let targets = targets(context, &args.targets)?;
     if let Some(report) = &args.report {

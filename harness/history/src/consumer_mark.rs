@@ -13,6 +13,14 @@ pub enum ConsumerMark {
 }
 
 impl ConsumerMark {
+    /// The same mark for another table of values.
+    pub(crate) fn with_values(self, copy: &mut dyn FnMut(ValueId) -> ValueId) -> ConsumerMark {
+        match self {
+            ConsumerMark::Rewound => self,
+            ConsumerMark::Rebalanced(partitions) => ConsumerMark::Rebalanced(copy(partitions)),
+        }
+    }
+
     /// Mark for a list of events such as `{:type :revoked, :keys [1 2]}`; `None` if they name no
     /// partition.
     pub(crate) fn of_rebalances(events: ValueId, values: &mut Values) -> Option<ConsumerMark> {

@@ -1,5 +1,7 @@
 //! History of the clients' operations: events in order, and the same events paired into calls.
 
+mod dropping;
+
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use foldhash::fast::FixedState;

@@ -8,6 +8,7 @@ mod guess;
 mod infer;
 mod jepsen;
 mod judge;
+mod parts;
 mod programs;
 mod recorded;
 mod row;
@@ -27,6 +28,7 @@ use crate::suggest;
 
 pub use destination::{refuse_overwrite, would_damage_run};
 pub use judge::{Judge, Judged};
+pub use parts::Window;
 pub use programs::Programs;
 pub use row::Row;
 pub use settings::{ModelFlags, flags};

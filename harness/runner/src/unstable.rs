@@ -38,7 +38,7 @@ pub use crate::text::{quoted, without_controls};
 /// Checks of recorded histories.
 pub mod check {
     pub use crate::check::{
-        Judge, Judged, ModelFlags, Programs, Row, Subject, Target, flags, model_named,
+        Judge, Judged, ModelFlags, Programs, Row, Subject, Target, Window, flags, model_named,
         refuse_overwrite, targets, would_damage_run,
     };
 }

@@ -40,7 +40,7 @@ To check a history without its run, pass it on standard input:
   tribunal check - < store/latest/history.jsonl
 
 \x1b[1mFiles\x1b[0m are JSON lines, JSON, EDN or logs as written by Tribunal, Jepsen, Knossos,
-elle-cli and Porcupine, optionally compressed with gzip or zstd. Each file is checked alone. With
+elle-cli, Porcupine and Plume, optionally compressed with gzip or zstd. Each is checked alone. With
 several files, the exit code is that of the worst result, and --format json prints a list."
 )]
 pub(crate) struct CheckArgs {
@@ -97,9 +97,24 @@ pub(crate) struct CheckArgs {
     /// Largest memory of a check in MiB, besides the history itself.
     #[arg(long, value_name = "MIB", default_value_t = 1_024)]
     pub memory: u64,
+    /// Judge a file after this many operations, and drop those that no longer matter; 0 keeps all
+    /// [default: 1000000, or 0 with --report]
+    #[arg(long, value_name = "OPERATIONS")]
+    window: Option<u64>,
+    /// Drop each key that half a window has not used; it must not be used again.
+    #[arg(long)]
+    pub keys_finish: bool,
     /// Write a report; for a single history only.
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
+}
+
+impl CheckArgs {
+    /// Value of `--window`. A report shows all operations, unless a flag asks to drop some.
+    pub(super) fn window(&self) -> u64 {
+        let keeps_all = self.report.is_some() && !self.keys_finish;
+        self.window.unwrap_or(if keeps_all { 0 } else { 1_000_000 })
+    }
 }
 
 /// Values of `--written`.

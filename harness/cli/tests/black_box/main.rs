@@ -22,6 +22,7 @@ mod kubernetes;
 mod lenient;
 mod list_runs;
 mod live;
+mod long_files;
 mod maelstrom;
 mod maelstrom_grades;
 mod manual;

@@ -1,6 +1,7 @@
 //! Builds a history from parsed entries: fills in missing fields and reports invalid entries.
 
 mod operations;
+mod parts;
 
 use std::fmt::Display;
 
@@ -41,6 +42,8 @@ pub(super) struct Assembler {
     pub(super) invocations: Invocations,
     pub(super) history: History,
     pub(super) notes: Notes,
+    /// Number of events after which a part of the history is judged.
+    pub(super) part_end: usize,
     options: ReadOptions,
     warnings: Vec<String>,
     /// Line of each event.
@@ -71,6 +74,7 @@ impl Assembler {
             invocations: Invocations::Required,
             history: History::new(),
             notes,
+            part_end: usize::MAX,
             options,
             warnings: Vec::new(),
             lines: Vec::new(),
@@ -221,7 +225,7 @@ impl Assembler {
         }
         if kind != EventKind::Invoke && self.may_lack_invocation() {
             // Nothing says that two such transactions belong to one client.
-            self.process_max = (self.history.len() / 2) as u32;
+            self.process_max = (self.history.len() as u64 / 2 + self.notes.dropped) as u32;
             return Ok(ProcessId(self.process_max));
         }
         let (key, value) = self.split(entry)?;
@@ -281,7 +285,7 @@ impl Assembler {
             ));
         }
         let is_only_of_others = self.notes.others > 0 && self.notes.lost == 0;
-        if self.history.is_empty() && !is_only_of_others {
+        if self.history.is_empty() && self.notes.dropped == 0 && !is_only_of_others {
             return Err(ReadError::Empty { warnings: self.warnings });
         }
         let faults = self.settle_times();

@@ -29,7 +29,8 @@ pub(super) enum Layout {
     JsonArray,
 }
 
-/// Adds entries until the next one needs the general reader. `members` is reused memory.
+/// Adds entries until the next one needs the general reader, or a part is full. `members` is reused
+/// memory.
 ///
 /// # Errors
 /// If the assembler refuses an entry.
@@ -60,6 +61,9 @@ fn entries<const JSON: bool>(
         let Scanner { at, lines, line_began, .. } = scanner;
         source.consume_entry(at, lines, line_began);
         assembler.add(&entry)?;
+        if assembler.is_part_full() {
+            return Ok(());
+        }
     }
 }
 

@@ -12,7 +12,7 @@ use super::forms::Forms;
 use super::lexer::{Lexer, TextKind, Token};
 use super::source::{ReadFailure, Source};
 use super::unpack::explain;
-use super::{ReadError, short};
+use super::{PartJudge, ReadError, short};
 use crate::{EventKind, ValueId, Values};
 
 /// Maximum number of bytes to keep of a nemesis value.
@@ -25,11 +25,35 @@ const LOGGERS: [&[u8]; 2] = [b"jepsen.print", b"jepsen.util"];
 pub(super) fn read_log(
     source: &mut Source<'_>,
     assembler: &mut Assembler,
+    judge: &mut Option<&mut dyn PartJudge>,
 ) -> Result<(), ReadError> {
     let mut parts = Forms::new(Source::empty(), Lexer::Edn);
-    let mut line = Vec::new();
     let mut has_operations = false;
-    loop {
+    each_line(source, assembler, judge, |line, number, assembler| {
+        let Some(found) = find_operation(line) else {
+            assembler.notes.other_lines += 1;
+            return Ok(());
+        };
+        has_operations = true;
+        let entry = operation(&mut parts, &found, number, assembler.values())?;
+        assembler.add(&entry)
+    })?;
+    if has_operations {
+        return Ok(());
+    }
+    Err(ReadError::Unknown("no line contains an operation; give JSON, EDN or a log of Jepsen"))
+}
+
+/// Passes each line to `read`, with its number. An error in a last line without a line feed only
+/// means that the file is cut.
+pub(super) fn each_line(
+    source: &mut Source<'_>,
+    assembler: &mut Assembler,
+    judge: &mut Option<&mut dyn PartJudge>,
+    mut read: impl FnMut(&[u8], u64, &mut Assembler) -> Result<(), ReadError>,
+) -> Result<(), ReadError> {
+    let mut line = Vec::new();
+    while assembler.goes_on(judge) {
         let number = source.line();
         let is_finished = match take_line(source, &mut line) {
             Ok(Some(is_finished)) => is_finished,
@@ -43,14 +67,7 @@ pub(super) fn read_log(
                 continue;
             }
         };
-        let Some(found) = find_operation(&line) else {
-            assembler.notes.other_lines += 1;
-            continue;
-        };
-        has_operations = true;
-        let read = operation(&mut parts, &found, number, assembler.values())
-            .and_then(|entry| assembler.add(&entry));
-        match read {
+        match read(&line, number, assembler) {
             Err(ReadError::Line { line, .. }) if !is_finished && assembler.has_begun() => {
                 assembler.cut(format!("line {line} is unfinished and was cut"));
             }
@@ -60,10 +77,7 @@ pub(super) fn read_log(
             other => other?,
         }
     }
-    if has_operations {
-        return Ok(());
-    }
-    Err(ReadError::Unknown("no line contains an operation; give JSON, EDN or a log of Jepsen"))
+    Ok(())
 }
 
 /// Reads a line without its line feed. Returns true if there was a line feed, false if the file

@@ -1,5 +1,5 @@
-//! Reads histories in all supported formats: those of Tribunal, Jepsen, elle-cli and Porcupine,
-//! compressed or not.
+//! Reads histories in all supported formats: those of Tribunal, Jepsen, elle-cli, Porcupine and
+//! Plume, compressed or not.
 //!
 //! [`read`] detects the format by the first bytes and reads the rest as a stream. Missing fields
 //! (times, indexes, values that a completion does not repeat) are filled in and counted in
@@ -18,6 +18,7 @@
 //!
 //! Memory is bounded: besides the history, a reader stores one entry of at most [`FORM_BYTES_MAX`]
 //! bytes. No parser recurses more than 16 lists deep. Time is linear in the length of the input.
+//! With [`read_in_parts`], the caller can drop operations from the history on the way.
 
 mod answers;
 mod assemble;
@@ -40,6 +41,8 @@ mod nemesis_action;
 mod notes;
 pub(crate) mod number;
 mod options;
+mod parts;
+mod plume;
 mod read;
 mod scanner;
 mod source;
@@ -59,7 +62,8 @@ pub use error::ReadError;
 pub use keys::{KeysInValues, split_keys};
 pub use notes::Notes;
 pub use options::ReadOptions;
-pub use read::{Parsed, read, read_literally, read_own_object};
+pub use parts::{AfterPart, PartJudge};
+pub use read::{Parsed, read, read_in_parts, read_literally, read_own_object};
 pub use source::FORM_BYTES_MAX;
 pub use steps::are_steps;
 pub use unpack::Packing;

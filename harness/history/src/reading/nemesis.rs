@@ -188,6 +188,11 @@ impl<'a> FaultDraft<'a> {
 }
 
 impl Nemesis {
+    /// Follows a removal of events. `moved` gives the new position for an old one.
+    pub(super) fn move_events(&mut self, moved: &dyn Fn(usize) -> usize) {
+        self.actions.iter_mut().for_each(|action| action.events = moved(action.events));
+    }
+
     /// Adds an entry on `line` that follows `events` events. Ignores all entries after the first
     /// 2,000.
     pub(super) fn add(

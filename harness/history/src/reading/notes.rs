@@ -51,6 +51,10 @@ pub struct Notes {
     /// Whether a function that usually repeats its argument got another answer. Otherwise
     /// [`super::Answers::of`] and [`super::fill_in_elements`] find nothing.
     pub has_other_answers: bool,
+    /// Operations that a [`super::PartJudge`] has dropped.
+    pub dropped: u64,
+    /// Whether the file has the text format of Plume, which counts as [`Format::Log`].
+    pub is_plume: bool,
     /// Whether a read ended `ok` without the field `value`.
     pub(super) has_read_without_value: bool,
     /// Whether a read ended `ok` with the field `value`.
@@ -79,6 +83,8 @@ impl Notes {
             mended: 0,
             has_only_completions: false,
             has_other_answers: false,
+            dropped: 0,
+            is_plume: false,
             has_read_without_value: false,
             has_read_with_value: false,
             misnamed_key: None,
@@ -97,6 +103,7 @@ impl Notes {
     /// Describes all counters above zero, for a history with `events` events. Does not mention
     /// indexes if no entry has one: many files have none, and the reader does not need them.
     pub fn describe(&self, events: usize) -> Vec<String> {
+        let events = events + 2 * self.dropped as usize;
         // The invocations that the reader added are no entries of the file.
         let events = if self.has_only_completions { events / 2 } else { events };
         let names: Vec<_> = self.other_names.iter().map(String::as_str).collect();
@@ -121,6 +128,9 @@ impl Notes {
             .collect();
         if events > 0 && self.times_missing >= events as u64 {
             lines.push("no times in the file: line or event numbers are shown instead".into());
+        }
+        if self.is_plume {
+            lines.push("read as Plume's text format: the value 0 is nil, the initial value".into());
         }
         if self.has_only_completions {
             lines.push("no invocations in the file: real time is not judged".into());

@@ -8,12 +8,13 @@ use super::encoding::decode;
 use super::json::JsonState;
 use super::lexer::Lexer;
 use super::log::read_log;
+use super::plume::{is_plume, read_plume};
 use super::source::{ReadFailure, Source};
 use super::stream::{Readers, read_forms};
 use super::unpack::{explain, unpack};
 use super::{
-    Answers, Format, KeysInValues, Notes, ReadError, ReadOptions, Written, fill_in_elements,
-    split_keys,
+    Answers, Format, KeysInValues, Notes, PartJudge, ReadError, ReadOptions, Written,
+    fill_in_elements, split_keys,
 };
 use crate::{FaultRecord, History};
 
@@ -59,7 +60,22 @@ pub fn read_literally(
     options: &ReadOptions,
     stop: &dyn Fn() -> bool,
 ) -> Result<Parsed, ReadError> {
-    assemble(None, Readers::Both, (&mut from, stop), options, Invocations::Optional, false)
+    assemble((&mut from, stop), options, Way { invocations: Invocations::Optional, ..Way::USUAL })
+}
+
+/// As [`read_literally`], and shows the history to `judge` whenever it has grown enough. The result
+/// lacks the operations that the judge dropped, and the rest of the file if it stopped the reading.
+///
+/// # Errors
+/// As [`read_literally`].
+pub fn read_in_parts(
+    mut from: impl Read,
+    options: &ReadOptions,
+    stop: &dyn Fn() -> bool,
+    judge: &mut dyn PartJudge,
+) -> Result<Parsed, ReadError> {
+    let way = Way { invocations: Invocations::Optional, judge: Some(judge), ..Way::USUAL };
+    assemble((&mut from, stop), options, way)
 }
 
 /// As [`read_literally`], for a model or checker of the user: values are any JSON, and no function
@@ -72,7 +88,7 @@ pub fn read_own_object(
     options: &ReadOptions,
     stop: &dyn Fn() -> bool,
 ) -> Result<Parsed, ReadError> {
-    assemble(None, Readers::Both, (&mut from, stop), options, Invocations::Required, true)
+    assemble((&mut from, stop), options, Way { has_own_object: true, ..Way::USUAL })
 }
 
 /// Reads a history that is known to be in JSON lines, as those of runs are.
@@ -88,7 +104,7 @@ pub(super) fn read_as(
     options: &ReadOptions,
 ) -> Result<Parsed, ReadError> {
     let mut parsed =
-        assemble(format, readers, (&mut from, &|| false), options, Invocations::Required, false)?;
+        assemble((&mut from, &|| false), options, Way { format, readers, ..Way::USUAL })?;
     if parsed.is_ours {
         return Ok(parsed);
     }
@@ -121,14 +137,31 @@ impl Read for Stoppable<'_> {
     }
 }
 
-/// Builds the history of a file's entries. Not generic, so that the decoders are compiled once.
-fn assemble(
+/// Differences between the functions that read a history.
+struct Way<'a> {
+    /// Format of the file; `None` to detect it.
     format: Option<Format>,
     readers: Readers,
-    (from, stop): (&mut dyn Read, &dyn Fn() -> bool),
-    options: &ReadOptions,
     invocations: Invocations,
     has_own_object: bool,
+    judge: Option<&'a mut dyn PartJudge>,
+}
+
+impl<'a> Way<'a> {
+    const USUAL: Way<'a> = Way {
+        format: None,
+        readers: Readers::Both,
+        invocations: Invocations::Required,
+        has_own_object: false,
+        judge: None,
+    };
+}
+
+/// Builds the history of a file's entries. Not generic, so that the decoders are compiled once.
+fn assemble(
+    (from, stop): (&mut dyn Read, &dyn Fn() -> bool),
+    options: &ReadOptions,
+    Way { format, readers, invocations, has_own_object, mut judge }: Way<'_>,
 ) -> Result<Parsed, ReadError> {
     let (bytes, unpacking) = unpack(from, options.unpacked_bytes_max)?;
     // After unpacking, because a few compressed bytes can take long to read.
@@ -149,14 +182,16 @@ fn assemble(
     };
     let mut assembler = Assembler::new(*options, Notes::new(format, unpacking.packing));
     assembler.invocations = invocations;
+    assembler.part_end = judge.as_ref().map_or(usize::MAX, |judge| judge.first_length());
     assembler.history.test.own.object = has_own_object && format != Format::Log;
     match format {
         Format::JsonLines | Format::JsonArray => {
             let lexer = Lexer::Json(JsonState::new(has_lines && format == Format::JsonLines));
-            read_forms(&mut source, lexer, readers, &mut assembler)?;
+            read_forms(&mut source, lexer, readers, &mut assembler, &mut judge)?;
         }
-        Format::Edn => read_forms(&mut source, Lexer::Edn, readers, &mut assembler)?,
-        Format::Log => read_log(&mut source, &mut assembler)?,
+        Format::Edn => read_forms(&mut source, Lexer::Edn, readers, &mut assembler, &mut judge)?,
+        Format::Log if is_plume(begins) => read_plume(&mut source, &mut assembler, &mut judge)?,
+        Format::Log => read_log(&mut source, &mut assembler, &mut judge)?,
     }
     if source.zeros() > 0 {
         assembler.cut(format!("it ends in {} zero bytes, which were ignored", source.zeros()));

@@ -1,6 +1,5 @@
 //! Reads entries in EDN and JSON, one after another or in one list.
 
-use super::ReadError;
 use super::assemble::Assembler;
 use super::direct;
 use super::entry::{entry, tuple};
@@ -8,6 +7,7 @@ use super::forms::Forms;
 use super::lexer::{Lexer, Token};
 use super::source::{ReadFailure, Source};
 use super::unpack::explain;
+use super::{PartJudge, ReadError};
 
 /// Position in relation to the list of entries.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -51,6 +51,7 @@ pub(super) fn read_forms<'a>(
     lexer: Lexer,
     readers: Readers,
     assembler: &mut Assembler,
+    judge: &mut Option<&mut dyn PartJudge>,
 ) -> Result<(), ReadError> {
     let mut forms = Forms::new(std::mem::replace(source, Source::empty()), lexer);
     let mut progress = Progress { place: StreamPosition::Start, is_first: true };
@@ -61,6 +62,9 @@ pub(super) fn read_forms<'a>(
         let is_direct = is_between && readers == Readers::Both && !forms.has_own_object;
         if let Some(layout) = forms.lexer.layout().filter(|_| is_direct) {
             direct::read_entries(&mut forms.source, layout, &mut members, assembler)?;
+        }
+        if !assembler.goes_on(judge) {
+            break Ok(());
         }
         match step(&mut forms, &mut progress, assembler) {
             Ok(Ok(Step::Read)) => {}

@@ -71,6 +71,11 @@ impl Times {
         Nanos(u64::try_from(nanos).unwrap_or(0))
     }
 
+    /// Follows a removal of events. `moved` gives the new position for an old one.
+    pub(super) fn move_events(&mut self, moved: &dyn Fn(usize) -> usize) {
+        self.whole_until = self.whole_until.map(moved);
+    }
+
     /// Time of the previous entry.
     pub(super) const fn last(&self) -> Option<Nanos> {
         self.last

@@ -6,7 +6,9 @@ mod golden;
 mod lenient;
 mod mutations;
 mod packed;
+mod parts;
 mod people;
+mod plume;
 mod values;
 
 use std::path::{Path, PathBuf};

@@ -32,6 +32,10 @@ pub(super) enum Cut {
     File,
     /// The run did not finish.
     Run,
+    /// The reading ended after a violation.
+    Violation,
+    /// The reading ended because the check of the transactions so far needs too much memory.
+    Memory,
 }
 
 /// Differences between the recorded events and the history that is checked.
@@ -57,6 +61,11 @@ impl Losses {
         let mut gates = Vec::new();
         let cut = self.cut.map(|cut| match cut {
             Cut::File => ("its end is missing", "check a whole file"),
+            Cut::Violation => ("the reading ended at a violation", "give --window 0 to read on"),
+            Cut::Memory => (
+                "the reading ended, because these transactions already need more than --memory",
+                "give more, as --memory 8000; transactions are judged only as a whole",
+            ),
             Cut::Run => {
                 ("the run was killed or is still running", "wait for its end, or repeat it")
             }

@@ -11,10 +11,11 @@ use tribunal_workloads::{Workload, user_workload};
 use super::dialect::Dialect;
 use super::guess::{Guess, worst};
 use super::infer::{Evidence, infer};
+use super::parts::{Earlier, Parts, Window};
 use super::programs::Programs;
 use super::row::Row;
 use super::settings::ModelFlags;
-use super::subject::Subject;
+use super::subject::{Reading, Subject};
 use super::targets::Target;
 use super::transactions::{isolation_model, needs_real_time, with_unique_writes};
 use super::verdict::conclude;
@@ -53,6 +54,8 @@ pub struct Judge<'a> {
     pub states: u64,
     /// Largest memory of a check.
     pub bytes: u64,
+    /// Limit on the operations of a file that stay in memory.
+    pub window: Window,
 }
 
 /// Model that a history is checked against.
@@ -88,14 +91,17 @@ impl Judge<'_> {
     fn judge(&self, target: &Target, warnings: &mut Warnings<'_>) -> Result<Judged, Failure> {
         let began = Instant::now();
         let limit = TimeLimit { began, length: self.limit.to_duration() };
-        let reading = (&self.options, limit, self.programs.are_given());
+        let stop = move || limit.is_over();
+        let budget = Budget { states: self.states, bytes: self.bytes, stop: &stop };
+        let mut parts = Parts::new(self, &budget);
+        let (options, is_for_programs) = (&self.options, self.programs.are_given());
+        let reading = Reading { options, limit, is_for_programs, parts: Some(&mut parts) };
         let mut subject = Subject::read(target, self.context, reading, warnings)?;
         let (mut model, mut found) = (None, Vec::new());
         if !subject.record.history.is_empty() {
-            let stop = move || limit.is_over();
-            let budget = Budget { states: self.states, bytes: self.bytes, stop: &stop };
             let name;
-            (name, found) = self.check(&mut subject, &budget, warnings)?;
+            (name, found) = self.check(&mut subject, parts.earlier(), &budget, warnings)?;
+            parts.conclude(&mut subject, &mut found)?;
             if let Some(folder) = &subject.folder {
                 record_recheck(folder, &found, warnings);
             }
@@ -112,6 +118,7 @@ impl Judge<'_> {
     fn check(
         &self,
         subject: &mut Subject,
+        earlier: Option<&Earlier>,
         budget: &Budget<'_>,
         warnings: &mut Warnings<'_>,
     ) -> Result<(&'static str, Vec<Finding>), Failure> {
@@ -126,7 +133,7 @@ impl Judge<'_> {
                 "own",
                 judges.all().iter().flat_map(|it| it.check(&subject.record, budget)).collect(),
             ),
-            None => self.against_model(subject, budget, warnings)?,
+            None => self.against_model(subject, earlier, budget, warnings)?,
         };
         match found.iter().find(|finding| finding.anomaly == Finding::BROKEN) {
             Some(it) => {
@@ -229,6 +236,18 @@ impl Judge<'_> {
         Ok(Model { named, settings, checker, note: evidence.map(|it| it.note(named.name)) })
     }
 
+    /// Makes the checker for the subject's history: that of its dropped operations, if it has any.
+    pub(super) fn model_after(
+        &self,
+        subject: &Subject,
+        earlier: Option<&Earlier>,
+        dialect: Dialect,
+    ) -> Result<Model, Failure> {
+        let named = earlier.map(|it| it.named).or(self.model);
+        let model = self.model_of((subject, &subject.record.history), named, dialect)?;
+        Ok(Model { note: earlier.map_or(model.note, |it| it.note.clone()), ..model })
+    }
+
     /// Checks the history of a run as the run did. Stores the violations that the claim allows in
     /// the subject, and returns the other findings.
     fn against_claim(
@@ -250,6 +269,7 @@ impl Judge<'_> {
     fn against_model(
         &self,
         subject: &mut Subject,
+        earlier: Option<&Earlier>,
         budget: &Budget<'_>,
         warnings: &mut Warnings<'_>,
     ) -> Result<(&'static str, Vec<Finding>), Failure> {
@@ -264,10 +284,7 @@ impl Judge<'_> {
             }
             failure
         };
-        let model_of = |dialect| {
-            let model = self.model_of((subject, &subject.record.history), self.model, dialect);
-            model.map_err(with_keys)
-        };
+        let model_of = |dialect| self.model_after(subject, earlier, dialect).map_err(with_keys);
         let (mut model, mut decided) = (model_of(reading.dialect)?, None);
         if self.model.is_none() && model.named.name == "long-fork" {
             let found = model.checker.check(&subject.record, budget);

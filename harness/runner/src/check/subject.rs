@@ -5,7 +5,7 @@ use std::io::{ErrorKind, Read};
 use std::path::Path;
 
 use tribunal_engine::RunFolder;
-use tribunal_history::reading::{Format, ReadError, ReadOptions};
+use tribunal_history::reading::{Format, Parsed, PartJudge, ReadError, ReadOptions};
 use tribunal_history::{
     Amendment, BugSet, Cause, Check, Claim, Environment, EventKind, History, Nanos, Plan, Record,
     RunState, Schedule, Seed, Status, Trial, UnsupportedOperation, Verdict, reading,
@@ -28,8 +28,15 @@ use crate::store::find_folder;
 /// Largest number of characters of a name in a message.
 const NAME_MAX: usize = 200;
 
-/// Options of the reader, its time limit, and whether programs of the user get the values.
-type Reading<'a> = (&'a ReadOptions, TimeLimit, bool);
+/// Way of reading a history.
+pub(super) struct Reading<'a> {
+    pub options: &'a ReadOptions,
+    pub limit: TimeLimit,
+    /// Whether programs of the user get the values.
+    pub is_for_programs: bool,
+    /// Judge of the parts of a file that belongs to no run.
+    pub parts: Option<&'a mut dyn PartJudge>,
+}
 
 /// History and its origin.
 #[derive(Debug)]
@@ -58,6 +65,10 @@ pub struct Subject {
     pub(super) losses: Losses,
     /// Gates that failed before the check.
     pub doubts: Vec<Check>,
+    /// Number of operations that were judged while the file was read, and are not in the record.
+    pub(super) dropped: u64,
+    /// Whether both reads and writes succeeded among those operations.
+    pub(super) had_successes: bool,
 }
 
 /// Observations of the reader on which the check depends; see [`reading::Notes`].
@@ -84,7 +95,38 @@ impl Subject {
             guesses: Vec::new(),
             losses: Losses::default(),
             doubts: Vec::new(),
+            dropped: 0,
+            had_successes: false,
         }
+    }
+
+    /// Subject of a file with this name.
+    pub(super) fn of_parsed(parsed: Parsed, name: &str) -> Subject {
+        let notes = &parsed.notes;
+        let losses = Losses {
+            cut: parsed.is_cut.then_some(Cut::File),
+            left_out: notes.lost,
+            opened: 0,
+            renamed: notes.resumed,
+            is_changed: false,
+        };
+        let (format, is_foreign) = (notes.format, !parsed.is_ours);
+        let reading::Notes {
+            has_only_completions, has_other_answers, misnamed_key, dropped, ..
+        } = *notes;
+        let hints = Hints { has_only_completions, has_other_answers, misnamed_key };
+        let notes = notes.describe(parsed.history.len());
+        let record = Record { history: parsed.history, faults: parsed.faults, ..Record::default() };
+        let lines = Some(parsed.lines);
+        let mut trial = bare_trial(name);
+        let families: BTreeSet<_> =
+            record.faults.iter().map(|it| it.planned.family_name()).collect();
+        if !families.is_empty() {
+            let word = |family| if family == "unknown" { "unknown faults" } else { family };
+            trial.plan.nemesis = families.into_iter().map(word).collect::<Vec<_>>().join(",");
+        }
+        let bare = Subject::of_record(record);
+        Subject { trial, notes, lines, format, is_foreign, hints, losses, dropped, ..bare }
     }
 
     /// Line of an operation that does not fit the model: of its completion if the answer is the
@@ -142,9 +184,10 @@ impl Subject {
     pub(super) fn read(
         target: &Target,
         context: &Context,
-        reading @ (options, limit, _): Reading<'_>,
+        reading: Reading<'_>,
         warnings: &mut Warnings<'_>,
     ) -> Result<Subject, Failure> {
+        let Reading { options, limit, .. } = reading;
         let name = clean(&target.name(), NAME_MAX);
         match target {
             Target::Input => of_bytes(limit.guard(std::io::stdin()), &name, reading, warnings),
@@ -188,9 +231,10 @@ fn unreadable(message: String, help: &str) -> Failure {
 fn of_file(
     path: &Path,
     name: &str,
-    reading @ (_, limit, _): Reading<'_>,
+    reading: Reading<'_>,
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
+    let limit = reading.limit;
     let file = input::open_until(path, limit).map_err(|failure| match limit.is_over() {
         true => out_of_time(name),
         false => Failure { status: Status::History, ..failure },
@@ -212,11 +256,16 @@ fn out_of_time(name: &str) -> Failure {
 fn of_bytes(
     from: impl Read,
     name: &str,
-    (options, limit, is_for_programs): Reading<'_>,
+    Reading { options, limit, is_for_programs, parts }: Reading<'_>,
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
-    let read = if is_for_programs { reading::read_own_object } else { reading::read_literally };
-    let parsed = read(from, options, &|| limit.is_over()).map_err(|error| {
+    let stop = &|| limit.is_over();
+    let parsed = match parts {
+        _ if is_for_programs => reading::read_own_object(from, options, stop),
+        Some(parts) => reading::read_in_parts(from, options, stop, parts),
+        None => reading::read_literally(from, options, stop),
+    };
+    let parsed = parsed.map_err(|error| {
         if matches!(&error, ReadError::Io(error) if error.kind() == ErrorKind::TimedOut)
             && limit.is_over()
         {
@@ -229,35 +278,16 @@ fn of_bytes(
         unreadable(format!("{name}: {error}"), "see `tribunal check --help` for the formats")
     })?;
     parsed.warnings.iter().for_each(|warning| warnings.add(warning.clone()));
-    let notes = &parsed.notes;
-    let losses = Losses {
-        cut: parsed.is_cut.then_some(Cut::File),
-        left_out: notes.lost,
-        opened: 0,
-        renamed: notes.resumed,
-        is_changed: false,
-    };
-    let (format, is_foreign) = (notes.format, !parsed.is_ours);
-    let reading::Notes { has_only_completions, has_other_answers, misnamed_key, .. } = *notes;
-    let hints = Hints { has_only_completions, has_other_answers, misnamed_key };
-    let notes = notes.describe(parsed.history.len());
-    let record = Record { history: parsed.history, faults: parsed.faults, ..Record::default() };
-    let lines = Some(parsed.lines);
-    let mut trial = bare_trial(name);
-    let families: BTreeSet<_> = record.faults.iter().map(|it| it.planned.family_name()).collect();
-    if !families.is_empty() {
-        let word = |family| if family == "unknown" { "unknown faults" } else { family };
-        trial.plan.nemesis = families.into_iter().map(word).collect::<Vec<_>>().join(",");
-    }
-    let bare = Subject::of_record(record);
-    Ok(Subject { trial, notes, lines, format, is_foreign, hints, losses, ..bare })
+    Ok(Subject::of_parsed(parsed, name))
 }
 
 fn of_run(
     folder: RunFolder,
-    reading @ (options, ..): Reading<'_>,
+    reading: Reading<'_>,
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
+    // The checkers of a run's claim need all operations.
+    let (options, reading) = (reading.options, Reading { parts: None, ..reading });
     let mut run = Recorded::of(folder, warnings);
     let change = run.find_change(warnings);
     if let Some(change) = change.as_ref().filter(|_| !options.lenient) {

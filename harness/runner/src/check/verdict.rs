@@ -10,6 +10,7 @@ use super::subject::Subject;
 /// Stores the findings and the verdict in the subject. For a run, keeps the run's findings that are
 /// more severe than those of this check, so the verdict is never better than that of the run.
 pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) {
+    let had_successes = subject.had_successes;
     let Subject { trial, record, losses, doubts, folder, lines, notes, status, .. } = subject;
     let mut found: Vec<Finding> = found.into_iter().map(|it| losses.qualify(it, model)).collect();
     doubt_after_loss(&mut found, &trial.exits);
@@ -21,6 +22,7 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
     }
     trial.findings = [found, kept].concat();
     match no_success_gate(record, lines.is_some()) {
+        _ if had_successes => {}
         Some(gate) => trial.gates.push(gate),
         // A run has gates of its own for this.
         None if folder.is_none() => trial.gates.extend(success_gates(&record.history)),

@@ -1,0 +1,79 @@
+//! `check` of files that are longer than `--window`.
+
+use std::fmt::Write as _;
+
+use serde_json::Value;
+
+use crate::ended::Ended;
+use crate::support::Tribunal;
+
+/// Log of `rounds` writes, each with a read. `key` gives the key of a round, `read` the value that
+/// it reads. Round n writes n.
+fn log(rounds: u32, key: fn(u32) -> u32, read: fn(u32) -> u32) -> String {
+    let mut log = String::new();
+    for round in 1..=rounds {
+        let (key, read) = (key(round), read(round));
+        writeln!(log, "0 :invoke :write [{key} {round}]\n0 :ok :write [{key} {round}]").unwrap();
+        writeln!(log, "1 :invoke :read [{key} nil]\n1 :ok :read [{key} {read}]").unwrap();
+    }
+    log
+}
+
+fn check(history: &str, flags: &str) -> Ended {
+    let tribunal = Tribunal::new();
+    let file = tribunal.file("history.log", history);
+    let flags: Vec<&str> = flags.split(' ').collect();
+    tribunal.call(&[&["check", file.to_str().unwrap()], &flags[..]].concat())
+}
+
+#[test]
+fn a_valid_file_counts_its_dropped_operations() {
+    let ended = check(&log(1_000, |it| it % 3, |it| it), "--window 100 --format json").exits(0);
+    let result: Value = serde_json::from_str(&ended.stdout).unwrap();
+    assert_eq!(result["operations"], 2_000);
+    assert_eq!(result["findings"][0]["cost"]["operations"], 2_000);
+    ended.prints("operations were legal and were dropped").prints("inferred from its functions");
+}
+
+#[test]
+fn a_stale_read_is_found_wherever_it_is() {
+    let at_the_end = log(1_000, |_| 0, |it| it - u32::from(it == 1_000));
+    check(&at_the_end, "--window 100").exits(1).prints("stale read").prints("line 4000");
+    let of_a_dropped_value = log(1_000, |_| 0, |it| if it == 990 { 1 } else { it });
+    check(&of_a_dropped_value, "--window 100").exits(1).prints("overwritten long before");
+}
+
+#[test]
+fn the_reading_ends_after_a_violation() {
+    let history = log(1_000, |_| 0, |it| it - u32::from(it == 300)) + "0 :ok :write [0 1]\n";
+    check(&history, "--window 100 --format json").exits(1).prints("ended at a violation");
+    check(&history, "--window 0").exits(65).prints("line 4001");
+}
+
+#[test]
+fn a_guess_still_does_not_decide() {
+    let history = "1 :invoke :read [0 nil]\n1 :ok :read [0 5000]\n".to_owned();
+    let history = history + &log(1_000, |_| 0, |it| it);
+    check(&history, "--window 100").exits(2).prints("--initial 5000");
+    check(&history, "--window 100 --initial 5000").exits(0).prints("were dropped");
+}
+
+#[test]
+fn finished_keys_are_dropped_and_must_not_return() {
+    let flags = "--window 100 --keys-finish --model sequential-per-key";
+    let history = log(1_000, |it| it / 5, |it| it);
+    assert!(!check(&history, flags).exits(0).stderr.contains("dropped"));
+    let flags = "--window 100 --keys-finish";
+    check(&history, flags).exits(0).prints("note: 1,9");
+    let history = history + "1 :invoke :read [0 nil]\n1 :ok :read [0 4]\n";
+    check(&history, flags).exits(65).prints("key 0 is used again after --keys-finish");
+    check(&history, "--window 100").exits(0);
+}
+
+#[test]
+fn too_many_transactions_end_the_reading_early() {
+    let write = |it| format!("0 :invoke :txn [[:w 1 {it}]]\n0 :ok :txn [[:w 1 {it}]]\n");
+    let history = (1..10_000).map(write).collect::<String>() + "0 :ok :txn []\n";
+    let flags = "--window 1000 --memory 1 --consistency-model serializable";
+    check(&history, flags).exits(2).prints("already need more than --memory");
+}
