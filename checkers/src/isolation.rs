@@ -13,6 +13,8 @@
 //! 5. If the level holds, `execution` says how, and `replay` checks that against the history.
 //! 6. Otherwise `violations` collects one of each anomaly, with the help of `cycle_classes`.
 //!    `proof` verifies every cycle against the history again, and `explanation` words it.
+//!
+//! `predicates` turns reads of ranges and conditions, inserts and deletes into such steps.
 
 mod anomaly;
 mod cycle;
@@ -30,6 +32,7 @@ mod inference;
 mod level;
 mod levels;
 mod order_search;
+mod predicates;
 mod proof;
 mod reads;
 mod replay;
@@ -92,7 +95,8 @@ impl Isolation {
         Isolation { datatype: Datatype::List, level, levels: None, inference: Inference::NONE }
     }
 
-    /// Checker for transactions of the steps `["w" key value]` and `["r" key value]`.
+    /// Checker for transactions of the steps `["w" key value]` and `["r" key value]`, and of
+    /// `["rp" predicate rows]`, `["insert" key value]` and `["delete" key value]`.
     pub const fn rw_register(level: IsolationLevel) -> Isolation {
         Isolation { datatype: Datatype::Register, level, levels: None, inference: Inference::NONE }
     }
@@ -128,7 +132,8 @@ impl Checker for Isolation {
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
-        anomaly::NAMES.iter().chain(proof::NAMES.as_flattened()).copied().collect()
+        let cycles = proof::NAMES.as_flattened().iter().chain(&proof::PREDICATE_NAMES);
+        anomaly::NAMES.iter().chain(cycles).copied().collect()
     }
 }
 

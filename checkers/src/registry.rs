@@ -432,6 +432,20 @@ pub const CHECKERS: &[Named] = &[
         rather_than: &[],
         make: || Box::new(accounting::Log::new()),
     },
+    Named {
+        name: "watch",
+        about: "watches and ranges of a store with revisions, as in etcd: put, delete, read, poll",
+        operations: form::WATCH,
+        rather_than: &[],
+        make: || Box::new(accounting::Watch),
+    },
+    Named {
+        name: "causal-reverse",
+        about: "no read shows a write without those that ended before it began",
+        operations: form::INSERTS,
+        rather_than: &[],
+        make: || Box::new(accounting::CausalReverse),
+    },
 ];
 
 /// Checker with this name.

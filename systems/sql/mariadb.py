@@ -40,8 +40,8 @@ class MariaDb(Connection):
             return None
         # The description of the column comes before the rows.
         self.packets()
-        rows = self.packets()
-        return rows[0][LENGTH_BYTES.get(rows[0][0], 1) :].decode() if rows else None
+        rows = [row[LENGTH_BYTES.get(row[0], 1) :].decode() for row in self.packets()]
+        return "\n".join(rows) if rows else None
 
     def send_packet(self, number: int, body: bytes) -> None:
         self.send(struct.pack("<I", number << 24 | len(body)) + body)

@@ -32,13 +32,13 @@ class PostgreSql(Connection):
 
     def result(self) -> str | None:
         """Reads an answer up to its end."""
-        value, error = None, None
+        rows, error = [], None
         while True:
             kind, length = struct.unpack(">ci", self.receive(5))
             body = self.receive(length - 4)
             if kind == b"D":
                 # The number of columns and the length of the only one come first.
-                value = body[6:].decode()
+                rows.append(body[6:].decode())
             elif kind == b"E":
                 error = server_error(body)
                 if b"VFATAL\0" in body:
@@ -47,7 +47,7 @@ class PostgreSql(Connection):
             elif kind == b"Z":
                 if error:
                     raise error
-                return value
+                return "\n".join(rows) if rows else None
 
 
 if __name__ == "__main__":

@@ -18,6 +18,7 @@ TABLES = (
     "lists (id bigint primary key, val text not null)",
     "accounts (id bigint primary key, val bigint not null)",
 )
+LEVELS = ("read-uncommitted", "read-committed", "repeatable-read", "serializable")
 
 
 class ServerError(Exception):
@@ -50,7 +51,10 @@ class Connection(Tcp, Client, ABC):
 
     @abstractmethod
     def query(self, statement: str) -> str | None:
-        """Executes a statement that returns at most one value. Raises `ServerError` or `OSError`."""
+        """Executes a statement that returns at most one column, and joins its rows by line feeds.
+
+        Raises `ServerError` or `OSError`.
+        """
 
     def setup(self) -> None:
         for table in TABLES:
@@ -84,14 +88,35 @@ class Connection(Tcp, Client, ABC):
 def isolation_level(options: dict[str, str]) -> str:
     """Value of the option `isolation`, as SQL writes it."""
     level = options["isolation"]
-    if level not in ("read-committed", "repeatable-read", "serializable"):
-        levels = "read-committed, repeatable-read or serializable"
-        raise ValueError(f"there is no isolation level '{level}'; give {levels}")
+    if level not in LEVELS:
+        raise ValueError(f"there is no isolation level '{level}'; give one of {', '.join(LEVELS)}")
     return level.replace("-", " ")
 
 
-def step(connection: Connection, has_lists: bool, kind: str, key: int, value: Any) -> Any:
+def condition(predicate: Any) -> str:
+    """A predicate of the step `rp`, as SQL."""
+    match predicate:
+        case ["keys", int(low), int(high)]:
+            return f"id >= {low} and id < {high}"
+        case ["mod", int(divisor), int(rest)]:
+            return f"val % {divisor} = {rest}"
+        case ["and", *parts]:
+            return " and ".join(map(condition, parts))
+    raise ValueError(f"the predicate {predicate} is not supported")
+
+
+def step(connection: Connection, has_lists: bool, kind: str, key: Any, value: Any) -> Any:
     """Performs one step of a `txn`, and returns its value."""
+    if kind == "rp":
+        where = condition(key)
+        rows = connection.query(f"select concat(id, ' ', val) from registers where {where}")
+        return sorted([int(it) for it in row.split()] for row in (rows or "").splitlines())
+    if kind == "insert":
+        connection.query(f"insert into registers values ({key}, {value})")
+        return value
+    if kind == "delete":
+        deleted = connection.query(f"delete from registers where id = {key} returning val")
+        return None if deleted is None else int(deleted)
     if kind == "r":
         table = "lists" if has_lists else "registers"
         found = connection.query(f"select val from {table} where id = {key}")

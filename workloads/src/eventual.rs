@@ -34,6 +34,8 @@ pub struct EventualMix {
     /// Randomness of each thread, and an element of its last read.
     threads: Vec<(Random, Option<Value>)>,
     last_value: u64,
+    /// Lowest and highest sum of a counter that has all acknowledged adds.
+    sums: (i64, i64),
 }
 
 impl EventualMix {
@@ -44,6 +46,7 @@ impl EventualMix {
             changes,
             threads: (0..options.concurrency).map(thread).collect(),
             last_value: 0,
+            sums: (0, 0),
         }
     }
 }
@@ -74,7 +77,17 @@ impl Generator for EventualMix {
         Some(Operation::new(function, 0, value))
     }
 
-    fn completed(&mut self, thread: u32, _operation: &Operation, outcome: &Outcome) {
+    fn completed(&mut self, thread: u32, operation: &Operation, outcome: &Outcome) {
+        if let (Function::Add, &Value::Int(amount)) = (operation.function, &operation.value) {
+            let (low, high) = self.sums;
+            self.sums = match outcome {
+                Outcome::Ok(_) => (low.saturating_add(amount), high.saturating_add(amount)),
+                Outcome::Info(_) => {
+                    (low.saturating_add(amount.min(0)), high.saturating_add(amount.max(0)))
+                }
+                Outcome::Fail(_) => self.sums,
+            };
+        }
         if let (Changes::ElementsAndRemovals, Outcome::Ok(Value::List(elements))) =
             (self.changes, outcome)
             && let Some((random, seen)) = self.threads.get_mut(thread as usize)
@@ -86,6 +99,13 @@ impl Generator for EventualMix {
     /// The engine reads from every node until their answers agree, so no further read is needed.
     fn final_reads(&self) -> Vec<Operation> {
         Vec::new()
+    }
+
+    /// Counters that each lack other adds can have equal sums for a long time.
+    fn lacks_changes(&self, result: &Value) -> bool {
+        let is_counter = matches!(self.changes, Changes::Increments | Changes::Amounts);
+        is_counter
+            && matches!(result, Value::Int(sum) if !(self.sums.0..=self.sums.1).contains(sum))
     }
 
     fn probe(&self) -> Operation {

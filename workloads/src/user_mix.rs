@@ -68,7 +68,9 @@ fn base_mix(object: Object) -> Option<Mix> {
 pub fn user_workload(name: &str, mix: &UserMix) -> Result<&'static Workload, MixError> {
     let object = mix.object;
     // Transactions have one function, so the built-in workload is the only mix of them.
-    if let Some(built_in) = WORKLOADS.iter().find(|it| it.object == object && it.model.is_some())
+    let mut of_object =
+        WORKLOADS.iter().filter(|it| it.object == object && !it.extends_its_object());
+    if let Some(built_in) = of_object.find(|it| it.model.is_some())
         && mix.functions.keys().eq(built_in.functions)
     {
         return Ok(Box::leak(Box::new(Workload { name: name.to_owned().leak(), ..*built_in })));

@@ -16,6 +16,7 @@
 mod agreement;
 mod all_or_nothing;
 mod bank;
+mod causal_reverse;
 mod converged_set;
 mod counter_bounds;
 mod echo;
@@ -48,10 +49,12 @@ mod transaction;
 mod unique_ids;
 pub(crate) mod unknown_reason;
 mod versions;
+mod watch;
 
 pub use agreement::{Agreement, Validity};
 pub use all_or_nothing::AllOrNothing;
 pub use bank::Bank;
+pub use causal_reverse::CausalReverse;
 pub use converged_set::ConvergedSet;
 pub use counter_bounds::CounterBounds;
 pub use echo::Echo;
@@ -64,3 +67,4 @@ pub use set_full::SetFull;
 pub use store_revisions::StoreRevisions;
 pub use total_queue::TotalQueue;
 pub use unique_ids::UniqueIds;
+pub use watch::Watch;

@@ -7,11 +7,13 @@
 //! positions in the slice of calls.
 
 pub(super) mod bank;
+pub(super) mod causal_reverse;
 pub(super) mod counter;
 pub(super) mod queue;
 pub(super) mod set;
 #[cfg(test)]
 mod tests;
+pub(super) mod watch;
 
 use tribunal_history::{Call, Completion, Function, Value, ValueId, Values};
 

@@ -10,6 +10,8 @@ use super::level::Base;
 pub(super) enum Anomaly {
     /// A read returned a value that nobody wrote to its key.
     GarbageRead { read: u32, value: ValueId },
+    /// A predicate read returned a row twice, or one that does not satisfy its predicate.
+    StrayRow { read: u32 },
     /// A list contains an element twice.
     DuplicateElements { read: u32, value: ValueId },
     /// The promises about the order of a key's writes contradict each other. The facts form a
@@ -31,12 +33,14 @@ pub(super) enum Anomaly {
     FutureRead { read: u32, write: u32 },
     /// A read disagrees with an earlier read or write of its own transaction.
     Internal { read: u32, earlier: u32 },
+    /// PMP: a key appeared or vanished between two reads of one transaction.
+    Phantom { read: u32, earlier: u32 },
     /// Two transactions read the same version, and both wrote the key.
     LostUpdate { source: u32, first: u32, second: u32 },
 }
 
 /// Names of the anomalies, the most severe first.
-pub(super) const NAMES: [&str; 10] = [
+pub(super) const NAMES: [&str; 11] = [
     "garbage-read",
     "duplicate-elements",
     "cyclic-versions",
@@ -47,13 +51,14 @@ pub(super) const NAMES: [&str; 10] = [
     "future-read",
     "internal",
     "lost-update",
+    "PMP",
 ];
 
 impl Anomaly {
     /// Position in [`NAMES`].
     const fn rank(&self) -> usize {
         match self {
-            Anomaly::GarbageRead { .. } => 0,
+            Anomaly::GarbageRead { .. } | Anomaly::StrayRow { .. } => 0,
             Anomaly::DuplicateElements { .. } => 1,
             Anomaly::CyclicVersions { .. } => 2,
             Anomaly::AbortedRead { .. } => 3,
@@ -65,19 +70,22 @@ impl Anomaly {
             Anomaly::FutureRead { .. } => 7,
             Anomaly::Internal { .. } => 8,
             Anomaly::LostUpdate { .. } => 9,
+            Anomaly::Phantom { .. } => 10,
         }
     }
 
-    /// Name that Elle gives the anomaly.
+    /// Name that Elle, or else Hermitage, gives the anomaly.
     pub(super) const fn name(&self) -> &'static str {
         NAMES[self.rank()]
     }
 
     pub(super) fn is_forbidden_by(&self, base: Base) -> bool {
         match self {
-            Anomaly::GarbageRead { .. } | Anomaly::DuplicateElements { .. } => true,
+            Anomaly::GarbageRead { .. }
+            | Anomaly::StrayRow { .. }
+            | Anomaly::DuplicateElements { .. } => true,
             Anomaly::CyclicVersions { .. } => base.implies(Base::ReadUncommitted),
-            Anomaly::Internal { .. } => base.implies(Base::ReadAtomic),
+            Anomaly::Internal { .. } | Anomaly::Phantom { .. } => base.implies(Base::ReadAtomic),
             Anomaly::LostUpdate { .. } => base.forbids_lost_updates(),
             _ => base.implies(Base::ReadCommitted),
         }

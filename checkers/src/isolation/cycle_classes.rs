@@ -76,7 +76,7 @@ fn add_hidden_write(
     cycles: &mut Cycles,
     meter: &Meter<'_>,
 ) -> Result<(), Obstacle> {
-    if !matches!(asked.base, Base::MonotonicAtomicView | Base::ReadAtomic | Base::Causal)
+    if !asked.base.has_visibility()
         || cycles.free.contains(&asked)
         || cycles.has(Class::Single.name(Order::None))
     {

@@ -132,7 +132,14 @@ impl<'a> Analysis<'a> {
         let is_too_long = steps + calls.len() as u64 > ITEMS_MAX;
         meter.reserve(if is_too_long { u64::MAX / 2 } else { steps * STEP_BYTES })?;
         let all = Transactions::read(history, calls, checker.datatype, initial);
-        let all = all.map_err(Obstacle::Malformed)?;
+        Analysis::of_transactions(checker, all.map_err(Obstacle::Malformed)?, meter)
+    }
+
+    pub(super) fn of_transactions(
+        checker: &Isolation,
+        all: Transactions<'a>,
+        meter: &Meter<'_>,
+    ) -> Result<Analysis<'a>, Obstacle> {
         meter.poll()?;
         let mut reads = Reads::of(&all).map_err(Obstacle::Malformed)?;
         let facts = inference::facts(&all, &mut reads, checker.inference, meter)?;
@@ -237,9 +244,7 @@ fn sort_level(dependencies: &Dependencies<'_>, meter: &Meter<'_>) -> Result<Sort
     };
     match dependencies.level.base {
         Base::NothingInvented | Base::ReadUncommitted | Base::ReadCommitted => Ok(Ok(order)),
-        Base::MonotonicAtomicView | Base::ReadAtomic | Base::Causal => {
-            visibility::sort(dependencies, order, meter)
-        }
+        base if base.has_visibility() => visibility::sort(dependencies, order, meter),
         _ => order_search::sort(dependencies, (&graph, order), meter),
     }
 }

@@ -11,7 +11,7 @@ use super::inference::{Fact, Rule};
 use super::level::IsolationLevel;
 use super::proof::Verifier;
 use super::reads::INITIAL;
-use super::transactions::{Datatype, Ending};
+use super::transactions::{Datatype, Ending, Origin};
 use super::violations::Violation;
 use crate::excerpt::excerpt;
 use crate::linearizability::witness::shown_call::{SHOWN_MAX, entry, introduction};
@@ -147,6 +147,9 @@ impl<'a> Speaker<'a> {
     /// Value of a step. Of a long list, only the mentioned elements, or else the end.
     fn value(&self, step: u32) -> String {
         let all = &self.analysis.all;
+        if matches!(all.step(step).origin, Origin::Absence | Origin::Delete) {
+            return "no row".to_owned();
+        }
         if all.step(step).is_write || all.datatype == Datatype::Register {
             return self.show(all.step(step).value);
         }
@@ -170,6 +173,7 @@ impl<'a> Speaker<'a> {
         let step = all.step(number);
         let key = self.show(all.keys[step.key as usize]);
         match (step.is_write, all.datatype) {
+            _ if step.origin == Origin::Delete => format!("delete {key}"),
             (true, Datatype::List) => format!("append {key} {}", self.value(number)),
             (true, Datatype::Register) => format!("w {key} {}", self.value(number)),
             (false, _) if all.call(step.txn).result().is_none() => format!("r {key}"),
@@ -181,6 +185,9 @@ impl<'a> Speaker<'a> {
     fn version(&self, write: u32) -> String {
         match self.analysis.all.datatype {
             _ if write == INITIAL => "the initial value".to_owned(),
+            _ if self.analysis.all.step(write).origin == Origin::Delete => {
+                format!("{}'s delete", self.who(write))
+            }
             Datatype::List => {
                 let element = self.element(write, self.analysis.all.step(write).value);
                 format!("{}'s append of {element}", self.who(write))
@@ -191,11 +198,16 @@ impl<'a> Speaker<'a> {
 
     /// Text such as `A's append of 8 to key 3`.
     fn write(&self, write: u32) -> String {
-        format!("{} to {}", self.version(write), self.key(write))
+        let is_delete = write != INITIAL && self.analysis.all.step(write).origin == Origin::Delete;
+        let to = if is_delete { "of" } else { "to" };
+        format!("{} {to} {}", self.version(write), self.key(write))
     }
 
     /// Text such as `A read [1 2] from key 3`.
     fn read(&self, read: u32) -> String {
+        if self.analysis.all.step(read).origin == Origin::Absence {
+            return format!("{} did not find {}", self.who(read), self.key(read));
+        }
         format!("{} read {} from {}", self.who(read), self.value(read), self.key(read))
     }
 
@@ -229,10 +241,19 @@ impl<'a> Speaker<'a> {
     }
 
     fn label(&self, txn: u32) -> String {
-        let steps = self.analysis.all.steps_of(txn);
-        let mut texts: Vec<String> =
-            steps.clone().take(STEPS_MAX).map(|it| self.step(it)).collect();
-        texts.extend((steps.len() > STEPS_MAX).then(|| "…".to_owned()));
+        let all = &self.analysis.all;
+        let mut texts: Vec<String> = if all.has_predicates {
+            let call = all.call(txn);
+            let steps = all.values.list(call.result().unwrap_or(call.argument)).unwrap_or_default();
+            let parts = |step: &ValueId| {
+                let parts = all.values.list(*step).unwrap_or_default().iter();
+                parts.map(|it| self.show(*it).replace('"', "")).collect::<Vec<_>>().join(" ")
+            };
+            steps.iter().take(STEPS_MAX + 1).map(parts).collect()
+        } else {
+            all.steps_of(txn).take(STEPS_MAX + 1).map(|it| self.step(it)).collect()
+        };
+        texts.iter_mut().skip(STEPS_MAX).for_each(|text| *text = "…".to_owned());
         format!("txn {}", texts.join(", "))
     }
 

@@ -3,8 +3,10 @@
 use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
 
 use super::decide::{Analysis, Meter, Obstacle};
+use super::execution::Execution;
 use super::explanation::explain;
 use super::level::{Base, Order};
+use super::predicates;
 use super::replay::replay;
 use super::violations::{Violation, Violations};
 use super::{Isolation, IsolationLevel};
@@ -20,6 +22,8 @@ pub(super) struct Judged {
     /// Number of committed transactions, if the level holds.
     pub committed: u64,
     pub cost: Cost,
+    /// Whether the transactions have predicate reads, and the level ignores the keys they missed.
+    pub allows_phantoms: bool,
 }
 
 /// Judges these calls of a history.
@@ -36,11 +40,11 @@ pub(super) fn judged(
         }
     }
     let (meter, mut judged) = (Meter::new(budget), Judged::default());
-    let result = Analysis::of(checker, calls, initial, &meter).and_then(|analysis| {
-        judged.cost.operations = analysis.all.len().into();
-        judged.cost.keys = analysis.all.keys.len() as u64;
-        judge(&analysis, checker, &meter, &mut judged)
-    });
+    let result = match predicates::are_used(checker, calls.0, &calls.1) {
+        true => predicates::judge(checker, calls, initial, &meter, &mut judged),
+        false => Analysis::of(checker, calls, initial, &meter)
+            .and_then(|analysis| judge(&analysis, checker, &meter, &mut judged)),
+    };
     judged.findings.extend(result.err().map(|obstacle| undecided(checker, obstacle)));
     (judged.cost.states, judged.cost.bytes) = (meter.states.get(), meter.bytes.get());
     judged
@@ -48,7 +52,7 @@ pub(super) fn judged(
 
 /// Findings of a result, at least one. Each has the cost of the whole check.
 pub(super) fn summarised(checker: &Isolation, judged: Judged) -> Vec<Finding> {
-    let Judged { mut findings, committed, cost } = judged;
+    let Judged { mut findings, committed, cost, allows_phantoms } = judged;
     if findings.is_empty() {
         let transactions = plural(committed, "committed transaction");
         let (verdict, summary) = match committed {
@@ -58,6 +62,9 @@ pub(super) fn summarised(checker: &Isolation, judged: Judged) -> Vec<Finding> {
         let mut finding = plain_finding(checker.name(), verdict, summary, cost);
         if verdict == Verdict::Valid {
             finding.details = not_judged(checker.level);
+            finding.details.extend(allows_phantoms.then(|| {
+                format!("{}phantoms: the keys that a read did not find", Finding::NOT_JUDGED)
+            }));
             // Another level of the list may forbid what this one allows.
             if checker.levels.is_some_and(|levels| levels.iter().count() > 1) {
                 finding
@@ -119,25 +126,39 @@ fn not_judged(level: IsolationLevel) -> Vec<String> {
     reads.into_iter().chain(order).map(|what| format!("{}{what}", Finding::NOT_JUDGED)).collect()
 }
 
-fn judge(
+/// Adds the violations of the level to `judged`, or else the number of committed transactions.
+pub(super) fn judge(
     analysis: &Analysis<'_>,
     checker: &Isolation,
     meter: &Meter<'_>,
     judged: &mut Judged,
 ) -> Result<(), Obstacle> {
     let (level, shared_bytes) = (checker.level, meter.bytes.get());
+    judged.cost.operations = analysis.all.len().into();
+    judged.cost.keys = analysis.all.keys.len() as u64;
     let mut proof = None;
     if analysis.reads.anomalies.forbidden_by(level.base).next().is_none() {
+        let mut accept = |execution: Execution<'_>| {
+            // The memory of the search is free again.
+            let peak_bytes = meter.bytes.replace(shared_bytes);
+            let result = replay(&analysis.all, (level, checker.inference), &execution, meter);
+            meter.bytes.set(meter.bytes.get().max(peak_bytes));
+            result.map(|()| judged.committed = execution.commits.len() as u64)
+        };
+        // Where few reads are stale, the order of the dependencies alone often has the level. Its
+        // replay costs much less than the search for the writes that each read must see.
+        if level.base.has_visibility()
+            && let Ok(guess) =
+                analysis.execution(level.with(Base::ReadCommitted, level.order), meter)?
+        {
+            match accept(guess) {
+                Err(Obstacle::Defect(_)) => meter.bytes.set(shared_bytes),
+                other => return other,
+            }
+        }
         match analysis.execution(level, meter)? {
             Err(found) => proof = Some(found),
-            Ok(execution) => {
-                // The memory of the search is free again.
-                let peak_bytes = meter.bytes.replace(shared_bytes);
-                replay(&analysis.all, (level, checker.inference), &execution, meter)?;
-                meter.bytes.set(meter.bytes.get().max(peak_bytes));
-                judged.committed = execution.commits.len() as u64;
-                return Ok(());
-            }
+            Ok(execution) => return accept(execution),
         }
     }
     let peak_bytes = meter.bytes.get();
@@ -148,11 +169,15 @@ fn judge(
         let explanation = explain(analysis, *refuted, violation);
         let summary = format!("{level} does not hold: {}", explanation.headline);
         let mut finding = plain_finding(checker.name(), Verdict::Invalid, summary, Cost::default());
-        finding.anomaly = violation.name(*refuted).to_owned();
+        finding.anomaly = violation.name(analysis, *refuted).to_owned();
         finding.subject = explanation.subject;
         finding.at = explanation.at;
         if judged.findings.is_empty() {
             finding.details = details(analysis, level, &violations);
+        }
+        if let Violation::Cycle(proof) = violation {
+            let name = proof.name_in_elle(&analysis.all, *refuted);
+            finding.details.extend(name.map(|name| format!("name in Elle: {name}")));
         }
         // Terminal and Markdown show only the witness.
         let mut witness = explanation.witness;
@@ -175,7 +200,11 @@ fn details(analysis: &Analysis<'_>, level: IsolationLevel, all: &Violations<'_>)
     let mut anomalies: Vec<String> =
         direct.map(|(it, count)| format!("{} ({})", it.name(), with_thousands(*count))).collect();
     let cycles = all.found.iter().filter(|(_, it)| matches!(it, Violation::Cycle(_)));
-    anomalies.extend(cycles.map(|(refuted, it)| it.name(*refuted).to_owned()));
+    anomalies.extend(cycles.map(|(refuted, it)| it.name(analysis, *refuted).to_owned()));
+    // Each level would need its own choice of the versions that predicate reads saw.
+    if analysis.all.has_predicates {
+        return vec![format!("anomalies: {}", anomalies.join(", "))];
+    }
     let names = |levels: &[IsolationLevel]| {
         levels.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ")
     };

@@ -28,6 +28,7 @@ pub(super) fn findings(
         let one = judged(checker, (history, part.to_vec()), initial, budget);
         violated += u64::from(one.findings.iter().any(|it| it.verdict == Verdict::Invalid));
         all.committed += one.committed;
+        all.allows_phantoms |= one.allows_phantoms;
         all.cost = Cost {
             operations: all.cost.operations + one.cost.operations,
             keys: all.cost.keys + one.cost.keys,

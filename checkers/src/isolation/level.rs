@@ -243,6 +243,11 @@ impl Base {
         matches!(self, Base::Prefix | Base::Snapshot)
     }
 
+    /// Whether the reads alone decide which transactions each one must see.
+    pub(super) const fn has_visibility(self) -> bool {
+        matches!(self, Base::MonotonicAtomicView | Base::ReadAtomic | Base::Causal)
+    }
+
     /// Whether the write of a transaction directly follows the version that it read.
     pub(super) const fn forbids_lost_updates(self) -> bool {
         self.implies(Base::CursorStability)

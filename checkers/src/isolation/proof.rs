@@ -9,7 +9,7 @@ use super::groups::NONE;
 use super::inference::{Fact, Rule};
 use super::level::{Base, IsolationLevel, Order};
 use super::reads::INITIAL;
-use super::transactions::{Datatype, Ending};
+use super::transactions::{Datatype, Ending, Origin, Transactions};
 
 /// Reason why one version of a key comes before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -120,6 +120,9 @@ pub(super) const NAMES: [[&str; 3]; 5] = [
     ["G2-item", "G2-item-process", "G2-item-realtime"],
 ];
 
+/// Names of a G2-item that needs an anti-dependency of a predicate, by [`Order`].
+pub(super) const PREDICATE_NAMES: [&str; 3] = ["G2", "G2-process", "G2-realtime"];
+
 impl Class {
     pub(super) const fn name(self, order: Order) -> &'static str {
         NAMES[self as usize][order as usize]
@@ -160,6 +163,34 @@ impl Proof {
             true => Order::Realtime,
             false if is_needed("process") => Order::Process,
             false => Order::None,
+        })
+    }
+
+    /// Name in findings: as [`Proof::anomaly`], but a G2 is no G2-item if it needs a predicate.
+    pub(super) fn name(&self, all: &Transactions<'_>, level: IsolationLevel) -> &'static str {
+        let name = self.anomaly(level);
+        match NAMES[Class::G2 as usize].iter().position(|it| *it == name) {
+            Some(order) if self.needs_predicate(all) => PREDICATE_NAMES[order],
+            _ => name,
+        }
+    }
+
+    /// Name that Elle gives the anomaly, if it differs: one with `-item` for a cycle of single keys.
+    pub(super) fn name_in_elle(
+        &self,
+        all: &Transactions<'_>,
+        level: IsolationLevel,
+    ) -> Option<String> {
+        let name = self.anomaly(level);
+        let classes = [Class::Single, Class::Nonadjacent].map(|class| class.name(Order::None));
+        let class = classes.into_iter().find(|class| name.starts_with(class))?;
+        (!self.needs_predicate(all)).then(|| format!("{class}-item{}", &name[class.len()..]))
+    }
+
+    fn needs_predicate(&self, all: &Transactions<'_>) -> bool {
+        self.cycles().flatten().any(|edge| match edge.reason {
+            Reason::Rw { read, .. } => all.step(read).origin == Origin::Absence,
+            _ => false,
         })
     }
 }

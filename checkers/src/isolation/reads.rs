@@ -5,7 +5,7 @@ use tribunal_history::sorted::Sort;
 
 use super::anomaly::{Anomalies, Anomaly};
 use super::groups::NONE;
-use super::transactions::{Datatype, Ending, Transactions};
+use super::transactions::{Datatype, Ending, Origin, Transactions};
 use crate::Malformed;
 use crate::models::text::bad_argument;
 
@@ -233,7 +233,17 @@ impl Resolver<'_> {
                 continue;
             }
             if place > 0 && !agrees(all, &own[..place], step) {
-                self.reads.anomalies.add(Anomaly::Internal { read: step, earlier: own[place - 1] });
+                let (read, earlier) = (step, own[place - 1]);
+                let is_absence = |step| all.step(step).origin == Origin::Absence;
+                let is_phantom =
+                    !all.step(earlier).is_write && (is_absence(read) || is_absence(earlier));
+                self.reads.anomalies.add(match is_phantom {
+                    true => Anomaly::Phantom { read, earlier },
+                    false => Anomaly::Internal { read, earlier },
+                });
+            }
+            if all.step(step).origin == Origin::StrayRow {
+                self.reads.anomalies.add(Anomaly::StrayRow { read: step });
             }
             let source = match is_list {
                 true => self.source_of_list(step, &own[place + 1..]),

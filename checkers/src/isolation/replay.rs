@@ -11,6 +11,8 @@ mod key_promises;
 mod tests;
 mod visible;
 
+use std::cell::Cell;
+
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Completion, ValueId};
 
@@ -34,6 +36,8 @@ struct Replay<'a> {
     log: Groups,
     /// For each committed write, the length of its key's log up to and including it. Otherwise 0.
     length: Vec<u32>,
+    /// Whether a read so far has missed a write that committed before its transaction.
+    has_stale_reads: Cell<bool>,
 }
 
 /// Checks that the execution has the level, keeps the promises, and gives every result.
@@ -61,6 +65,8 @@ pub(super) fn replay(
     }
     match level.base {
         Base::NothingInvented => return Ok(()),
+        // The remaining rules only say which writes a read must not miss.
+        _ if !replay.has_stale_reads.get() => {}
         Base::CursorStability => replay.check_cursors()?,
         Base::MonotonicAtomicView => replay.check_monotonic()?,
         Base::ReadAtomic => {
@@ -101,7 +107,8 @@ impl<'a> Replay<'a> {
             }
         }
         let log = Groups::of(all.keys.len(), &writes);
-        let replay = Replay { all, base, execution, meter, place, log, length };
+        let has_stale_reads = Cell::new(false);
+        let replay = Replay { all, base, execution, meter, place, log, length, has_stale_reads };
         for (number, &txn) in (0..).zip(&execution.commits) {
             replay.require(replay.place(txn) == number, txn, "commits twice")?;
             let snapshot = replay.snapshot(txn);
@@ -231,6 +238,7 @@ impl<'a> Replay<'a> {
             let is_committed = is_final && before.last().is_none_or(is_in_snapshot);
             self.require(is_committed, txn, "reads a write that is not committed")?;
             let is_newest = !after.first().is_some_and(is_in_snapshot);
+            self.has_stale_reads.update(|has| has || !is_newest);
             self.require(is_newest || !self.base.has_rw_edges(), txn, "misses a write")?;
         }
         Ok(())

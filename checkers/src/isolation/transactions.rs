@@ -26,6 +26,19 @@ pub(super) enum Ending {
     Fail,
 }
 
+/// Step of the history for which a read or write stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Origin {
+    /// A read or write of a value.
+    Item,
+    /// A read that did not find the key. Its value is one that explains this.
+    Absence,
+    /// A row that a predicate read returned twice, or against its predicate.
+    StrayRow,
+    /// A delete. It writes a value that no read returns.
+    Delete,
+}
+
 /// Micro-operation. Steps are numbered through all transactions, in order of invocation.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Step {
@@ -36,6 +49,7 @@ pub(super) struct Step {
     pub value: ValueId,
     pub is_write: bool,
     pub ending: Ending,
+    pub origin: Origin,
 }
 
 /// All transactions of a history, numbered in order of invocation.
@@ -55,6 +69,8 @@ pub(super) struct Transactions<'a> {
     pub by_key: Groups,
     /// Writes with the version or commit time that the system reported for them, in order.
     pub reported: Vec<(u32, i64)>,
+    /// Whether the steps were derived from predicate reads, inserts and deletes.
+    pub has_predicates: bool,
     numbers: HashMap<ValueId, u32, FixedState>,
 }
 
@@ -108,6 +124,7 @@ impl<'a> Transactions<'a> {
             keys: Vec::new(),
             by_key: Groups::default(),
             reported: Vec::new(),
+            has_predicates: false,
             numbers: HashMap::with_hasher(FixedState::with_seed(0x6b65_7973)),
         };
         for (txn, call) in (0..).zip(&calls) {
@@ -116,9 +133,32 @@ impl<'a> Transactions<'a> {
         }
         all.starts.push(all.steps.len() as u32);
         all.calls = calls;
-        let pairs: Vec<(u32, u32)> = all.steps.iter().map(|step| step.key).zip(0..).collect();
-        all.by_key = Groups::of(all.keys.len(), &pairs);
+        all.by_key = by_key(&all.steps, all.keys.len());
         Ok(all)
+    }
+
+    /// Transactions on registers with these derived steps, whose values are in `values`. O(steps).
+    pub(super) fn of_steps(
+        (history, values): (&'a History, &'a Values),
+        calls: Vec<Call>,
+        keys: Vec<ValueId>,
+        steps: Vec<Step>,
+    ) -> Transactions<'a> {
+        let start = |txn: u32| steps.partition_point(|step| step.txn < txn) as u32;
+        Transactions {
+            history,
+            values,
+            datatype: Datatype::Register,
+            initial: ValueId::NIL,
+            starts: (0..=calls.len() as u32).map(start).collect(),
+            by_key: by_key(&steps, keys.len()),
+            calls,
+            steps,
+            keys,
+            reported: Vec::new(),
+            has_predicates: true,
+            numbers: HashMap::default(),
+        }
     }
 
     fn add(&mut self, txn: u32, call: &Call) -> Result<(), Malformed> {
@@ -169,6 +209,7 @@ impl<'a> Transactions<'a> {
                 value: micro.value,
                 is_write: micro.writes(),
                 ending,
+                origin: Origin::Item,
             });
         }
         Ok(())
@@ -218,6 +259,11 @@ impl<'a> Transactions<'a> {
     pub(super) fn list(&self, read: u32) -> &'a [ValueId] {
         self.values.list(self.step(read).value).unwrap_or_default()
     }
+}
+
+fn by_key(steps: &[Step], keys: usize) -> Groups {
+    let pairs: Vec<(u32, u32)> = steps.iter().map(|step| step.key).zip(0..).collect();
+    Groups::of(keys, &pairs)
 }
 
 /// Step of a result that repeats `question`, and the version if it is `["w" key value version]`.

@@ -25,10 +25,10 @@ pub(super) enum Violation<'a> {
 
 impl Violation<'_> {
     /// Name of the anomaly. `refuted` is the level at which it was found.
-    pub(super) fn name(&self, refuted: IsolationLevel) -> &'static str {
+    pub(super) fn name(&self, analysis: &Analysis<'_>, refuted: IsolationLevel) -> &'static str {
         match self {
             Violation::Direct(anomaly) => anomaly.name(),
-            Violation::Cycle(proof) => proof.anomaly(refuted),
+            Violation::Cycle(proof) => proof.name(&analysis.all, refuted),
         }
     }
 }
@@ -94,7 +94,11 @@ impl<'a> Violations<'a> {
         let mut found = implied.map(|(level, proof)| (level, Violation::Cycle(proof)));
         let first = direct(weakest).next().or_else(|| found.next());
         for (level, violation) in first.into_iter().chain(direct(asked)).chain(found) {
-            if all.found.iter().all(|(at, known)| known.name(*at) != violation.name(level)) {
+            if all
+                .found
+                .iter()
+                .all(|(at, known)| known.name(analysis, *at) != violation.name(analysis, level))
+            {
                 all.found.push((level, violation));
             }
         }

@@ -129,8 +129,8 @@ pub(super) const TRANSACTIONS: &[Form] = {
 /// A result may end with the commit time.
 pub(super) const RW_REGISTER: &[Form] = &[form(
     "txn",
-    Steps(&["r", "read", "w", "write"]),
-    Steps(&["r", "read", "w", "write", "commit"]),
+    Steps(&["r", "read", "w", "write", "rp", "insert", "overwrite", "delete"]),
+    Steps(&["r", "read", "w", "write", "rp", "insert", "overwrite", "delete", "commit"]),
 )];
 
 pub(super) const LIST_APPEND: &[Form] =
@@ -140,3 +140,13 @@ pub(super) const FORKS: &[Form] =
     &[form("txn", Fork, Fork), form("read", Fork, Fork), form("write", Fork, Fork)];
 
 pub(super) const BANK: &[Form] = &[form("transfer", Element, Any), form("read", Any, Pairs)];
+
+pub(super) const WATCH: &[Form] = &[
+    form("put", Element, Numbered),
+    form("delete", Any, Pair),
+    form("read", Any, Pair),
+    form("poll", Any, List),
+];
+
+pub(super) const INSERTS: &[Form] =
+    &[form("write", Element, Any), form("add", Element, Any), form("read", Any, List)];

@@ -200,7 +200,17 @@ impl Account for Finals {
             return unknown("a node has no final read");
         }
         let violation = match self.object {
-            Object::PnCounter => return Adds::new(key_calls)?.judge(&self.reads),
+            Object::PnCounter => {
+                let result = Adds::new(key_calls)?.judge(&self.reads)?;
+                let is_early = |it: &usize| calls[*it].invoked_at.since(self.quiet) < SETTLE_TIME;
+                let may_grow = self.reads.iter().any(is_early) && may_lack_adds(key_calls, read);
+                return match result.verdict == Verdict::Invalid && may_grow {
+                    true => unknown(
+                        "adds were still missing when the run ended; raise --recovery-limit",
+                    ),
+                    false => Ok(result),
+                };
+            }
             Object::OrSet => elements::wrong_element(key_calls, read)?,
             Object::LwwRegister => lost_write(key_calls, read),
             _ => None,
@@ -208,6 +218,16 @@ impl Account for Finals {
         Ok(violation
             .map_or_else(|| KeyResult::valid(Vec::new()), |it| KeyResult::invalid(it, Vec::new())))
     }
+}
+
+/// Whether a read of a counter is within the sums of some of the adds. Equal sums do not show that
+/// two copies have the same adds.
+fn may_lack_adds(key_calls: KeyCalls<'_>, read: usize) -> bool {
+    let adds = key_calls.calls.iter().filter(|call| call.function == Function::Add);
+    let amounts = adds.filter_map(|call| key_calls.int(call.argument)).map(i128::from);
+    let (low, high) = amounts.fold((0, 0), |(low, high), it| (low + it.min(0), high + it.max(0)));
+    let sum = key_calls.calls[read].result().and_then(|sum| key_calls.int(sum)).unwrap_or(0);
+    (low..=high).contains(&sum.into())
 }
 
 /// Violation if the final value is not that of a write after whose end no acknowledged one began.

@@ -17,3 +17,4 @@ mod nothing_invented;
 mod planted;
 mod speed;
 mod stores;
+mod watches;

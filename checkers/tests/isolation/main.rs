@@ -8,6 +8,7 @@ mod metamorphic;
 mod oracle;
 #[path = "../oracle_report/mod.rs"]
 mod oracle_report;
+mod predicates;
 mod samples;
 mod store;
 

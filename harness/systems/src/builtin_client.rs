@@ -45,7 +45,9 @@ impl BuiltinClient {
         };
         match self {
             BuiltinClient::Etcd => {
-                Arc::new(etcd::EtcdCallers { serializable: is_set("serializable") })
+                // The workload `watch` has no object of its own.
+                let has_watches = object == Object::Echo;
+                Arc::new(etcd::EtcdCallers { serializable: is_set("serializable"), has_watches })
             }
             BuiltinClient::Redis => {
                 Arc::new(redis::RedisCallers::new(object, is_set("local-reads")))

@@ -1,6 +1,8 @@
-//! Client of etcd through its JSON gateway: registers with compare-and-set, and transactions.
+//! Client of etcd through its JSON gateway: registers with compare-and-set, transactions, and
+//! watches.
 
 mod transaction;
+mod watch;
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -25,6 +27,8 @@ const NO_EFFECT_CODES: [u64; 5] = [3, 5, 7, 11, 16];
 pub(crate) struct EtcdCallers {
     /// Whether reads may be answered from the node's own, possibly old state.
     pub(crate) serializable: bool,
+    /// Whether the operations are those of the workload `watch`.
+    pub(crate) has_watches: bool,
 }
 
 impl Callers for EtcdCallers {
@@ -32,7 +36,9 @@ impl Callers for EtcdCallers {
         Box::new(EtcdCaller {
             endpoint,
             serializable: self.serializable,
+            has_watches: self.has_watches,
             connection: None,
+            watch: None,
             remark: Remark::default(),
         })
     }
@@ -41,13 +47,26 @@ impl Callers for EtcdCallers {
 struct EtcdCaller {
     endpoint: SocketAddr,
     serializable: bool,
+    has_watches: bool,
     connection: Option<Connection>,
+    watch: Option<watch::Watch>,
     remark: Remark,
 }
 
 impl Caller for EtcdCaller {
     fn invoke<'a>(&'a mut self, operation: &'a Operation) -> BoxFuture<'a, Outcome> {
         Box::pin(async move {
+            if self.has_watches && operation.function == Function::Poll {
+                return match watch::poll(self.watch.take(), self.endpoint, &operation.value).await {
+                    Ok((watch, events)) => {
+                        self.watch = Some(watch);
+                        Outcome::Ok(events)
+                    }
+                    Err(error) => {
+                        self.remark.explain(Outcome::Fail(ErrorClass::ConnectionLost), &error)
+                    }
+                };
+            }
             // Keep a connection only if etcd has answered on it. Otherwise a late answer could be
             // taken for the answer to the next request.
             let connection = match self.connection.take() {
@@ -74,6 +93,7 @@ impl Caller for EtcdCaller {
                     outcome
                 });
             }
+            let request = if self.has_watches { watch::request } else { request };
             let Some((path, body)) = request(operation, self.serializable) else {
                 return Outcome::Fail(ErrorClass::Rejected);
             };
@@ -81,7 +101,10 @@ impl Caller for EtcdCaller {
                 Ok((status, answer)) => {
                     self.connection = Some(connection);
                     self.remark.error_text = error_text(status, &answer);
-                    outcome(operation, status, &answer)
+                    match self.has_watches && status == 200 {
+                        true => watch::outcome(operation, &answer),
+                        false => outcome(operation, status, &answer),
+                    }
                 }
                 Err(error) => {
                     self.remark.explain(Outcome::Info(ErrorClass::ConnectionLost), &error)
@@ -258,7 +281,7 @@ mod tests {
     fn a_lost_connection_is_certain_only_before_the_first_answer() {
         let server = crate::mock_server::MockServer::new();
         let invoke = async |endpoint| {
-            EtcdCallers { serializable: false }
+            EtcdCallers { serializable: false, has_watches: false }
                 .caller(ProcessId(0), NodeId(1), endpoint)
                 .invoke(&cas())
                 .await

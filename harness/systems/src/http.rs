@@ -78,14 +78,7 @@ impl Connection {
         path: &str,
         body: &[u8],
     ) -> std::io::Result<(u16, Vec<u8>)> {
-        let request = Request::builder()
-            .method(method)
-            .uri(utf8_percent_encode(path, ENCODED).to_string())
-            .header(HOST, self.address.to_string().as_str())
-            .header(CONTENT_TYPE, "application/json")
-            .header(CONTENT_LENGTH, body.len().to_string().as_str())
-            .body(Full::new(Bytes::copy_from_slice(body)))
-            .map_err(Error::other)?;
+        let request = self.prepare(method, path, body)?;
         if self.is_closing {
             *self = Connection::open(self.address).await?;
         }
@@ -99,6 +92,79 @@ impl Connection {
         self.is_closing = announces_end(&head);
         Ok((head.status().as_u16(), body))
     }
+
+    /// Posts a request whose answer has no end, and waits for its status.
+    ///
+    /// # Errors
+    /// If the connection breaks, or the status is not 200.
+    pub(crate) async fn into_lines(mut self, path: &str, body: &[u8]) -> std::io::Result<Lines> {
+        let request = self.prepare("POST", path, body)?;
+        let answer = {
+            let mut answer = pin!(send(&mut self.sender, request));
+            poll_fn(|context| {
+                let _ = self.transport.poll_unpin(context);
+                answer.poll_unpin(context)
+            })
+            .await?
+        };
+        match answer.status().as_u16() {
+            200 => Ok(Lines { connection: self, body: answer.into_body(), rest: Vec::new() }),
+            status => Err(Error::other(format!("HTTP {status}"))),
+        }
+    }
+
+    fn prepare(
+        &self,
+        method: &str,
+        path: &str,
+        body: &[u8],
+    ) -> std::io::Result<Request<Full<Bytes>>> {
+        Request::builder()
+            .method(method)
+            .uri(utf8_percent_encode(path, ENCODED).to_string())
+            .header(HOST, self.address.to_string().as_str())
+            .header(CONTENT_TYPE, "application/json")
+            .header(CONTENT_LENGTH, body.len().to_string().as_str())
+            .body(Full::new(Bytes::copy_from_slice(body)))
+            .map_err(Error::other)
+    }
+}
+
+/// Body of an answer that arrives line by line.
+pub(crate) struct Lines {
+    connection: Connection,
+    body: Incoming,
+    /// Bytes that have arrived and were not yet returned.
+    rest: Vec<u8>,
+}
+
+impl Lines {
+    /// Waits for the next line. If the future is dropped, nothing is lost.
+    ///
+    /// # Errors
+    /// If the answer ends or breaks, or a line is too long.
+    pub(crate) async fn next(&mut self) -> std::io::Result<Vec<u8>> {
+        while self.rest.len() as u64 <= BODY_BYTES_MAX {
+            if let Some(end) = self.rest.iter().position(|byte| *byte == b'\n') {
+                return Ok(self.rest.drain(..=end).collect());
+            }
+            let frame = poll_fn(|context| {
+                let _ = self.connection.transport.poll_unpin(context);
+                Pin::new(&mut self.body).poll_frame(context)
+            });
+            let frame = frame.await.ok_or_else(|| Error::other("the HTTP answer has ended"))?;
+            self.rest.extend(frame.map_err(Error::other)?.into_data().unwrap_or_default());
+        }
+        Err(Error::other("a line of the HTTP answer is too long"))
+    }
+}
+
+async fn send(
+    sender: &mut SendRequest<Full<Bytes>>,
+    request: Request<Full<Bytes>>,
+) -> std::io::Result<Response<Incoming>> {
+    sender.ready().await.map_err(Error::other)?;
+    sender.send_request(request).await.map_err(Error::other)
 }
 
 /// Whether the server closes the connection after this answer.
@@ -114,8 +180,7 @@ async fn exchange(
     sender: &mut SendRequest<Full<Bytes>>,
     request: Request<Full<Bytes>>,
 ) -> std::io::Result<(Response<Incoming>, Vec<u8>)> {
-    sender.ready().await.map_err(Error::other)?;
-    let mut answer = sender.send_request(request).await.map_err(Error::other)?;
+    let mut answer = send(sender, request).await?;
     let mut body = Vec::new();
     // The announced rest counts too, so that a long body is refused before it arrives.
     while answer.size_hint().lower().saturating_add(body.len() as u64) <= BODY_BYTES_MAX {

@@ -112,7 +112,10 @@ impl Shard {
         let last = self.moves.entry(slot).or_default();
         if content.moves > *last || self.planted.no_epoch {
             *last = content.moves;
-            self.slots.insert(slot, content.clone());
+            let mut content = content.clone();
+            // Nobody answered for the slot on its way, so a backup may have decided without it.
+            content.prepared.values_mut().for_each(|prepared| prepared.standing.was_down = true);
+            self.slots.insert(slot, content);
         }
     }
 

@@ -44,7 +44,10 @@ impl Commit {
         let ticks = self.config.commit.ticks;
         // A backup coordinator ends within its timeouts, so only a lack of progress is a block.
         let has_backups = self.config.commit.termination == Some(Termination::Backup);
-        for open in self.open_transactions() {
+        let mut all = self.open_transactions();
+        // A node coordinates once for all its slots. One that was down would only ask, forever.
+        all.sort_by_key(|open| has_backups && open.standing.was_down);
+        for open in all {
             let Open { id, slot, standing, .. } = open;
             let last = before.get(&(id, slot));
             let unchanged = last.filter(|last| last.standing == standing);

@@ -11,6 +11,7 @@ const RULES: &[(&str, &str)] = &[
     ("catalog", "a listing shows the registrations and removals that ended before it"),
     ("causal-consistency", "a read sees every write that causally precedes it"),
     ("causal-convergence", "reads respect causality, and agree on the order of writes"),
+    ("causal-reverse", "a read that shows a write shows those that ended before it began"),
     ("common-leader", "in the end all nodes name the same leader"),
     ("converged-set", "in the end all nodes have the same elements"),
     ("convergence", "in the end all clients read the same value"),
@@ -64,6 +65,7 @@ const RULES: &[(&str, &str)] = &[
     ("unique-ids", "no id is given twice"),
     ("validity", "every decided value was proposed"),
     ("versioned-store", "each write has one revision, and the revisions of the store only grow"),
+    ("watch", "watches get every event once and in order, and ranges show one revision"),
     ("word-count", "every input is counted exactly once"),
 ];
 

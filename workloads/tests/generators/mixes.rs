@@ -42,8 +42,9 @@ impl CorrectObject {
 type System = Box<dyn FnMut(u64, &Operation) -> Outcome>;
 
 /// An object in its first state: a correct one, or a stand-in if the object needs nodes.
-fn system(object: Object) -> System {
-    if needs_nodes(object) {
+fn system(workload: &Workload) -> System {
+    let object = workload.object;
+    if needs_nodes(object) || workload.extends_its_object() {
         let mut stand_in = StandIn::new(object);
         return Box::new(move |client, operation| stand_in.apply(client, operation));
     }
@@ -55,7 +56,6 @@ fn system(object: Object) -> System {
 struct Load {
     generator: Box<dyn Generator>,
     random: Random,
-    object: Object,
     system: System,
     /// Time of the last step of a thread. Each step takes a millisecond.
     now: Nanos,
@@ -71,8 +71,7 @@ impl Load {
         Load {
             generator: (workload.generator)(&options),
             random: Seed(seed).child("test").random(),
-            object: workload.object,
-            system: system(workload.object),
+            system: system(workload),
             now: Nanos::ZERO,
             outstanding: vec![None; threads as usize],
             history: History::new(),
@@ -139,7 +138,7 @@ fn needs_nodes(object: Object) -> bool {
 
 /// Workloads on objects that one state machine implements.
 fn replicated() -> impl Iterator<Item = &'static Workload> {
-    WORKLOADS.iter().filter(|workload| !needs_nodes(workload.object))
+    WORKLOADS.iter().filter(|it| !needs_nodes(it.object) && !it.extends_its_object())
 }
 
 /// Operations of a workload in the order of their completions.
@@ -243,6 +242,8 @@ fn workloads_use_exactly_the_functions_that_they_name() {
         if workload.object == Object::Jobs {
             used.extend(load.generator.final_reads().iter().map(|read| read.function));
         }
+        // A constant cannot list functions without a variant.
+        used.retain(|function| !matches!(function, Function::Other(_)));
         assert_eq!(used, workload.functions.iter().copied().collect(), "{}", workload.name);
     }
 }
@@ -412,8 +413,23 @@ fn a_correct_object_is_valid_and_a_forgetful_one_invalid() {
             // A bank that forgets all transfers still has the right total.
             continue;
         }
-        load.system = system(load.object);
+        load.system = system(workload);
         load.run(8_000);
         assert_eq!(verdict(&load.history), Verdict::Invalid, "{}", workload.name);
     }
+}
+
+#[test]
+fn a_watcher_resumes_and_the_last_poll_reaches_every_change() {
+    let mut generator = (find("watch").unwrap().generator)(&GeneratorOptions::new(Seed(1), 1));
+    let poll = |from| Operation::new(Function::Poll, Value::Nil, Value::Int(from));
+    let events = |last| Value::List([Value::List([last, 0, 1].map(Value::Int).into())].into());
+    generator.completed(0, &poll(1), &Outcome::Ok(events(70)));
+    let mut later = std::iter::from_fn(|| generator.next(0, NodeId(1)));
+    assert_eq!(later.find(|it| it.function == Function::Poll), Some(poll(71)));
+    let put = Operation::new(Function::Put, 0, Value::Int(5));
+    generator.completed(0, &put, &Outcome::Ok(Value::pair(Value::Int(5), Value::Int(90))));
+    assert_eq!(generator.next_part(&poll(1), &events(89)), Some(poll(90)));
+    assert_eq!(generator.next_part(&poll(90), &Value::List([].into())), Some(poll(90)));
+    assert_eq!(generator.next_part(&poll(90), &events(90)), None);
 }

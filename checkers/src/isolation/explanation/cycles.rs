@@ -10,7 +10,8 @@ use crate::isolation::proof::{Basis, Edge, Evidence, Reason, Verifier};
 const EDGES_MAX: usize = 24;
 
 pub(super) fn argument(say: &Speaker<'_>, verifier: &Verifier<'_>) -> Argument {
-    let (cycle, anomaly) = (verifier.proof.mildest_cycle(), verifier.proof.anomaly(verifier.level));
+    let (cycle, anomaly) =
+        (verifier.proof.mildest_cycle(), verifier.proof.name(&say.analysis.all, verifier.level));
     let size = plural(cycle.len() as u64, "transaction");
     let headline = match known_name(say, cycle) {
         Some(name) => format!("{name} ({anomaly}), a cycle of {size}"),

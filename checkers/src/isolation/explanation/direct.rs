@@ -39,6 +39,14 @@ fn of_one_read(say: &Speaker<'_>, anomaly: &Anomaly) -> Parts {
             let line = format!("but no transaction wrote {} to this key", say.element(read, value));
             (read, "a value was read that nobody wrote", vec![line])
         }
+        Anomaly::StrayRow { read } => {
+            let line = "but this row does not satisfy the predicate, or is in the result twice";
+            (read, "a predicate read returned a wrong row", vec![line.to_owned()])
+        }
+        Anomaly::Phantom { read, earlier } => {
+            let line = format!("but earlier {}", say.read(earlier));
+            (read, "a row appeared or vanished within a transaction", vec![line])
+        }
         Anomaly::DuplicateElements { read, value } => {
             let line = format!(
                 "the list has {} twice, but it was appended once",

@@ -29,6 +29,15 @@ fn copies_may_differ_only_until_they_have_settled() {
 }
 
 #[test]
+fn equal_sums_may_lack_adds_until_they_have_settled() {
+    let adds = [(0, [0, 10], "add 0 1", "1"), (1, [0, 10], "add 0 1", "1")];
+    let read =
+        |at| [&adds[..], &[(0, [at, at + 1], READ, "1"), (1, [at, at + 1], READ, "1")]].concat();
+    assert_finds(Object::PnCounter, &read(5_009), &["unknown"]);
+    assert_finds(Object::PnCounter, &read(5_010), &["wrong final count"]);
+}
+
+#[test]
 fn a_register_ends_with_one_of_the_last_writes() {
     let writes =
         |begins, outcome| [(0, [0, 10], "write 0 1", "1"), (1, [begins, 30], "write 0 2", outcome)];

@@ -56,3 +56,4 @@ mod unmodified;
 mod usage;
 mod user_files;
 mod verdicts;
+mod watches;

@@ -35,8 +35,9 @@ impl Access {
         let mut access = Access::default();
         for step in values.list(value).filter(|steps| !steps.is_empty())? {
             match values.text(*values.list(*step)?.first()?)? {
-                "r" | "read" | "poll" => access.reads = true,
+                "r" | "read" | "rp" | "poll" => access.reads = true,
                 "w" | "write" | "append" | "send" => access.writes = true,
+                "insert" | "overwrite" | "delete" => access.writes = true,
                 _ => return None,
             }
         }

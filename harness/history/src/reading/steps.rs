@@ -3,11 +3,12 @@
 use crate::{ValueId, Values};
 
 /// Returns true if the value is a list of at least one step of a transaction: a read, a write, an
-/// append, or the commit time. O(steps).
+/// append, a delete, or the commit time. O(steps).
 pub fn are_steps(id: ValueId, values: &Values) -> bool {
     let is_step = |step: &ValueId| {
         let name = name(*step, values);
         matches!(name, Some("r" | "read" | "w" | "write" | "append" | "commit"))
+            || matches!(name, Some("rp" | "insert" | "overwrite" | "delete"))
     };
     values.list(id).is_some_and(|steps| !steps.is_empty() && steps.iter().all(is_step))
 }
@@ -27,7 +28,7 @@ pub(super) fn asked(result: ValueId, values: &mut Values) -> Option<ValueId> {
     for step in steps {
         match (name(step, values), values.list(step)?) {
             (Some("commit"), _) => {}
-            (Some("r" | "read"), &[name, key, ..]) => {
+            (Some("r" | "read" | "rp"), &[name, key, ..]) => {
                 asked.push(values.intern_list(&[name, key, ValueId::NIL]));
             }
             // A result may add the version that the write made.

@@ -46,7 +46,8 @@ impl Judge<'_> {
         if !hints.has_other_answers {
             return None;
         }
-        let has_revisions = self.model.is_none_or(|named| named.name.starts_with("versioned"));
+        let has_revisions =
+            self.model.is_none_or(|it| it.name.starts_with("versioned") || it.name == "watch");
         guess_written(history, self.written, has_revisions)
     }
 

@@ -5,7 +5,9 @@ use tribunal_history::{Check, Finding, Verdict};
 /// Checkers for which a violation in a prefix of a history is a violation in the whole history. The
 /// others judge the end of a history (lost elements, diverging copies), or let a read return a
 /// value that is written later.
-const PREFIX_CHECKERS: [&str; 12] = [
+const PREFIX_CHECKERS: [&str; 14] = [
+    "watch",
+    "causal-reverse",
     "agreement",
     "validity",
     "linearizable",

@@ -56,8 +56,13 @@ pub(super) fn infer(
     let functions: BTreeSet<Function> = calls.iter().map(|call| call.function).collect();
     let names: BTreeSet<&str> =
         functions.iter().map(|function| history.function_name(*function)).collect();
+    // These share their other functions with more common objects.
+    let is_likely = |named: &&Named| match named.name {
+        "watch" => names.contains("put") && names.contains("poll"),
+        name => name != "causal-reverse",
+    };
     let supporting: Vec<&'static Named> =
-        CHECKERS.iter().filter(|named| named.knows(&names)).collect();
+        CHECKERS.iter().filter(is_likely).filter(|named| named.knows(&names)).collect();
     let by_functions = match preferred(&supporting)[..] {
         [only] => Some(only),
         _ => None,

@@ -3,14 +3,15 @@
 use std::collections::HashSet;
 
 use tribunal_checkers::{Named, find_checker};
-use tribunal_history::{EventKind, History, ValueId};
+use tribunal_history::{EventKind, History, Value, ValueId};
 
 use super::settings::ModelFlags;
 
 /// Model of isolation levels for these transactions: `list-append` if a step appends, otherwise
 /// `rw-register`.
 pub(super) fn isolation_model(history: &History) -> &'static Named {
-    let appends = steps(history, EventKind::Invoke).any(|(name, ..)| name == "append");
+    let appends = history.values().find(&Value::text("append")).is_some()
+        && steps(history, EventKind::Invoke).any(|(name, ..)| name == "append");
     let name = if appends { "list-append" } else { "rw-register" };
     find_checker(name).expect("invariant: both models exist")
 }

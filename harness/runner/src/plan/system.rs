@@ -268,7 +268,11 @@ fn served(system: &dyn SystemUnderTest) -> impl Iterator<Item = &'static Workloa
         if named.is_some_and(|names| !names.iter().any(|name| name == workload.name)) {
             return false;
         }
-        system.serves(workload.object, workload.functions)
+        let has_operations = match workload.extends_its_object() {
+            true => named.is_some() && system.serves(workload.object, &[]),
+            false => system.serves(workload.object, workload.functions),
+        };
+        has_operations
             && workload.can_judge(&system.claim_about(workload.name))
             && (has_detectors(system) || !workload.judges_detectors())
     })

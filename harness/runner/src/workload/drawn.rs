@@ -48,10 +48,11 @@ pub(super) struct Drawn {
 impl Drawn {
     pub(super) fn new(next: Arc<Next>, object: Object, options: &GeneratorOptions) -> Drawn {
         let random = |client: u32| options.seed.child_at("client", client.into()).random();
-        let probe = match WORKLOADS.iter().find(|it| it.object == object) {
-            Some(built_in) => (built_in.generator)(options).probe(),
-            None => Operation::new(object.functions()[0], Value::Nil, Value::Nil),
-        };
+        let probe =
+            match WORKLOADS.iter().find(|it| it.object == object && !it.extends_its_object()) {
+                Some(built_in) => (built_in.generator)(options).probe(),
+                None => Operation::new(object.functions()[0], Value::Nil, Value::Nil),
+            };
         Drawn {
             next,
             clients: (0..options.concurrency).map(random).collect(),

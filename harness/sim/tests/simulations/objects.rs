@@ -7,8 +7,9 @@ use crate::rig::{Trial, assert_clean, judged, run};
 
 fn assert_every_workload_is_clean(system: &'static str, nodes: u16, nemesis: &'static str) {
     let objects = tribunal_systems::find(system).unwrap().objects;
-    // These systems have no failure detectors.
-    let workloads = WORKLOADS.iter().filter(|workload| !workload.judges_detectors());
+    // These systems have no failure detectors, and only the operations of their objects.
+    let workloads =
+        WORKLOADS.iter().filter(|it| !it.judges_detectors() && !it.extends_its_object());
     for workload in workloads.filter(|workload| objects.contains(&workload.object)) {
         // Several workloads share this object.
         let seeds = if workload.object == Object::MultiRegister { 1 } else { 2 };

@@ -70,9 +70,10 @@ pub(super) fn levels(
             ));
         }
         let (families, own) = named_faults(faults, file, source)?;
+        let allows = allows.iter().map(|name| without_item(name)).collect();
         Ok(Level {
             own,
-            level: ClaimLevel { allows: allows.clone(), ..ClaimLevel::new(families, *promise) },
+            level: ClaimLevel { allows, ..ClaimLevel::new(families, *promise) },
             options: options.iter().map(|(name, value)| (name.clone(), value.to_text())).collect(),
             workloads: workloads.iter().map(|name| name.get_ref().clone()).collect(),
         })
@@ -85,6 +86,11 @@ pub(super) fn levels(
         }
         None => Ok(levels),
     }
+}
+
+/// Name in findings for an anomaly that Elle calls `G-single-item` or `G-nonadjacent-item`.
+fn without_item(name: &str) -> String {
+    name.replace("G-single-item", "G-single").replace("G-nonadjacent-item", "G-nonadjacent")
 }
 
 /// Families and own faults with these names.

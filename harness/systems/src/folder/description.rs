@@ -19,6 +19,9 @@ use super::template::{Names, NodeList, Placeholder, Template};
 use crate::SystemTimes;
 use crate::builtin_client::BuiltinClient;
 
+/// Workloads whose keys are also in ranges and results, where no number is added to them.
+const WITH_INNER_KEYS: [&str; 3] = ["watch", "predicate", "broker"];
+
 /// Maximum number of nodes. A process cluster has addresses for no more.
 pub(super) const NODES_MAX: u16 = 64;
 
@@ -173,6 +176,15 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
     };
     reader.add_node_parts(&file, &mut described)?;
     reader.add_faults(&file.faults, &mut described)?;
+    let mut names = file.workloads.iter();
+    if described.has_new_keys()
+        && let Some(name) = names.find(|it| WITH_INNER_KEYS.contains(&it.get_ref().as_str()))
+    {
+        let message =
+            format!("workload '{}' needs an empty store, and cannot get new keys", name.get_ref());
+        let help = "remove it, or let Tribunal start the nodes, or empty the store in `setup`";
+        return Err(source.error(name.span(), message, help));
+    }
     Ok(described)
 }
 
@@ -392,6 +404,16 @@ impl Reader<'_> {
     }
 }
 
+impl Description {
+    /// Whether the nodes keep the values of earlier runs, so that each run needs keys of its own.
+    pub(super) const fn has_new_keys(&self) -> bool {
+        match self.client {
+            Client::Builtin(_) => self.processes.is_empty(),
+            Client::Program { new_keys, .. } => new_keys,
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -441,6 +463,22 @@ program = "python3"
         );
         let program = "port = \"http\"\nprogram = \"python3\"";
         assert_eq!(error(program, "port = \"http\"\nspeaks = \"x\"").0, 12);
+    }
+
+    #[test]
+    fn a_workload_of_ranges_is_refused_with_new_keys() {
+        let text = SMALL.replace("register", "watch");
+        assert!(parse("s.toml".as_ref(), &text).is_ok());
+        let error = parse("s.toml".as_ref(), &format!("{text}new-keys = true\n")).unwrap_err();
+        assert_eq!(error.message, "workload 'watch' needs an empty store, and cannot get new keys");
+    }
+
+    #[test]
+    fn a_claim_may_use_the_names_of_elle() {
+        let allows = r#"allows = ["G-single-item-realtime", "G2-item"]"#;
+        let text = format!("{SMALL}[[claim]]\nfaults = []\npromise = \"serializable\"\n{allows}");
+        let described = parse("s.toml".as_ref(), &text).unwrap();
+        assert_eq!(described.claim[0].level.allows, ["G-single-realtime", "G2-item"]);
     }
 
     #[test]

@@ -55,6 +55,9 @@ impl FolderSystem {
                  of a folder without [[process]]",
             ]);
         }
+        if matches!(described.client, Client::Builtin(_)) && object == Object::Echo {
+            return Err(["a watch would show the keys of earlier runs", "choose another workload"]);
+        }
         described.files.clear();
         described.start_timeout = described.start_timeout + RESTART_TIME;
         described.is_in_pods = true;

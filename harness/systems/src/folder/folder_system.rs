@@ -264,11 +264,7 @@ impl Foreign for FolderSystem {
                 (_, Some(program)) => Arc::new(JsonCallers::new(program)),
                 (Client::Program { .. }, None) => unreachable!("this client is a program"),
             };
-        let has_new_keys = match self.described.client {
-            Client::Builtin(_) => self.described.processes.is_empty(),
-            Client::Program { new_keys, .. } => new_keys,
-        };
-        if has_new_keys { Arc::new(NewKeys::of(callers)) } else { callers }
+        if self.described.has_new_keys() { Arc::new(NewKeys::of(callers)) } else { callers }
     }
 
     fn claim(&self) -> Claim {

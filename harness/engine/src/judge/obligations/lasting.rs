@@ -13,6 +13,7 @@ pub(super) fn lasting_anomalies(
         "all-or-nothing" | "bank" | "counter" | "echo" | "log" | "nothing-invented" => &[],
         "unique-ids" | "catalog" | "exclusive" | "fenced" | "non-blocking" | "dead-workers" => &[],
         "no-crash" | "one-leader" | "one-at-a-time" | "ends-within" => &[],
+        "watch" | "causal-reverse" => &[],
         // Without real time, a later write can explain a read.
         "isolation" => &["garbage-read"],
         "sequential-consistency"

@@ -7,6 +7,7 @@ use super::objects::collections::*;
 use super::objects::locks::*;
 use super::objects::logs::*;
 use super::objects::transactions::*;
+use super::objects::watches::*;
 use super::simulation::Lag;
 
 /// Object that keeps the promise of a model.
@@ -125,6 +126,8 @@ pub(crate) fn accounted() -> Vec<Case> {
         case("pn-counter", COUNTER).initial("-7"),
         case("echo", ECHO),
         case("versioned-store", VERSIONED_STORE),
+        case("watch", WATCHED_STORE),
+        case("causal-reverse", INSERTS).lag(Lag::Any),
         case("all-or-nothing", ATOMIC_READS).lag(Lag::Any),
         case("all-or-nothing", SERIAL).initial("-7"),
         case("long-fork", GROUPS).lag(Lag::Session),
@@ -156,6 +159,13 @@ pub(crate) fn transactions() -> Vec<Case> {
         "strong-session-snapshot-isolation": SNAPSHOTS, Session;
         "snapshot-isolation": SNAPSHOTS, Any;
         "causal": ATOMIC_READS, Session;
+        "parallel-snapshot-isolation": SNAPSHOTS, Any;
+        "prefix": SNAPSHOTS, Any;
+        "update-atomic": SNAPSHOTS, Any;
+        "consistent-view": SNAPSHOTS, Any;
+        "cursor-stability": SNAPSHOTS, Any;
+        "monotonic-atomic-view": ATOMIC_READS, Any;
+        "strong-session-read-atomic": ATOMIC_READS, Session;
         "read-atomic": ATOMIC_READS, Any;
         "strong-read-committed": COMMITTED_READS, Any;
         "strong-session-read-committed": COMMITTED_READS, Any;

@@ -5,6 +5,7 @@ pub(crate) mod collections;
 pub(crate) mod locks;
 pub(crate) mod logs;
 pub(crate) mod transactions;
+pub(crate) mod watches;
 
 use std::collections::BTreeMap;
 
@@ -20,6 +21,8 @@ pub(crate) enum Keys {
     None,
     /// Always a key, in its own field.
     Field,
+    /// As `Field`, but reads and polls have no key.
+    OfWrites,
     Any,
 }
 

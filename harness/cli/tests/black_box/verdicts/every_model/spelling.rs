@@ -12,6 +12,7 @@ use super::objects::Keys;
 enum Place {
     Nowhere,
     Field,
+    FieldOfWrites,
     /// In the value, `[key value]`, which the program must notice.
     Pair,
     /// The same with `--keyed`.
@@ -94,6 +95,7 @@ impl Spelling {
         let places: &[Place] = match case.object.keys {
             Keys::None => &[Place::Nowhere],
             Keys::Field => &[Place::Field],
+            Keys::OfWrites => &[Place::FieldOfWrites],
             _ if ops.iter().all(|op| op.key == 0) && random.chance(3, 4) => &[Place::Nowhere],
             _ => &[Place::Field, Place::Field, Place::Pair, Place::DeclaredPair],
         };
@@ -182,11 +184,14 @@ impl Spelling {
             true => self.list([key.clone(), value].into_iter()),
             false => value,
         });
+        let is_write = matches!(op.function, "put" | "delete");
+        let has_field =
+            self.place == Place::Field || self.place == Place::FieldOfWrites && is_write;
         let fields = [
             ("process", Some((self.mirror - op.process as i64).abs().to_string())),
             ("type", Some(self.word(kind))),
             ("f", Some(self.word(op.function))),
-            ("key", (self.place == Place::Field).then_some(key)),
+            ("key", has_field.then_some(key)),
             ("value", value),
             ("time", self.has_times.then(|| (moment * 100_000).to_string())),
             ("node", self.has_nodes.then(|| format!("\"n{}\"", op.node + 1))),

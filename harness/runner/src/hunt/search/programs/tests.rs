@@ -30,7 +30,7 @@ fn faults(runs: &[PreparedTest]) -> impl Iterator<Item = &PlannedFault> {
 
 #[test]
 fn runs_have_every_workload_and_exactly_the_claimed_families() {
-    for (name, workloads) in [("etcd", 6), ("mongodb-sharded", 3), ("redis-single", 4)] {
+    for (name, workloads) in [("etcd", 7), ("mongodb-sharded", 3), ("redis-single", 4)] {
         let runs = runs(&search(&folder(name)), 24);
         let mut calm = runs.iter().filter(|run| run.plan.schedule.faults.is_empty());
         assert_ne!(calm.next().unwrap().plan.workload, calm.next().unwrap().plan.workload);

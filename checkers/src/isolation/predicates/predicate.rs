@@ -1,0 +1,56 @@
+//! Predicates: a range of keys, and conditions on the value.
+
+use std::ops::Range;
+
+use tribunal_history::Value;
+
+/// Forms of predicates, for messages.
+pub(super) const FORMS: &str =
+    r#"a predicate true, ["keys" low high], ["=" value], ["mod" divisor rest] or ["and" …]"#;
+
+/// Predicate that a row satisfies if its key is in all ranges and its value meets all conditions.
+#[derive(Default)]
+pub(super) struct Predicate {
+    ranges: Vec<Range<Value>>,
+    equal: Vec<Value>,
+    /// Divisors, each with the rest that it must leave.
+    rests: Vec<(i64, i64)>,
+}
+
+impl Predicate {
+    /// `None` if the value has none of [`FORMS`].
+    pub(super) fn of(value: &Value) -> Option<Predicate> {
+        let mut predicate = Predicate::default();
+        predicate.add(value).map(|()| predicate)
+    }
+
+    fn add(&mut self, value: &Value) -> Option<()> {
+        let Value::List(parts) = value else {
+            return (*value == Value::text("true")).then_some(());
+        };
+        let [Value::Text(name), arguments @ ..] = &parts[..] else { return None };
+        match (&**name, arguments) {
+            ("keys", [low, high]) => self.ranges.push(low.clone()..high.clone()),
+            ("=", [value]) => self.equal.push(value.clone()),
+            ("mod", &[Value::Int(divisor @ 1..), Value::Int(rest)]) => {
+                self.rests.push((divisor, rest));
+            }
+            ("and", parts) => parts.iter().try_for_each(|part| self.add(part))?,
+            _ => return None,
+        }
+        Some(())
+    }
+
+    /// Part of these ascending keys that is in all ranges.
+    pub(super) fn keys_among(&self, keys: &[Value]) -> Range<usize> {
+        let place = |bound: &Value| keys.partition_point(|key| key < bound);
+        let start = self.ranges.iter().map(|range| place(&range.start)).max().unwrap_or(0);
+        let end = self.ranges.iter().map(|range| place(&range.end)).min().unwrap_or(keys.len());
+        start..end.max(start)
+    }
+
+    pub(super) fn accepts(&self, value: &Value) -> bool {
+        let leaves = |(divisor, rest): &(i64, i64)| matches!(value, Value::Int(number) if number.rem_euclid(*divisor) == *rest);
+        self.equal.iter().all(|it| it == value) && self.rests.iter().all(leaves)
+    }
+}

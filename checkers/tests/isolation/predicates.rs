@@ -1,0 +1,293 @@
+//! Predicate reads, inserts and deletes: a table with weak isolation, and a brute-force oracle that
+//! runs the statements on snapshots.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use tribunal_history::{Finding, Random, Seed, Verdict};
+
+use crate::oracle_report::report_counts;
+use crate::store::End;
+use crate::{checker, findings, level, record};
+
+type Table = BTreeMap<u64, u64>;
+
+#[derive(Clone, Copy, Debug)]
+enum Statement {
+    /// Reads the rows from one key up to another, and only even values if the flag is set.
+    Select(u64, u64, bool),
+    Write(u64, u64),
+    Delete(u64),
+}
+
+#[derive(Clone, Debug)]
+struct Txn {
+    statements: Vec<Statement>,
+    /// Rows that each statement read or deleted.
+    results: Vec<Vec<(u64, u64)>>,
+    end: End,
+    invoked: usize,
+    completed: usize,
+}
+
+/// Changes of a transaction; `None` is a delete.
+type Changes = BTreeMap<u64, Option<u64>>;
+
+fn applied(table: &Table, changes: &Changes) -> Table {
+    let mut table = table.clone();
+    for (key, value) in changes {
+        match value {
+            Some(value) => table.insert(*key, *value),
+            None => table.remove(key),
+        };
+    }
+    table
+}
+
+fn execute(statement: Statement, snapshot: &Table, changes: &mut Changes) -> Vec<(u64, u64)> {
+    let rows = applied(snapshot, changes).into_iter();
+    match statement {
+        Statement::Select(low, high, is_even) => rows
+            .filter(|(key, it)| (low..high).contains(key) && (!is_even || it % 2 == 0))
+            .collect(),
+        Statement::Write(key, value) => {
+            changes.insert(key, Some(value));
+            Vec::new()
+        }
+        Statement::Delete(key) => {
+            let rows: Vec<_> = rows.filter(|row| row.0 == key).collect();
+            changes.extend(rows.iter().map(|_| (key, None)));
+            rows
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Isolation {
+    /// Each statement reads the table as it is then.
+    Statements,
+    /// A transaction reads a snapshot, and fails if another one wrote one of its keys since.
+    Snapshots,
+    /// As `Snapshots`, but it fails after any other change.
+    Serial,
+}
+
+/// Runs `count` transactions of three clients. Keys move on after `lasting` transactions.
+fn run(isolation: Isolation, (count, lasting): (usize, usize), random: &mut Random) -> Vec<Txn> {
+    let (mut txns, mut table) = (Vec::<Txn>::new(), Table::new());
+    let (mut written_at, mut values) = (BTreeMap::<u64, usize>::new(), 0);
+    let mut open: [Option<(usize, Table, Changes)>; 3] = Default::default();
+    for now in 0.. {
+        if txns.len() == count && open.iter().all(Option::is_none) {
+            break;
+        }
+        let client = &mut open[random.below(3) as usize];
+        let Some((number, snapshot, changes)) = client else {
+            let first = 3 * (txns.len() / lasting) as u64;
+            let length = random.between(1, 3);
+            let statement = |_| {
+                values += 2;
+                let key = first + random.below(3);
+                match random.below(7) {
+                    0..3 => Statement::Select(first, key + 1, random.chance(1, 2)),
+                    3..6 => Statement::Write(key, values + random.below(2)),
+                    _ => Statement::Delete(key),
+                }
+            };
+            let statements = (0..length).map(statement).collect();
+            if txns.len() < count {
+                *client = Some((txns.len(), table.clone(), Changes::new()));
+                let (results, end) = (Vec::new(), End::Ok);
+                txns.push(Txn { statements, results, end, invoked: now, completed: now });
+            }
+            continue;
+        };
+        let txn = &mut txns[*number];
+        if let Some(&statement) = txn.statements.get(txn.results.len()) {
+            let seen = if isolation == Isolation::Statements { &table } else { &*snapshot };
+            txn.results.push(execute(statement, seen, changes));
+            continue;
+        }
+        let conflicts = written_at.iter().any(|(key, at)| match isolation {
+            Isolation::Statements => false,
+            Isolation::Snapshots => *at > txn.invoked && changes.contains_key(key),
+            Isolation::Serial => *at > txn.invoked && !changes.is_empty(),
+        });
+        if !conflicts {
+            table = applied(&table, changes);
+            written_at.extend(changes.keys().map(|key| (*key, now)));
+        }
+        let end = if conflicts { End::Fail } else { End::Ok };
+        (txn.end, txn.completed) = (if random.chance(1, 12) { End::Info } else { end }, now);
+        *client = None;
+    }
+    txns
+}
+
+fn log(txns: &[Txn]) -> String {
+    let mut events = Vec::new();
+    for (process, txn) in txns.iter().enumerate() {
+        let steps = |results: &[Vec<(u64, u64)>]| {
+            let mut text = String::new();
+            for (place, statement) in txn.statements.iter().enumerate() {
+                let rows = results.get(place).map_or(&[][..], |rows| rows);
+                let listed: String = rows.iter().map(|(key, it)| format!("[{key} {it}]")).collect();
+                let deleted = rows.first().map_or("nil".to_owned(), |row| row.1.to_string());
+                match *statement {
+                    Statement::Select(low, high, is_even) => {
+                        let even = if is_even { "[mod 2 0]" } else { "true" };
+                        write!(text, "[rp [and [keys {low} {high}] {even}] [{listed}]]")
+                    }
+                    Statement::Write(key, value) => write!(text, "[w {key} {value}]"),
+                    Statement::Delete(key) => write!(text, "[delete {key} {deleted}]"),
+                }
+                .unwrap();
+            }
+            text
+        };
+        let end = format!("{:?}", txn.end).to_lowercase();
+        let results = if txn.end == End::Ok { &txn.results[..] } else { &[] };
+        events.push((txn.invoked, format!("{process} :invoke :txn [{}]\n", steps(&[]))));
+        events.push((txn.completed, format!("{process} :{end} :txn [{}]\n", steps(results))));
+    }
+    events.sort();
+    events.into_iter().map(|(_, line)| line).collect()
+}
+
+/// Rules of a level: whether snapshots may be old, whether two concurrent transactions may write
+/// one key, and whether a snapshot has all transactions that ended before.
+const LEVELS: [(&str, [bool; 3]); 5] = [
+    ("prefix", [true, true, false]),
+    ("snapshot-isolation", [true, false, false]),
+    ("strong-snapshot-isolation", [true, false, true]),
+    ("serializable", [false, false, false]),
+    ("strict-serializable", [false, false, true]),
+];
+
+/// Whether the transactions that are `left` can follow `order`, in which each has its changes and
+/// the table after them.
+fn extends<'a>(
+    order: &mut Vec<(&'a Txn, Changes, Table)>,
+    left: &[&'a Txn],
+    rules: [bool; 3],
+) -> bool {
+    let [has_old_snapshots, allows_conflicts, has_real_time] = rules;
+    if left.iter().all(|txn| txn.end != End::Ok) {
+        return true;
+    }
+    let table_after =
+        |order: &[(_, _, Table)]| order.last().map_or(Table::new(), |it| it.2.clone());
+    for (next, &txn) in left.iter().enumerate().filter(|(_, txn)| txn.end != End::Fail) {
+        let rest = [&left[..next], &left[next + 1..]].concat();
+        let precedes = |it: &Txn| has_real_time && it.end == End::Ok && it.completed < txn.invoked;
+        // The reads of a transaction with unknown outcome are not used, so each of its deletes may
+        // have found a row or not.
+        let guesses = if txn.end == End::Info { 1 << txn.statements.len() } else { 1 };
+        let oldest = if has_old_snapshots { 0 } else { order.len() };
+        for (seen, guess) in
+            (oldest..=order.len()).flat_map(|it| (0..guesses).map(move |g| (it, g)))
+        {
+            let (snapshot, mut changes) = (table_after(&order[..seen]), Changes::new());
+            let mut is_right = true;
+            for (place, statement) in txn.statements.iter().enumerate() {
+                match (txn.end, *statement) {
+                    (End::Info, Statement::Delete(key)) => {
+                        changes.extend((guess >> place & 1 == 1).then_some((key, None)));
+                    }
+                    _ => {
+                        let rows = execute(*statement, &snapshot, &mut changes);
+                        is_right &= txn.end == End::Info || rows == txn.results[place];
+                    }
+                }
+            }
+            let is_hidden = |(other, its, _): &(&Txn, Changes, Table)| {
+                let conflicts = its.keys().any(|key| changes.contains_key(key));
+                !precedes(other) && (allows_conflicts || !conflicts)
+            };
+            if is_right
+                && order[seen..].iter().all(is_hidden)
+                && !rest.iter().any(|it| precedes(it))
+            {
+                let table = applied(&table_after(order), &changes);
+                order.push((txn, changes, table));
+                if extends(order, &rest, rules) {
+                    return true;
+                }
+                order.pop();
+            }
+        }
+    }
+    false
+}
+
+fn judged(txns: &[Txn], name: &str) -> Vec<Finding> {
+    findings(checker(false, level(name)), &record(&log(txns)))
+}
+
+fn compare(count: u64) {
+    let mut counts = [[0; 2]; LEVELS.len()];
+    for number in 0..count {
+        let random = &mut Seed(number).random();
+        let isolation = [Isolation::Statements, Isolation::Snapshots][number as usize % 2];
+        let mut txns = run(isolation, (random.between(2, 5) as usize, 9), random);
+        // A result loses a row.
+        let chosen = random.below(2 * txns.len() as u64) as usize;
+        txns.get_mut(chosen).and_then(|txn| txn.results.iter_mut().find_map(Vec::pop));
+        for ((name, rules), counts) in LEVELS.into_iter().zip(&mut counts) {
+            let is_legal = extends(&mut Vec::new(), &txns.iter().collect::<Vec<_>>(), rules);
+            let expected = match is_legal {
+                false => Verdict::Invalid,
+                true if txns.iter().any(|txn| txn.end == End::Ok) => Verdict::Valid,
+                true => Verdict::Unknown,
+            };
+            let found = &judged(&txns, name)[0];
+            assert_eq!(found.verdict, expected, "{name}, {number}: {found:#?}\n{}", log(&txns));
+            counts[0] += u64::from(expected == Verdict::Valid);
+            counts[1] += u64::from(expected == Verdict::Invalid);
+        }
+    }
+    for ((name, _), [valid, invalid]) in LEVELS.into_iter().zip(counts) {
+        report_counts(&format!("predicates, {name}"), count, valid, invalid);
+        assert!(valid > count / 4 && invalid > count / 50, "{name}: {valid} and {invalid}");
+    }
+}
+
+#[test]
+fn predicates_agree_with_the_oracle() {
+    compare(2_000);
+}
+
+#[test]
+#[ignore = "takes minutes; see .ci/oracles"]
+fn many_predicates_agree_with_the_oracle() {
+    compare(300_000);
+}
+
+#[test]
+fn long_histories_have_the_anomalies_of_their_table() {
+    let anomalies = |isolation, name| -> Vec<String> {
+        let found = judged(&run(isolation, (400, 4), &mut Seed(1).random()), name);
+        assert_ne!(found[0].verdict, Verdict::Unknown, "{name}: {found:#?}");
+        found.into_iter().map(|it| it.anomaly).filter(|it| !it.is_empty()).collect()
+    };
+    assert!(anomalies(Isolation::Serial, "strict-serializable").is_empty());
+    assert!(anomalies(Isolation::Snapshots, "strong-snapshot-isolation").is_empty());
+    assert!(anomalies(Isolation::Snapshots, "serializable").contains(&"G2".to_owned()));
+    assert!(anomalies(Isolation::Statements, "read-committed").is_empty());
+    assert!(anomalies(Isolation::Statements, "read-atomic").contains(&"PMP".to_owned()));
+}
+
+#[test]
+fn unknown_predicates_and_results_do_not_fit() {
+    for (steps, result, wanted) in [
+        ("[rp [like 3] nil]", "[rp [like 3] []]", "a predicate true"),
+        ("[rp [mod 0 0] nil]", "[rp [mod 0 0] []]", "a predicate true"),
+        ("[rp true nil]", "[rp true [1 2]]", "lists of rows"),
+        ("[insert 1 2]", "[insert 1 3]", "its steps"),
+        ("[insert 1 nil]", "[insert 1 nil]", "steps [\"rp\""),
+    ] {
+        let log = format!("0 :invoke :txn [{steps}]\n0 :ok :txn [{result}]\n");
+        let found = findings(checker(false, level("serializable")), &record(&log)).remove(0);
+        assert!(found.misfit.is_some() && found.summary.contains(wanted), "{}", found.summary);
+    }
+}

@@ -1,0 +1,44 @@
+//! The workload `watch` on etcd, with the included client and with one that resumes wrongly.
+
+use crate::support::{Ended, Tribunal, has_program};
+
+const SYSTEM: &str = include_str!("../../../../systems/etcd/system.toml");
+
+fn run(tribunal: &Tribunal, flags: &str) -> Ended {
+    let line =
+        format!("run --workload watch --nodes 1 --seed 1 --nemesis none --time-limit 3s {flags}");
+    tribunal.call(&line.split(' ').collect::<Vec<_>>())
+}
+
+#[test]
+fn the_watches_of_etcd_are_valid() {
+    if has_program("etcd") {
+        let tribunal = Tribunal::new();
+        run(&tribunal, "--system etcd").exits(0).prints("watch");
+        tribunal.call(&["check", "latest"]).exits(0);
+    }
+}
+
+#[test]
+fn a_client_that_drops_an_event_at_a_reconnect_is_found() {
+    if !has_program("etcd") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    tribunal.file("client.py", include_str!("watches/client.py"));
+    let client = "program = \"python3\"\nargs = [\"-B\", \"{here}/client.py\"]";
+    let system =
+        SYSTEM.replace("speaks = \"etcd\"", client).replace("[options]", "[options]\nskips = 0");
+    let file = tribunal.file("system.toml", &system);
+    let flags = format!("--system {} --concurrency 3", file.parent().unwrap().display());
+    run(&tribunal, &flags).exits(0);
+    run(&tribunal, &format!("{flags} --option skips=1")).exits(1).prints("missed event");
+}
+
+#[test]
+fn a_system_serves_ranges_only_if_its_folder_names_them() {
+    for workload in ["watch", "predicate"] {
+        let args = ["run", "--system", "raft", "--workload", workload, "--dry-run"];
+        Tribunal::new().call(&args).exits(64).prints("cannot serve");
+    }
+}

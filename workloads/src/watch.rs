@@ -1,0 +1,99 @@
+//! Workload `watch`: puts, deletes and ranges, while every client watches the keys.
+
+use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
+
+use crate::{Generator, GeneratorOptions};
+
+/// One in this many polls goes back, so that its client opens a new watch, which must catch up.
+const REWIND_SHARE: u64 = 25;
+/// Largest number of revisions by which a poll goes back.
+const REWIND_MAX: u64 = 30;
+
+/// Generator of the operations of the model `watch`. A client polls from the revision after its
+/// last event, so it resumes its watch after every fault.
+#[derive(Clone, Debug)]
+pub(crate) struct Watchers {
+    keys: u64,
+    /// For each thread, its draws and the first revision that it has not seen.
+    threads: Vec<(Random, i64)>,
+    last_value: i64,
+    /// Revision of the last acknowledged change.
+    newest: i64,
+}
+
+impl Watchers {
+    pub(crate) fn new(options: &GeneratorOptions) -> Watchers {
+        let threads = (0..options.concurrency).map(|thread| (options.random_of(thread), 1));
+        let keys = options.active_keys().into();
+        Watchers { keys, threads: threads.collect(), last_value: 0, newest: 0 }
+    }
+}
+
+fn of_store(function: Function, argument: Value) -> Operation {
+    Operation::new(function, Value::Nil, argument)
+}
+
+/// Revision of the last event in the result of a poll.
+fn last_revision(result: &Value) -> Option<i64> {
+    let Value::List(events) = result else { return None };
+    let Value::List(event) = events.last()? else { return None };
+    if let Some(Value::Int(revision)) = event.first() { Some(*revision) } else { None }
+}
+
+impl Generator for Watchers {
+    fn next(&mut self, thread: u32, _node: NodeId) -> Option<Operation> {
+        let (random, from) = self.threads.get_mut(thread as usize)?;
+        let key = random.below(self.keys) as i64;
+        Some(match random.below(20) {
+            0..7 => {
+                self.last_value += 1;
+                Operation::new(Function::Put, key, Value::Int(self.last_value))
+            }
+            7..9 => Operation::new(Function::Delete, key, Value::Nil),
+            9..12 => {
+                let low = random.below(key as u64 + 1) as i64;
+                of_store(Function::Read, Value::pair(Value::Int(low), Value::Int(key + 1)))
+            }
+            _ => {
+                if random.chance(1, REWIND_SHARE) {
+                    *from = from.saturating_sub(random.between(1, REWIND_MAX) as i64).max(1);
+                }
+                // Every other client watches only half of the keys.
+                let half = [*from, 0, self.keys.div_ceil(2) as i64].map(Value::Int);
+                let is_half = thread % 2 == 1;
+                of_store(
+                    Function::Poll,
+                    if is_half { Value::List(half.into()) } else { Value::Int(*from) },
+                )
+            }
+        })
+    }
+
+    fn completed(&mut self, thread: u32, operation: &Operation, outcome: &Outcome) {
+        let Outcome::Ok(result) = outcome else { return };
+        match (operation.function, result.as_pair(), self.threads.get_mut(thread as usize)) {
+            (Function::Poll, _, Some((_, from))) => {
+                *from = last_revision(result).map_or(*from, |last| last.saturating_add(1));
+            }
+            (Function::Put, Some((_, Value::Int(revision))), _)
+            | (Function::Delete, Some((Value::Int(1), Value::Int(revision))), _) => {
+                self.newest = self.newest.max(*revision);
+            }
+            _ => {}
+        }
+    }
+
+    fn final_reads(&self) -> Vec<Operation> {
+        vec![of_store(Function::Read, Value::Nil), of_store(Function::Poll, Value::Int(1))]
+    }
+
+    fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {
+        let (Function::Poll, &Value::Int(from)) = (read.function, &read.value) else { return None };
+        let next = last_revision(result).map_or(from, |last| last.saturating_add(1).max(from));
+        (next <= self.newest).then(|| of_store(Function::Poll, Value::Int(next)))
+    }
+
+    fn probe(&self) -> Operation {
+        of_store(Function::Read, Value::pair(Value::Int(0), Value::Int(0)))
+    }
+}

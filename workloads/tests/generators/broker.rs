@@ -1,0 +1,173 @@
+//! The workload `broker` on a small broker: valid if it is correct, and each defect is found.
+
+use std::collections::BTreeMap;
+
+use tribunal_checkers::Budget;
+use tribunal_history::{
+    ErrorClass, Finding, Function, History, Nanos, NodeId, Operation, Outcome, ProcessId, Promise,
+    Random, Record, Seed, Value, Verdict,
+};
+use tribunal_workloads::{GeneratorOptions, find};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Defect {
+    /// A new leader lacks the last message of each partition.
+    Truncates,
+    /// A send is appended again after a lost answer.
+    Resends,
+    /// The messages of an aborted transaction stay.
+    KeepsAborted,
+    /// A poll commits its offsets at once.
+    CommitsOnPoll,
+    /// A poll leaves out a message.
+    Skips,
+}
+
+struct Broker {
+    defect: Option<Defect>,
+    random: Random,
+    partitions: BTreeMap<i64, Vec<Value>>,
+    /// For each partition, the next offset that the group gets, and its last committed one.
+    positions: BTreeMap<i64, i64>,
+    committed: BTreeMap<i64, i64>,
+}
+
+fn list(items: impl IntoIterator<Item = Value>) -> Value {
+    Value::List(items.into_iter().collect())
+}
+
+fn items(value: &Value) -> &[Value] {
+    if let Value::List(items) = value { items } else { &[] }
+}
+
+fn number(value: &Value) -> i64 {
+    if let Value::Int(number) = value { *number } else { 0 }
+}
+
+impl Broker {
+    fn has(&mut self, defect: Defect) -> bool {
+        self.defect == Some(defect) && self.random.chance(1, 20)
+    }
+
+    fn send(&mut self, partition: &Value, message: &Value) -> Value {
+        let copies = 1 + usize::from(self.has(Defect::Resends));
+        let log = self.partitions.entry(number(partition)).or_default();
+        log.extend(std::iter::repeat_n(message.clone(), copies));
+        Value::pair(Value::Int(log.len() as i64 - 1), message.clone())
+    }
+
+    fn messages(&self, partition: i64, from: i64, most: usize) -> Vec<Value> {
+        let log = self.partitions.get(&partition).into_iter().flatten().zip(0..);
+        let entry =
+            |(message, offset): (&Value, i64)| Value::pair(Value::Int(offset), message.clone());
+        log.skip(from as usize).take(most).map(entry).collect()
+    }
+
+    fn poll(&mut self) -> Value {
+        let partition = self.random.below(self.partitions.len().max(1) as u64) as i64;
+        let position = self.positions.get(&partition).copied().unwrap_or(0);
+        let mut messages = self.messages(partition, position, 4);
+        let next = position + messages.len() as i64;
+        self.positions.insert(partition, next);
+        if messages.len() > 2 && self.has(Defect::Skips) {
+            messages.remove(1);
+        }
+        if self.has(Defect::CommitsOnPoll) {
+            self.committed.insert(partition, next + 3);
+        }
+        list([Value::pair(Value::Int(partition), list(messages))])
+    }
+
+    fn perform(&mut self, Operation { function, key, value }: &Operation) -> Outcome {
+        if self.has(Defect::Truncates) {
+            self.partitions.values_mut().for_each(|log| drop(log.pop()));
+        }
+        Outcome::Ok(match function.as_str() {
+            "send" => self.send(key, value),
+            "poll" if key.is_nil() => self.poll(),
+            "poll" => list(self.messages(number(key), items(value).first().map_or(0, number), 50)),
+            "txn" => {
+                let before = (self.partitions.clone(), self.positions.clone());
+                let step = |step: &Value| match items(step) {
+                    [name, partition, it] => {
+                        list([name.clone(), partition.clone(), self.send(partition, it)])
+                    }
+                    parts => Value::pair(parts[0].clone(), self.poll()),
+                };
+                let steps = list(items(value).iter().map(step));
+                if !self.random.chance(1, 4) {
+                    return Outcome::Ok(steps);
+                }
+                if !self.has(Defect::KeepsAborted) {
+                    (self.partitions, self.positions) = before;
+                }
+                return Outcome::Fail(ErrorClass::Rejected);
+            }
+            "commit" => {
+                let offsets = items(value).iter().filter_map(Value::as_pair);
+                self.committed.extend(offsets.map(|(key, offset)| (number(key), number(offset))));
+                value.clone()
+            }
+            "committed" => {
+                list(self.committed.iter().map(|(key, at)| list([*key, *at].map(Value::Int))))
+            }
+            // After a rebalance the group goes on behind its committed offsets.
+            _ => {
+                self.positions = self.committed.iter().map(|(key, at)| (*key, at + 1)).collect();
+                value.clone()
+            }
+        })
+    }
+}
+
+/// Finding for 3,000 operations of five clients, of which some lose their answers.
+fn finding(defect: Option<Defect>, seed: u64) -> Finding {
+    let workload = find("broker").unwrap();
+    let mut generator = (workload.generator)(&GeneratorOptions::new(Seed(seed), 5));
+    let (partitions, positions, committed) = Default::default();
+    let mut broker =
+        Broker { defect, random: Seed(seed).random(), partitions, positions, committed };
+    let (mut history, mut processes) = (History::new(), [0, 1, 2, 3, 4]);
+    let mut run = |thread: u32, operation: &Operation, may_crash: bool| {
+        let process = &mut processes[thread as usize];
+        history.invoke(Nanos::ZERO, ProcessId(*process), None, operation).unwrap();
+        let (outcome, crashes) =
+            (broker.perform(operation), may_crash && broker.random.chance(1, 40));
+        let outcome = if crashes { Outcome::Info(ErrorClass::Timeout) } else { outcome };
+        history.complete(Nanos::ZERO, ProcessId(*process), &outcome).unwrap();
+        *process += if crashes { 5 } else { 0 };
+        outcome
+    };
+    for thread in (0..3_000).map(|step| step % 5) {
+        let operation = generator.next(thread, NodeId(1)).unwrap();
+        generator.completed(thread, &operation, &run(thread, &operation, true));
+    }
+    for first in generator.final_reads() {
+        let mut read = Some(first);
+        for _ in 0..50 {
+            let Some(poll) = read else { break };
+            assert_eq!(poll.function, Function::Poll);
+            let Outcome::Ok(result) = run(0, &poll, false) else { unreachable!() };
+            read = generator.next_part(&poll, &result);
+        }
+    }
+    let checker = workload.checker(Promise::NothingLost, Nanos::ZERO).unwrap();
+    checker.check(&Record { history, ..Record::default() }, &Budget::DEFAULT).remove(0)
+}
+
+#[test]
+fn a_correct_broker_is_valid_and_each_defect_is_found() {
+    for seed in 0..3 {
+        let correct = finding(None, seed);
+        assert_eq!(correct.verdict, Verdict::Valid, "{correct:#?}");
+        for (defect, anomaly) in [
+            (Defect::Truncates, "lost write"),
+            (Defect::Resends, "duplicate"),
+            (Defect::KeepsAborted, "aborted read"),
+            (Defect::CommitsOnPoll, "committed offset ahead"),
+            (Defect::Skips, "internal poll skip"),
+        ] {
+            assert_eq!(finding(Some(defect), seed).anomaly, anomaly, "{defect:?}");
+        }
+    }
+}
