@@ -199,13 +199,16 @@ jobs:
   hunts:
     name: hunts in correct nodes
     runs-on: ubuntu-latest
-    timeout-minutes: 110
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
+      - name: the listed command of each planted bug
+        timeout-minutes: 25
+        run: exec .ci/listed-bugs
       - name: an hour on all cores, shared among the systems of the simulator
-        timeout-minutes: 100
+        timeout-minutes: 85
         run: exec .ci/correct-hunts 3600 --seed "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}

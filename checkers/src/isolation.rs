@@ -62,8 +62,8 @@ use transactions::Datatype;
 /// Time and memory are linear in the history, including the lengths of the lists that were read,
 /// with these exceptions. *Causal* takes time proportional to steps × processes. For
 /// *prefix* and the levels that forbid lost updates, the order of writes that no read reveals is
-/// searched for, which is NP-complete; if [`Budget::states`] for each key are not enough, the verdict is
-/// *unknown*.
+/// searched for, which is NP-complete; if [`Budget::states`] for each key are not enough, the
+/// verdict is *unknown*.
 ///
 /// ```
 /// use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel, Verdict};

@@ -30,7 +30,9 @@ const ITEM_BYTES: u64 = 160;
 /// | `put` on a key | a value that no other put gives this key | `[value revision]` |
 /// | `delete` on a key | | `[count revision]`, where the count is 0 or 1 |
 /// | `read` | nil or `[low high]` | `[revision [[key value revision] …]]` |
-/// | `poll` | `from` or `[from low high]` | the first events from that revision on: `[[revision key value] …]` |
+/// | `poll` | `from` or `[from low high]` | events: `[[revision key value] …]` |
+///
+/// A poll returns the first events from its revision on.
 ///
 /// O(n log n) for n calls, events and rows, and for each range the keys in it.
 #[derive(Clone, Copy, Debug, Default)]

@@ -7,7 +7,8 @@ use super::decide::{Analysis, Meter, Obstacle, graph_of, on_cycles};
 use super::dependencies::{Dependencies, Hop, Link};
 use super::groups::{Groups, NONE};
 use super::level::{Base, IsolationLevel, Order};
-use super::proof::{Class, Proof, Reason};
+use super::proof::{Class, PREDICATE_NAMES, Proof, Reason};
+use super::transactions::Origin;
 use super::violations::Cycles;
 use super::visibility;
 
@@ -43,11 +44,34 @@ pub(super) fn complete(
             if !wanted.is_empty() {
                 let dependencies = Dependencies::new(analysis, asked.with(base, order));
                 let refuted = if base == without_rw { dependencies.level } else { asked };
-                add_classes(&dependencies, (&wanted, refuted), cycles, meter)?;
+                add_classes(&dependencies, (&wanted, refuted), &|_| true, cycles, meter)?;
             }
         }
     }
+    add_cycle_of_predicates(analysis, asked, cycles, meter)?;
     add_hidden_write(analysis, asked, cycles, meter)
+}
+
+/// A G2 on predicates has a name of its own, so a G2-item must not hide it.
+fn add_cycle_of_predicates(
+    analysis: &Analysis<'_>,
+    asked: IsolationLevel,
+    cycles: &mut Cycles,
+    meter: &Meter<'_>,
+) -> Result<(), Obstacle> {
+    let mut names = cycles.found.iter().map(|(level, proof)| proof.name(&analysis.all, *level));
+    let is_known = names.any(|name| name == PREDICATE_NAMES[0]);
+    if !analysis.all.has_predicates || is_known || !forbids(asked, Class::G2, Order::None) {
+        return Ok(());
+    }
+    let dependencies = Dependencies::new(analysis, asked.with(Base::RepeatableRead, Order::None));
+    let is_of_absence = |hop: &Hop| match hop.link {
+        Link::Direct(Reason::Rw { read, .. }) | Link::ToKey { read } => {
+            analysis.all.step(read).origin == Origin::Absence
+        }
+        _ => false,
+    };
+    add_classes(&dependencies, (&[Class::G2], asked), &is_of_absence, cycles, meter)
 }
 
 /// Whether a level forbids all cycles of a class that need this order.
@@ -93,10 +117,12 @@ fn add_hidden_write(
     Ok(())
 }
 
-/// Searches the graph for these classes. `refuted` is the level that their cycles refute.
+/// Searches the graph for these classes, from the edges that `may_begin` accepts. `refuted` is the
+/// level that their cycles refute.
 fn add_classes(
     dependencies: &Dependencies<'_>,
     (classes, refuted): (&[Class], IsolationLevel),
+    may_begin: &dyn Fn(&Hop) -> bool,
     cycles: &mut Cycles,
     meter: &Meter<'_>,
 ) -> Result<(), Obstacle> {
@@ -119,7 +145,7 @@ fn add_classes(
         let mut search = Search::new(dependencies, class, on_cycles(&component, &usable));
         // A cycle that the order of processes closes too does not need real time.
         let has_process = cycles.has(class.name(Order::Process));
-        match search.cycle(has_process, meter) {
+        match search.cycle(has_process, may_begin, meter) {
             Ok(None) => {}
             Ok(Some(hops)) => {
                 let mut cycle = dependencies.edges(&hops);
@@ -206,9 +232,14 @@ impl<'a> Search<'a> {
 
     /// Cycle of the class. With `needs_time`, only one whose first edge is in no cycle of the class
     /// without real time.
-    fn cycle(&mut self, needs_time: bool, meter: &Meter<'_>) -> Result<Option<Vec<Hop>>, Obstacle> {
+    fn cycle(
+        &mut self,
+        needs_time: bool,
+        may_begin: &dyn Fn(&Hop) -> bool,
+        meter: &Meter<'_>,
+    ) -> Result<Option<Vec<Hop>>, Obstacle> {
         for start in 0..self.hops.len() {
-            if kind(&self.hops[start]) != ends(self.class).0 {
+            if kind(&self.hops[start]) != ends(self.class).0 || !may_begin(&self.hops[start]) {
                 continue;
             }
             let before = self.followed;

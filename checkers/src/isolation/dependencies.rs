@@ -44,8 +44,8 @@ pub(super) enum Link {
 /// Under snapshot isolation a transaction has two vertices, its begin and its commit.
 /// Anti-dependencies lead from a begin to a commit, and all other edges from a commit to a begin.
 /// So no cycle has two anti-dependencies in a row, which this level allows (Cerone and Gotsman,
-/// *Analysing Snapshot Isolation*, 2016). Under *prefix* an overwrite leads to a commit too, because
-/// the writer need not see the other one. At other levels both are one vertex.
+/// *Analysing Snapshot Isolation*, 2016). Under *prefix* an overwrite leads to a commit too,
+/// because the writer need not see the other one. At other levels both are one vertex.
 ///
 /// Further vertices keep the number of edges linear: one for each key, and one for each *moment*,
 /// which is a group of completions without an invocation between them.

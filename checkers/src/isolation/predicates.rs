@@ -67,7 +67,12 @@ pub(super) fn judge(
         *choice = (absence.candidates.len() <= 1).then_some(0);
     }
     search.judge(&choices, judged)?;
-    if !judged.findings.is_empty() || !choices.contains(&None) {
+    if !choices.contains(&None) {
+        return Ok(());
+    }
+    if let Some(first) = judged.findings.first_mut() {
+        let what = "further anomalies of reads that may have missed a key for several reasons";
+        first.details.push(format!("{}{what}", Finding::NOT_JUDGED));
         return Ok(());
     }
     if let Some(choices) = search.complete(&mut choices, 0)? {

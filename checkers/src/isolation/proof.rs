@@ -175,7 +175,7 @@ impl Proof {
         }
     }
 
-    /// Name that Elle gives the anomaly, if it differs: one with `-item` for a cycle of single keys.
+    /// Name that Elle gives the anomaly, if it differs by `-item`.
     pub(super) fn name_in_elle(
         &self,
         all: &Transactions<'_>,

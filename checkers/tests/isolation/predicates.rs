@@ -291,3 +291,12 @@ fn unknown_predicates_and_results_do_not_fit() {
         assert!(found.misfit.is_some() && found.summary.contains(wanted), "{}", found.summary);
     }
 }
+
+#[test]
+fn a_cycle_of_single_keys_hides_none_of_predicates() {
+    let script = "0 ok [r 1 nil] [w 2 1]\n1 ok [r 2 nil] [w 1 1]\n\
+        2 ok [rp [keys 5 7] []] [insert 5 1]\n3 ok [rp [keys 5 7] []] [insert 6 1]\n";
+    let history = record(&crate::golden::log(script));
+    let found = findings(checker(false, level("serializable")), &history);
+    assert_eq!(found.iter().map(|it| &it.anomaly[..]).collect::<Vec<_>>(), ["G2-item", "G2"]);
+}

@@ -177,7 +177,7 @@ impl<'a> Derived<'a> {
         Ok(())
     }
 
-    /// Initial state and values of `hiding`, as a transaction may have seen them after its step `own`.
+    /// Nil and the values of `hiding`, the likeliest first for a transaction after its step `own`.
     fn candidates(
         &self,
         (txn, own): (u32, Option<Step>),

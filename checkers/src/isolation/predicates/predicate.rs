@@ -50,7 +50,10 @@ impl Predicate {
     }
 
     pub(super) fn accepts(&self, value: &Value) -> bool {
-        let leaves = |(divisor, rest): &(i64, i64)| matches!(value, Value::Int(number) if number.rem_euclid(*divisor) == *rest);
+        let leaves = |&(divisor, rest): &(i64, i64)| match value {
+            Value::Int(number) => number.rem_euclid(divisor) == rest,
+            _ => false,
+        };
         self.equal.iter().all(|it| it == value) && self.rests.iter().all(leaves)
     }
 }

@@ -33,7 +33,7 @@ impl Replay<'_> {
         missed.map(|write| self.committed_at(*write)).min().unwrap_or(NONE)
     }
 
-    /// Transactions whose values a read returned, the last first, if they committed from `since` on.
+    /// Transactions whose values a read returned, the last first, back to the place `since`.
     fn writers(&self, (key, seen): (u32, usize), since: u32) -> impl Iterator<Item = u32> {
         let first = if self.all.datatype == Datatype::List { 0 } else { seen.max(1) - 1 };
         let writers = self.log.get(key)[first..seen].iter().map(|write| self.all.txn(*write));

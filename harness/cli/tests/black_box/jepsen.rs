@@ -75,7 +75,7 @@ fn refusals_name_what_to_type_instead() {
         ("run --nemesis all,kill", "give it alone"),
         ("run --consistency-model serializable", "has no transactions"),
         ("run -w bank --consistency-model read-committed", "may lose money"),
-        ("run -w wr --consistency-model PL-3,monotonic-atomic-view", "give read-atomic"),
+        ("run -w wr --consistency-model PL-3,monotonic-view", "give consistent-view"),
         ("check - --consistency-model PL-FCV", "give snapshot-isolation"),
     ] {
         call(&Tribunal::new(), line).exits(64).prints(tip);

@@ -38,7 +38,7 @@ fn a_valid_file_counts_its_dropped_operations() {
 #[test]
 fn a_stale_read_is_found_wherever_it_is() {
     let at_the_end = log(1_000, |_| 0, |it| it - u32::from(it == 1_000));
-    check(&at_the_end, "--window 100").exits(1).prints("stale read").prints("line 4000");
+    check(&at_the_end, "--window 100").exits(1).prints("stale read").prints("line 4,000");
     let of_a_dropped_value = log(1_000, |_| 0, |it| if it == 990 { 1 } else { it });
     check(&of_a_dropped_value, "--window 100").exits(1).prints("overwritten long before");
 }

@@ -67,10 +67,21 @@ const SEEDS: &[(&str, u32)] = &[
 
 #[test]
 fn listed_commands_find_their_bugs_and_spare_correct_nodes() {
+    try_listed_commands(5);
+}
+
+#[test]
+#[ignore = "takes minutes; the nightly runs it"]
+fn all_listed_commands_find_their_bugs() {
+    try_listed_commands(1);
+}
+
+/// Runs the command of one in `share` bugs, with the bug and without it.
+fn try_listed_commands(share: usize) {
     let tribunal = Tribunal::new();
     let call = |command: &str| tribunal.call(&command.split_whitespace().collect::<Vec<_>>());
     let listed = call("list bugs").exits(0).stdout;
-    for (bug, seed) in SEEDS {
+    for (bug, seed) in SEEDS.iter().step_by(share) {
         let flag = format!(" --bug {bug} ");
         let line = listed.lines().find(|line| line.contains(&flag)).expect("it is listed");
         let command = line.trim().trim_start_matches("tribunal ");
@@ -87,4 +98,15 @@ fn random_walks_find_the_promise_that_paxos_does_not_write() {
     let line = listed.lines().find(|line| line.contains("--bug paxos.no_persist_promise"));
     let command: Vec<_> = line.expect("it is listed").split_whitespace().skip(1).collect();
     tribunal.call(&command).exits(1).prints("has another decision");
+}
+
+#[test]
+fn correct_nodes_pass_the_plans_that_hunts_found() {
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures/regressions");
+    let files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|it| it.unwrap().path()).collect();
+    assert!(!files.is_empty());
+    for file in files {
+        let args = ["run", "--plan", file.to_str().unwrap(), "--fail-on", "invalid,harness"];
+        Tribunal::new().call(&args).exits(0);
+    }
 }
