@@ -40,8 +40,13 @@ impl Groups {
 
     #[inline]
     pub(super) fn get(&self, group: u32) -> &[u32] {
-        let group = group as usize;
-        &self.items[self.starts[group] as usize..self.starts[group + 1] as usize]
+        &self.items[self.range(group)]
+    }
+
+    /// Positions of a group's items among [`Groups::items`].
+    #[inline]
+    pub(super) fn range(&self, group: u32) -> std::ops::Range<usize> {
+        self.starts[group as usize] as usize..self.starts[group as usize + 1] as usize
     }
 
     /// Items of all groups.

@@ -268,6 +268,9 @@ impl Visibility<'_> {
         for first in (0..processes).step_by(width) {
             let column = |txn: u32| process_of[txn as usize].wrapping_sub(first) as usize;
             let writes = self.writes_by_column(&column, width);
+            // Searches read only this array, because looking up each write's transaction is slow.
+            let place = |write: &u32| (column(all.txn(*write)) as u32, all.txn(*write));
+            let places: Vec<(u32, u32)> = writes.items().iter().map(place).collect();
             // For each list, the row of its last append so far. Appends come in their order.
             let mut newest = vec![NONE; all.keys.len()];
             for &txn in &order {
@@ -282,8 +285,9 @@ impl Visibility<'_> {
                         INITIAL => &[0; CLOCK_WIDTH][..width],
                         source => &clocks[row(row_of[source as usize])],
                     };
-                    let writes = writes.get(all.step(read).key);
-                    self.see_newest(read, writes, (&clock, of_source), &column)?;
+                    let of_key = writes.range(all.step(read).key);
+                    let writes = (&writes.items()[of_key.clone()], &places[of_key]);
+                    self.see_newest(read, writes, (&clock, of_source))?;
                 }
                 if column(txn) < width {
                     clock[column(txn)] = txn + 1;
@@ -330,34 +334,30 @@ impl Visibility<'_> {
     }
 
     /// Makes a read see the newest of `writes` of each process in its past, unless that write is in
-    /// the past of the read's source already.
+    /// the past of the read's source already. `places` has each one's column and transaction.
     fn see_newest(
         &mut self,
         read: u32,
-        writes: &[u32],
+        (writes, places): (&[u32], &[(u32, u32)]),
         (clock, of_source): (&[u32], &[u32]),
-        column: &dyn Fn(u32) -> usize,
     ) -> Result<(), Obstacle> {
-        let all = &self.analysis.all;
-        let place = |write: &u32| (column(all.txn(*write)), all.txn(*write));
         // One pass over few writes costs less than a search for each process.
-        if writes.len() <= 2 * of_source.len() {
+        if writes.len() <= 8 * of_source.len() {
             let mut done = usize::MAX;
-            for write in writes.iter().rev() {
-                let (at, txn) = place(write);
+            for (&write, &(at, txn)) in writes.iter().zip(places).rev() {
+                let at = at as usize;
                 if txn < clock[at] && replace(&mut done, at) != at && txn >= of_source[at] {
-                    self.must_see(Hidden { read, write: *write })?;
+                    self.must_see(Hidden { read, write })?;
                 }
             }
             return Ok(());
         }
-        for (at, (&end, &start)) in clock.iter().zip(of_source).enumerate() {
+        for (at, (&end, &start)) in (0..).zip(clock.iter().zip(of_source)) {
             if start < end
-                && let Some(&write) =
-                    writes[..writes.partition_point(|it| place(it) < (at, end))].last()
-                && place(&write) >= (at, start)
+                && let Some(last) = places.partition_point(|it| *it < (at, end)).checked_sub(1)
+                && places[last] >= (at, start)
             {
-                self.must_see(Hidden { read, write })?;
+                self.must_see(Hidden { read, write: writes[last] })?;
             }
         }
         Ok(())

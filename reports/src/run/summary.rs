@@ -226,7 +226,10 @@ impl Summary {
             0 => "without faults".into(),
             some => format!("under {}", counted(some, "fault", "faults")),
         };
-        let operations = counted(self.operations, "operation", "operations");
+        // The record of a long file lacks the operations that were judged and dropped.
+        let judged = trial.findings.iter().filter(|it| it.checker == "linearizable");
+        let operations = judged.map(|it| it.cost.operations).fold(self.operations, u64::max);
+        let operations = counted(operations, "operation", "operations");
         self.sentence = match expected(trial) {
             None => format!("No violation found in {operations} {under}"),
             Some(ExpectedViolation { finding, .. }) => format!(

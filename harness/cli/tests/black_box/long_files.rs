@@ -33,6 +33,7 @@ fn a_valid_file_counts_its_dropped_operations() {
     assert_eq!(result["operations"], 2_000);
     assert_eq!(result["findings"][0]["cost"]["operations"], 2_000);
     ended.prints("operations were legal and were dropped").prints("inferred from its functions");
+    check(&log(1_000, |_| 0, |it| it), "--window 100").exits(0).prints("found in 2,000 operations");
 }
 
 #[test]

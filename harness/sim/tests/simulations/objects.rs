@@ -50,7 +50,8 @@ fn commitment_services_and_gossip_keep_their_claims() {
     for system in commitment.into_iter().chain(["lock-service", "discovery", "scheduler", "gossip"])
     {
         let objects = tribunal_systems::find(system).unwrap().objects;
-        for workload in WORKLOADS.iter().filter(|workload| objects.contains(&workload.object)) {
+        let served = WORKLOADS.iter().filter(|it| !it.extends_its_object());
+        for workload in served.filter(|workload| objects.contains(&workload.object)) {
             let trial = Trial { system, workload: workload.name, secs: 10, ..Trial::new(1) };
             let outcome = run(&trial);
             assert_eq!(outcome.simulated.problem, None, "{trial:?}");
