@@ -300,3 +300,11 @@ fn a_cycle_of_single_keys_hides_none_of_predicates() {
     let found = findings(checker(false, level("serializable")), &history);
     assert_eq!(found.iter().map(|it| &it.anomaly[..]).collect::<Vec<_>>(), ["G2-item", "G2"]);
 }
+
+#[test]
+fn a_transaction_sees_its_delete_before_it_writes_again() {
+    let script = "0 ok [insert 1 5]\n1 ok [delete 1 5] [r 1 nil] [insert 1 6]\n";
+    let history = record(&crate::golden::log(script));
+    let found = findings(checker(false, level("serializable")), &history);
+    assert_eq!(found[0].verdict, Verdict::Valid, "{found:#?}");
+}

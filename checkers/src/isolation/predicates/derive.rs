@@ -141,9 +141,12 @@ impl<'a> Derived<'a> {
         meter: &Meter<'_>,
     ) -> Result<(), Obstacle> {
         let mut versions: Vec<Vec<Version>> = vec![Vec::new(); self.keys.len()];
+        // A delete that its transaction wrote over is no version, but explains its own reads.
+        let mut is_deleted = vec![false; self.keys.len()];
         for step in self.steps.iter().filter(|step| step.is_write && step.ending != Ending::Fail) {
             let (of_key, is_delete) =
                 (&mut versions[step.key as usize], step.origin == Origin::Delete);
+            is_deleted[step.key as usize] |= is_delete;
             of_key.pop_if(|last| last.txn == step.txn);
             of_key.push(Version { txn: step.txn, value: step.value, is_delete });
         }
@@ -153,8 +156,7 @@ impl<'a> Derived<'a> {
             let mut step = self.steps[number];
             let (of_key, last) = (&versions[step.key as usize], &mut last[step.key as usize]);
             let [written, earlier] = last.map(|it| it.filter(|it| it.txn == step.txn));
-            if step.origin == Origin::Absence && !is_given && of_key.iter().all(|it| !it.is_delete)
-            {
+            if step.origin == Origin::Absence && !is_given && !is_deleted[step.key as usize] {
                 self.steps[number].origin = Origin::Item;
             } else if step.origin == Origin::Absence {
                 meter.pass(of_key.len() as u64)?;
