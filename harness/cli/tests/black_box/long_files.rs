@@ -60,6 +60,14 @@ fn a_guess_still_does_not_decide() {
 }
 
 #[test]
+fn a_value_that_only_the_answer_names_is_no_violation() {
+    let round = |it| {
+        format!("0 :invoke :write nil\n1 :invoke :read nil\n1 :ok :read {it}\n0 :ok :write {it}\n")
+    };
+    check(&(1..100).map(round).collect::<String>(), "--window 5").exits(0);
+}
+
+#[test]
 fn finished_keys_are_dropped_and_must_not_return() {
     let flags = "--window 100 --keys-finish --model sequential-per-key";
     let history = log(1_000, |it| it / 5, |it| it);

@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use tribunal_checkers::{Budget, Isolation, Named, superseded};
 use tribunal_engine::success_gates;
-use tribunal_history::reading::{AfterPart, Parsed, PartJudge};
+use tribunal_history::reading::{AfterPart, Parsed, PartJudge, Written};
 use tribunal_history::{EventKind, Finding, History, Status, ValueId, Verdict, with_thousands};
 
 use super::doubts::Cut;
@@ -116,6 +116,12 @@ impl<'a> Parts<'a> {
         let (found, guesses) =
             judge.weigh((&subject, &subject.record), (reading, &model), found, self.budget);
         self.check_assumptions(&subject, &guesses);
+        // If an answer can tell what was written, a read may show it before the write has ended.
+        let are_acknowledgements = judge.written == Some(Written::Argument)
+            || guesses.iter().any(|guess| guess.flag == "--written argument");
+        if subject.hints.has_other_answers && !are_acknowledgements {
+            return None;
+        }
         let qualify = |it| subject.losses.qualify(it, model.named.name);
         if worst(&found.into_iter().map(qualify).collect::<Vec<_>>()) == Verdict::Invalid {
             self.cut = Some(Cut::Violation);
