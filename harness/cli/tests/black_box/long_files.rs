@@ -37,6 +37,14 @@ fn a_valid_file_counts_its_dropped_operations() {
 }
 
 #[test]
+fn both_names_of_a_register_drop_operations() {
+    for model in ["register", "cas-register"] {
+        let flags = format!("--window 100 --model {model}");
+        check(&log(1_000, |_| 0, |it| it), &flags).exits(0).prints("were dropped");
+    }
+}
+
+#[test]
 fn a_stale_read_is_found_wherever_it_is() {
     let at_the_end = log(1_000, |_| 0, |it| it - u32::from(it == 1_000));
     check(&at_the_end, "--window 100").exits(1).prints("stale read").prints("line 4,000");

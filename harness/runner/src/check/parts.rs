@@ -15,7 +15,7 @@ use super::subject::Subject;
 use crate::failure::Failure;
 
 /// Models whose operations [`superseded`] knows.
-const REGISTERS: [&str; 2] = ["register", "kv"];
+const REGISTERS: [&str; 3] = ["register", "cas-register", "kv"];
 
 /// Limit on the operations that a check keeps in memory.
 #[derive(Clone, Copy, Debug)]
