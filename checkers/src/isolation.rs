@@ -14,9 +14,11 @@
 //! 6. Otherwise `violations` collects one of each anomaly, with the help of `cycle_classes`.
 //!    `proof` verifies every cycle against the history again, and `explanation` words it.
 //!
-//! `predicates` turns reads of ranges and conditions, inserts and deletes into such steps.
+//! `predicates` turns reads of ranges and conditions, inserts and deletes into such steps. `cut`
+//! names the transactions of a long history that a check may drop.
 
 mod anomaly;
+mod cut;
 mod cycle;
 mod cycle_classes;
 mod decide;
@@ -36,16 +38,18 @@ mod predicates;
 mod proof;
 mod reads;
 mod replay;
+mod shares;
 mod transactions;
 mod versions;
 mod violations;
 mod visibility;
 
+pub use cut::Cut;
 pub use inference::Inference;
 pub use level::IsolationLevel;
 pub use levels::IsolationLevels;
 
-use tribunal_history::{EventKind, Finding, History, Record};
+use tribunal_history::{Event, EventKind, Finding, Record, Values};
 
 use crate::start::{Begins, Start};
 use crate::{Budget, Checker};
@@ -107,11 +111,11 @@ impl Isolation {
         Isolation { levels: Some(levels), ..self }
     }
 
-    /// Memory in bytes that a check of these transactions needs at least. With less in
-    /// [`Budget::bytes`] its verdict is *unknown*, unless they have keys. O(events).
-    pub fn least_bytes(history: &History) -> u64 {
-        let invocations = history.events().iter().filter(|it| it.kind == EventKind::Invoke);
-        let steps = invocations.map(|it| history.values().list(it.value).map_or(0, <[_]>::len));
+    /// Memory in bytes that a check needs at least for the transactions of these events. With less
+    /// in [`Budget::bytes`] its verdict is *unknown*, unless they have keys. O(events).
+    pub fn least_bytes(events: &[Event], values: &Values) -> u64 {
+        let invocations = events.iter().filter(|it| it.kind == EventKind::Invoke);
+        let steps = invocations.map(|it| values.list(it.value).map_or(0, <[_]>::len));
         steps.map(|steps| decide::TRANSACTION_BYTES + steps as u64 * decide::STEP_BYTES).sum()
     }
 

@@ -1,5 +1,6 @@
 //! Figures that are computed from a record.
 
+pub(crate) mod dropped;
 pub(crate) mod partitions;
 pub(crate) mod percentile;
 pub(crate) mod run_figures;

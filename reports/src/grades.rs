@@ -151,7 +151,7 @@ fn graded_calls(mut calls: Vec<Call>, load_ended: Nanos) -> Vec<Call> {
 /// Value of the add in the counterexample of a run, if it has one.
 fn blamed_value(trial: &Trial, history: &History) -> Option<usize> {
     let operations = first_violation(trial)?.witness.as_ref()?.operations.iter();
-    let mut events = operations.filter_map(|it| history.events().get(it.index as usize));
+    let mut events = operations.filter_map(|it| history.numbered(it.index));
     let add = events.find(|event| event.function == Function::Add)?;
     stability::number(history.values(), add.value)
 }

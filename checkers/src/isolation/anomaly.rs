@@ -101,6 +101,13 @@ impl Anomalies {
         self.0[anomaly.rank()].get_or_insert((anomaly, 0)).1 += 1;
     }
 
+    /// Adds anomalies that were found later.
+    pub(super) fn extend(&mut self, later: Anomalies) {
+        for (anomaly, count) in later.0.into_iter().flatten() {
+            self.0[anomaly.rank()].get_or_insert((anomaly, 0)).1 += count;
+        }
+    }
+
     /// Anomalies that a level forbids, the most severe first, each with its count.
     pub(super) fn forbidden_by(&self, base: Base) -> impl Iterator<Item = &(Anomaly, u64)> {
         self.0.iter().flatten().filter(move |(anomaly, _)| anomaly.is_forbidden_by(base))

@@ -236,9 +236,47 @@ pub(super) fn graph_of(dependencies: &Dependencies<'_>, edges: Edges<'_>) -> Gra
     Graph::new(dependencies.vertices(), &pairs)
 }
 
+/// Graph with the same order and the same cycles as that of all `edges`. Most edges lead to a
+/// higher vertex. Such an edge matters only within a *knot*: a range of vertices that edges to
+/// lower vertices hold together.
+pub(super) fn graph_of_knots(dependencies: &Dependencies<'_>, edges: Edges<'_>) -> Graph {
+    // For each vertex, the highest one with an edge to it; later the end of its knot.
+    let mut ends: Vec<u32> = (0..dependencies.vertices() as u32).collect();
+    let mut has_knots = false;
+    edges(&mut |hop| {
+        if hop.from > hop.to {
+            has_knots = true;
+            ends[hop.to as usize] = hop.from.max(ends[hop.to as usize]);
+        }
+    });
+    let mut pairs = Vec::new();
+    if has_knots {
+        let mut first = 0;
+        while first < ends.len() {
+            let (mut last, mut at) = (first, first);
+            while at <= last {
+                (last, at) = (last.max(ends[at] as usize), at + 1);
+            }
+            ends[first..=last].fill(last as u32);
+            first = last + 1;
+        }
+        edges(&mut |hop| {
+            if hop.to <= ends[hop.from as usize] {
+                pairs.push((hop.from, hop.to));
+            }
+        });
+    }
+    Graph::new(ends.len(), &pairs)
+}
+
 fn sort_level(dependencies: &Dependencies<'_>, meter: &Meter<'_>) -> Result<Sorted, Obstacle> {
-    let graph = graph_of(dependencies, &|take| dependencies.each(take));
-    let order = match sort(dependencies, &graph, &|take| dependencies.each(take)) {
+    let (level, edges): (_, Edges<'_>) = (dependencies.level, &|take| dependencies.each(take));
+    // A search needs all edges.
+    let graph = match level.base.forbids_lost_updates() || level.base.has_rw_edges() {
+        true => graph_of(dependencies, edges),
+        false => graph_of_knots(dependencies, edges),
+    };
+    let order = match sort(dependencies, &graph, edges) {
         Ok(order) => order,
         Err(cycle) => return Ok(Err(Proof { choices: Vec::new(), cycle })),
     };

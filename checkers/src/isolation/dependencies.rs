@@ -68,18 +68,18 @@ impl<'a> Dependencies<'a> {
         Dependencies { analysis, level, split, moments_of, moments }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) const fn begin(&self, txn: u32) -> u32 {
         txn << self.split
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) const fn commit(&self, txn: u32) -> u32 {
         txn << self.split | self.split
     }
 
     /// Vertex of a transaction that comes after the commits which it overwrites.
-    #[inline]
+    #[inline(always)]
     pub(super) const fn overwrite(&self, txn: u32) -> u32 {
         if matches!(self.level.base, Base::Prefix) { self.commit(txn) } else { self.begin(txn) }
     }
@@ -116,9 +116,7 @@ impl<'a> Dependencies<'a> {
             }
         }
         if base != Base::ReadUncommitted {
-            for (read, &write) in (0..).zip(&reads.source).filter(|(_, it)| **it < INITIAL) {
-                self.direct(Reason::Wr { write, read }, take);
-            }
+            self.of_sources(take);
             for &(write, read) in &reads.also_seen {
                 self.direct(Reason::Wr { write, read }, take);
             }
@@ -142,6 +140,23 @@ impl<'a> Dependencies<'a> {
             Order::None => {}
             Order::Process => self.of_processes(take),
             Order::Realtime => self.of_real_time(take),
+        }
+    }
+
+    /// Edges from writes to the reads that saw them.
+    fn of_sources(&self, take: &mut dyn FnMut(Hop)) {
+        const BATCH: usize = 256;
+        let (sources, mut reads) = (&self.analysis.reads.source, [0; BATCH]);
+        for (first, batch) in (0..).step_by(BATCH).zip(sources.chunks(BATCH)) {
+            // Reads and writes alternate at random, so branches would often be mispredicted.
+            let mut count = 0;
+            for (place, source) in batch.iter().enumerate() {
+                reads[count % BATCH] = first + place as u32;
+                count += usize::from(*source < INITIAL);
+            }
+            for &read in &reads[..count] {
+                self.direct(Reason::Wr { write: sources[read as usize], read }, take);
+            }
         }
     }
 

@@ -33,18 +33,23 @@ impl Groups {
         Groups { starts, items }
     }
 
+    /// Groups that begin at these `starts` in `items`. The last start is the end of all.
+    pub(super) const fn of_starts(starts: Vec<u32>, items: Vec<u32>) -> Groups {
+        Groups { starts, items }
+    }
+
     /// Number of groups.
     pub(super) const fn len(&self) -> usize {
         self.starts.len().saturating_sub(1)
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn get(&self, group: u32) -> &[u32] {
         &self.items[self.range(group)]
     }
 
     /// Positions of a group's items among [`Groups::items`].
-    #[inline]
+    #[inline(always)]
     pub(super) fn range(&self, group: u32) -> std::ops::Range<usize> {
         self.starts[group as usize] as usize..self.starts[group as usize + 1] as usize
     }

@@ -1,10 +1,13 @@
 //! Finds the write that each read saw, and the anomalies that this reveals.
 
+use std::ops::Range;
+
 use tribunal_history::ValueId;
 use tribunal_history::sorted::Sort;
 
 use super::anomaly::{Anomalies, Anomaly};
 use super::groups::NONE;
+use super::shares::{Column, both, in_parallel, ranges};
 use super::transactions::{Datatype, Ending, Origin, Transactions};
 use crate::Malformed;
 use crate::models::text::bad_argument;
@@ -12,8 +15,12 @@ use crate::models::text::bad_argument;
 /// Number that stands for the write of a key's initial value.
 pub(super) const INITIAL: u32 = NONE - 1;
 
-/// Largest number of [`Reads::also_seen`] from forked lists, for each step of the history.
+/// Largest number of [`Reads::also_seen`] from forked lists, for each step of the history and
+/// each share of the keys.
 const SEEN_PER_STEP: usize = 2;
+
+/// Largest number of steps that are fetched together. More would not stay in the cache.
+const FETCHED_MAX: usize = 2_000;
 
 /// Sources of all reads. A read is *external* if it tells which write of another transaction was
 /// the newest: every read of a list, and a read of a register that returns no write of its own
@@ -51,17 +58,40 @@ pub(super) struct KeyReads {
     pub fork: u32,
 }
 
+/// Parts of [`Reads`] with a place for each step.
+#[derive(Default)]
+struct Columns {
+    source: Column,
+    next_own: Column,
+    updated_by: Column,
+    position: Column,
+    /// For each append, the last read whose list was found to contain it.
+    listed_by: Column,
+}
+
+/// Other parts of [`Reads`], for some of the keys.
+#[derive(Default)]
+struct Share {
+    also_seen: Vec<(u32, u32)>,
+    lost: Vec<(u32, u32)>,
+    keys: Vec<KeyReads>,
+    /// Transactions of unknown outcome that a read saw.
+    seen: Vec<u32>,
+    anomalies: Anomalies,
+}
+
 /// State of the work on one key.
 struct Resolver<'a> {
     all: &'a Transactions<'a>,
-    reads: Reads,
+    columns: &'a Columns,
+    share: Share,
     key: KeyReads,
     /// Writes of the key, by value. Of equal values, that of a failed transaction comes last.
     writes: Vec<(ValueId, Ending, u32)>,
+    /// Place in `writes` of the last value that was looked up.
+    last_found: usize,
     /// Write of each element of the longest list; [`NONE`] for garbage.
     order: Vec<u32>,
-    /// For each append, the last read whose list was found to contain it.
-    listed_by: Vec<u32>,
 }
 
 impl Reads {
@@ -70,29 +100,44 @@ impl Reads {
     /// # Errors
     /// If two writes to a key have the same value, and neither failed.
     pub(super) fn of(all: &Transactions<'_>) -> Result<Reads, Malformed> {
-        let each_step = || vec![NONE; all.steps.len()];
-        let each_append = || if all.datatype == Datatype::List { each_step() } else { Vec::new() };
-        let reads = Reads {
-            source: each_step(),
+        let (steps, mut columns, mut committed) = (all.steps.len(), Columns::default(), Vec::new());
+        let appends = if all.datatype == Datatype::List { steps } else { 0 };
+        let Columns { source, next_own, updated_by, position, listed_by } = &mut columns;
+        both(
+            steps,
+            &mut || {
+                [*source, *next_own, *position] =
+                    [steps, steps, appends].map(|it| Column::filled(it, NONE));
+            },
+            &mut || {
+                [*updated_by, *listed_by] = [steps, appends].map(|it| Column::filled(it, NONE));
+                committed = all.calls.iter().map(|call| call.result().is_some()).collect();
+            },
+        );
+        let shares = in_parallel(ranges(all.keys.len(), steps), &|keys| {
+            Resolver::resolve(all, &columns, keys)
+        });
+        let mut reads = Reads {
+            source: columns.source.into_numbers(),
             also_seen: Vec::new(),
             lost: Vec::new(),
-            next_own: each_step(),
-            updated_by: each_step(),
-            position: each_append(),
+            next_own: columns.next_own.into_numbers(),
+            updated_by: columns.updated_by.into_numbers(),
+            position: columns.position.into_numbers(),
             keys: Vec::with_capacity(all.keys.len()),
-            committed: all.calls.iter().map(|call| call.result().is_some()).collect(),
+            committed,
             anomalies: Anomalies::default(),
         };
-        let key = KeyReads { initial_updated_by: NONE, longest: NONE, fork: NONE };
-        let (writes, order, listed_by) = (Vec::new(), Vec::new(), each_append());
-        let mut resolver = Resolver { all, reads, key, writes, order, listed_by };
-        for number in 0..all.keys.len() as u32 {
-            resolver.key = key;
-            resolver.resolve_key(all.by_key.get(number))?;
-            resolver.reads.keys.push(resolver.key);
+        for share in shares {
+            let share = share?;
+            reads.also_seen.extend(share.also_seen);
+            reads.lost.extend(share.lost);
+            reads.keys.extend(share.keys);
+            share.seen.iter().for_each(|txn| reads.committed[*txn as usize] = true);
+            reads.anomalies.extend(share.anomalies);
         }
-        resolver.reads.lost.sort_ascending();
-        Ok(resolver.reads)
+        reads.lost.sort_ascending();
+        Ok(reads)
     }
 
     /// Whether the read is part of a lost update.
@@ -112,8 +157,37 @@ impl Reads {
 }
 
 impl Resolver<'_> {
+    fn resolve(
+        all: &Transactions<'_>,
+        columns: &Columns,
+        keys: Range<usize>,
+    ) -> Result<Share, Malformed> {
+        let key = KeyReads { initial_updated_by: NONE, longest: NONE, fork: NONE };
+        let (share, writes, order) = (Share::default(), Vec::new(), Vec::new());
+        let mut resolver = Resolver { all, columns, share, key, writes, last_found: 0, order };
+        for number in keys {
+            resolver.key = key;
+            resolver.resolve_key(all.by_key.get(number as u32))?;
+            resolver.share.keys.push(resolver.key);
+        }
+        Ok(resolver.share)
+    }
+
+    /// Brings the steps of a key into the processor's cache. They lie far apart, and a loop without
+    /// branches waits for many at the same time.
+    fn fetch(&self, steps: &[u32]) {
+        let mut sum = 0;
+        for &step in &steps[..steps.len().min(FETCHED_MAX)] {
+            sum ^= self.all.txn(step)
+                ^ self.columns.next_own.get(step)
+                ^ self.columns.source.get(step);
+        }
+        std::hint::black_box(sum);
+    }
+
     fn resolve_key(&mut self, steps: &[u32]) -> Result<(), Malformed> {
         let all = self.all;
+        self.fetch(steps);
         self.index_writes(steps)?;
         if all.datatype == Datatype::List {
             self.order_appends(steps);
@@ -134,36 +208,55 @@ impl Resolver<'_> {
             let step = all.step(number);
             if step.is_write {
                 if before != NONE && all.txn(before) == step.txn {
-                    self.reads.next_own[before as usize] = number;
+                    self.columns.next_own.set(before, number);
                 }
                 before = number;
                 self.writes.push((step.value, step.ending, number));
             }
         }
-        self.writes.sort_ascending();
+        if !self.writes.is_sorted() {
+            self.writes.sort_ascending();
+        }
         let is_repeated =
             |pair: &&[(ValueId, Ending, u32)]| pair[0].0 == pair[1].0 && pair[1].1 != Ending::Fail;
         let repeated = self.writes.windows(2).find(is_repeated).map(|it| it[0].2.max(it[1].2));
         let rewritten =
             self.write_of(all.initial).filter(|it| all.step(*it).ending != Ending::Fail);
+        self.last_found = 0;
         let Some(write) = repeated.or(rewritten) else { return Ok(()) };
         let wanted = "writes of values that no other write gives to the same key";
         Err(bad_argument(all.call(all.txn(write)), all.values, wanted))
     }
 
-    #[inline]
-    fn write_of(&self, value: ValueId) -> Option<u32> {
-        let place = self.writes.partition_point(|(written, ..)| *written < value);
-        self.writes.get(place).filter(|(written, ..)| *written == value).map(|(.., step)| *step)
+    #[inline(always)]
+    fn write_of(&mut self, value: ValueId) -> Option<u32> {
+        // Most reads return the value that the read before did, or one of the next.
+        let mut place = self.last_found;
+        for _ in 0..3 {
+            place += usize::from(self.writes.get(place).is_some_and(|it| it.0 < value));
+        }
+        match self.writes.get(place) {
+            Some(&(written, Ending::Ok, step)) if written == value => {
+                self.last_found = place;
+                Some(step)
+            }
+            _ => self.search_write(value),
+        }
+    }
+
+    fn search_write(&mut self, value: ValueId) -> Option<u32> {
+        self.last_found = self.writes.partition_point(|(written, ..)| *written < value);
+        self.writes.get(self.last_found).filter(|it| it.0 == value).map(|(.., step)| *step)
     }
 
     /// Records that `read` saw `write`, which must then be committed.
+    #[inline(always)]
     fn observe(&mut self, read: u32, write: u32) {
         match self.all.step(write) {
             step if step.ending == Ending::Fail => {
-                self.reads.anomalies.add(Anomaly::AbortedRead { read, write });
+                self.share.anomalies.add(Anomaly::AbortedRead { read, write });
             }
-            step if step.ending == Ending::Info => self.reads.committed[step.txn as usize] = true,
+            step if step.ending == Ending::Info => self.share.seen.push(step.txn),
             _ => {}
         }
     }
@@ -171,13 +264,14 @@ impl Resolver<'_> {
     /// Write of an element of the list of `read`; [`NONE`] if there is none or it came before.
     fn resolve_element(&mut self, read: u32, value: ValueId) -> u32 {
         let Some(write) = self.write_of(value) else {
-            self.reads.anomalies.add(Anomaly::GarbageRead { read, value });
+            self.share.anomalies.add(Anomaly::GarbageRead { read, value });
             return NONE;
         };
-        if std::mem::replace(&mut self.listed_by[write as usize], read) == read {
-            self.reads.anomalies.add(Anomaly::DuplicateElements { read, value });
+        if self.columns.listed_by.get(write) == read {
+            self.share.anomalies.add(Anomaly::DuplicateElements { read, value });
             return NONE;
         }
+        self.columns.listed_by.set(write, read);
         self.observe(read, write);
         write
     }
@@ -192,7 +286,7 @@ impl Resolver<'_> {
             if all.step(write).ending == Ending::Fail {
                 aborted = write;
             } else if aborted != NONE {
-                self.reads.anomalies.add(Anomaly::DirtyUpdate { read, aborted, write });
+                self.share.anomalies.add(Anomaly::DirtyUpdate { read, aborted, write });
                 aborted = NONE;
             }
         }
@@ -209,23 +303,24 @@ impl Resolver<'_> {
         self.key.longest = read;
         self.order = self.resolve_list(read);
         for (position, &write) in (0..).zip(&self.order).filter(|(_, write)| **write != NONE) {
-            self.reads.position[write as usize] = position;
+            self.columns.position.set(write, position);
         }
         for &(.., earlier) in &self.writes {
-            let (write, position) = (self.reads.next_own[earlier as usize], &self.reads.position);
-            if write != NONE && position[write as usize] < position[earlier as usize] {
-                self.reads.anomalies.add(Anomaly::SkippedAppend { read, earlier, write });
+            let (write, position) = (self.columns.next_own.get(earlier), &self.columns.position);
+            if write != NONE && position.get(write) < position.get(earlier) {
+                self.share.anomalies.add(Anomaly::SkippedAppend { read, earlier, write });
             }
         }
     }
 
     /// Resolves the reads among the steps of one transaction on the key.
+    #[inline(always)]
     fn resolve_transaction(&mut self, own: &[u32]) {
         let all = self.all;
         let is_list = all.datatype == Datatype::List;
         // Position of the transaction's first element in the longest list.
-        let positions = own.iter().filter_map(|step| self.reads.position.get(*step as usize));
-        let first_own = positions.copied().min().unwrap_or(NONE) as usize;
+        let positions = own.iter().map(|step| self.columns.position.get(*step));
+        let first_own = if is_list { positions.min().unwrap_or(NONE) as usize } else { 0 };
         let (mut updated, mut last_write) = (NONE, NONE);
         for (place, &step) in own.iter().enumerate() {
             if all.step(step).is_write {
@@ -237,20 +332,20 @@ impl Resolver<'_> {
                 let is_absence = |step| all.step(step).origin == Origin::Absence;
                 let is_phantom =
                     !all.step(earlier).is_write && (is_absence(read) || is_absence(earlier));
-                self.reads.anomalies.add(match is_phantom {
+                self.share.anomalies.add(match is_phantom {
                     true => Anomaly::Phantom { read, earlier },
                     false => Anomaly::Internal { read, earlier },
                 });
             }
             if all.step(step).origin == Origin::StrayRow {
-                self.reads.anomalies.add(Anomaly::StrayRow { read: step });
+                self.share.anomalies.add(Anomaly::StrayRow { read: step });
             }
             let source = match is_list {
                 true => self.source_of_list(step, &own[place + 1..]),
                 false => self.source_of_register(step),
             };
             let source = self.final_source(step, source);
-            self.reads.source[step as usize] = source;
+            self.columns.source.set(step, source);
             // A list with an append of its reader shows where this append is.
             if updated == NONE && !(is_list && first_own < all.list(step).len()) {
                 updated = source;
@@ -262,49 +357,50 @@ impl Resolver<'_> {
     }
 
     fn record_update(&mut self, source: u32, write: u32) {
-        let updated_by = match source {
-            INITIAL => &mut self.key.initial_updated_by,
-            _ => &mut self.reads.updated_by[source as usize],
-        };
-        match *updated_by {
-            NONE => *updated_by = write,
+        match self.columns.updated_by.find(source).unwrap_or(self.key.initial_updated_by) {
+            NONE if source == INITIAL => self.key.initial_updated_by = write,
+            NONE => self.columns.updated_by.set(source, write),
             first => {
-                self.reads.anomalies.add(Anomaly::LostUpdate { source, first, second: write });
-                self.reads.lost.extend([(source, first), (source, write)]);
+                self.share.anomalies.add(Anomaly::LostUpdate { source, first, second: write });
+                self.share.lost.extend([(source, first), (source, write)]);
             }
         }
     }
 
     /// Returns `source` unless it is an intermediate write, and then [`NONE`].
+    #[inline(always)]
     fn final_source(&mut self, read: u32, source: u32) -> u32 {
-        let later = self.reads.next_own.get(source as usize).copied().unwrap_or(NONE);
+        let later = self.columns.next_own.find(source).unwrap_or(NONE);
         if later == NONE {
             return source;
         }
-        self.reads.anomalies.add(Anomaly::IntermediateRead { read, write: source, later });
-        self.reads.also_seen.push((source, read));
+        self.share.anomalies.add(Anomaly::IntermediateRead { read, write: source, later });
+        self.share.also_seen.push((source, read));
         NONE
     }
 
     /// Whether `write` is a write of another transaction than that of `read`, which did not fail.
+    #[inline(always)]
     fn is_foreign(&self, read: u32, write: u32) -> bool {
         let all = self.all;
         write != NONE && all.txn(write) != all.txn(read) && all.step(write).ending != Ending::Fail
     }
 
+    #[inline(always)]
     fn check_not_future(&mut self, read: u32, write: u32) {
         if write != NONE && write > read && self.all.txn(write) == self.all.txn(read) {
-            self.reads.anomalies.add(Anomaly::FutureRead { read, write });
+            self.share.anomalies.add(Anomaly::FutureRead { read, write });
         }
     }
 
+    #[inline(always)]
     fn source_of_register(&mut self, read: u32) -> u32 {
         let value = self.all.step(read).value;
         if value == self.all.initial {
             return INITIAL;
         }
         let Some(write) = self.write_of(value) else {
-            self.reads.anomalies.add(Anomaly::GarbageRead { read, value });
+            self.share.anomalies.add(Anomaly::GarbageRead { read, value });
             return NONE;
         };
         self.observe(read, write);
@@ -319,8 +415,7 @@ impl Resolver<'_> {
             self.resolve_fork(read);
             return NONE;
         }
-        let is_listed =
-            |write: &&u32| (self.reads.position[**write as usize] as usize) < list.len();
+        let is_listed = |write: &&u32| (self.columns.position.get(**write) as usize) < list.len();
         self.check_not_future(read, later.iter().find(is_listed).copied().unwrap_or(NONE));
         let foreign = self.order[..list.len()].iter().rfind(|write| self.is_foreign(read, **write));
         foreign.copied().unwrap_or(INITIAL)
@@ -332,7 +427,7 @@ impl Resolver<'_> {
         let pairs = all.list(read).iter().zip(all.list(longest));
         let common = pairs.take_while(|(one, other)| one == other).count();
         self.key.fork = self.key.fork.min(common as u32);
-        self.reads.anomalies.add(Anomaly::IncompatibleOrder { read, longest });
+        self.share.anomalies.add(Anomaly::IncompatibleOrder { read, longest });
         let mut writes = self.resolve_list(read);
         writes.iter().for_each(|write| self.check_not_future(read, *write));
         // The order of the longest list leads from the common elements to the last of them.
@@ -341,8 +436,8 @@ impl Resolver<'_> {
         writes.retain(|write| self.is_foreign(read, *write));
         self.final_source(read, writes.last().copied().unwrap_or(NONE));
         // Levels that need these edges are refuted already, so their memory may be bounded.
-        let room = (SEEN_PER_STEP * all.steps.len()).saturating_sub(self.reads.also_seen.len());
-        self.reads.also_seen.extend(writes.iter().rev().take(room).map(|write| (*write, read)));
+        let room = (SEEN_PER_STEP * all.steps.len()).saturating_sub(self.share.also_seen.len());
+        self.share.also_seen.extend(writes.iter().rev().take(room).map(|write| (*write, read)));
     }
 }
 

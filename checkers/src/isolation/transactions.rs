@@ -1,15 +1,12 @@
 //! Transactions of a history, with their steps in one array.
 
-use std::collections::HashMap;
+mod reading;
+
 use std::ops::Range;
 
-use foldhash::fast::FixedState;
-use tribunal_history::{Call, Completion, Function, History, ValueId, Values};
+use tribunal_history::{Call, History, ValueId, Values};
 
 use super::groups::{Groups, NONE};
-use crate::Malformed;
-use crate::micro_operation::{Access, Micro};
-use crate::models::text::{bad_argument, bad_result, no_function, number};
 
 /// Kind of value that each key has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,7 +68,6 @@ pub(super) struct Transactions<'a> {
     pub reported: Vec<(u32, i64)>,
     /// Whether the steps were derived from predicate reads, inserts and deletes.
     pub has_predicates: bool,
-    numbers: HashMap<ValueId, u32, FixedState>,
 }
 
 impl Datatype {
@@ -82,61 +78,9 @@ impl Datatype {
             Datatype::Register => "rw-register",
         }
     }
-
-    const fn form(self) -> &'static str {
-        match self {
-            Datatype::List => "steps [\"r\" key nil] and [\"append\" key element]",
-            Datatype::Register => "steps [\"r\" key nil] and [\"w\" key value]",
-        }
-    }
-
-    fn accepts(self, micro: Micro) -> bool {
-        match (micro.access, self) {
-            (Access::Read, _) => true,
-            (Access::Append, Datatype::List) | (Access::Write, Datatype::Register) => {
-                !micro.value.is_nil()
-            }
-            (Access::Append, Datatype::Register) | (Access::Write, Datatype::List) => false,
-        }
-    }
 }
 
 impl<'a> Transactions<'a> {
-    /// Reads the steps of these calls of `history`. O(steps).
-    ///
-    /// # Errors
-    /// If a call is no transaction on this datatype, or its result has other steps than it asked
-    /// for.
-    pub(super) fn read(
-        history: &'a History,
-        calls: Vec<Call>,
-        datatype: Datatype,
-        initial: ValueId,
-    ) -> Result<Transactions<'a>, Malformed> {
-        let mut all = Transactions {
-            history,
-            values: history.values(),
-            datatype,
-            initial,
-            calls: Vec::new(),
-            steps: Vec::new(),
-            starts: Vec::with_capacity(calls.len() + 1),
-            keys: Vec::new(),
-            by_key: Groups::default(),
-            reported: Vec::new(),
-            has_predicates: false,
-            numbers: HashMap::with_hasher(FixedState::with_seed(0x6b65_7973)),
-        };
-        for (txn, call) in (0..).zip(&calls) {
-            all.starts.push(all.steps.len() as u32);
-            all.add(txn, call)?;
-        }
-        all.starts.push(all.steps.len() as u32);
-        all.calls = calls;
-        all.by_key = by_key(&all.steps, all.keys.len());
-        Ok(all)
-    }
-
     /// Transactions on registers with these derived steps, whose values are in `values`. O(steps).
     pub(super) fn of_steps(
         (history, values): (&'a History, &'a Values),
@@ -144,6 +88,7 @@ impl<'a> Transactions<'a> {
         keys: Vec<ValueId>,
         steps: Vec<Step>,
     ) -> Transactions<'a> {
+        let pairs: Vec<(u32, u32)> = steps.iter().map(|step| step.key).zip(0..).collect();
         let start = |txn: u32| steps.partition_point(|step| step.txn < txn) as u32;
         Transactions {
             history,
@@ -151,68 +96,13 @@ impl<'a> Transactions<'a> {
             datatype: Datatype::Register,
             initial: ValueId::NIL,
             starts: (0..=calls.len() as u32).map(start).collect(),
-            by_key: by_key(&steps, keys.len()),
+            by_key: Groups::of(keys.len(), &pairs),
             calls,
             steps,
             keys,
             reported: Vec::new(),
             has_predicates: true,
-            numbers: HashMap::default(),
         }
-    }
-
-    fn add(&mut self, txn: u32, call: &Call) -> Result<(), Malformed> {
-        let (values, datatype) = (self.values, self.datatype);
-        if !matches!(call.function, Function::Txn | Function::Read | Function::Write) {
-            return Err(no_function(call, values, datatype.name()));
-        }
-        let bad_argument = || bad_argument(call, values, datatype.form());
-        let asked = values.list(call.argument).ok_or_else(bad_argument)?;
-        let (ending, result) = match call.completion {
-            Completion::Ok(result) => (Ending::Ok, result),
-            Completion::Info => (Ending::Info, call.argument),
-            Completion::Fail => (Ending::Fail, call.argument),
-        };
-        let wanted = "its steps, with the values that its reads returned";
-        let bad_result = || bad_result(call, values, wanted, result);
-        let (answered, commit_time) = match values.list(result).ok_or_else(bad_result)? {
-            all if all.len() == asked.len() => (all, None),
-            [steps @ .., last] if steps.len() == asked.len() => {
-                (steps, Some(commit_time(*last, values).ok_or_else(bad_result)?))
-            }
-            _ => return Err(bad_result()),
-        };
-        for (asked, answered) in asked.iter().zip(answered) {
-            let question = values.list(*asked).and_then(|parts| Micro::of_parts(parts, values));
-            let question = question.filter(|it| datatype.accepts(*it)).ok_or_else(bad_argument)?;
-            let (micro, version) = match asked == answered {
-                true => (question, None),
-                false => answer(*answered, question, values).ok_or_else(bad_result)?,
-            };
-            let is_list = || micro.value.is_nil() || values.list(micro.value).is_some();
-            if datatype == Datatype::List && ending == Ending::Ok && !micro.writes() && !is_list() {
-                return Err(bad_result());
-            }
-            if let Some(version) = version.or(commit_time).filter(|_| micro.writes()) {
-                self.reported.push((self.steps.len() as u32, version));
-            }
-            // Most keys are known, and `get` is faster than `entry`.
-            let key = self.numbers.get(&micro.key).copied().unwrap_or_else(|| {
-                let key = self.keys.len() as u32;
-                self.numbers.insert(micro.key, key);
-                self.keys.push(micro.key);
-                key
-            });
-            self.steps.push(Step {
-                txn,
-                key,
-                value: micro.value,
-                is_write: micro.writes(),
-                ending,
-                origin: Origin::Item,
-            });
-        }
-        Ok(())
     }
 
     /// Number of transactions.
@@ -220,23 +110,23 @@ impl<'a> Transactions<'a> {
         self.calls.len() as u32
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn step(&self, step: u32) -> Step {
         self.steps[step as usize]
     }
 
     /// Transaction of a step.
-    #[inline]
+    #[inline(always)]
     pub(super) fn txn(&self, step: u32) -> u32 {
         self.steps[step as usize].txn
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn call(&self, txn: u32) -> &Call {
         &self.calls[txn as usize]
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn steps_of(&self, txn: u32) -> Range<u32> {
         self.starts[txn as usize]..self.starts[txn as usize + 1]
     }
@@ -255,30 +145,8 @@ impl<'a> Transactions<'a> {
     }
 
     /// Elements of the list that a read returned.
-    #[inline]
+    #[inline(always)]
     pub(super) fn list(&self, read: u32) -> &'a [ValueId] {
         self.values.list(self.step(read).value).unwrap_or_default()
     }
-}
-
-fn by_key(steps: &[Step], keys: usize) -> Groups {
-    let pairs: Vec<(u32, u32)> = steps.iter().map(|step| step.key).zip(0..).collect();
-    Groups::of(keys, &pairs)
-}
-
-/// Step of a result that repeats `question`, and the version if it is `["w" key value version]`.
-fn answer(step: ValueId, question: Micro, values: &Values) -> Option<(Micro, Option<i64>)> {
-    let (parts, version) = match values.list(step)? {
-        [parts @ .., version] if parts.len() == 3 && question.writes() => {
-            (parts, Some(number(*version, values)?))
-        }
-        parts => (parts, None),
-    };
-    Micro::of_parts(parts, values).filter(|it| it.answers(question)).map(|it| (it, version))
-}
-
-/// Time in the step `["commit" time]`; `None` for any other value.
-fn commit_time(step: ValueId, values: &Values) -> Option<i64> {
-    let (name, time) = values.pair(step)?;
-    number(time, values).filter(|_| values.text(name) == Some("commit"))
 }

@@ -14,7 +14,7 @@ use foldhash::fast::FixedState;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::decide;
-use super::decide::{Analysis, Meter, Obstacle, Sorted, graph_of};
+use super::decide::{Analysis, Meter, Obstacle, Sorted, graph_of_knots};
 use super::dependencies::{Dependencies, Hop, process_predecessors};
 use super::groups::{Groups, NONE};
 use super::level::Base;
@@ -83,7 +83,7 @@ pub(super) fn sort(
             dependencies.direct(Reason::Ww { earlier, later, basis: Basis::Choice(number) }, take);
         }
     };
-    let sorted = decide::sort(dependencies, &graph_of(dependencies, &edges), &edges);
+    let sorted = decide::sort(dependencies, &graph_of_knots(dependencies, &edges), &edges);
     Ok(sorted.map_err(|cycle| search.proof(cycle)))
 }
 

@@ -1,6 +1,7 @@
 //! Tests of the checker of isolation levels.
 
 mod against_oracle;
+mod cut;
 mod every_anomaly;
 mod golden;
 mod limits;
@@ -10,6 +11,7 @@ mod oracle;
 mod oracle_report;
 mod predicates;
 mod samples;
+mod shares;
 mod store;
 
 use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel};

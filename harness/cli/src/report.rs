@@ -25,8 +25,9 @@ pub(crate) fn command(cli: &Cli, args: &ReportArgs) -> Result<Exit, Failure> {
         }
         output::progress(format!("warning: {change}; the page shows what is left"));
     }
-    let (record, warnings) =
-        folder.record().map_err(|error| Failure::new(Exit::History, error.to_string(), ""))?;
+    let (record, warnings) = folder
+        .shown_record(&trial)
+        .map_err(|error| Failure::new(Exit::History, error.to_string(), ""))?;
     for warning in warnings {
         output::progress(format!("warning: {warning}"));
     }

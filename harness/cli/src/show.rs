@@ -17,7 +17,7 @@ pub(crate) fn command(cli: &Cli, args: &ShowArgs) -> Result<Exit, Failure> {
                 output::progress(format!("warning: {change}; the figures count what is left"));
             }
             let (record, warnings) = folder
-                .record()
+                .shown_record(&trial)
                 .map_err(|error| Failure::new(Exit::History, error.to_string(), ""))?;
             for warning in warnings {
                 output::progress(format!("warning: {warning}"));

@@ -43,8 +43,7 @@ impl KeyEvents {
 /// Key that all operations of a finding's counterexample have; `None` if there is no such key.
 pub fn counterexample_key(finding: &Finding, history: &History) -> Option<Value> {
     let operations = &finding.witness.as_ref()?.operations;
-    let mut keys =
-        operations.iter().map(|it| history.events().get(it.index as usize).map(|it| it.key));
+    let mut keys = operations.iter().map(|it| history.numbered(it.index).map(|it| it.key));
     let first = keys.next()??;
     (!first.is_nil() && keys.all(|key| key == Some(first))).then(|| history.value(first))
 }

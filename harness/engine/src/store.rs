@@ -2,7 +2,9 @@
 //!
 //! `docs/results.md` describes each file. Replacing a file is atomic.
 
+mod history_file;
 mod logs;
+mod long_history;
 mod removal;
 mod routed_messages;
 mod run_log;
@@ -10,16 +12,19 @@ mod sampled_roles;
 mod test_file;
 
 use std::fs::{self, File};
-use std::io::{BufReader, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tribunal_history::reading::PartJudge;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     FaultRecord, History, HistoryError, Messages, NodeEvent, Record, Trial, jsonl,
 };
 
+pub use history_file::HISTORY_FILES;
+pub(crate) use history_file::LineFile;
 pub use logs::{log_excerpts, log_matches, timed_log_lines};
 pub use removal::{
     BATCH_LOCK, StoredItem, batch_remains, bytes_in, remove, remove_run, run_remains,
@@ -143,8 +148,8 @@ impl RunFolder {
     /// Finds the folder of a run that has a history but possibly no `run.json`.
     pub fn find_history(store: &Path, name: &str) -> Option<RunFolder> {
         let places = [PathBuf::from(name), store.join("runs").join(name), store.join(name)];
-        let path = places.into_iter().find(|place| place.join("history.jsonl").is_file())?;
-        Some(RunFolder { path })
+        let mut folders = places.into_iter().map(|path| RunFolder { path });
+        folders.find(|folder| folder.path.join(folder.history_name()).is_file())
     }
 
     /// Points the store's link `latest` to this run, which must belong to the store.
@@ -213,8 +218,16 @@ impl RunFolder {
     /// # Errors
     /// If a file cannot be written.
     pub fn write_record(&self, record: &Record) -> Result<(), StoreError> {
-        let files = record_files(record);
-        files.iter().try_for_each(|(name, content)| self.replace(name, content))
+        let [(plain, history), others @ ..] = record_files(record);
+        match self.history_name() {
+            name if name == plain => self.replace(name, &history)?,
+            name => {
+                let mut file = LineFile::create(self, name)?;
+                let written = file.append(&history).and_then(|()| file.close());
+                written.map_err(|source| StoreError::write(name, source))?;
+            }
+        }
+        others.iter().try_for_each(|(name, content)| self.replace(name, content))
     }
 
     /// Reads a file.
@@ -263,8 +276,16 @@ impl RunFolder {
     /// # Errors
     /// If a file is damaged before its last line.
     pub fn record(&self) -> Result<(Record, Vec<String>), StoreError> {
+        self.record_in_parts(None)
+    }
+
+    /// As [`RunFolder::record`], without the operations that `judge` drops.
+    fn record_in_parts(
+        &self,
+        judge: Option<&mut dyn PartJudge>,
+    ) -> Result<(Record, Vec<String>), StoreError> {
         let mut warnings = Vec::new();
-        let history = match self.history() {
+        let history = match self.history(judge) {
             Ok((history, notes)) => {
                 warnings.extend(notes);
                 history
@@ -282,19 +303,22 @@ impl RunFolder {
         let mut test = self.test_file()?;
         test.own.object |= record.history.has_own_object();
         record.set_test(test);
-        let faults: Vec<FaultRecord> = self.lines("faults.jsonl", &mut warnings)?;
-        // A live run appends each change of a fault, so the last line of a fault is its current
-        // state.
-        let mut latest = SortedMap::new();
-        for fault in faults {
-            latest.insert(fault.planned.id, fault);
-        }
-        record.faults = latest.into_values().collect();
+        record.faults = self.faults(&mut warnings)?;
         record.node_events = self.lines::<NodeEvent>("nodes.jsonl", &mut warnings)?;
         let texts = self.trial().ok().and_then(|trial| trial.fatal_texts);
         record.log_matches = self.fatal_lines(texts.as_deref(), &record.faults);
         record.messages = self.messages(&mut warnings);
         Ok((record, warnings))
+    }
+
+    fn faults(&self, warnings: &mut Vec<String>) -> Result<Vec<FaultRecord>, StoreError> {
+        // A live run appends each change of a fault, so the last line of a fault is its current
+        // state.
+        let mut latest = SortedMap::new();
+        for fault in self.lines::<FaultRecord>("faults.jsonl", warnings)? {
+            latest.insert(fault.planned.id, fault);
+        }
+        Ok(latest.into_values().collect())
     }
 
     /// Logged messages; `None` without a readable `messages.json`.
@@ -310,10 +334,17 @@ impl RunFolder {
     }
 
     /// Reads the history, with warnings about missing parts. A history without events is no error.
-    fn history(&self) -> Result<(History, Vec<String>), StoreError> {
-        let path = self.path.join("history.jsonl");
+    fn history(
+        &self,
+        judge: Option<&mut dyn PartJudge>,
+    ) -> Result<(History, Vec<String>), StoreError> {
+        let path = self.path.join(self.history_name());
         let file = File::open(&path).map_err(|source| StoreError::read(&path, source))?;
-        match jsonl::read(BufReader::new(file)) {
+        let read = match judge {
+            Some(judge) => jsonl::read_in_parts(file, judge),
+            None => jsonl::read(file),
+        };
+        match read {
             Ok(parsed) => Ok((parsed.history, parsed.warnings)),
             Err(jsonl::ReadError::Empty { mut warnings }) => {
                 warnings.push("the history has no events".into());

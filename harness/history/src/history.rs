@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use foldhash::fast::FixedState;
 
 use crate::{
-    ConsumerMark, Event, EventKind, Function, Nanos, NodeId, Operation, Outcome, ProcessId,
-    TestFile, TimeBase, Value, ValueId, Values,
+    ConsumerMark, Dropped, Event, EventKind, Function, Nanos, NodeId, Operation, Outcome,
+    ProcessId, TestFile, TimeBase, Value, ValueId, Values,
 };
 
 /// Table with an entry for each process. No result may depend on its order.
@@ -32,6 +32,8 @@ pub struct History {
     consumer_marks: BTreeMap<u32, ConsumerMark>,
     /// Remarks of clients, in the order of their completions.
     remarks: Vec<StoredRemark>,
+    /// Operations that the history of a long run lacks.
+    dropped: Option<Box<Dropped>>,
     /// See [`crate::Record::test`]. It is here because a record can get no further field.
     pub(crate) test: TestFile,
 }
@@ -199,6 +201,12 @@ impl History {
         self.events.len()
     }
 
+    /// Number of operations, including [dropped](History::dropped) ones. O(events).
+    pub fn operations(&self) -> u64 {
+        let invocations = self.events.iter().filter(|event| event.kind == EventKind::Invoke);
+        invocations.count() as u64 + self.dropped().map_or(0, Dropped::operations)
+    }
+
     /// Returns true if there are no events.
     pub fn is_empty(&self) -> bool {
         self.events.is_empty()
@@ -273,7 +281,7 @@ impl History {
     /// full.
     pub fn push(&mut self, event: Event) -> Result<u32, HistoryError> {
         let position = u32::try_from(self.events.len()).map_err(|_| HistoryError::TooLong)?;
-        if position >= u32::MAX - 1 {
+        if self.number_of(position) >= u32::MAX - 1 {
             return Err(HistoryError::TooLong);
         }
         let state = self.processes.entry(event.process).or_insert(ProcessState::Free);

@@ -6,6 +6,7 @@ use std::io::Read;
 
 use serde::Serialize;
 
+use crate::reading::PartJudge;
 use crate::{History, NodeId, Value};
 
 /// First line of a history file, including its line end.
@@ -45,7 +46,7 @@ struct WrittenLine<'a> {
 pub fn write_event(history: &History, position: u32, out: &mut Vec<u8>) {
     let event = &history.events()[position as usize];
     let line = WrittenLine {
-        index: position,
+        index: history.number_of(position),
         time: event.time.0,
         process: event.process.0,
         kind: event.kind.as_str(),
@@ -85,7 +86,16 @@ pub fn to_bytes(history: &History) -> Vec<u8> {
 /// If the file cannot be read, a line is not an event, or an event does not follow from the earlier
 /// events.
 pub fn read(from: impl Read) -> Result<Parsed, ReadError> {
-    crate::reading::read_ours(from)
+    crate::reading::read_ours(from, None)
+}
+
+/// As [`read`], and shows the history to `judge` whenever it has grown enough.
+///
+/// # Errors
+/// As [`read`].
+#[doc(hidden)]
+pub fn read_in_parts(from: impl Read, judge: &mut dyn PartJudge) -> Result<Parsed, ReadError> {
+    crate::reading::read_ours(from, Some(judge))
 }
 
 #[cfg(test)]

@@ -166,6 +166,8 @@ impl Check {
     pub const RECOVERY: &str = "every node ok after the last heal";
     /// Name of the gate that passes if every key was read at the end.
     pub const FINAL_READS: &str = "final read of every key";
+    /// Name of the row of a run that has dropped operations from memory.
+    pub const DROPPED: &str = "dropped from memory";
     /// Start of the names of the gates that count operations under a kind of fault.
     pub const OPERATIONS_UNDER: &str = "operations under ";
     /// Name of the health row that says what the faults of a live run exercised.

@@ -1,5 +1,9 @@
 //! Table that stores each distinct value of a history once, under a small number.
 
+mod absorbing;
+mod slots;
+mod store;
+
 use std::fmt;
 use std::hash::BuildHasher;
 use std::sync::Arc;
@@ -8,7 +12,9 @@ use foldhash::fast::FixedState;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::value_slots::ValueSlots;
+pub(crate) use absorbing::Renumbering;
+use slots::Slots;
+use store::{Borrowed, Store};
 
 /// Number of a value in one history. Equal values have equal ids within one [`Values`].
 ///
@@ -22,6 +28,8 @@ impl ValueId {
     pub const NIL: ValueId = ValueId(u32::MAX);
 
     const INLINE: u32 = 1 << 31;
+    /// Bit of the ids of plain steps.
+    const STEP: u32 = 1 << 30;
 
     /// Returns the id of a small integer, which is the same in every table; `None` if the integer
     /// is too large.
@@ -34,7 +42,19 @@ impl ValueId {
         self.0 == Self::NIL.0
     }
 
-    const fn inline(self) -> Option<u32> {
+    /// Whether the id is a position in its table. Nil and small integers have the same id in all.
+    pub(crate) const fn is_stored(self) -> bool {
+        self.0 & Self::INLINE == 0
+    }
+
+    /// Whether the id is that of a [plain step](Values::add_step).
+    const fn is_step(self) -> bool {
+        self.0 >> 30 == 1
+    }
+
+    /// The integer, if this is the id of a [small](ValueId::small) one.
+    #[inline(always)]
+    pub const fn to_small(self) -> Option<u32> {
         if self.0 & Self::INLINE != 0 && !self.is_nil() {
             Some(self.0 & !Self::INLINE)
         } else {
@@ -45,7 +65,7 @@ impl ValueId {
 
 impl fmt::Debug for ValueId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.is_nil(), self.inline()) {
+        match (self.is_nil(), self.to_small()) {
             (true, _) => f.write_str("nil"),
             (_, Some(number)) => write!(f, "{number}"),
             _ => write!(f, "#{}", self.0),
@@ -53,51 +73,21 @@ impl fmt::Debug for ValueId {
     }
 }
 
-#[derive(Clone, Debug)]
-enum Stored {
-    Int(i64),
-    Text(Arc<str>),
-    List(Arc<[ValueId]>),
-}
-
-/// Borrowed form of a stored value, so that a lookup does not allocate.
-#[derive(Clone, Copy, PartialEq, Eq, Hash)]
-enum BorrowedValue<'a> {
-    Int(i64),
-    Text(&'a str),
-    List(&'a [ValueId]),
-}
-
-impl Stored {
-    fn as_borrowed(&self) -> BorrowedValue<'_> {
-        match self {
-            Stored::Int(number) => BorrowedValue::Int(*number),
-            Stored::Text(text) => BorrowedValue::Text(text),
-            Stored::List(items) => BorrowedValue::List(items),
-        }
-    }
-}
-
-impl BorrowedValue<'_> {
-    fn to_stored(self) -> Stored {
-        match self {
-            BorrowedValue::Int(number) => Stored::Int(number),
-            BorrowedValue::Text(text) => Stored::Text(text.into()),
-            BorrowedValue::List(items) => Stored::List(items.into()),
-        }
-    }
-}
+/// Texts that begin most lists in a history of transactions.
+const STEP_NAMES: [&str; 3] = ["r", "w", "append"];
 
 /// The values of one history, by id. Entries are never removed. Lookup and interning are O(size of
 /// value).
 #[derive(Clone, Default)]
 pub struct Values {
-    stored: Vec<Stored>,
+    stored: Store,
     /// For each stored value, the first list that has it as its newest member; nil if there is
     /// none. Nested lists are mostly found here, in memory that was just used.
     first_lists: Vec<ValueId>,
     /// Positions of all other values.
-    slots: ValueSlots,
+    slots: Slots,
+    /// Ids of the [`STEP_NAMES`] that were looked up.
+    step_names: [Option<ValueId>; STEP_NAMES.len()],
 }
 
 impl Values {
@@ -109,7 +99,7 @@ impl Values {
     /// Returns the id of `value` and adds the value if it is new.
     ///
     /// # Panics
-    /// If the table contains 2³¹ values.
+    /// If the table contains 2³⁰ values.
     pub fn intern(&mut self, value: &Value) -> ValueId {
         match value {
             Value::Nil => ValueId::NIL,
@@ -125,7 +115,7 @@ impl Values {
     /// Returns the id of this integer and adds it if it is new.
     ///
     /// # Panics
-    /// If the table contains 2³¹ values.
+    /// If the table contains 2³⁰ values.
     #[inline]
     pub fn intern_int(&mut self, number: i64) -> ValueId {
         let small = u32::try_from(number).ok().and_then(ValueId::small);
@@ -134,17 +124,55 @@ impl Values {
 
     #[inline(never)]
     fn intern_large(&mut self, number: i64) -> ValueId {
-        self.insert(BorrowedValue::Int(number))
+        self.insert(Borrowed::Int(number))
     }
 
     /// Returns the id of the list with these members and adds it if it is new.
     pub fn intern_list(&mut self, items: &[ValueId]) -> ValueId {
-        self.insert(BorrowedValue::List(items))
+        match *items {
+            // Steps get code of their own, without loops.
+            [name, key, value] => self.insert(Borrowed::List(&[name, key, value])),
+            _ => self.insert(Borrowed::List(items)),
+        }
     }
 
     /// Returns the id of this text and adds it if it is new.
     pub fn intern_text(&mut self, text: &str) -> ValueId {
-        self.insert(BorrowedValue::Text(text))
+        self.insert(Borrowed::Text(text))
+    }
+
+    /// As [`Values::intern_text`], for `r`, `w` or `append`, which have the numbers 0, 1 and 2.
+    #[inline]
+    pub(crate) fn intern_step_name(&mut self, number: usize) -> ValueId {
+        self.step_names[number].unwrap_or_else(|| {
+            let id = self.intern_text(STEP_NAMES[number]);
+            *self.step_names[number].insert(id)
+        })
+    }
+
+    /// Adds a step of a transaction without looking for an equal one, which takes most of the time
+    /// of reading. So equal steps, and their transactions, may have different ids. Only histories
+    /// for the checker of isolation levels have such *plain steps*.
+    #[inline(always)]
+    pub(crate) fn add_step(&mut self, step: [ValueId; 3]) -> ValueId {
+        self.stored.push_step(step)
+    }
+
+    /// Returns the id of a transaction's list of steps, which is new if one of them is plain.
+    #[inline]
+    pub(crate) fn add_steps(&mut self, steps: &[ValueId]) -> ValueId {
+        match steps.iter().any(|step| step.is_step()) {
+            true => self.push(Borrowed::List(steps)),
+            false => self.intern_list(steps),
+        }
+    }
+
+    /// Removes all values, and keeps the memory.
+    pub(crate) fn clear(&mut self) {
+        self.stored.clear();
+        self.first_lists.clear();
+        self.slots.clear();
+        self.step_names = Default::default();
     }
 
     /// Returns the id of `value` if the table contains it.
@@ -153,12 +181,12 @@ impl Values {
             Value::Nil => return Some(ValueId::NIL),
             Value::Int(number) => match u32::try_from(*number).ok().and_then(ValueId::small) {
                 Some(id) => return Some(id),
-                None => self.lookup(BorrowedValue::Int(*number)),
+                None => self.lookup(Borrowed::Int(*number)),
             },
-            Value::Text(text) => self.lookup(BorrowedValue::Text(text)),
+            Value::Text(text) => self.lookup(Borrowed::Text(text)),
             Value::List(items) => {
                 let items: Option<Vec<_>> = items.iter().map(|item| self.find(item)).collect();
-                self.lookup(BorrowedValue::List(&items?))
+                self.lookup(Borrowed::List(&items?))
             }
         };
         found.ok()
@@ -172,48 +200,39 @@ impl Values {
         if id.is_nil() {
             return Value::Nil;
         }
-        if let Some(number) = id.inline() {
+        if let Some(number) = id.to_small() {
             return Value::Int(i64::from(number));
         }
-        match &self.stored[id.0 as usize] {
-            Stored::Int(number) => Value::Int(*number),
-            Stored::Text(text) => Value::Text(text.clone()),
-            Stored::List(items) => Value::List(items.iter().map(|item| self.get(*item)).collect()),
+        match self.stored.get(id.0) {
+            Borrowed::Int(number) => Value::Int(number),
+            Borrowed::Text(_) => self.stored.text(id.0).cloned().map_or(Value::Nil, Value::Text),
+            Borrowed::List(items) => Value::List(items.iter().map(|it| self.get(*it)).collect()),
         }
     }
 
     /// Members of a list; `None` if the value is not a list.
+    #[inline(always)]
     pub fn list(&self, id: ValueId) -> Option<&[ValueId]> {
-        self.shared_list(id).map(|list| &**list)
+        if id.is_stored() { self.stored.list(id.0) } else { None }
     }
 
     /// Members of a list as a shared pointer, which callers can keep without copying; `None` if the
     /// value is not a list.
     pub fn shared_list(&self, id: ValueId) -> Option<&Arc<[ValueId]>> {
-        if id.is_nil() || id.inline().is_some() {
-            return None;
-        }
-        match &self.stored[id.0 as usize] {
-            Stored::List(items) => Some(items),
-            Stored::Int(_) | Stored::Text(_) => None,
-        }
+        if id.is_stored() { self.stored.shared_list(id.0) } else { None }
     }
 
     /// Text with this id; `None` if the value is not text.
+    #[inline]
     pub fn text(&self, id: ValueId) -> Option<&str> {
         self.shared_text(id).map(|text| &**text)
     }
 
     /// Text with this id as a shared pointer, which callers can keep without copying; `None` if the
     /// value is not text.
+    #[inline]
     pub fn shared_text(&self, id: ValueId) -> Option<&Arc<str>> {
-        if id.is_nil() || id.inline().is_some() {
-            return None;
-        }
-        match &self.stored[id.0 as usize] {
-            Stored::Text(text) => Some(text),
-            Stored::Int(_) | Stored::List(_) => None,
-        }
+        if id.is_stored() { self.stored.text(id.0) } else { None }
     }
 
     /// Both members of a pair; `None` if the value is not a list of two.
@@ -236,58 +255,72 @@ impl Values {
 
     /// Memory of the table in bytes.
     pub fn bytes(&self) -> usize {
-        let heap: usize = self
-            .stored
-            .iter()
-            .map(|value| match value {
-                Stored::Int(_) => 0,
-                Stored::Text(text) => text.len(),
-                Stored::List(items) => size_of_val::<[ValueId]>(items),
-            })
-            .sum();
         let first_lists = self.first_lists.capacity() * size_of::<ValueId>();
-        heap + self.stored.capacity() * size_of::<Stored>() + first_lists + self.slots.bytes()
+        self.stored.bytes() + first_lists + self.slots.bytes()
     }
 
     // Inlined, so that hashing and comparing are compiled for each kind of value.
     #[inline(always)]
-    fn insert(&mut self, value: BorrowedValue<'_>) -> ValueId {
-        self.lookup(value).unwrap_or_else(|vacancy| {
-            let id = ValueId(self.stored.len() as u32);
-            assert!(id.0 < ValueId::INLINE, "a history holds at most 2^31 distinct values");
-            match vacancy {
-                Vacancy::FirstListOf(member) => self.first_lists[member] = id,
-                Vacancy::Slot { hash } => self.slots.add(hash, id.0),
-            }
-            self.stored.push(value.to_stored());
-            self.first_lists.push(ValueId::NIL);
-            id
-        })
+    fn insert(&mut self, value: Borrowed<'_>) -> ValueId {
+        let vacancy = match self.lookup(value) {
+            Ok(id) => return id,
+            Err(vacancy) => vacancy,
+        };
+        let id = self.push(value);
+        match vacancy {
+            Vacancy::FirstListOf(member) => self.first_lists[member] = id,
+            Vacancy::Slot { hash } => self.slots.add(hash, id.0),
+        }
+        id
+    }
+
+    #[inline(always)]
+    fn push(&mut self, value: Borrowed<'_>) -> ValueId {
+        let id = ValueId(self.stored.len() as u32);
+        assert!(id.0 < ValueId::STEP, "a history holds at most 2^30 distinct values");
+        self.stored.push(value);
+        self.first_lists.push(ValueId::NIL);
+        id
     }
 
     /// Returns the id of the value, or the place for it.
     #[inline(always)]
-    fn lookup(&self, value: BorrowedValue<'_>) -> Result<ValueId, Vacancy> {
-        let is_wanted = |position: u32| self.stored[position as usize].as_borrowed() == value;
+    fn lookup(&self, value: Borrowed<'_>) -> Result<ValueId, Vacancy> {
         if let Some(member) = self.newest_member(value) {
             match self.first_lists[member] {
                 ValueId::NIL => return Err(Vacancy::FirstListOf(member)),
-                list if is_wanted(list.0) => return Ok(list),
+                list if self.stored.is(list.0, value) => return Ok(list),
                 _ => {}
             }
         }
-        let hash = FixedState::with_seed(0x7472_6962).hash_one(value) as u32;
-        self.slots.find(hash, is_wanted).map(ValueId).ok_or(Vacancy::Slot { hash })
+        let hash = hash(value);
+        for position in self.slots.positions(hash) {
+            if self.stored.is(position, value) {
+                return Ok(ValueId(position));
+            }
+        }
+        Err(Vacancy::Slot { hash })
     }
 
     /// Position of the member that was stored last; `None` if the value has no stored member.
     #[inline(always)]
-    fn newest_member(&self, value: BorrowedValue<'_>) -> Option<usize> {
-        let BorrowedValue::List(members) = value else { return None };
+    fn newest_member(&self, value: Borrowed<'_>) -> Option<usize> {
+        let Borrowed::List(members) = value else { return None };
         // Nil and small integers have the highest bit set.
         let newest = members.iter().map(|member| member.0.cast_signed()).max()?;
         usize::try_from(newest).ok().filter(|newest| *newest < self.stored.len())
     }
+}
+
+#[inline(always)]
+fn hash(value: Borrowed<'_>) -> u32 {
+    let state = FixedState::with_seed(0x7472_6962);
+    let word = |high: ValueId, low: ValueId| u64::from(high.0) << 32 | u64::from(low.0);
+    // The steps of transactions are most of all values.
+    (match value {
+        Borrowed::List(&[name, key, value]) => state.hash_one((word(key, value), name.0)),
+        other => state.hash_one(other),
+    }) as u32
 }
 
 /// Place for a value that is not in the table.
@@ -334,6 +367,21 @@ mod tests {
         let distinct: std::collections::BTreeSet<_> = ids.iter().collect();
         assert_eq!(distinct.len(), samples.len());
         assert_eq!(values.find(&Value::text("never seen")), None);
+    }
+
+    #[test]
+    fn lists_of_every_length_can_be_shared() {
+        let mut values = Values::new();
+        let members: Vec<ValueId> = (0..3_000).map(|number| values.intern_int(number)).collect();
+        for length in 0..members.len() {
+            let id = values.intern_list(&members[..length]);
+            assert_eq!(values.list(id), Some(&members[..length]));
+            let shared = values.shared_list(id).unwrap();
+            assert_eq!(**shared, members[..length]);
+            assert!(Arc::ptr_eq(shared, values.shared_list(id).unwrap()));
+        }
+        let text = values.intern_text("no list");
+        assert_eq!(values.shared_list(text), None);
     }
 
     #[test]

@@ -78,7 +78,8 @@ impl Witness {
 /// One operation of a witness.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WitnessOperation {
-    /// Position of the invocation in the history.
+    /// Position of the invocation in the history. In the findings of a run it is the
+    /// [number](crate::History::number_of) of the invocation.
     pub index: u32,
     /// Process that ran the operation.
     pub process: ProcessId,

@@ -93,6 +93,21 @@ pub(crate) fn describe(plan: &Plan) -> Environment {
     Environment { facts: facts.into_iter().filter(|(_, value)| !value.is_empty()).collect() }
 }
 
+/// Memory of the machine in bytes, or the limit of this container if that is lower; `None` if
+/// neither is known.
+pub(crate) fn memory_bytes() -> Option<u64> {
+    static BYTES: std::sync::OnceLock<Option<u64>> = std::sync::OnceLock::new();
+    let number = |path: &str, label: &str| {
+        let text = std::fs::read_to_string(path).ok()?;
+        text.strip_prefix(label)?.split_whitespace().next()?.parse::<u64>().ok()
+    };
+    *BYTES.get_or_init(|| {
+        let limits = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
+        let total = number("/proc/meminfo", "MemTotal:").map(|kibibytes| kibibytes << 10);
+        limits.into_iter().filter_map(|path| number(path, "")).chain(total).min()
+    })
+}
+
 /// Creates the store's folder and checks the free space.
 ///
 /// # Errors

@@ -38,6 +38,7 @@ use crate::clusters::kubernetes::system_in_pods;
 use crate::clusters::{ClusterKind, PROCESS, SIM};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
+use crate::run::memory;
 use crate::run::threshold::Threshold;
 use crate::settings::{Settings, SiteSettings};
 use crate::system::SystemUnderTest;
@@ -151,6 +152,8 @@ pub(crate) fn prepare_aimed(
         context: context.clone(),
         stop_on_violation,
         judges_prefixes: true,
+        window: memory::window(settings)?,
+        compresses: settings.compress,
         timetable: None,
         verify,
         leaders,

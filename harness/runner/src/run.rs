@@ -5,6 +5,7 @@ mod causes;
 pub(crate) mod claims;
 pub(crate) mod failure_detectors;
 mod grades;
+pub(crate) mod memory;
 mod message_diagram;
 mod options;
 mod post_run;

@@ -82,6 +82,10 @@ pub struct Settings {
     pub keep_data: Option<String>,
     /// The same for every other run.
     pub keep_failed_data: Option<String>,
+    /// Number of operations from which a live run drops those that no longer matter; 0 for never.
+    pub window: Option<i64>,
+    /// Whether the history is stored with gzip.
+    pub compress: bool,
     /// Whether the caller opens the report.
     pub open: bool,
     /// Fault schedule as a value, instead of a file.

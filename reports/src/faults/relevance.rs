@@ -78,7 +78,7 @@ pub(crate) fn beginning(finding: &Finding, at: Nanos) -> Nanos {
 /// operations. A wrong sum, for example, depends on every add.
 fn hidden_beginning(finding: &Finding, history: &History) -> Option<Nanos> {
     let witness = finding.witness.as_ref().filter(|it| it.core > it.operations.len() as u64)?;
-    let key = history.events().get(witness.operations.first()?.index as usize)?.key;
+    let key = history.numbered(witness.operations.first()?.index)?.key;
     history.events().iter().find(|event| event.key == key).map(|event| event.time)
 }
 

@@ -5,6 +5,7 @@ use tribunal_history::{Call, FaultFamily, Nanos, NodeId, PartitionTotals, Record
 
 use crate::faults::sides;
 use crate::faults::view::{Fate, FaultView, fault_views};
+use crate::figures::dropped;
 use crate::figures::stale_reads::staleness;
 use crate::text::{counted, thousands};
 
@@ -93,6 +94,8 @@ impl Partitions {
         let about_data = trial.violations().filter(|it| !ABOUT_TIME.contains(&&*it.anomaly));
         let violated = about_data.map(|it| it.at.unwrap_or(Nanos::MAX)).min();
         all.totals.violations = violated.is_some_and(|at| at >= first).into();
+        let mut counted: Vec<(Call, u64)> = dropped::calls(&record.history).collect();
+        counted.sort_on_cached(|(call, _)| call.invoked_at);
         let served = |(from, until): (Nanos, Nanos), nodes: Option<&[NodeId]>| {
             let place = |time| calls.partition_point(|call| call.invoked_at < time);
             let is_there =
@@ -105,6 +108,15 @@ impl Partitions {
                 let (ok, reads, stale) =
                     (is_ok.into(), age.is_some().into(), (stalest.0 > 0).into());
                 served.add(Served { invoked: 1, ok, reads, stale, stalest });
+            }
+            let later = &counted[counted.partition_point(|(call, _)| call.invoked_at < from)..];
+            let during = later.iter().take_while(|(call, _)| call.invoked_at < until);
+            for (call, count) in during.filter(|(call, _)| is_there(call)) {
+                let ok =
+                    count * u64::from(call.result().is_some() && call.completed_at <= Some(until));
+                // Dropped operations were linearizable, so no read among them was stale.
+                let reads = if call.function.is_read() { ok } else { 0 };
+                served.add(Served { invoked: *count, ok, reads, ..Served::default() });
             }
             served
         };

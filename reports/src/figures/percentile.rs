@@ -1,9 +1,20 @@
-//! Exact percentiles. The functions reorder their values, in linear time.
+//! Exact percentiles. The functions take linear time, and may reorder their values.
 
 /// Percentile by nearest rank, for `percent` from 1 to 100; `None` for no values. The 50th is the
 /// lower one of two values in the middle.
 pub(crate) fn percentile(values: &mut [u64], percent: usize) -> Option<u64> {
     ranked(values, (values.len() * percent).div_ceil(100).checked_sub(1)?)
+}
+
+/// As [`percentile`], for sorted values with the number of times that each occurs.
+pub(crate) fn counted_percentile(values: &[(u64, u64)], percent: u64) -> Option<u64> {
+    let rank = (values.iter().map(|(_, count)| count).sum::<u64>() * percent).div_ceil(100);
+    let mut seen = 0;
+    let reaches = |(_, count): &&(u64, u64)| {
+        seen += count;
+        seen >= rank
+    };
+    values.iter().find(reaches).map(|(value, _)| *value)
 }
 
 /// Median that is the higher one of two values in the middle; `None` for no values.

@@ -1,10 +1,11 @@
 //! Figures of a run that thresholds and trends use: throughput, latency, share of `ok`, recovery.
 
 use tribunal_history::sorted::{Sort, SortedMap};
-use tribunal_history::{Call, Check, Nanos, Phase, Record, RunFigures, Trial};
+use tribunal_history::{Call, Check, Dropped, History, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::faults::view::{Fate, fault_views};
-use crate::figures::percentile::percentile;
+use crate::figures::dropped;
+use crate::figures::percentile::counted_percentile;
 
 /// Time for which the departure of a node counts as a fault. A departure is never healed.
 const DEPARTURE_WINDOW: Nanos = Nanos::from_secs(1);
@@ -14,7 +15,8 @@ const WARM_UP_MAX: Nanos = Nanos::from_secs(3);
 
 /// Measures a run. An operation is *outside faults* if no fault was in force, or being installed,
 /// between its start and its end. Failures before the first `ok`, for 3 s at most, do not count.
-/// Percentiles are exact, by nearest rank; throughput and share are rounded down.
+/// Percentiles are by nearest rank, and exact unless operations were dropped. Throughput and
+/// share are rounded down.
 /// O(events · log faults).
 pub fn run_figures(trial: &Trial, record: &Record) -> RunFigures {
     let span = |phase| trial.phases.iter().find(|span| span.phase == phase);
@@ -27,36 +29,42 @@ pub fn run_figures(trial: &Trial, record: &Record) -> RunFigures {
     let healed = span(Phase::Recovery).map(|span| span.began).filter(|_| has_recovered);
     RunFigures {
         recovery: healed.and_then(|healed| recovery(&calls, healed)),
-        ..of_load(&calls, (began, ended), &fault_windows(trial, record))
+        ..of_load((&record.history, &calls), (began, ended), &fault_windows(trial, record))
     }
 }
 
 /// Figures of the load. `faults` is sorted, and its intervals do not overlap.
 fn of_load(
-    calls: &[Call],
+    (history, kept): (&History, &[Call]),
     (began, ended): (Nanos, Nanos),
     faults: &[(Nanos, Nanos)],
 ) -> RunFigures {
-    let (mut succeeded, mut outside, mut latencies) = (0_u64, 0_u64, Vec::new());
-    let load = calls.iter().filter(|call| (began..ended).contains(&call.invoked_at));
-    let first_ok = load.clone().find(|call| call.result().is_some()).and_then(|it| it.completed_at);
-    let warm = first_ok.map_or(began, |first| first.min(began + WARM_UP_MAX));
-    for call in load.filter(|call| call.result().is_some() || call.invoked_at >= warm) {
-        let (is_ok, end) = (call.result().is_some(), call.completed_at.unwrap_or(ended));
-        succeeded += u64::from(is_ok && end <= ended);
+    let is_of_load = |call: &Call| (began..ended).contains(&call.invoked_at);
+    let is_outside = |call: &Call| {
         let next = faults.partition_point(|(_, until)| *until < call.invoked_at);
-        if faults.get(next).is_none_or(|(from, _)| end < *from) {
-            outside += 1;
-            latencies.extend(is_ok.then(|| end.since(call.invoked_at).0));
-        }
+        faults.get(next).is_none_or(|(from, _)| call.completed_at.unwrap_or(ended) < *from)
+    };
+    let load = || dropped::with_kept(history, kept).filter(|(call, _)| is_of_load(call));
+    let first_kept = kept.iter().find(|call| is_of_load(call) && call.result().is_some());
+    let first_ok = history.dropped().and_then(Dropped::first_success);
+    let first_ok = first_ok.or_else(|| first_kept?.completed_at);
+    let warm = first_ok.map_or(began, |first| first.min(began + WARM_UP_MAX));
+    let (mut succeeded, mut outside) = (0_u64, 0_u64);
+    for (call, count) in load().filter(|(it, _)| it.result().is_some() || it.invoked_at >= warm) {
+        succeeded += count * u64::from(call.result().is_some() && call.completed_at <= Some(ended));
+        outside += count * u64::from(is_outside(&call));
     }
+    let ok = dropped::latencies(history, kept).filter(|(it, ..)| is_of_load(it) && is_outside(it));
+    let mut latencies: Vec<(u64, u64)> = ok.map(|(_, latency, count)| (latency.0, count)).collect();
+    latencies.sort_ascending();
+    let ok_outside: u64 = latencies.iter().map(|(_, count)| count).sum();
     let per_second = u128::from(succeeded) * u128::from(Nanos::from_secs(1).0);
     let throughput = per_second.checked_div(ended.since(began).0.into());
     RunFigures {
         throughput: throughput.and_then(|it| it.try_into().ok()),
-        ok_ppm: (latencies.len() as u64 * 1_000_000).checked_div(outside).map(|it| it as u32),
-        p50: percentile(&mut latencies, 50).map(Nanos),
-        p99: percentile(&mut latencies, 99).map(Nanos),
+        ok_ppm: (ok_outside * 1_000_000).checked_div(outside).map(|it| it as u32),
+        p50: counted_percentile(&latencies, 50).map(Nanos),
+        p99: counted_percentile(&latencies, 99).map(Nanos),
         recovery: None,
     }
 }
@@ -102,6 +110,10 @@ mod tests {
 
     use super::*;
 
+    fn of_load(calls: &[Call], load: (Nanos, Nanos), faults: &[(Nanos, Nanos)]) -> RunFigures {
+        super::of_load((&History::new(), calls), load, faults)
+    }
+
     fn call(node: u16, (from, to): (u64, u64), is_ok: bool) -> Call {
         Call {
             invoked: 0,
@@ -119,6 +131,21 @@ mod tests {
 
     fn window(from: u64, to: u64) -> (Nanos, Nanos) {
         (Nanos::from_millis(from), Nanos::from_millis(to))
+    }
+
+    #[test]
+    fn dropped_operations_give_the_figures_of_kept_ones() {
+        let mut record = dropped::tests::record();
+        let fault = record.faults[0].clone();
+        let faults = [(fault.begun.unwrap(), fault.healed.unwrap())];
+        let of = |it: &History| super::of_load((it, &it.calls()), window(0, 60_000), &faults);
+        let whole = of(&record.history);
+        dropped::tests::drop_most(&mut record);
+        let figures = of(&record.history);
+        assert_eq!((figures.throughput, figures.ok_ppm), (whole.throughput, whole.ok_ppm));
+        for (rounded, exact) in [(figures.p50, whole.p50), (figures.p99, whole.p99)] {
+            assert!(rounded.unwrap().0.abs_diff(exact.unwrap().0) <= exact.unwrap().0 / 128);
+        }
     }
 
     #[test]

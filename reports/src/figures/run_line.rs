@@ -2,10 +2,12 @@
 
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
-    Check, EventKind, Finding, Nanos, Point, Record, RunLine, RunState, Trial, Verdict,
+    Call, Check, Completion, EventKind, Finding, Nanos, Point, Record, RunLine, RunState, Trial,
+    Verdict,
 };
 
 use crate::faults::view::{Fate, fault_views};
+use crate::figures::dropped;
 use crate::figures::run_figures::run_figures;
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
@@ -49,8 +51,15 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
     let faults = fault_views(trial, record);
     let summary = Summary::new(trial, record, &faults);
     let plan = &trial.plan;
-    let count =
-        |kind| record.history.events().iter().filter(|event| event.kind == kind).count() as u64;
+    let count = |kind| {
+        let kept = record.history.events().iter().filter(|event| event.kind == kind).count();
+        let has_kind = |(call, _): &(Call, u64)| match call.completion {
+            Completion::Ok(_) => kind == EventKind::Ok,
+            Completion::Fail => kind == EventKind::Fail,
+            Completion::Info => kind == EventKind::Info,
+        };
+        kept as u64 + dropped::calls(&record.history).filter(has_kind).map(|it| it.1).sum::<u64>()
+    };
     let installed = faults.iter().filter(|fault| fault.fate == Fate::Installed).count();
     let shrunk_from = trial.settings.iter().find(|setting| setting.name == "shrunk from");
     let witness = worst(trial).and_then(|finding| finding.witness.as_ref());

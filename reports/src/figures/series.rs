@@ -1,7 +1,9 @@
 //! Figures of a history over time, in a bounded number of buckets.
 
 use hdrhistogram::Histogram;
-use tribunal_history::{Call, Completion, History, Nanos};
+use tribunal_history::{Call, Completion, Dropped, History, Nanos};
+
+use crate::figures::dropped;
 
 /// Maximum number of buckets for the whole run.
 const BUCKETS_MAX: u64 = 300;
@@ -48,18 +50,27 @@ impl Series {
     /// Computes the figures of `history` from 0 to `end`. O(events).
     pub(crate) fn new(history: &History, end: Nanos) -> Series {
         let calls = history.calls();
-        let width = width(end, calls.len() as u64);
+        let slice = history.dropped().map_or(Nanos(1), Dropped::slice_length);
+        let width = width(end, calls.len() as u64 + dropped::operations(history), slice);
         let count = (end.0 / width.0 + 1) as usize;
         let mut series = Series {
             width,
             buckets: vec![Bucket::default(); count],
-            busy: busy(&calls, width, count),
-            decades: decades(&calls),
+            busy: busy((history, &calls), width, count),
+            decades: decades(dropped::latencies(history, &calls).map(|it| it.1)),
             heat: vec![[0; HEAT_ROWS]; count],
         };
         let mut latencies: Vec<Option<Histogram<u32>>> = vec![None; count];
-        for call in &calls {
-            series.add(call, &mut latencies);
+        for (call, count) in dropped::with_kept(history, &calls) {
+            series.add(&call, count);
+        }
+        for (call, latency, count) in dropped::latencies(history, &calls) {
+            let (Some(position), count) = (series.position(&call), count as u32) else { continue };
+            let row = (series.height(latency) * HEAT_ROWS as f64) as usize;
+            series.heat[position][row.min(HEAT_ROWS - 1)] += count;
+            latencies[position]
+                .get_or_insert_with(histogram)
+                .saturating_record_n(latency.0.max(1), count);
         }
         for (bucket, latencies) in series.buckets.iter_mut().zip(&latencies) {
             let quantile = |q| latencies.as_ref().map(|it| Nanos(it.value_at_quantile(q)));
@@ -85,22 +96,18 @@ impl Series {
         self.width.times(bucket as u64) + Nanos(self.width.0 / 2)
     }
 
-    fn add(&mut self, call: &Call, latencies: &mut [Option<Histogram<u32>>]) {
-        let Some(ended) = call.completed_at else { return };
-        let position = ((ended.0 / self.width.0) as usize).min(self.buckets.len() - 1);
-        let latency = ended.since(call.invoked_at);
-        let row = (self.height(latency) * HEAT_ROWS as f64) as usize;
+    /// Bucket in which a call ended.
+    fn position(&self, call: &Call) -> Option<usize> {
+        Some(((call.completed_at?.0 / self.width.0) as usize).min(self.buckets.len() - 1))
+    }
+
+    fn add(&mut self, call: &Call, count: u64) {
+        let Some(position) = self.position(call) else { return };
         let bucket = &mut self.buckets[position];
         match call.completion {
-            Completion::Fail => bucket.fail += 1,
-            Completion::Info => bucket.info += 1,
-            Completion::Ok(_) => {
-                bucket.ok += 1;
-                self.heat[position][row.min(HEAT_ROWS - 1)] += 1;
-                latencies[position]
-                    .get_or_insert_with(histogram)
-                    .saturating_record(latency.0.max(1));
-            }
+            Completion::Ok(_) => bucket.ok += count,
+            Completion::Fail => bucket.fail += count,
+            Completion::Info => bucket.info += count,
         }
     }
 }
@@ -110,20 +117,27 @@ fn histogram() -> Histogram<u32> {
         .expect("invariant: the bounds are in order and the figures between 0 and 5")
 }
 
-/// Shortest length that gives at most [`BUCKETS_MAX`] buckets with enough operations in each.
-fn width(end: Nanos, operations: u64) -> Nanos {
+/// Shortest length that gives at most [`BUCKETS_MAX`] buckets with enough operations in each, and
+/// that consists of whole slices.
+fn width(end: Nanos, operations: u64, slice: Nanos) -> Nanos {
     let fits = |width: &Nanos| {
         let buckets = end.0 / width.0 + 1;
         let filled = operations / buckets >= OPERATIONS_PER_BUCKET;
-        buckets <= BUCKETS_MAX && (filled || *width >= Nanos::from_secs(1))
+        buckets <= BUCKETS_MAX
+            && (filled || *width >= Nanos::from_secs(1))
+            && width.0.is_multiple_of(slice.0)
     };
     let widths = WIDTHS_MS.iter().map(|millis| Nanos::from_millis(*millis));
     widths.into_iter().find(fits).unwrap_or(Nanos(end.0 / (BUCKETS_MAX - 1) + 1))
 }
 
-fn busy(calls: &[Call], width: Nanos, count: usize) -> std::ops::Range<usize> {
-    let first = calls.iter().map(|call| call.invoked_at).min();
-    let last = calls.iter().filter_map(|call| call.completed_at).max();
+fn busy(
+    (history, kept): (&History, &[Call]),
+    width: Nanos,
+    count: usize,
+) -> std::ops::Range<usize> {
+    let first = dropped::with_kept(history, kept).map(|(call, _)| call.invoked_at).min();
+    let last = kept.iter().filter_map(|call| call.completed_at).max();
     match (first, last) {
         (Some(first), Some(last)) => {
             let bucket = |time: Nanos| ((time.0 / width.0) as usize).min(count - 1);
@@ -134,11 +148,9 @@ fn busy(calls: &[Call], width: Nanos, count: usize) -> std::ops::Range<usize> {
 }
 
 /// Powers of ten around the latencies of all `ok` operations.
-fn decades(calls: &[Call]) -> (i32, i32) {
-    let ok = calls.iter().filter(|call| call.result().is_some());
-    let latencies = ok.filter_map(|call| Some(call.completed_at?.since(call.invoked_at).0.max(1)));
+fn decades(latencies: impl Iterator<Item = Nanos>) -> (i32, i32) {
     let (mut low, mut high) = (u64::MAX, 0);
-    for latency in latencies {
+    for latency in latencies.map(|it| it.0.max(1)) {
         (low, high) = (low.min(latency), high.max(latency));
     }
     if high == 0 {
@@ -157,7 +169,7 @@ mod tests {
     fn the_number_of_buckets_is_bounded() {
         for nanos in [0, 1, 20_000_000_000, u64::MAX - 1, u64::MAX] {
             for operations in [0, 10, 1_000_000] {
-                let width = width(Nanos(nanos), operations);
+                let width = width(Nanos(nanos), operations, Nanos(1));
                 assert!(nanos / width.0 < BUCKETS_MAX, "{nanos} {operations} {width}");
             }
         }

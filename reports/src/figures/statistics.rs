@@ -2,8 +2,9 @@
 
 use hdrhistogram::Histogram;
 use tribunal_history::sorted::{Sort, SortedMap};
-use tribunal_history::{Completion, EventKind, Function, History, Nanos, ValueId};
+use tribunal_history::{Completion, Dropped, EventKind, Function, History, Nanos, Value, ValueId};
 
+use crate::figures::dropped;
 use crate::text::{clean, seconds, thousands};
 use crate::timeline::view::filter;
 
@@ -93,20 +94,22 @@ impl Tally {
 fn functions(history: &History) -> Vec<FunctionRow> {
     let mut tallies: SortedMap<Function, Tally> = SortedMap::new();
     let mut others: Option<Tally> = None;
-    for call in history.calls() {
+    let calls = history.calls();
+    for (call, count) in dropped::with_kept(history, &calls) {
         let room = tallies.len() < ROWS_MAX || tallies.contains_key(&call.function);
         let tally = match room {
             true => tallies.entry(call.function).or_insert_with(Tally::new),
             false => others.get_or_insert_with(Tally::new),
         };
         match call.completion {
-            Completion::Ok(_) => {
-                tally.ok += 1;
-                let ended = call.completed_at.unwrap_or(call.invoked_at);
-                tally.latencies.saturating_record(ended.since(call.invoked_at).0.max(1));
-            }
-            Completion::Fail => tally.fail += 1,
-            Completion::Info => tally.info += 1,
+            Completion::Ok(_) => tally.ok += count,
+            Completion::Fail => tally.fail += count,
+            Completion::Info => tally.info += count,
+        }
+    }
+    for (call, latency, count) in dropped::latencies(history, &calls) {
+        if let Some(tally) = tallies.get_mut(&call.function).or(others.as_mut()) {
+            tally.latencies.saturating_record_n(latency.0.max(1), count);
         }
     }
     let mut rows: Vec<FunctionRow> = tallies
@@ -117,8 +120,8 @@ fn functions(history: &History) -> Vec<FunctionRow> {
     rows
 }
 
-/// Outcome, class of the error, and the beginning of the client's text.
-type ErrorKey<'a> = (EventKind, ValueId, Option<&'a str>);
+/// Outcome, class of the error with its id, and the beginning of the client's text.
+type ErrorKey<'a> = (EventKind, (ValueId, Option<&'a str>), Option<&'a str>);
 
 /// Errors with their counts and first times, the most frequent first. The texts that `is_kept`
 /// refuses count as one empty text.
@@ -127,14 +130,23 @@ fn error_counts<'a>(
     is_kept: &dyn Fn(&ErrorKey<'a>) -> bool,
 ) -> Vec<(ErrorKey<'a>, (u64, Nanos))> {
     let mut counts: SortedMap<ErrorKey<'a>, (u64, Nanos)> = SortedMap::new();
+    let mut add = |(kind, class, text): ErrorKey<'a>, time: Nanos, number: u64| {
+        let key = (kind, class, text.map(beginning));
+        let key = if is_kept(&key) { key } else { (kind, class, text.and(Some(""))) };
+        let (count, first) = counts.entry(key).or_insert((0, time));
+        *count += number;
+        *first = (*first).min(time);
+    };
+    for error in history.dropped().map_or(&[][..], Dropped::errors) {
+        let class = error.class.as_deref();
+        let id = class.and_then(|it| history.values().find(&Value::text(it)));
+        let key = (error.kind, (id.unwrap_or(ValueId::NIL), class), error.text.as_deref());
+        add(key, error.first, error.count);
+    }
     for (position, event) in (0..).zip(history.events()) {
         if matches!(event.kind, EventKind::Fail | EventKind::Info) {
-            let text = history.values().text(history.error_text(position)).map(beginning);
-            let key = (event.kind, event.error, text);
-            let key = if is_kept(&key) { key } else { (key.0, key.1, text.and(Some(""))) };
-            let (count, first) = counts.entry(key).or_insert((0, event.time));
-            *count += 1;
-            *first = (*first).min(event.time);
+            let text = history.values().text(history.error_text(position));
+            add((event.kind, (event.error, history.error(event)), text), event.time, 1);
         }
     }
     let mut counts: Vec<_> = counts.into_iter().collect();
@@ -153,22 +165,22 @@ fn errors(history: &History) -> (Vec<ErrorRow>, String) {
         counts = error_counts(history, &|key| counts[..ROWS_MAX / 2].iter().any(|it| it.0 == *key));
     }
     let left_out = counts.len().saturating_sub(ROWS_MAX) as u64;
-    let rows = counts.into_iter().take(ROWS_MAX).map(|((kind, class, text), (count, first))| {
-        let class = history.values().text(class);
-        let searched = clean(beginning(text.or(class).unwrap_or_default()), ERROR_CHARS_MAX);
-        let class = clean(class.unwrap_or("no reason given"), ERROR_CHARS_MAX);
-        ErrorRow {
-            outcome: kind.as_str(),
-            view: format!("outcome={kind}&{}", filter("value", &searched)),
-            text: match text {
-                None => class,
-                Some("") => format!("{class}, with rarer texts"),
-                Some(cut) if cut.chars().count() == ERROR_CHARS_MAX => searched + "…",
-                Some(_) => searched,
-            },
-            count: thousands(count),
-            first: seconds(first),
-        }
-    });
+    let rows =
+        counts.into_iter().take(ROWS_MAX).map(|((kind, (_, class), text), (count, first))| {
+            let searched = clean(beginning(text.or(class).unwrap_or_default()), ERROR_CHARS_MAX);
+            let class = clean(class.unwrap_or("no reason given"), ERROR_CHARS_MAX);
+            ErrorRow {
+                outcome: kind.as_str(),
+                view: format!("outcome={kind}&{}", filter("value", &searched)),
+                text: match text {
+                    None => class,
+                    Some("") => format!("{class}, with rarer texts"),
+                    Some(cut) if cut.chars().count() == ERROR_CHARS_MAX => searched + "…",
+                    Some(_) => searched,
+                },
+                count: thousands(count),
+                first: seconds(first),
+            }
+        });
     (rows.collect(), if left_out == 0 { String::new() } else { thousands(left_out) })
 }

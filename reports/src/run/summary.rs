@@ -2,8 +2,7 @@
 
 use tribunal_history::sorted::distinct;
 use tribunal_history::{
-    Check, EventKind, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial,
-    Verdict,
+    Check, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial, Verdict,
 };
 
 use crate::faults::view::{Fate, FaultView};
@@ -89,8 +88,7 @@ impl Summary {
             let at = finding.at.or(decisive_pair.as_ref().map(|it| it.at));
             Cause::new((trial, record), faults, finding, at)
         });
-        let invocations = record.history.events().iter().filter(|it| it.kind == EventKind::Invoke);
-        let operations = invocations.count() as u64;
+        let operations = record.history.operations();
         let mut cuts = Vec::new();
         let mut summary = Summary {
             run_status,
@@ -227,7 +225,8 @@ impl Summary {
             some => format!("under {}", counted(some, "fault", "faults")),
         };
         // The record of a long file lacks the operations that were judged and dropped.
-        let judged = trial.findings.iter().filter(|it| it.checker == "linearizable");
+        let drops = |checker: &str| ["linearizable", "isolation"].contains(&checker);
+        let judged = trial.findings.iter().filter(|it| drops(&it.checker));
         let operations = judged.map(|it| it.cost.operations).fold(self.operations, u64::max);
         let operations = counted(operations, "operation", "operations");
         self.sentence = match expected(trial) {

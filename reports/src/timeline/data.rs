@@ -18,6 +18,7 @@ use tribunal_history::{Call, FaultId, Nanos, Record, Trial, Witness};
 pub(crate) use self::columns::value_text;
 use self::columns::{Columns, push_number};
 pub(crate) use self::node_events::LogLine;
+use crate::figures::dropped;
 use crate::text::{clean, thousands};
 use crate::timeline::node_lanes::Span;
 use crate::timeline::strip_data::StripData;
@@ -52,13 +53,15 @@ impl TimelineData<'_> {
         let at = first_violation(self.trial).and_then(|it| it.at);
         let middle = at.map_or(0, |at| calls.partition_point(|call| call.invoked_at <= at));
         let events = node_events::rows(self.record, self.log_lines, at.unwrap_or(Nanos::MAX), cuts);
-        let mut count = calls.len().min(OPERATIONS_MAX);
+        let whole = self.unbroken(&calls, at.map(|_| middle));
+        let mut count = whole.len().min(OPERATIONS_MAX);
         loop {
-            let first = middle.saturating_sub(count / 2).min(calls.len() - count);
+            let first = middle.saturating_sub(count / 2).clamp(whole.start, whole.end - count);
             let packed = self.pack(&calls, first..first + count, &events);
             if let Some(packed) = packed.filter(|it| it.len() <= BYTES_MAX || count == 0) {
-                if count < calls.len() {
-                    let [rest, first] = [calls.len() - count, first].map(|it| it as u64);
+                let (first, total) = self.place_in_run(&calls, first);
+                if (count as u64) < total {
+                    let rest = total - count as u64;
                     cuts.push(format!(
                         "{} operations; the timeline has {}, from number {}",
                         thousands(rest),
@@ -72,13 +75,31 @@ impl TimelineData<'_> {
         }
     }
 
+    /// Calls between which the run has dropped none: those up to `middle`, or else the last ones.
+    fn unbroken(&self, calls: &[Call], middle: Option<usize>) -> std::ops::Range<usize> {
+        let Some(call) = calls[..middle.unwrap_or(calls.len())].last().or(calls.first()) else {
+            return 0..0;
+        };
+        let events = self.record.history.unbroken_around(call.invoked);
+        let place = |position| calls.partition_point(|call| call.invoked < position);
+        place(events.start)..place(events.end)
+    }
+
+    /// Number of the run's operations before the call at `place`, and that of all.
+    fn place_in_run(&self, calls: &[Call], place: usize) -> (u64, u64) {
+        let history = &self.record.history;
+        let lacking = calls.get(place).map_or(0, |it| history.number_of(it.invoked) - it.invoked);
+        (place as u64 + u64::from(lacking / 2), calls.len() as u64 + dropped::operations(history))
+    }
+
     /// Compressed data of some calls; `None` if their values have too much text.
     fn pack(&self, all: &[Call], range: std::ops::Range<usize>, events: &Value) -> Option<Vec<u8>> {
         let (history, calls) = (&self.record.history, &all[range.clone()]);
         let columns = Columns::new(history, calls, self.strips.end)?;
         let time = |time| tick(history.clock(), time);
+        let (before, total) = self.place_in_run(all, range.start);
         let interval = match (calls.first(), calls.last()) {
-            (Some(first), Some(last)) if calls.len() < all.len() => {
+            (Some(first), Some(last)) if (calls.len() as u64) < total => {
                 [first.invoked_at, last.invoked_at]
             }
             _ => [Nanos::ZERO, self.strips.end],
@@ -87,8 +108,8 @@ impl TimelineData<'_> {
         let mut header = json!({
             "clock": history.clock(),
             "interval": [from, to.max(from.saturating_add(1))],
-            "total": all.len(),
-            "first": range.start,
+            "total": total,
+            "first": before,
             "count": calls.len(),
             "marked": self.marked(calls),
             "functions": columns.functions,
@@ -112,8 +133,8 @@ impl TimelineData<'_> {
         let witness = first_violation(self.trial).and_then(|it| it.witness.as_ref());
         let operations = witness.iter().flat_map(|it| it.operations.iter().enumerate());
         let mark = |(name, operation): (usize, &tribunal_history::WitnessOperation)| {
-            let position =
-                calls.binary_search_by_key(&operation.index, |call| call.invoked).ok()?;
+            let invoked = self.record.history.position_of(operation.index)?;
+            let position = calls.binary_search_by_key(&invoked, |call| call.invoked).ok()?;
             Some(json!([position, Witness::name(name), clean(&operation.label, 160)]))
         };
         operations.take(crate::violation::counterexample::OPERATIONS_MAX).filter_map(mark).collect()

@@ -20,7 +20,8 @@ pub(crate) struct Answer {
 impl Answer {
     /// Finds the answer in the history. O(events during the operation).
     pub(crate) fn of(operation: &WitnessOperation, history: &History) -> Answer {
-        let mut later = history.events().iter().enumerate().skip(operation.index as usize + 1);
+        let next = history.position_of(operation.index).map_or(usize::MAX, |it| it as usize + 1);
+        let mut later = history.events().iter().enumerate().skip(next);
         let completed = later.find(|(_, it)| it.process == operation.process).map(|it| it.0 as u32);
         let node = completed.and_then(|at| history.answered_by(at)).or(operation.node);
         let via = match (operation.node, node) {

@@ -154,7 +154,7 @@ fn view(witness: &Witness, history: &History) -> String {
     let from = operations().map(|it| it.invoked).min().unwrap_or_default();
     let to = operations().map(|it| it.completed.unwrap_or(it.invoked)).max().unwrap_or_default();
     let interval = timeline_view::interval(witness.clock, (from, to), to);
-    let mut keys = operations().filter_map(|it| Some(history.events().get(it.index as usize)?.key));
+    let mut keys = operations().filter_map(|it| Some(history.numbered(it.index)?.key));
     match keys.next().filter(|first| !first.is_nil() && keys.all(|key| key == *first)) {
         Some(key) => {
             format!(

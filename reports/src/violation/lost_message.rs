@@ -36,7 +36,7 @@ impl<'a> LostMessageSearch<'a> {
         let witness =
             first_violation(trial).filter(|_| trial.plan.cluster != "sim")?.witness.as_ref()?;
         let change = |operation: &'a WitnessOperation| {
-            let value = history.events().get(operation.index as usize)?.value;
+            let value = history.numbered(operation.index)?.value;
             let is_change = !value.is_nil() && operation.role != WitnessRole::Refused;
             is_change.then(|| (operation, value_text(history.values(), value)))
         };

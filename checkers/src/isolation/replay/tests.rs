@@ -1,10 +1,12 @@
 //! The replay refuses every order of a history that lacks the level, and wrong sources.
 
+use tribunal_history::ValueId;
 use tribunal_history::reading::{ReadOptions, read};
 
 use super::*;
 use crate::Budget;
 use crate::isolation::reads::Reads;
+use crate::isolation::transactions::Datatype;
 
 /// All orders of these transactions.
 fn orders(txns: &[u32]) -> Vec<Vec<u32>> {

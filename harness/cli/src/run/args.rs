@@ -133,6 +133,13 @@ pub(crate) struct RunArgs {
     /// The same for every other run [default: 1GiB, or --keep-data if that is larger]
     #[arg(long, value_name = "SIZE|all", allow_hyphen_values = true, help_heading = RESULTS)]
     pub keep_failed_data: Option<String>,
+    /// From this many operations on, judge a run on registers in parts, and drop from memory what
+    /// no longer matters; 0 keeps all [default: 1000000]
+    #[arg(long, value_name = "OPERATIONS", allow_hyphen_values = true, help_heading = RESULTS)]
+    pub window: Option<i64>,
+    /// Store the history as history.jsonl.gz
+    #[arg(long, help_heading = RESULTS)]
+    pub compress: bool,
     /// Flags that name other machines.
     #[command(flatten, next_help_heading = "Other machines")]
     pub sites: SiteArgs,
@@ -206,6 +213,8 @@ impl RunArgs {
             threshold: flags.threshold,
             keep_data: flags.keep_data,
             keep_failed_data: flags.keep_failed_data,
+            window: flags.window,
+            compress: flags.compress,
             open: flags.open,
             sites: flags.sites.settings(),
             batch: BatchSettings { runs, jobs, keep_going, keep_all, keep_failures, shrink },

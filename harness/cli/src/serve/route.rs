@@ -7,7 +7,7 @@ use tribunal_runner::unstable::is_campaign_result;
 
 /// Files of a run, besides its report and the findings of later checks. The ledger and everything
 /// below `nodes` are left out on purpose: they contain keys, data and paths of the machine.
-const RUN_FILES: [&str; 11] = [
+const RUN_FILES: [&str; 12] = [
     "run.json",
     "plan.json",
     "test.json",
@@ -15,6 +15,7 @@ const RUN_FILES: [&str; 11] = [
     "bundle.json",
     "messages.json",
     "history.jsonl",
+    "history.jsonl.gz",
     "faults.jsonl",
     "nodes.jsonl",
     "junit.xml",
@@ -82,6 +83,7 @@ pub(super) fn media_type(name: &str) -> &'static str {
     match name.rsplit('.').next() {
         Some("html") => "text/html; charset=utf-8",
         Some("json") => "application/json",
+        Some("gz") => "application/gzip",
         _ => "text/plain; charset=utf-8",
     }
 }

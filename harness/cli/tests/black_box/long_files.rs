@@ -94,3 +94,40 @@ fn too_many_transactions_end_the_reading_early() {
     let flags = "--window 1000 --memory 1 --consistency-model serializable";
     check(&history, flags).exits(2).prints("already need more than --memory");
 }
+
+/// Transactions that each append to one list and read the one before. A list gets five elements.
+/// Round `stale` misses the last one.
+fn lists(rounds: u32, stale: u32) -> String {
+    let round = |round: u32| {
+        let (key, element) = (round / 5 + 1, round % 5);
+        let seen = match (key, round == stale) {
+            (1, _) => "[]",
+            (_, true) => "[0 1 2 3]",
+            (_, false) => "[0 1 2 3 4]",
+        };
+        let steps = |seen| format!("[[:append {key} {element}] [:r {} {seen}]]", key - 1);
+        format!("0 :invoke :txn {}\n0 :ok :txn {}\n", steps("nil"), steps(seen))
+    };
+    (0..rounds).map(round).collect()
+}
+
+#[test]
+fn transactions_on_finished_lists_are_dropped() {
+    let flags = "--window 500 --keys-finish --memory 1 --consistency-model serializable";
+    check(&lists(10_000, u32::MAX), flags).exits(0).prints("were dropped").prints("10,000");
+    check(&lists(10_000, 9_991), flags).exits(1).prints("G-single");
+    let again = lists(10_000, u32::MAX) + "0 :invoke :txn [[:r 1 nil]]\n0 :ok :txn [[:r 1 []]]\n";
+    check(&again, flags).exits(65).prints("key 1 is used again after --keys-finish");
+}
+
+#[test]
+fn independent_transactions_are_dropped_with_their_keys() {
+    let round = |it: u32| {
+        let (key, before) =
+            (it / 5, if it.is_multiple_of(5) { "nil".into() } else { (it - 1).to_string() });
+        let value = |read: &str| format!("[{key} [[:r :x {read}] [:w :x {it}]]]");
+        format!("0 :invoke :txn {}\n0 :ok :txn {}\n", value("nil"), value(&before))
+    };
+    let flags = "--window 100 --keys-finish --keyed --consistency-model serializable";
+    check(&(0..1_000).map(round).collect::<String>(), flags).exits(0).prints("were dropped");
+}

@@ -23,6 +23,7 @@ mod lenient;
 mod list_runs;
 mod live;
 mod long_files;
+mod long_runs;
 mod maelstrom;
 mod maelstrom_grades;
 mod manual;

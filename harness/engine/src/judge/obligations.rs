@@ -15,6 +15,8 @@ use tribunal_workloads::Workload;
 
 use super::allowance::{Allowance, allowed_by};
 use super::gates::claim_gate;
+use super::window::in_whole_run;
+pub(super) use lasting::{is_of_nodes, measures_time};
 use prefix_judge::PrefixJudge;
 use prefix_monitor::PrefixMonitor;
 
@@ -170,7 +172,8 @@ impl Obligations {
     pub fn check(&self, record: &Record, budget: &Budget<'_>) -> Sorted {
         let mut all = Sorted::default();
         for (promise, checker) in &self.checkers {
-            let found = checker.check(record, budget).into_iter().map(|it| (*promise, it));
+            let found = checker.check(record, budget).into_iter();
+            let found = found.map(|finding| (*promise, in_whole_run(finding, &record.history)));
             let mut sorted = Sorted::new(found, &self.claim, record, self.is_planted);
             for expected in &mut sorted.expected {
                 expected.finding.details.extend(self.hidden_anomalies(*promise, &**checker));
@@ -179,6 +182,11 @@ impl Obligations {
             all.expected.append(&mut sorted.expected);
         }
         all
+    }
+
+    /// Names of the checkers.
+    pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
+        self.checkers.iter().map(|(_, checker)| checker.name())
     }
 
     /// Line that names the forbidden anomalies which an expected violation of this checker may

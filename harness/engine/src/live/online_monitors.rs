@@ -14,6 +14,8 @@ pub struct OnlineMonitors {
     most_items: usize,
     /// Number of calls of [`OnlineMonitors::look`].
     looked: u64,
+    /// Whether the checks of a long run's parts have taken the place of the monitors.
+    is_retired: bool,
 }
 
 /// Violation that a monitor reported during a run.
@@ -42,7 +44,14 @@ const MEASURE_INTERVAL: u64 = 256;
 impl OnlineMonitors {
     /// Creates the monitors. With `ends_load`, the first violation ends the load.
     pub fn new(monitors: Vec<Box<dyn Monitor>>, ends_load: bool) -> OnlineMonitors {
-        OnlineMonitors { monitors, ends_load, violation: None, most_items: 0, looked: 0 }
+        OnlineMonitors {
+            monitors,
+            ends_load,
+            violation: None,
+            most_items: 0,
+            looked: 0,
+            is_retired: false,
+        }
     }
 
     /// Passes an entry about a fault or a node to the monitors, and ignores other entries.
@@ -76,6 +85,23 @@ impl OnlineMonitors {
         self.ends_load && !had_violation && self.violation.is_some()
     }
 
+    /// Ends the monitors, because the history will lose operations that they refer to.
+    pub(super) fn retire(&mut self) {
+        self.monitors.clear();
+        self.is_retired = true;
+    }
+
+    /// Takes a violation that the check of a part has found. Returns true if it ends the load.
+    pub(super) fn raise(&mut self, violation: OnlineViolation) -> bool {
+        self.violation.get_or_insert(violation);
+        self.ends_load
+    }
+
+    /// Whether the first violation ends the load.
+    pub(super) const fn ends_load(&self) -> bool {
+        self.ends_load
+    }
+
     /// First reported violation.
     pub const fn violation(&self) -> Option<&OnlineViolation> {
         self.violation.as_ref()
@@ -86,7 +112,8 @@ impl OnlineMonitors {
     pub fn watched(&self) -> Option<Watched> {
         let whole = self.monitors.iter().filter(|monitor| monitor.left_to_the_end().is_empty());
         let given_up = whole.map(|monitor| monitor.state().given_up);
-        given_up.reduce(|a, b| a + b).map(|keys_given_up| Watched { keys_given_up })
+        let given_up = given_up.reduce(|a, b| a + b).or(self.is_retired.then_some(0));
+        given_up.map(|keys_given_up| Watched { keys_given_up })
     }
 
     /// Row of the health table; `None` without monitors.
@@ -94,7 +121,8 @@ impl OnlineMonitors {
         let states: Vec<Watching> = self.monitors.iter().map(|monitor| monitor.state()).collect();
         let mut figure = match (&self.violation, states.iter().find_map(|state| state.why.as_ref()))
         {
-            _ if states.is_empty() => return None,
+            (None, _) if self.is_retired => "no violation; judged in parts".to_owned(),
+            (None, _) if states.is_empty() => return None,
             (Some(violation), _) => format!("violation at {}: {}", violation.time, violation.words),
             (None, Some(why)) => {
                 let keys: usize = states.iter().map(|state| state.given_up).sum();

@@ -17,7 +17,7 @@ use tribunal_cluster::{
 };
 use tribunal_history::{Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 
-use super::{ClusterWithSpec, LiveOptions, RunOutput, drive_with};
+use super::{ClusterWithSpec, LiveOptions, MemoryLimits, RunOutput, drive_with};
 use crate::Fitting;
 
 /// As [`drive`](super::drive), but blocks: driver and clients run on this thread, and the tasks of
@@ -29,16 +29,18 @@ pub fn drive_on_this_thread(
     options: LiveOptions,
     background: &Handle,
 ) -> Result<RunOutput, ClusterError> {
-    drive_fitted(options, Fitting::default(), background)
+    drive_fitted(options, Fitting::default(), MemoryLimits::default(), background)
 }
 
-/// As [`drive_on_this_thread`], for a run that fits its faults and its length to the system.
+/// As [`drive_on_this_thread`], for a run that fits its faults and its length to the system, and
+/// limits its memory.
 ///
 /// # Errors
 /// The same.
 pub fn drive_fitted(
     mut options: LiveOptions,
     fitting: Fitting,
+    limits: MemoryLimits,
     background: &Handle,
 ) -> Result<RunOutput, ClusterError> {
     let runtime = Builder::new_current_thread().enable_all().build().map_err(|error| {
@@ -49,7 +51,7 @@ pub fn drive_fitted(
         let cluster = Box::new(Background { cluster, runtime: background.clone() });
         ClusterWithSpec { cluster, spec }
     });
-    let output = runtime.block_on(drive_with(options, fitting));
+    let output = runtime.block_on(drive_with(options, fitting, limits));
     // Do not wait for clients whose connections are still open.
     runtime.shutdown_background();
     output

@@ -1,16 +1,13 @@
 //! Record of a live run, in memory and on disk.
 
-use std::fs::File;
-use std::io::Write;
-
 use serde::Serialize;
 use tribunal_cluster::Entry;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
-    FaultId, FaultRecord, History, HistoryError, NodeId, Record, ValueId, jsonl,
+    Dropped, FaultId, FaultRecord, History, HistoryError, NodeId, Record, ValueId, jsonl,
 };
 
-use crate::store::{RunFolder, StoreError};
+use crate::store::{LineFile, RunFolder, StoreError};
 
 /// Size at which the buffered history is written to its file.
 const BUFFER_BYTES: usize = 64 * 1024;
@@ -28,13 +25,13 @@ pub(super) struct Recorder {
 /// File of JSON lines with its write buffer. `file` is `None` after an error.
 struct Sink {
     name: &'static str,
-    file: Option<File>,
+    file: Option<LineFile>,
     buffer: Vec<u8>,
 }
 
 impl Sink {
     fn open(folder: &RunFolder, name: &'static str) -> Result<Sink, StoreError> {
-        Ok(Sink { name, file: Some(folder.create_file(name)?), buffer: Vec::new() })
+        Ok(Sink { name, file: Some(LineFile::create(folder, name)?), buffer: Vec::new() })
     }
 
     fn line<T: Serialize>(&mut self, value: &T) {
@@ -47,7 +44,7 @@ impl Sink {
             return Ok(());
         }
         let written = match &mut self.file {
-            Some(file) => file.write_all(&self.buffer),
+            Some(file) => file.append(&self.buffer),
             None => Ok(()),
         };
         self.buffer.clear();
@@ -70,7 +67,7 @@ impl Recorder {
                 Sink { name, file: None, buffer: Vec::new() }
             }
         };
-        let mut history = open("history.jsonl");
+        let mut history = open(folder.history_name());
         let (fault_lines, node_lines) = (open("faults.jsonl"), open("nodes.jsonl"));
         let mut record = Record::default();
         match folder.test_file() {
@@ -89,6 +86,18 @@ impl Recorder {
     /// History so far.
     pub(super) const fn history(&self) -> &History {
         &self.record.history
+    }
+
+    /// Record so far.
+    pub(super) fn record_so_far(&mut self) -> &Record {
+        self.record.faults = self.faults.values().cloned().collect();
+        &self.record
+    }
+
+    /// Removes the marked operations from memory. `dropped` has counted them.
+    pub(super) fn drop_operations(&mut self, is_dropped: &[bool], dropped: &Dropped) {
+        self.record.history = self.record.history.without(is_dropped).0;
+        self.record.history.set_dropped(dropped.clone());
     }
 
     /// Adds an entry. A completion also gets the client's remark.
@@ -149,6 +158,9 @@ impl Recorder {
     /// Flushes the buffers and returns the record, with the first error.
     pub(super) fn finish(mut self) -> (Record, Option<StoreError>) {
         self.flush();
+        if let Some(Err(source)) = self.history.file.take().map(LineFile::close) {
+            self.error.get_or_insert(StoreError::write(self.history.name, source));
+        }
         self.record.faults = self.faults.into_values().collect();
         (self.record, self.error)
     }
@@ -161,7 +173,8 @@ mod tests {
     #[test]
     fn a_failed_write_closes_the_file() {
         let full = std::fs::OpenOptions::new().write(true).open("/dev/full").unwrap();
-        let mut sink = Sink { name: "history.jsonl", file: Some(full), buffer: Vec::new() };
+        let mut sink =
+            Sink { name: "history.jsonl", file: Some(LineFile::Plain(full)), buffer: Vec::new() };
         sink.line(&1);
         assert!(sink.flush().is_err(), "the device is full");
         assert!(sink.file.is_none() && sink.buffer.is_empty());

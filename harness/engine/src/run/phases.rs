@@ -22,6 +22,11 @@ const RETRY_DELAY: Nanos = Nanos::from_millis(10);
 /// Time without load before final reads that are limited.
 const QUIET_TIME: Nanos = Nanos::from_secs(1);
 
+/// Number of final reads that a live run makes within its recovery limit.
+const FINAL_READS_IN_LIMIT: usize = 1_000;
+/// Time that each further final read adds to that limit.
+const FINAL_READ_TIME: Nanos = Nanos::from_millis(20);
+
 /// State of clients that must be prepared before the load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ClientState {
@@ -315,6 +320,11 @@ impl Run {
         }
         if missing.is_empty() || now >= self.phases.deadline {
             self.phases.enter(now, Phase::FinalReads);
+            // A long run has used tens of thousands of keys.
+            if self.live.is_some() && missing.is_empty() {
+                let further = self.phases.unread.len().saturating_sub(FINAL_READS_IN_LIMIT);
+                self.phases.deadline = self.phases.deadline + FINAL_READ_TIME.times(further as u64);
+            }
             self.phases.probe_at = now;
             return;
         }

@@ -44,6 +44,8 @@ pub(super) struct Assembler {
     pub(super) notes: Notes,
     /// Number of events after which a part of the history is judged.
     pub(super) part_end: usize,
+    /// Whether transactions may have [plain steps](Values::add_step).
+    pub(super) has_plain_steps: bool,
     options: ReadOptions,
     warnings: Vec<String>,
     /// Line of each event.
@@ -75,6 +77,7 @@ impl Assembler {
             history: History::new(),
             notes,
             part_end: usize::MAX,
+            has_plain_steps: false,
             options,
             warnings: Vec::new(),
             lines: Vec::new(),

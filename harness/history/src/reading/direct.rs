@@ -5,12 +5,14 @@
 //! same order. So the values that an abandoned attempt has interned are the first ones that the
 //! general reader interns, and all ids are the same as without the attempt.
 
+use super::ahead::Block;
 use super::assemble::Assembler;
 use super::entry::{Entry, Kind, ProcessField, function};
 use super::scanner::{Lead, Scanner};
 use super::source::Source;
 use super::times::TimeField;
 use super::{ReadError, number, short};
+use crate::values::Renumbering;
 use crate::{EventKind, Function, NodeId, ValueId, Values};
 
 #[cfg(test)]
@@ -40,6 +42,14 @@ pub(super) fn read_entries(
     members: &mut Vec<ValueId>,
     assembler: &mut Assembler,
 ) -> Result<(), ReadError> {
+    if source.is_at_entries() && source.entries.layout == Some(layout) {
+        let mut parsed = std::mem::take(&mut source.entries);
+        let added = parsed.add_to(assembler, source);
+        source.entries = parsed;
+        if added.is_err() || assembler.is_part_full() {
+            return added;
+        }
+    }
     match layout {
         Layout::Edn => entries::<false>(source, layout, members, assembler),
         _ => entries::<true>(source, layout, members, assembler),
@@ -54,6 +64,7 @@ fn entries<const JSON: bool>(
 ) -> Result<(), ReadError> {
     loop {
         let mut scanner = Scanner::<JSON>::new(source.buffered(), members);
+        scanner.has_plain_steps = assembler.has_plain_steps;
         let mut entry = Entry::new(source.line());
         if read_entry(&mut scanner, layout, &mut entry, assembler.values()).is_none() {
             return Ok(());
@@ -64,6 +75,80 @@ fn entries<const JSON: bool>(
         if assembler.is_part_full() {
             return Ok(());
         }
+    }
+}
+
+/// Entries at the start of a block, with a table of values of their own.
+#[derive(Default)]
+pub(super) struct Entries {
+    /// Layout that was assumed; `None` if there are no entries to add.
+    layout: Option<Layout>,
+    /// Each entry, whose line counts from the end of the one before, and the text up to its end.
+    all: Vec<(Entry, Extent)>,
+    values: Values,
+    ids: Renumbering,
+}
+
+/// Arguments of [`Source::consume_entry`].
+#[derive(Clone, Copy)]
+struct Extent {
+    length: u32,
+    lines: u32,
+    line_began: u32,
+}
+
+impl Entries {
+    /// Adds the entries, or those up to the end of a part.
+    fn add_to(
+        &mut self,
+        assembler: &mut Assembler,
+        source: &mut Source<'_>,
+    ) -> Result<(), ReadError> {
+        let Entries { layout, all, values, ids } = self;
+        *layout = None;
+        assembler.values().absorb(values, ids);
+        for (entry, Extent { length, lines, line_began }) in all {
+            entry.line += source.line();
+            entry.renumber(ids);
+            source.consume_entry(*length as usize, u64::from(*lines), *line_began as usize);
+            assembler.add(entry)?;
+            if assembler.is_part_full() {
+                break;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Parses the entries at the start of a block, which must be shorter than 4 GiB.
+pub(super) fn parse_block(block: &mut Block, layout: Layout, has_plain_steps: bool) {
+    block.entries.layout = Some(layout);
+    block.entries.all.clear();
+    block.entries.values.clear();
+    match layout {
+        Layout::Edn => block_entries::<false>(block, layout, has_plain_steps),
+        _ => block_entries::<true>(block, layout, has_plain_steps),
+    }
+}
+
+fn block_entries<const JSON: bool>(block: &mut Block, layout: Layout, has_plain_steps: bool) {
+    let Block { bytes, length, entries: Entries { all, values, .. } } = block;
+    let mut members = Vec::new();
+    let mut scanner = Scanner::<JSON>::new(bytes, &mut members);
+    (scanner.has_final_ids, scanner.has_plain_steps) = (false, has_plain_steps);
+    while scanner.at < *length {
+        let start = scanner.at;
+        (scanner.lines, scanner.may_span_lines) = (0, true);
+        // Filled in place, because an entry is large.
+        all.push((Entry::new(0), Extent { length: 0, lines: 0, line_began: 0 }));
+        let Some((entry, extent)) = all.last_mut() else { return };
+        if read_entry(&mut scanner, layout, entry, values).is_none() || scanner.at > *length {
+            all.pop();
+            return;
+        }
+        extent.length = (scanner.at - start) as u32;
+        extent.lines = scanner.lines as u32;
+        extent.line_began = scanner.line_began.saturating_sub(start) as u32;
     }
 }
 
@@ -152,8 +237,36 @@ fn read_field<const JSON: bool>(
     entry: &mut Entry,
     values: &mut Values,
 ) -> Option<()> {
+    // The most frequent names need no token.
+    match field {
+        Field::Kind if JSON && scanner.takes(b"\"invoke\"") => {
+            entry.kind = Kind::Known(EventKind::Invoke)
+        }
+        Field::Kind if JSON && scanner.takes(b"\"ok\"") => entry.kind = Kind::Known(EventKind::Ok),
+        Field::Function if JSON && scanner.takes(b"\"txn\"") => {
+            entry.function = Some(Function::Txn)
+        }
+        _ => return read_token(scanner, field, entry, values),
+    }
+    Some(())
+}
+
+#[inline(always)]
+fn read_token<const JSON: bool>(
+    scanner: &mut Scanner<'_, JSON>,
+    field: Field,
+    entry: &mut Entry,
+    values: &mut Values,
+) -> Option<()> {
     let first = scanner.token()?;
+    // The ids of other entries' values are compared, to pair them or to find what was written.
+    let has_plain_steps = scanner.has_plain_steps
+        && entry.function == Some(Function::Txn)
+        && matches!(entry.process, ProcessField::Number(_));
     match (field, first) {
+        (Field::Value, Lead::Vector) if has_plain_steps => {
+            entry.value = Some(scanner.steps(values)?)
+        }
         (Field::Value, _) => entry.value = Some(scanner.value(first, values, 0)?),
         (Field::Key, _) => entry.key = Some(scanner.value(first, values, 0)?),
         (Field::Process, Lead::Int(number)) => entry.process = ProcessField::Number(number),

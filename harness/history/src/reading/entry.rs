@@ -6,6 +6,7 @@ use super::lexer::{TextKind, Token};
 use super::number;
 use super::source::{ReadFailure, SyntaxProblem};
 use super::times::TimeField;
+use crate::values::Renumbering;
 use crate::{ConsumerMark, EventKind, Function, NodeId, ValueId, Values};
 
 /// Fields of an entry; `None` for missing fields.
@@ -63,6 +64,16 @@ impl Entry {
             version: None,
             has_own_object: false,
         }
+    }
+
+    /// Gives the values that the direct reader has read their ids in another table.
+    #[inline]
+    pub(super) fn renumber(&mut self, ids: &Renumbering) {
+        if let Some(Function::Other(name)) = &mut self.function {
+            *name = ids.of(*name);
+        }
+        (self.key, self.value) = (self.key.map(|it| ids.of(it)), self.value.map(|it| ids.of(it)));
+        (self.error, self.error_text) = (ids.of(self.error), ids.of(self.error_text));
     }
 
     /// Notes the name of a field that is skipped. Without their keys, all operations would be

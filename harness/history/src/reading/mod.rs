@@ -17,9 +17,10 @@
 //! ```
 //!
 //! Memory is bounded: besides the history, a reader stores one entry of at most [`FORM_BYTES_MAX`]
-//! bytes. No parser recurses more than 16 lists deep. Time is linear in the length of the input.
+//! bytes, and the few blocks of a long file that other threads parse meanwhile. No parser recurses more than 16 lists deep. Time is linear in the length of the input.
 //! With [`read_in_parts`], the caller can drop operations from the history on the way.
 
+mod ahead;
 mod answers;
 mod assemble;
 mod completion;
@@ -52,6 +53,7 @@ mod text;
 mod times;
 mod unnamed;
 mod unpack;
+mod usual_step;
 
 pub use answers::{Answers, Written, fill_in_elements};
 #[doc(hidden)]
@@ -62,7 +64,7 @@ pub use error::ReadError;
 pub use keys::{KeysInValues, split_keys};
 pub use notes::Notes;
 pub use options::ReadOptions;
-pub use parts::{AfterPart, PartJudge};
+pub use parts::{AfterPart, Part, PartJudge};
 pub use read::{Parsed, read, read_in_parts, read_literally, read_own_object};
 pub use source::FORM_BYTES_MAX;
 pub use steps::are_steps;

@@ -92,19 +92,28 @@ pub fn read_own_object(
 }
 
 /// Reads a history that is known to be in JSON lines, as those of runs are.
-pub(crate) fn read_ours(from: impl Read) -> Result<Parsed, ReadError> {
-    read_as(Some(Format::JsonLines), Readers::Both, from, &ReadOptions::default())
+pub(crate) fn read_ours(
+    from: impl Read,
+    judge: Option<&mut dyn PartJudge>,
+) -> Result<Parsed, ReadError> {
+    // A night's history is longer than the usual limit.
+    let options = ReadOptions { unpacked_bytes_max: u64::MAX, ..ReadOptions::default() };
+    read_by(from, &options, Way { format: Some(Format::JsonLines), judge, ..Way::USUAL })
 }
 
 /// Reads a history in this format, or in the detected one.
 pub(super) fn read_as(
     format: Option<Format>,
     readers: Readers,
-    mut from: impl Read,
+    from: impl Read,
     options: &ReadOptions,
 ) -> Result<Parsed, ReadError> {
-    let mut parsed =
-        assemble((&mut from, &|| false), options, Way { format, readers, ..Way::USUAL })?;
+    read_by(from, options, Way { format, readers, ..Way::USUAL })
+}
+
+/// Reads a history, and gives the values of another tool their likelier meaning.
+fn read_by(mut from: impl Read, options: &ReadOptions, way: Way<'_>) -> Result<Parsed, ReadError> {
+    let mut parsed = assemble((&mut from, &|| false), options, way)?;
     if parsed.is_ours {
         return Ok(parsed);
     }
@@ -183,6 +192,8 @@ fn assemble(
     let mut assembler = Assembler::new(*options, Notes::new(format, unpacking.packing));
     assembler.invocations = invocations;
     assembler.part_end = judge.as_ref().map_or(usize::MAX, |judge| judge.first_length());
+    assembler.has_plain_steps =
+        !options.keyed && judge.as_ref().is_some_and(|it| it.judges_isolation());
     assembler.history.test.own.object = has_own_object && format != Format::Log;
     match format {
         Format::JsonLines | Format::JsonArray => {

@@ -7,6 +7,7 @@ use std::borrow::Cow;
 
 use super::forms::intern_members;
 use super::number::{self, Number};
+use super::usual_step::usual_step;
 use super::{edn, json};
 use crate::{ValueId, Values};
 
@@ -75,6 +76,10 @@ pub(super) struct Scanner<'b, const JSON: bool> {
     pub(super) line_began: usize,
     /// Whether line feeds count as white space.
     pub(super) may_span_lines: bool,
+    /// Whether values keep their ids. Sets and maps need that, because ids order their members.
+    pub(super) has_final_ids: bool,
+    /// Whether transactions get [plain steps](Values::add_step).
+    pub(super) has_plain_steps: bool,
     /// Text of the last token; valid UTF-8.
     pub(super) text: Cow<'b, [u8]>,
     /// Members of the open lists.
@@ -88,7 +93,17 @@ impl<'b, const JSON: bool> Scanner<'b, JSON> {
     pub(super) fn new(bytes: &'b [u8], members: &'b mut Vec<ValueId>) -> Self {
         members.clear();
         let text = Cow::Borrowed(&bytes[..0]);
-        Scanner { bytes, at: 0, lines: 0, line_began: 0, may_span_lines: true, text, members }
+        Scanner {
+            bytes,
+            at: 0,
+            lines: 0,
+            line_began: 0,
+            may_span_lines: true,
+            has_final_ids: true,
+            has_plain_steps: false,
+            text,
+            members,
+        }
     }
 
     /// Text of the last token.
@@ -322,9 +337,51 @@ impl<'b, const JSON: bool> Scanner<'b, JSON> {
             Lead::Nil => Some(ValueId::NIL),
             Lead::Int(number) => Some(values.intern_int(number)),
             Lead::String | Lead::Keyword | Lead::Word => Some(values.intern_text(self.text()?)),
-            _ if depth < DEPTH_MAX => self.list(first.brackets()?, values, depth + 1),
-            _ => None,
+            _ if depth >= DEPTH_MAX => None,
+            Lead::Vector if depth > 0 => match self.step(values) {
+                Some(step) => Some(values.intern_list(&step)),
+                None => self.list((b']', false), values, depth + 1),
+            },
+            _ => self.list(first.brackets()?, values, depth + 1),
         }
+    }
+
+    /// Reads the rest of a step in its usual form. Consumes and interns nothing otherwise.
+    #[inline(always)]
+    fn step(&mut self, values: &mut Values) -> Option<[ValueId; 3]> {
+        let (step, length) = usual_step::<JSON>(self.bytes.get(self.at..)?.first_chunk()?, values)?;
+        self.at += length;
+        Some(step)
+    }
+
+    /// Reads the rest of a vector of steps. Those of the usual form become plain steps.
+    pub(super) fn steps(&mut self, values: &mut Values) -> Option<ValueId> {
+        self.members.clear();
+        let mut is_open = self.takes(b"[");
+        while is_open || self.has_member(b']', self.members.is_empty())? {
+            let first = if is_open { Lead::Vector } else { self.token()? };
+            let step = if first == Lead::Vector { self.step(values) } else { None };
+            let member = match step {
+                Some(step) => values.add_step(step),
+                None => self.other_step(first, values)?,
+            };
+            self.members.push(member);
+            is_open = self.takes(if JSON { b",[" } else { b" [" });
+        }
+        Some(values.add_steps(self.members))
+    }
+
+    #[inline(never)]
+    fn other_step(&mut self, first: Lead, values: &mut Values) -> Option<ValueId> {
+        self.value(first, values, 1)
+    }
+
+    /// Consumes these bytes if they come next.
+    #[inline(always)]
+    pub(super) fn takes<const N: usize>(&mut self, bytes: &[u8; N]) -> bool {
+        let is_next = self.bytes[self.at..].first_chunk() == Some(bytes);
+        self.at += if is_next { N } else { 0 };
+        is_next
     }
 
     fn list(
@@ -349,6 +406,10 @@ impl<'b, const JSON: bool> Scanner<'b, JSON> {
             let first = self.token()?;
             let member = self.value(first, values, depth)?;
             self.members.push(member);
+        }
+        let is_unordered = closes == b'}' && !self.has_final_ids;
+        if is_unordered && self.members[began..].iter().any(|member| member.is_stored()) {
+            return None;
         }
         intern_members(self.members, began, (closes, is_map), values)
     }

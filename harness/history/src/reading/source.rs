@@ -2,6 +2,10 @@
 
 use std::borrow::Cow;
 use std::io::{self, Read};
+use std::mem::take;
+
+use super::ahead::{Ahead, Block, Division};
+use super::direct::{Entries, Layout};
 
 /// Maximum size of an entry, 256 MiB, to limit memory. A set of ten million numbers fits.
 pub const FORM_BYTES_MAX: usize = 1 << 28;
@@ -73,6 +77,12 @@ pub(super) struct Source<'a> {
     /// Number of zero bytes at the end of the data so far. They are not returned yet, because a
     /// file may end in zeros if its machine lost power while writing.
     zeros: u64,
+    /// Limits for reading ahead; `None` once that was tried.
+    pub(super) division: Option<Division>,
+    /// Next blocks of the file, which take the place of the buffer in turn.
+    ahead: Option<Ahead>,
+    /// Entries at the start of the buffer, if another thread has parsed them.
+    pub(super) entries: Entries,
 }
 
 impl<'a> Source<'a> {
@@ -96,6 +106,9 @@ impl<'a> Source<'a> {
             form_max: FORM_BYTES_MAX,
             has_returns: false,
             zeros: 0,
+            division: Some(Division::USUAL),
+            ahead: None,
+            entries: Entries::default(),
         }
     }
 
@@ -243,6 +256,26 @@ impl<'a> Source<'a> {
         Ok(&self.buffer[self.at..self.end])
     }
 
+    /// Lets other threads parse the rest of a long file, whose entries have this layout.
+    pub(super) fn read_ahead(&mut self, layout: Layout, has_plain_steps: bool) {
+        let offset = self.offset();
+        let Some(division) = self.division.take_if(|it| offset >= it.after_bytes) else { return };
+        if !self.has_returns && self.form_max >= 2 * division.block_bytes {
+            self.ahead = Ahead::start(layout, has_plain_steps, division);
+        }
+    }
+
+    /// Whether [`Source::entries`] begin at the next byte.
+    pub(super) const fn is_at_entries(&self) -> bool {
+        self.at == 0 && self.end > 0
+    }
+
+    /// Takes the next block and returns true, if the buffer is used up.
+    pub(super) fn next_block(&mut self) -> Result<bool, ReadFailure> {
+        let is_due = self.ahead.is_some() && self.at == self.end;
+        Ok(is_due && !self.chunk()?.is_empty())
+    }
+
     /// Returns the buffered bytes without reading. Returns no bytes if a form among them could
     /// exceed the size limit.
     #[inline]
@@ -279,6 +312,15 @@ impl<'a> Source<'a> {
         // that format detection sees a binary file even if a zero byte lies at this boundary.
         let mut held = 0;
         while self.end < wanted && !self.has_ended {
+            if let Some(ahead) = &mut self.ahead {
+                assert_eq!(self.end, 0, "invariant: only the start of a file needs a lookahead");
+                let (bytes, entries) = (take(&mut self.buffer), take(&mut self.entries));
+                let block = ahead.next(&mut self.from, Block { bytes, length: 0, entries })?;
+                (self.buffer, self.entries) = (block.bytes, block.entries);
+                self.has_ended = block.length == 0;
+                self.accept(block.length)?;
+                continue;
+            }
             let (from, size) = (self.end + held, self.buffer.len());
             match self.from.read(&mut self.buffer[from..]) {
                 Ok(count) if from + count == size && size < BUFFER_BYTES => {
@@ -287,7 +329,7 @@ impl<'a> Source<'a> {
                 }
                 Ok(count) => {
                     self.has_ended = count == 0;
-                    self.accept(std::mem::take(&mut held) + count)?;
+                    self.accept(take(&mut held) + count)?;
                 }
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
                 Err(error) => return Err(error.into()),

@@ -40,9 +40,22 @@ struct Progress {
 pub(super) enum Readers {
     /// The direct reader, and the general one for the entries that it leaves.
     Both,
+    /// As `Both`, with other limits for reading ahead.
+    #[cfg(test)]
+    Divided(super::ahead::Division),
     /// Only the general reader, which is the oracle of the direct one.
     #[cfg(test)]
     General,
+}
+
+impl Readers {
+    const fn has_direct(self) -> bool {
+        match self {
+            #[cfg(test)]
+            Readers::General => false,
+            _ => true,
+        }
+    }
 }
 
 /// Reads all entries of a source.
@@ -56,17 +69,27 @@ pub(super) fn read_forms<'a>(
     let mut forms = Forms::new(std::mem::replace(source, Source::empty()), lexer);
     let mut progress = Progress { place: StreamPosition::Start, is_first: true };
     let mut members = Vec::new();
+    #[cfg(test)]
+    if let Readers::Divided(division) = readers {
+        forms.source.division = Some(division);
+    }
     let result = loop {
         let is_between = !progress.is_first && progress.place != StreamPosition::After;
         forms.has_own_object = assembler.history.has_own_object();
-        let is_direct = is_between && readers == Readers::Both && !forms.has_own_object;
+        let is_direct = is_between && readers.has_direct() && !forms.has_own_object;
         if let Some(layout) = forms.lexer.layout().filter(|_| is_direct) {
+            forms.source.read_ahead(layout, assembler.has_plain_steps);
             direct::read_entries(&mut forms.source, layout, &mut members, assembler)?;
         }
         if !assembler.goes_on(judge) {
             break Ok(());
         }
-        match step(&mut forms, &mut progress, assembler) {
+        let stepped = match forms.source.next_block() {
+            Ok(true) => continue,
+            Ok(false) => step(&mut forms, &mut progress, assembler),
+            Err(failure) => Err(failure),
+        };
+        match stepped {
             Ok(Ok(Step::Read)) => {}
             Ok(Ok(Step::Over)) => break Ok(()),
             Ok(Err(refused)) => break Err(refused),

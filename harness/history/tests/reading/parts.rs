@@ -1,9 +1,9 @@
 //! Reading in parts, with a judge that drops operations.
 
 use tribunal_history::reading::{
-    AfterPart, Parsed, PartJudge, ReadOptions, read_in_parts, read_literally,
+    AfterPart, Parsed, Part, PartJudge, ReadOptions, read_in_parts, read_literally,
 };
-use tribunal_history::{Amendment, EventKind};
+use tribunal_history::{Amendment, EventKind, jsonl};
 
 use crate::{describe, fixture, fixture_names};
 
@@ -19,11 +19,12 @@ impl PartJudge for Dropper<'_> {
         0
     }
 
-    fn judge(&mut self, part: Parsed) -> AfterPart {
+    fn judge(&mut self, part: Part<'_>) -> AfterPart {
+        let part = part.to_parsed();
         self.parts += 1;
         let is_dropped = (0..part.history.len()).map(|at| (self.is_dropped)(&part, at)).collect();
         match self.parts < self.parts_max {
-            true => AfterPart::Continue { is_dropped, events: 0 },
+            true => AfterPart::Continue { is_dropped, opened: Vec::new(), events: 0 },
             false => AfterPart::Stop,
         }
     }
@@ -63,4 +64,47 @@ fn a_judge_can_end_the_reading_before_a_mistake() {
     let mut judge = Dropper { is_dropped: &|_, _| false, parts: 0, parts_max: 2 };
     let parsed = read_in_parts(text.as_bytes(), &ReadOptions::default(), &|| false, &mut judge);
     assert_eq!(parsed.unwrap().history.len(), 2);
+}
+
+/// Judge that drops nothing, and lets the reader store plain steps.
+struct OfIsolation;
+
+impl PartJudge for OfIsolation {
+    fn first_length(&self) -> usize {
+        usize::MAX
+    }
+
+    fn judges_isolation(&self) -> bool {
+        true
+    }
+
+    fn judge(&mut self, _: Part<'_>) -> AfterPart {
+        AfterPart::Stop
+    }
+}
+
+#[test]
+fn plain_steps_have_the_values_of_interned_ones() {
+    let line = |number: usize| {
+        let steps = [
+            format!(r#"[["w",{number},1],["r",7,null]]"#),
+            format!(
+                r#"[ ["r", "k{}", 3] , ["append",1,{number}],["r",1,[["w",1,2]]]]"#,
+                number % 9
+            ),
+            r#"[["w",1,2],["w",1,2],["w",1,2],["rp",["keys",0,8],null]]"#.to_owned(),
+            "[]".to_owned(),
+        ];
+        let (kind, steps) = (["invoke", "ok"][number % 2], &steps[number / 2 % 4]);
+        format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"txn\",\"value\":{steps}}}\n")
+    };
+    // Long enough for other threads to parse most of it.
+    let (text, options) = ((0..40_000).map(line).collect::<String>(), ReadOptions::default());
+    let plain =
+        read_in_parts(text.as_bytes(), &options, &|| false, &mut OfIsolation).unwrap().history;
+    let interned = read_literally(text.as_bytes(), &options, &|| false).unwrap().history;
+    assert!(jsonl::to_bytes(&plain) == jsonl::to_bytes(&interned));
+    let steps = plain.values().list(plain.events()[39_996].value).unwrap();
+    assert_ne!(steps[0], steps[1], "the steps are plain");
+    assert_eq!(plain.values().shared_list(steps[0]).map(|it| &**it), plain.values().list(steps[1]));
 }

@@ -106,8 +106,8 @@ impl RunningBatch<'_> {
         leave_gates_to_batch(&mut trial);
         let done = FinishedRun {
             report: folder.path().join(report_name(&trial)),
+            record: folder.shown_record(&trial)?.0,
             trial,
-            record: folder.record()?.0,
             trace: None,
             unsaved: None,
             failure: None,

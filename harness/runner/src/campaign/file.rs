@@ -51,6 +51,8 @@ const SETTINGS: &[&str] = &[
     "keep-failures",
     "keep-data",
     "keep-failed-data",
+    "window",
+    "compress",
     "fail-on",
     "shrink",
     "hosts",

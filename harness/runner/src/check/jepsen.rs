@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use tribunal_history::sorted::SortedMap;
 
-use super::targets::Target;
+use super::targets::{Target, is_ours};
 use crate::context::Context;
 use crate::text::without_controls;
 
@@ -60,11 +60,11 @@ pub(super) fn without_byproducts(context: &Context, targets: Vec<Target>) -> Vec
         };
         let is_known = OWN_FILES.iter().chain(&HISTORY_FILES).any(|name| path.ends_with(name))
             || has_ending(PICTURE_ENDINGS)
-            || (path.is_dir() && !path.join("history.jsonl").exists());
+            || (path.is_dir() && !is_ours(&path));
         let may_be_history =
             has_ending(HISTORY_ENDINGS) && !path.iter().any(|part| part == KEYS_FOLDER);
         own.is_some_and(|history| *history != path && is_known)
-            || (folders.any(is_run) && !may_be_history && !path.join("history.jsonl").exists())
+            || (folders.any(is_run) && !may_be_history && !is_ours(&path))
     };
     let (skipped, kept): (Vec<_>, _) =
         targets.into_iter().partition(|target| path(target).is_some_and(is_byproduct));

@@ -5,7 +5,9 @@ use std::time::Instant;
 use tribunal_checkers::{Budget, Checker, Named, Settings};
 use tribunal_engine::{RunFolder, Sorted};
 use tribunal_history::reading::{ReadOptions, Written};
-use tribunal_history::{FaultProfile, Finding, History, Nanos, Record, Status, Value, Verdict};
+use tribunal_history::{
+    Check, FaultProfile, Finding, History, Nanos, Plan, Record, Status, Trial, Value, Verdict,
+};
 use tribunal_workloads::{Workload, user_workload};
 
 use super::dialect::Dialect;
@@ -95,7 +97,14 @@ impl Judge<'_> {
         let budget = Budget { states: self.states, bytes: self.bytes, stop: &stop };
         let mut parts = Parts::new(self, &budget);
         let (options, is_for_programs) = (&self.options, self.programs.are_given());
-        let reading = Reading { options, limit, is_for_programs, parts: Some(&mut parts) };
+        let record = &|folder: &RunFolder, trial: &Trial| match self.window_of(trial) {
+            // A part that is not judged would stay in memory, and so would all later ones.
+            Some(window) => {
+                folder.judged_record(trial, window, &Budget { stop: &|| false, ..budget })
+            }
+            None => folder.record(),
+        };
+        let reading = Reading { options, limit, is_for_programs, parts: Some(&mut parts), record };
         let mut subject = Subject::read(target, self.context, reading, warnings)?;
         let (mut model, mut found) = (None, Vec::new());
         if !subject.record.history.is_empty() {
@@ -114,6 +123,16 @@ impl Judge<'_> {
         Ok(Judged { subject, model, status })
     }
 
+    /// Window for a run that has dropped operations itself, unless flags choose other checkers.
+    fn window_of(&self, trial: &Trial) -> Option<tribunal_engine::Window> {
+        trial.health.iter().find(|row| row.name == Check::DROPPED)?;
+        let workload = self.workload(&trial.plan).ok()?.filter(|_| !self.programs.are_given())?;
+        let (plan, claim) = (&trial.plan, trial.claim.clone());
+        let faults = FaultProfile::planned(&plan.schedule.faults);
+        let obligations = Judges::default().obligations(plan, claim, &workload, faults);
+        tribunal_engine::Window::new(obligations, self.window.operations, plan.time_limit)
+    }
+
     /// Findings, and the name of the workload or model that gave them.
     fn check(
         &self,
@@ -127,7 +146,7 @@ impl Judge<'_> {
         if subject.trial.verdict == Verdict::Invalid {
             subject.notes.extend(absent.iter().map(|finding| finding.summary.clone()));
         }
-        let (name, found) = match self.workload(subject)? {
+        let (name, found) = match self.workload(&subject.trial.plan)? {
             Some(it) => (it.name, self.against_claim(subject, (&it, &judges), budget, warnings)?),
             None if judges.parts.object || self.programs.are_given() => (
                 "own",
@@ -180,11 +199,10 @@ impl Judge<'_> {
     }
 
     /// Workload whose checkers judge the history; `None` if it has none, or flags choose a model.
-    fn workload(&self, subject: &Subject) -> Result<Option<Workload>, Failure> {
+    fn workload(&self, plan: &Plan) -> Result<Option<Workload>, Failure> {
         if self.model.is_some() || self.flags.is_about_transactions() {
             return Ok(None);
         }
-        let plan = &subject.trial.plan;
         let own = plan.mix.as_ref().map(|mix| {
             let described = match mix.functions.is_empty() {
                 true => workload::of_generator(&plan.workload, mix),

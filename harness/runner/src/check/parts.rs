@@ -5,8 +5,10 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use tribunal_checkers::{Budget, Isolation, Named, superseded};
 use tribunal_engine::success_gates;
-use tribunal_history::reading::{AfterPart, Parsed, PartJudge, Written};
-use tribunal_history::{EventKind, Finding, History, Status, ValueId, Verdict, with_thousands};
+use tribunal_history::reading::{AfterPart, Part, PartJudge, Written};
+use tribunal_history::{
+    Event, EventKind, Finding, History, Status, Value, ValueId, Verdict, with_thousands,
+};
 
 use super::doubts::Cut;
 use super::guess::{Guess, Topic, worst};
@@ -49,8 +51,30 @@ pub(super) struct Parts<'a> {
     cut: Option<Cut>,
     /// Reason why the operations that remain must not be judged, and a remedy.
     mistake: Option<(String, &'static str)>,
-    /// Whether the model judges transactions, which are never dropped.
+    /// Whether the model judges transactions, which are dropped only with their keys.
     has_transactions: bool,
+    /// Number of events whose transactions were measured, and the memory that their check needs.
+    measured: (usize, u64),
+    /// Number of operations that remained after the last cut of transactions.
+    remained: usize,
+}
+
+/// Changes to a part; see [`AfterPart::Continue`].
+#[derive(Default)]
+struct Marks {
+    is_dropped: Vec<bool>,
+    opened: Vec<u32>,
+}
+
+/// Operations of a model that can be dropped.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Droppable {
+    /// Those on registers that are superseded, and those of finished keys.
+    Registers,
+    /// Those of finished keys.
+    Keys,
+    /// Transactions on finished lists.
+    Lists,
 }
 
 impl PartJudge for Parts<'_> {
@@ -61,55 +85,83 @@ impl PartJudge for Parts<'_> {
         }
     }
 
-    fn judge(&mut self, part: Parsed) -> AfterPart {
-        let length = part.history.len();
-        let dropped = self.droppable(Subject::of_parsed(part, ""));
+    fn judges_isolation(&self) -> bool {
+        let has_levels = |named: &Named| matches!(named.name, "list-append" | "rw-register");
+        self.judge.model.map_or(self.judge.flags.is_about_transactions(), has_levels)
+    }
+
+    fn judge(&mut self, part: Part<'_>) -> AfterPart {
+        let marks = match self.has_transactions && !self.judge.window.keys_finish {
+            true => self.check_size(part.history()).then(Marks::default),
+            false => self.droppable(Subject::of_parsed(part.to_parsed(), "")),
+        };
         if self.cut.is_some() || self.mistake.is_some() {
             return AfterPart::Stop;
         }
-        let Some(is_dropped) = dropped else {
-            return AfterPart::Continue { is_dropped: Vec::new(), events: usize::MAX };
+        let Some(Marks { is_dropped, opened }) = marks else {
+            return AfterPart::Continue {
+                is_dropped: Vec::new(),
+                opened: Vec::new(),
+                events: usize::MAX,
+            };
         };
         // If much remains, the parts grow, so that all checks together take linear time.
-        let kept = length - 2 * is_dropped.iter().filter(|it| **it).count();
-        let growth = if self.has_transactions { kept / 4 } else { kept };
-        AfterPart::Continue {
-            is_dropped,
-            events: self.first_length().saturating_sub(kept).max(growth),
+        let dropped = 2 * is_dropped.iter().filter(|it| **it).count();
+        let kept = part.history().len() - dropped;
+        if dropped > 0 {
+            self.measured = (0, 0);
         }
+        let only_measures = self.has_transactions && !self.judge.window.keys_finish;
+        let growth = if only_measures { kept / 4 } else { kept };
+        let events = self.first_length().saturating_sub(kept).max(growth);
+        AfterPart::Continue { is_dropped, opened, events }
     }
 }
 
 impl<'a> Parts<'a> {
     pub(super) fn new(judge: &'a Judge<'a>, budget: &'a Budget<'a>) -> Parts<'a> {
-        let has_transactions = judge.flags.is_about_transactions();
-        let finished = HashSet::new();
-        Parts { judge, budget, earlier: None, finished, cut: None, mistake: None, has_transactions }
+        Parts {
+            judge,
+            budget,
+            earlier: None,
+            finished: HashSet::new(),
+            cut: None,
+            mistake: None,
+            has_transactions: judge.flags.is_about_transactions(),
+            measured: (0, 0),
+            remained: 0,
+        }
+    }
+
+    /// Operations of this history that can be dropped; `None` if it needs all.
+    fn droppable_of(&self, model: &Model, history: &History) -> Option<Droppable> {
+        let has_keys = match model.checker.name() {
+            _ if REGISTERS.contains(&model.named.name) => return Some(Droppable::Registers),
+            _ if !self.judge.window.keys_finish => false,
+            "isolation" if history.events().iter().all(|event| event.key.is_nil()) => {
+                let begins_empty =
+                    model.settings.initial.as_ref().is_none_or(|it| *it == Value::Nil);
+                return (model.named.name == "list-append" && begins_empty)
+                    .then_some(Droppable::Lists);
+            }
+            "isolation" => true,
+            name => name == "linearizable" && model.named.name != "versioned-store",
+        };
+        has_keys.then_some(Droppable::Keys)
     }
 
     /// Marks the invocations to drop. `None` if no later part will have any either.
-    fn droppable(&mut self, mut subject: Subject) -> Option<Vec<bool>> {
+    fn droppable(&mut self, mut subject: Subject) -> Option<Marks> {
         let (judge, length) = (self.judge, subject.record.history.len());
-        if self.has_transactions {
-            return self.check_size(&subject.record.history);
-        }
-        if subject.losses.left_out > 0 || subject.hints.has_only_completions {
-            return None;
-        }
+        let is_whole = subject.losses.left_out == 0 && !subject.hints.has_only_completions;
         let reading = judge.interpret(&mut subject);
         let model = judge.model_after(&subject, self.earlier.as_ref(), reading.dialect).ok()?;
         let history = &subject.record.history;
         self.has_transactions = model.checker.name() == "isolation";
-        if self.has_transactions {
-            return self.check_size(history);
-        }
-        let is_register = REGISTERS.contains(&model.named.name);
-        let has_keys =
-            model.checker.name() == "linearizable" && model.named.name != "versioned-store";
-        let drops_keys = has_keys && judge.window.keys_finish;
-        if !is_register && !drops_keys {
-            return None;
-        }
+        let is_measured = self.has_transactions && self.check_size(history);
+        let droppable =
+            self.droppable_of(&model, history).filter(|_| is_whole && self.cut.is_none());
+        let Some(droppable) = droppable else { return is_measured.then(Marks::default) };
         let found = model.checker.check(&subject.record, self.budget);
         let is_legal = worst(&found) == Verdict::Valid;
         let fits = found.iter().all(|finding| finding.misfit.is_none());
@@ -128,14 +180,22 @@ impl<'a> Parts<'a> {
         }
         let is_plain = guesses.iter().all(|guess| guess.alternatives.is_empty());
         if !is_legal || !fits || !is_plain || self.mistake.is_some() {
-            return (fits && is_plain).then(Vec::new);
+            return (fits && is_plain).then(Marks::default);
         }
-        let is_marked = self.marks(history, &model, is_register);
+        let Marks { is_dropped: is_marked, opened } = match droppable {
+            Droppable::Lists => self.cut_lists(history),
+            _ => {
+                let is_dropped = self.marks(history, &model, droppable == Droppable::Registers);
+                Marks { is_dropped, opened: Vec::new() }
+            }
+        };
         let has_ok = |is_read: bool| {
             let mut events = history.events().iter();
             events.any(|it| it.kind == EventKind::Ok && it.function.is_read() == is_read)
         };
-        let has_successes = has_ok(true) && has_ok(false) && success_gates(history).is_empty();
+        let has_successes = (has_ok(true) || self.has_transactions)
+            && has_ok(false)
+            && success_gates(history).is_empty();
         if is_marked.contains(&true) {
             let Model { named, note, .. } = model;
             let new = Earlier { named, note, meanings: Vec::new(), has_successes };
@@ -146,26 +206,45 @@ impl<'a> Parts<'a> {
             earlier.meanings.extend(new);
         }
         // The lines of a part are the positions that its events had before it was interpreted.
-        let mut is_dropped = vec![false; length];
-        for (position, is_marked) in subject.lines?.into_iter().zip(is_marked) {
-            is_dropped[position as usize] = is_marked;
+        let (mut is_dropped, positions) = (vec![false; length], subject.lines?);
+        for (position, is_marked) in positions.iter().zip(is_marked) {
+            is_dropped[*position as usize] = is_marked;
         }
-        Some(is_dropped)
+        Some(Marks {
+            is_dropped,
+            opened: opened.iter().map(|it| positions[*it as usize]).collect(),
+        })
     }
 
     /// Ends the reading as soon as the transactions are too many for the memory of the check.
-    fn check_size(&mut self, history: &History) -> Option<Vec<bool>> {
-        let values = history.values();
-        let first = history.events().first()?;
-        // Transactions with keys are judged key by key.
-        let has_key = values.pair(first.value).is_some_and(|(key, _)| values.list(key).is_none());
-        if has_key || !first.key.is_nil() {
-            return None;
+    /// Returns false if they have keys, because each key is then judged apart.
+    fn check_size(&mut self, history: &History) -> bool {
+        let (values, events) = (history.values(), history.events());
+        let has_key = |first: &Event| {
+            let in_value = values.pair(first.value).is_some_and(|it| values.list(it.0).is_none());
+            in_value || !first.key.is_nil()
+        };
+        if events.first().is_none_or(has_key) {
+            return false;
         }
-        if Isolation::least_bytes(history) > self.budget.bytes {
+        let new = events.get(self.measured.0..).unwrap_or_default();
+        self.measured = (events.len(), self.measured.1 + Isolation::least_bytes(new, values));
+        if self.measured.1 > self.budget.bytes {
             self.cut = Some(Cut::Memory);
         }
-        Some(Vec::new())
+        true
+    }
+
+    /// Marks the transactions of a legal history whose lists are finished.
+    fn cut_lists(&mut self, history: &History) -> Marks {
+        let cut = tribunal_checkers::Cut::of(history, history.len() as u32 / 2).unwrap_or_default();
+        let count = cut.is_dropped.iter().filter(|it| **it).count();
+        if count > 0 {
+            self.finished.extend(cut.keys.iter().map(|key| hash(*key, history)));
+            self.remained =
+                history.events().iter().filter(|it| it.kind == EventKind::Invoke).count() - count;
+        }
+        Marks { is_dropped: cut.is_dropped, opened: cut.opened }
     }
 
     /// Marks the invocations of a legal history that no longer matter.
@@ -208,12 +287,18 @@ impl<'a> Parts<'a> {
             let help = "state their form with --keyed, --no-keyed or --written, or give --window 0";
             self.mistake = Some((reason.to_owned(), help));
         }
-        let mut invocations = history.events().iter().filter(|it| it.kind == EventKind::Invoke);
+        let invocations = history.events().iter().filter(|it| it.kind == EventKind::Invoke);
+        let values = history.values();
+        let mut used = invocations.skip(self.remained).flat_map(|event| {
+            // Transactions without a key of their own have those of their steps.
+            let steps = values.list(event.value).filter(|_| self.remained > 0).unwrap_or_default();
+            let of_steps = steps.iter().filter_map(|step| values.list(*step)?.get(1).copied());
+            of_steps.chain((self.remained == 0).then_some(event.key))
+        });
         if !self.finished.is_empty()
-            && let Some(event) =
-                invocations.find(|it| self.finished.contains(&hash(it.key, history)))
+            && let Some(key) = used.find(|key| self.finished.contains(&hash(*key, history)))
         {
-            let key = history.values().show(event.key);
+            let key = values.show(key);
             let reason = format!("key {key} is used again after --keys-finish has dropped it");
             self.mistake = Some((reason, "leave that flag out, or give a larger --window"));
         }

@@ -18,8 +18,6 @@ use crate::store::bundle;
 use crate::store::bundle::BUNDLE_FILE;
 use crate::text::quoted;
 
-/// File in a run's folder with the operations of the clients.
-pub(super) const HISTORY_FILE: &str = "history.jsonl";
 /// Files that identify a folder as that of a run: a history alone may come from another tool.
 const RUN_FILES: [&str; 4] = ["run.json", "plan.json", BUNDLE_FILE, "ledger.jsonl"];
 /// Largest number of bytes that are read from the store's run log.
@@ -40,9 +38,9 @@ pub(super) struct Recorded {
 /// Folder of the run to which this history belongs; `None` if it belongs to no run.
 pub(super) fn folder_of(history: &Path) -> Option<RunFolder> {
     let path = history.canonicalize().ok()?;
-    let folder = path.parent().filter(|_| path.ends_with(HISTORY_FILE))?;
+    let folder = path.parent()?;
     let folder = RunFolder::find_history(folder, folder.to_str()?)?;
-    is_run(&folder).then_some(folder)
+    (path.ends_with(folder.history_name()) && is_run(&folder)).then_some(folder)
 }
 
 /// Whether the folder is that of a run. A folder with only a history may come from another tool.
@@ -117,7 +115,7 @@ impl Recorded {
             }
             _ => "",
         };
-        let history = self.folder.path().join(HISTORY_FILE);
+        let history = self.folder.path().join(self.folder.history_name());
         let help = format!(
             "restore the file; or check the changed history without its run: {} check - < {}",
             context.command,

@@ -55,7 +55,7 @@ impl Row {
                 verdict: Some(subject.trial.verdict),
                 exit: status.code(),
                 error: None,
-                operations: subject.record.history.calls().len() as u64 + subject.dropped,
+                operations: subject.record.history.operations() + subject.dropped,
                 time,
                 reasons: reasons(&subject.trial.gates),
                 warnings,

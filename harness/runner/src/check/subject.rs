@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{ErrorKind, Read};
 use std::path::Path;
 
-use tribunal_engine::RunFolder;
+use tribunal_engine::{RunFolder, StoreError};
 use tribunal_history::reading::{Format, Parsed, PartJudge, ReadError, ReadOptions};
 use tribunal_history::{
     Amendment, BugSet, Cause, Check, Claim, Environment, EventKind, History, Nanos, Plan, Record,
@@ -16,7 +16,7 @@ use super::doubts::{Cut, Losses};
 use super::guess::Guess;
 use super::jepsen::RESULTS_FILE;
 use super::recorded;
-use super::recorded::{HISTORY_FILE, Recorded};
+use super::recorded::Recorded;
 use super::targets::Target;
 use super::warnings::Warnings;
 use crate::context::Context;
@@ -36,7 +36,11 @@ pub(super) struct Reading<'a> {
     pub is_for_programs: bool,
     /// Judge of the parts of a file that belongs to no run.
     pub parts: Option<&'a mut dyn PartJudge>,
+    /// Reader of the record of a run.
+    pub record: RecordReader<'a>,
 }
+
+type RecordReader<'a> = &'a dyn Fn(&RunFolder, &Trial) -> Result<(Record, Vec<String>), StoreError>;
 
 /// History and its origin.
 #[derive(Debug)]
@@ -209,9 +213,12 @@ impl Subject {
                         Some(folder) if recorded::is_run(&folder) => {
                             of_run(folder, reading, warnings)
                         }
-                        Some(folder) => {
-                            of_file(&folder.path().join(HISTORY_FILE), &name, reading, warnings)
-                        }
+                        Some(folder) => of_file(
+                            &folder.path().join(folder.history_name()),
+                            &name,
+                            reading,
+                            warnings,
+                        ),
                         None => Err(failure),
                     },
                 }
@@ -256,7 +263,7 @@ fn out_of_time(name: &str) -> Failure {
 fn of_bytes(
     from: impl Read,
     name: &str,
-    Reading { options, limit, is_for_programs, parts }: Reading<'_>,
+    Reading { options, limit, is_for_programs, parts, .. }: Reading<'_>,
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
     let stop = &|| limit.is_over();
@@ -286,7 +293,7 @@ fn of_run(
     reading: Reading<'_>,
     warnings: &mut Warnings<'_>,
 ) -> Result<Subject, Failure> {
-    // The checkers of a run's claim need all operations.
+    // A run's claim judges its parts, not a model.
     let (options, reading) = (reading.options, Reading { parts: None, ..reading });
     let mut run = Recorded::of(folder, warnings);
     let change = run.find_change(warnings);
@@ -300,7 +307,7 @@ fn of_run(
         warnings.add(format!("{change} since the run"));
     }
     let subject = if options.keyed || options.lenient {
-        let history = folder.path().join(HISTORY_FILE);
+        let history = folder.path().join(folder.history_name());
         let of_file = of_file(&history, &history.display().to_string(), reading, warnings)?;
         // If the run's other files cannot be read, check the history without faults and node
         // events.
@@ -311,7 +318,7 @@ fn of_run(
         record.set_test(test);
         Subject { record, ..of_file }
     } else {
-        let (record, messages) = folder.record().map_err(|error| {
+        let (record, messages) = (reading.record)(&folder, &trial).map_err(|error| {
             let help = "check its history.jsonl with --lenient, which skips the damaged part";
             unreadable(error.to_string(), help)
         })?;

@@ -67,8 +67,9 @@ pub fn targets(context: &Context, words: &[String]) -> Result<Vec<Target>, Failu
     Ok(without_byproducts(context, found))
 }
 
-fn is_ours(folder: &Path) -> bool {
-    folder.join("history.jsonl").exists()
+/// Whether the folder has a history with the name that a run gives it.
+pub(super) fn is_ours(folder: &Path) -> bool {
+    tribunal_engine::HISTORY_FILES.iter().any(|name| folder.join(name).exists())
 }
 
 /// Files and run folders that match a pattern. Skips other folders.

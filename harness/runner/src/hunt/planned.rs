@@ -23,7 +23,7 @@ const SHRINK_MAX: Duration = Duration::from_secs(1_800);
 const RUNS_MAX: i64 = 1_000_000_000;
 
 /// Keys of `run` that mean nothing to a hunt.
-const OTHER_KEYS: [&str; 12] = [
+const OTHER_KEYS: [&str; 14] = [
     "schedule",
     "fault-interval",
     "fault-length",
@@ -33,6 +33,8 @@ const OTHER_KEYS: [&str; 12] = [
     "verify",
     "threshold",
     "keep-data",
+    "window",
+    "compress",
     "keep-all",
     "keep-failures",
     "shrink",

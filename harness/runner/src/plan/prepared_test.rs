@@ -43,6 +43,10 @@ pub struct PreparedTest {
     /// Whether `stop_on_violation` also judges the record so far. False only in the replay of a run
     /// that was made without that.
     pub(crate) judges_prefixes: bool,
+    /// Number of operations from which a live run drops those that no longer matter; 0 for never.
+    pub(crate) window: u64,
+    /// Whether the history is stored with gzip.
+    pub(crate) compresses: bool,
     /// Times that the load follows, if the run examines the client.
     pub(crate) timetable: Option<crate::doctor::Timetable>,
     /// Whether to simulate the plan again and compare the runs.
@@ -95,7 +99,7 @@ impl PreparedTest {
     }
 
     /// Whether the workload certainly writes no value twice. Every delete writes nil.
-    fn has_unique_values(&self) -> bool {
+    pub(crate) fn has_unique_values(&self) -> bool {
         let repeats =
             |mix: &UserMix| mix.values.is_some() || mix.functions.contains_key(&Function::Delete);
         self.own_workload().is_none() && !self.plan.mix.as_ref().is_some_and(repeats)

@@ -3,7 +3,8 @@
 use std::sync::atomic::AtomicU32;
 
 use serde::Serialize;
-use tribunal_engine::record_files;
+use tribunal_engine::{HISTORY_FILES, record_files};
+use tribunal_history::jsonl;
 use tribunal_history::{
     Bundle, Digest, Divergence, RunState, Status, StoredTrace, Verdict, with_thousands,
 };
@@ -106,13 +107,18 @@ fn compare(stored: &StoredRun, bundle: &Bundle, trace: &StoredTrace, now: &Repea
         changed.push(format!("{BUNDLE_FILE} was changed since the run"));
     }
     for (name, content) in record_files(&now.record) {
-        let Ok(recorded) = stored.folder.read_bytes(name) else {
+        let name = if HISTORY_FILES.contains(&name) { stored.folder.history_name() } else { name };
+        let Ok(mut recorded) = stored.folder.read_bytes(name) else {
             changed.push(format!("{name} is missing or cannot be read"));
             continue;
         };
         let bundled = bundle.files.iter().find(|file| file.name == name);
         if bundled.is_some_and(|bundled| bundled.digest != Digest::of(&recorded)) {
             changed.push(format!("{name} was changed since the run"));
+        }
+        if name == HISTORY_FILES[1] {
+            let history = jsonl::read(&recorded[..]).map(|it| it.history).unwrap_or_default();
+            recorded = jsonl::to_bytes(&history);
         }
         differences.extend(difference(&recorded, &content).map(|it| it.describe(name)));
     }

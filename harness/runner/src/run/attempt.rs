@@ -12,7 +12,7 @@ use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, drive_fitted}
 use tribunal_history::{Plan, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
 
-use super::{FinishedRun, post_run, run_options, trial};
+use super::{FinishedRun, memory, post_run, run_options, trial};
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
@@ -62,6 +62,10 @@ pub(crate) fn attempt_with(
     clusters::require_program(&prepared)?;
     let started = environment::wall_clock();
     let folder = new_folder(store, &started, &prepared.plan)?;
+    if prepared.compresses {
+        let created = folder.compress_history();
+        created.map_err(|error| environment_failure("cannot store the history", &error))?;
+    }
     let origin = Instant::now();
     let mut begun = trial::begun(folder.id(), &started, &prepared);
     begun.environment = environment::describe(&prepared.plan);
@@ -310,7 +314,7 @@ fn live(
         monitors: prepared.monitors(),
         stop_on_violation: prepared.stop_on_violation,
     };
-    drive_fitted(options, prepared.fitting.clone(), runtime.handle())
+    drive_fitted(options, prepared.fitting.clone(), memory::limits(prepared), runtime.handle())
 }
 
 /// Passes the progress of a live run to the observer, until the sender is dropped.

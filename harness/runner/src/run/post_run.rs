@@ -8,7 +8,9 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::Budget;
 use tribunal_cluster::{ClusterError, DISK_IS_FULL};
-use tribunal_engine::{Evidence, Obligations, RunFolder, RunOutput, judge_run, timed_log_lines};
+use tribunal_engine::{
+    Evidence, MemoryLimits, Obligations, RunFolder, RunOutput, judge_run, timed_log_lines,
+};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial};
 use tribunal_reports::{Grades, junit, render_graded_html, summary_markdown};
@@ -20,8 +22,9 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::PreparedTest;
 
-/// Time limit for all checkers together.
+/// Time limit for all checkers together, and the time that each event adds to it.
 const CHECK_LIMIT: Duration = Duration::from_secs(60);
+const CHECK_TIME_PER_EVENT: Duration = Duration::from_micros(20);
 /// Number of states for each key in a brief check.
 const BRIEF_STATES: u64 = 20_000;
 /// Largest number of characters of the nemesis in a file name.
@@ -44,6 +47,11 @@ pub(super) fn conclude(
     if !error.contains(DISK_IS_FULL) {
         run_output.record.log_matches =
             folder.fatal_lines(trial.fatal_texts.as_deref(), &run_output.record.faults);
+    }
+    let restored = folder.restore_doubted_keys(&mut run_output.record, trial.plan.time_limit);
+    run_output.harness_errors.extend(restored.err().map(|error| error.to_string()));
+    if let Some(row) = run_output.health.iter().find(|row| row.name == MemoryLimits::FULL) {
+        prepared.context.say(format!("warning: memory is full: {}; {}", row.figure, row.remedy));
     }
     let (mut trial, mut record) = judged(trial, prepared, run_output, interrupts);
     crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
@@ -106,15 +114,15 @@ fn judge_in_time(
 ) {
     let began = Instant::now();
     let interrupts_before = interrupts.load(Ordering::Relaxed);
-    let stop =
-        || began.elapsed() > CHECK_LIMIT || interrupts.load(Ordering::Relaxed) > interrupts_before;
+    let limit = CHECK_LIMIT + CHECK_TIME_PER_EVENT * record.history.len() as u32;
+    let stop = || began.elapsed() > limit || interrupts.load(Ordering::Relaxed) > interrupts_before;
     let is_checked = !evidence.is_cut_short;
     judge_run(
         trial,
         record,
         obligations,
         evidence,
-        &Budget { states, stop: &stop, ..Budget::DEFAULT },
+        &Budget { states, bytes: super::memory::check_bytes(), stop: &stop },
     );
     if is_checked {
         trial.timings.push(("check".into(), began.elapsed().into()));

@@ -67,7 +67,7 @@ const fn of_result(name: &'static str, kind: Kind, field: fn(&mut Settings) -> F
 }
 
 /// All keys.
-pub(super) static KEYS: [Key; 44] = [
+pub(super) static KEYS: [Key; 46] = [
     of_run("system", Kind::System, |it| Field::Text(&mut it.system)),
     of_run("maelstrom", Kind::Program, |it| Field::Text(&mut it.maelstrom)),
     of_run("workload", Kind::Name, |it| Field::Text(&mut it.workload)),
@@ -105,6 +105,8 @@ pub(super) static KEYS: [Key; 44] = [
     of_result("fail-on", Kind::Names, |it| Field::FailOn(&mut it.fail_on)),
     of_result("keep-data", Kind::Name, |it| Field::Text(&mut it.keep_data)),
     of_result("keep-failed-data", Kind::Name, |it| Field::Text(&mut it.keep_failed_data)),
+    of_result("window", Kind::Number, |it| Field::Count(&mut it.window)),
+    of_result("compress", Kind::Switch, |it| Field::Switch(&mut it.compress)),
     of_result("open", Kind::Switch, |it| Field::Switch(&mut it.open)),
     of_result("runs", Kind::Number, |it| Field::Count(&mut it.batch.runs)),
     of_result("jobs", Kind::Number, |it| Field::Count(&mut it.batch.jobs)),

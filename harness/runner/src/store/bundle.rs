@@ -8,18 +8,16 @@ pub(crate) use changes::changed_record;
 use std::io::Read;
 
 use serde::Deserialize;
-use tribunal_engine::{RunFolder, StoreError};
-use tribunal_history::{
-    Bundle, Digest, Plan, Program, Schedule, Status, StoredFile, StoredTrace, Trial,
-};
+use tribunal_engine::{HISTORY_FILES, RunFolder, StoreError};
+use tribunal_history::{Bundle, Digest, Plan, Program, Schedule, Status, StoredTrace, Trial};
 
 use crate::failure::Failure;
 
 /// Name of the bundle in a run's folder.
 pub(crate) const BUNDLE_FILE: &str = "bundle.json";
 /// Files whose digests the bundle contains.
-const DIGESTED_FILES: [&str; 5] =
-    ["plan.json", "test.json", "history.jsonl", "faults.jsonl", "nodes.jsonl"];
+const DIGESTED_FILES: [&str; 6] =
+    ["plan.json", "test.json", HISTORY_FILES[0], HISTORY_FILES[1], "faults.jsonl", "nodes.jsonl"];
 /// Number of bytes at the start of an executable that are searched for the linker's build id.
 const BUILD_ID_SEARCH_BYTES: u64 = 64 << 10;
 /// Entry among the formats of a run whose prefixes were judged, which decides where its load ends.
@@ -38,7 +36,7 @@ pub(crate) fn write(
 ) -> Result<(), StoreError> {
     let mut files = Vec::new();
     for name in DIGESTED_FILES.iter().filter(|name| folder.path().join(name).exists()) {
-        files.push(StoredFile::of(name, &folder.read_bytes(name)?));
+        files.push(changes::described(folder, name)?);
     }
     let mut formats = formats();
     formats.extend(stop_on_violation.then(|| (PREFIXES.to_owned(), 1)));

@@ -54,13 +54,13 @@ pub(super) fn keeps_its_name(checker: &str, anomaly: &str) -> bool {
 
 /// Whether the checker measures spans of time. It takes the end of a prefix for the end of every
 /// open span, so its violations last only when those around them have really ended.
-pub(super) fn measures_time(checker: &str) -> bool {
+pub(in crate::judge) fn measures_time(checker: &str) -> bool {
     ["ends-within", "one-at-a-time", "failure-detector", "listings", "dead-workers", "exclusive"]
         .contains(&checker)
 }
 
 /// Whether the checker judges the nodes. Other checkers without a promise are the caller's own,
 /// whatever their names.
-pub(super) fn is_of_nodes(checker: &str) -> bool {
+pub(in crate::judge) fn is_of_nodes(checker: &str) -> bool {
     ["no-crash", "one-leader", "failure-detector"].contains(&checker)
 }

@@ -1,7 +1,8 @@
 //! Shows the history so far to a [`PartJudge`], and drops the operations that it names.
 
 use super::Assembler;
-use crate::reading::{AfterPart, Parsed, PartJudge};
+use crate::ProcessId;
+use crate::reading::{AfterPart, Part, PartJudge};
 
 impl Assembler {
     /// Whether the history has grown enough for the next look of the judge.
@@ -19,18 +20,16 @@ impl Assembler {
 
     #[cold]
     fn end_part(&mut self, judge: &mut dyn PartJudge) -> bool {
-        let part = Parsed {
-            history: self.history.clone(),
-            warnings: Vec::new(),
-            notes: self.notes.clone(),
-            lines: (0..self.history.len() as u32).collect(),
-            is_cut: false,
-            faults: Vec::new(),
-            is_ours: self.is_ours,
+        let part = Part { history: &self.history, notes: &self.notes, is_ours: self.is_ours };
+        let AfterPart::Continue { is_dropped, opened, events } = judge.judge(part) else {
+            return false;
         };
-        let AfterPart::Continue { is_dropped, events } = judge.judge(part) else { return false };
         if is_dropped.contains(&true) {
-            let (rest, kept) = self.history.without(&is_dropped);
+            let (rest, kept) = self.history.thinned(&is_dropped, &mut |position| {
+                opened.binary_search(&position).ok()?;
+                self.next_temporary = self.next_temporary.checked_add(1)?;
+                Some(ProcessId(self.next_temporary - 1))
+            });
             let moved = |position: usize| kept.partition_point(|it| (*it as usize) < position);
             self.notes.dropped += (self.history.len() - rest.len()) as u64 / 2;
             self.lines = kept.iter().map(|position| self.lines[*position as usize]).collect();

@@ -4,6 +4,7 @@ use std::fmt::Write;
 use std::io::{self, Read};
 
 use super::*;
+use crate::reading::ahead::Division;
 use crate::reading::read::read_as;
 use crate::reading::stream::Readers;
 use crate::reading::{Format, Notes, Packing, ReadOptions};
@@ -13,9 +14,9 @@ const LAYOUTS: [Layout; 4] =
     [Layout::Edn, Layout::JsonLines, Layout::JsonObjects, Layout::JsonArray];
 
 /// Values that the direct reader must take, and values that it may leave, separated by `|`.
-const JSON_ORDINARY: &str = r#"null|0|7|-3|-0|2147483647|999999999999999999|9223372036854775807|9223372036854775808|1.50|4e2|true|false|""|"a"|"7"|"é"|"a\"\\\/\n\t\rb"|"n2"|"n+2"|"n0"|"n12"|"2024-01-31T12:00:00Z""#;
-const JSON_RARE: &str = r#"NaN|-Infinity|"\u00e9"|"\b"|007|+1|1.|nil|1"a"|'a'|"\x"|:a|(1)|[1,]|[,1]|[1 2]|{"a"}|{1:2}|{"a":1,}"#;
-const EDN_ORDINARY: &str = r#"nil|0|7|-3|+3|-0|017|0x1f|42N|4/6|1.50|2M|2147483647|9223372036854775808|true|null|nils|n3|x|-|a'b#|:a|:a/b|:é|:7|:n2|""|"a"|"7"|"é"|"a\"\\\n\tb"|#inst "2024-01-31T12:00:00Z""#;
+const JSON_ORDINARY: &str = r#"["r",0,null]|["w", 12345678, 123456789]|["append",7,[]]|["r",1]|null|0|7|-3|-0|2147483647|999999999999999999|9223372036854775807|9223372036854775808|1.50|4e2|true|false|""|"a"|"7"|"é"|"a\"\\\/\n\t\rb"|"n2"|"n+2"|"n0"|"n12"|"2024-01-31T12:00:00Z""#;
+const JSON_RARE: &str = r#"["r",01,2]|["r",1,nullx]|["w",1,2.]|NaN|-Infinity|"\u00e9"|"\b"|007|+1|1.|nil|1"a"|'a'|"\x"|:a|(1)|[1,]|[,1]|[1 2]|{"a"}|{1:2}|{"a":1,}"#;
+const EDN_ORDINARY: &str = r#"[:r 0 nil]|[:w 017 99999999]|[:append 1 2N]|[:r 1 nils]|[:ww 1 2]|nil|0|7|-3|+3|-0|017|0x1f|42N|4/6|1.50|2M|2147483647|9223372036854775808|true|null|nils|n3|x|-|a'b#|:a|:a/b|:é|:7|:n2|""|"a"|"7"|"é"|"a\"\\\n\tb"|#inst "2024-01-31T12:00:00Z""#;
 const EDN_RARE: &str = "::a|:|08|1x|\\a|##Inf|#_ 1 2|^:m 1|#\"a\"|#'a|#:a{:b 1}|#<A 1>|#a #b 1|#a #{1}|#object[A 0x1f \"a\"]|#object[A 0x1f \"A@1f\"]|\"a\nb\"|\"\\u00e9\"|\"\\7\"|1 ; c\n|{1}|[1)|1\\a|a^b c";
 
 /// Writer of random histories in one layout.
@@ -208,6 +209,59 @@ fn the_direct_reader_agrees_with_the_general_one() {
 #[ignore = "takes some minutes; run it when a reader changes"]
 fn the_direct_reader_agrees_on_many_files() {
     compare(50_000);
+}
+
+#[test]
+fn reading_ahead_gives_the_same_with_any_number_of_threads() {
+    for (layout, round) in LAYOUTS.into_iter().flat_map(|it| (0..40).map(move |round| (it, round)))
+    {
+        let mut writer =
+            Writer { random: Seed(round).random(), layout, is_ordinary: round % 2 == 0 };
+        let (mut random, entries) = (Seed(round).child("blocks").random(), writer.entries(60));
+        let (before, between, after) = match layout {
+            Layout::JsonArray => ("[", ",\n", "]"),
+            _ => ("", ["\n", "\r\n"][random.below(2) as usize], "\n"),
+        };
+        // Detection reads a whole buffer, and the blocks begin after it.
+        let (first, rest) = (&entries[0], entries[1..].join(between));
+        let mut rest = format!("{rest}{after}").into_bytes();
+        if round % 4 == 1 {
+            mutate(&mut rest, &mut random);
+            // The place of an error in zero bytes depends on the ends of the buffers.
+            rest.retain(|byte| *byte != 0);
+        }
+        let blanks = " ".repeat((1 << 16) - 2_000);
+        let bytes = [format!("{before}{first}{between}{blanks}").as_bytes(), &rest].concat();
+        let options = ReadOptions { lenient: round % 3 != 0, ..ReadOptions::default() };
+        let expected = observed(Readers::General, Pieces(&bytes, 1 << 16), &options);
+        for threads in [1, 3] {
+            let block_bytes = random.between(40, 2_000) as usize;
+            let division = Division { after_bytes: 0, block_bytes, threads: Some(threads) };
+            let found = observed(Readers::Divided(division), Pieces(&bytes, 700), &options);
+            assert_eq!(found, expected, "{layout:?} {round} {division:?}");
+        }
+    }
+}
+
+#[test]
+fn other_threads_parse_whole_blocks_of_transactions() {
+    let line = |number: u64| {
+        let (process, key, value) =
+            (number % 7, number * 7_919 % 10_000, 10_u64.pow(number as u32 % 11));
+        let entry = |kind, read: &str| {
+            let steps =
+                format!(r#"[["w",{key},{value}],["append", 0, {number}],["r",{key},{read}]]"#);
+            format!("\n{{\"process\":{process},\"type\":\"{kind}\",\"value\":{steps}}}")
+        };
+        entry("invoke", "null") + &entry("ok", ["0", "[1,2]", "-1", "\"a\""][number as usize % 4])
+    };
+    let bytes = ((0..12_000).map(line).collect::<String>() + "\n").into_bytes();
+    let mut block = Block { bytes: bytes.clone(), length: bytes.len() - 1, ..Block::default() };
+    parse_block(&mut block, Layout::JsonLines, false);
+    assert_eq!(block.entries.all.len(), 24_000);
+    let divided = Readers::Divided(Division { threads: Some(2), ..Division::USUAL });
+    let read = |readers| observed(readers, Pieces(&bytes, 50_000), &ReadOptions::default());
+    assert!(bytes.len() > 2 << 20 && read(divided).unwrap() == read(Readers::General).unwrap());
 }
 
 #[test]

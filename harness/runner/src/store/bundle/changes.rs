@@ -3,11 +3,12 @@
 use std::fs::File;
 use std::io::Read;
 
-use tribunal_engine::RunFolder;
+use tribunal_engine::{HISTORY_FILES, RunFolder, StoreError};
 use tribunal_history::{Bundle, Digest, StoredFile, with_thousands};
 
 /// Files of the record. `plan.json` is not among them, because `run.json` also contains the plan.
-const RECORD_FILES: [&str; 4] = ["history.jsonl", "faults.jsonl", "nodes.jsonl", "test.json"];
+const RECORD_FILES: [&str; 5] =
+    [HISTORY_FILES[0], HISTORY_FILES[1], "faults.jsonl", "nodes.jsonl", "test.json"];
 /// Block size for reading files.
 const BLOCK_BYTES: usize = 1 << 16;
 
@@ -21,6 +22,17 @@ pub(crate) fn changed_record(folder: &RunFolder, bundle: &Bundle) -> Option<Stri
 pub fn change_since_run(folder: &RunFolder) -> Option<String> {
     let bundle = super::read(folder).ok().filter(Bundle::is_as_sealed)?;
     Some(format!("{} since the run", changed_record(folder, &bundle)?))
+}
+
+/// Size and digest of a file, which may be larger than memory.
+pub(super) fn described(folder: &RunFolder, name: &str) -> Result<StoredFile, StoreError> {
+    let path = folder.path().join(name);
+    let describe = |file: File| {
+        let bytes = file.metadata()?.len();
+        Ok(StoredFile { name: name.to_owned(), bytes, digest: digest(file, bytes)? })
+    };
+    let unreadable = |source| StoreError::Read { what: path.display().to_string(), source };
+    File::open(&path).and_then(describe).map_err(unreadable)
 }
 
 /// Description of the difference between a file and its digest, as `…/history.jsonl was cut`.

@@ -44,10 +44,10 @@ pub(super) fn is_running(run: &OpenFolder, now: SystemTime) -> bool {
         let age = |time| now.duration_since(time).unwrap_or_else(|ahead| ahead.duration());
         written.is_ok_and(|time| age(time) < QUIET_MAX)
     };
-    is_recent("run.json") || is_recent("history.jsonl")
+    is_recent("run.json") || tribunal_engine::HISTORY_FILES.into_iter().any(is_recent)
 }
 
-/// Time of the last complete event in a run's history.
+/// Time of the last complete event in a run's history; `None` if that is compressed.
 pub(super) fn progress(run: &OpenFolder) -> Option<Nanos> {
     #[derive(Deserialize)]
     struct Event {

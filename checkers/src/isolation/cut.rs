@@ -1,0 +1,109 @@
+//! Transactions on lists that no later event can make relevant, so that a check may drop them.
+//!
+//! The proof is in `docs/checkers/online.md`, under *Dropping transactions*.
+
+use tribunal_history::sorted::Sort;
+use tribunal_history::{History, ValueId};
+
+use super::groups::NONE;
+use super::reads::Reads;
+use super::transactions::{Datatype, Ending, Transactions};
+
+/// Rank of the steps whose order on their key is not known. Each may come before every other.
+const UNORDERED: u32 = u32::MAX;
+
+/// Division of a history into a *past* and a *rest*, with no dependency from the rest to the past.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Cut {
+    /// For each position, whether the transaction that was invoked there can be dropped.
+    pub is_dropped: Vec<bool>,
+    /// Positions of the invocations of the past whose appends the rest has read, in order. These
+    /// transactions must stay, with an unknown outcome and each in a process of its own.
+    pub opened: Vec<u32>,
+    /// Keys of the past, which no later transaction may use.
+    pub keys: Vec<ValueId>,
+}
+
+impl Cut {
+    /// Largest past of a history of `list-append`, given that a key is finished if no transaction
+    /// uses it that is open or was invoked at position `recent` or later. `None` for other
+    /// histories.
+    ///
+    /// The history so far must have the level. Whichever events follow on the other keys, it then
+    /// has the level with the past exactly if it does without. O(steps × log steps).
+    pub fn of(history: &History, recent: u32) -> Option<Cut> {
+        let all =
+            Transactions::read(history, history.calls(), Datatype::List, ValueId::NIL).ok()?;
+        let reads = Reads::of(&all).ok()?;
+        let is_in_rest = rest(&all, &reads, recent);
+        let mut is_read = vec![false; all.calls.len()];
+        let mut cut = Cut { is_dropped: vec![false; history.len()], ..Cut::default() };
+        for (number, key) in (0..).zip(&all.keys) {
+            let steps = all.by_key.get(number).iter().copied();
+            let is_of_rest = |step: &u32| is_in_rest[all.txn(*step) as usize];
+            let seen = steps.clone().filter(is_of_rest).filter(|step| !all.step(*step).is_write);
+            let longest = seen.map(|read| all.list(read).len()).max().unwrap_or(0);
+            let mut of_past = steps.filter(|step| !is_of_rest(step)).peekable();
+            cut.keys.extend(of_past.peek().map(|_| *key));
+            for append in of_past.filter(|it| (reads.position[*it as usize] as usize) < longest) {
+                is_read[all.txn(append) as usize] = true;
+            }
+        }
+        for (txn, call) in all.calls.iter().enumerate().filter(|(txn, _)| !is_in_rest[*txn]) {
+            match is_read[txn] {
+                true => cut.opened.push(call.invoked),
+                false => cut.is_dropped[call.invoked as usize] = true,
+            }
+        }
+        Some(cut)
+    }
+}
+
+/// Place of a step among those on its key; `None` if it orders nothing.
+fn rank(all: &Transactions<'_>, reads: &Reads, number: u32) -> Option<u32> {
+    let (step, position) = (all.step(number), reads.position[number as usize]);
+    match (step.is_write, step.ending) {
+        _ if reads.keys[step.key as usize].fork != NONE => Some(UNORDERED),
+        (true, _) if position != NONE => Some(2 * position + 1),
+        (true, Ending::Ok | Ending::Info) => Some(UNORDERED),
+        (false, Ending::Ok) => Some(2 * all.list(number).len() as u32),
+        _ => None,
+    }
+}
+
+/// Whether each transaction uses a key that is not finished, or may come after one that does.
+fn rest(all: &Transactions<'_>, reads: &Reads, recent: u32) -> Vec<bool> {
+    let mut is_in_use = vec![false; all.keys.len()];
+    let mut waiting = Vec::new();
+    for (txn, call) in (0..).zip(&all.calls) {
+        if call.invoked >= recent || call.completed_at.is_none() {
+            all.steps_of(txn).for_each(|step| is_in_use[all.step(step).key as usize] = true);
+            waiting.push(txn);
+        }
+    }
+    waiting.extend(all.steps.iter().filter(|it| is_in_use[it.key as usize]).map(|it| it.txn));
+    // For each key, rank and transaction of the steps that are not yet known to be of the rest.
+    let mut ranked = vec![Vec::new(); all.keys.len()];
+    for (number, step) in (0..).zip(&all.steps).filter(|(_, it)| !is_in_use[it.key as usize]) {
+        ranked[step.key as usize].extend(rank(all, reads, number).map(|rank| (rank, step.txn)));
+    }
+    ranked.iter_mut().for_each(|steps: &mut Vec<(u32, u32)>| steps.sort_ascending());
+    let (mut is_in_rest, mut first_later) = (vec![false; all.calls.len()], all.len());
+    while let Some(txn) = waiting.pop() {
+        if std::mem::replace(&mut is_in_rest[txn as usize], true) {
+            continue;
+        }
+        while first_later > 0 && all.call(first_later - 1).invoked > all.call(txn).completed {
+            first_later -= 1;
+            waiting.push(first_later);
+        }
+        for step in all.steps_of(txn) {
+            let Some(own) = rank(all, reads, step) else { continue };
+            let of_key = &mut ranked[all.step(step).key as usize];
+            let earlier = of_key.partition_point(|(rank, _)| *rank <= own && *rank != UNORDERED);
+            waiting.extend(of_key.drain(earlier..).map(|(_, txn)| txn));
+        }
+    }
+    is_in_rest
+}

@@ -1,0 +1,71 @@
+//! Division of the work on a long history between threads. The shares depend only on the history,
+//! so no result depends on the number of threads.
+
+use std::ops::Range;
+use std::sync::atomic::{AtomicU32, Ordering};
+
+/// Number of steps from which work is divided.
+const STEPS_MIN: usize = 1 << 16;
+/// Number of shares of a long history.
+const SHARES: usize = 8;
+
+/// Consecutive parts of `0..count`, at least one, in a history of this many steps.
+pub(super) fn ranges(count: usize, steps: usize) -> Vec<Range<usize>> {
+    let shares = if steps < STEPS_MIN { 1 } else { SHARES };
+    (0..shares).map(|share| count * share / shares..count * (share + 1) / shares).collect()
+}
+
+/// Results of `work` for each share, in order.
+pub(super) fn in_parallel<S: Send, T: Send>(
+    mut shares: Vec<S>,
+    work: &(dyn Fn(S) -> T + Sync),
+) -> Vec<T> {
+    if shares.len() < 2 {
+        return shares.pop().map(work).into_iter().collect();
+    }
+    let later = shares.split_off(shares.len() / 2);
+    let (mut first, mut second) =
+        rayon::join(|| in_parallel(shares, work), || in_parallel(later, work));
+    first.append(&mut second);
+    first
+}
+
+/// Calls both functions; at the same time in a history of this many steps, if that is long.
+pub(super) fn both(steps: usize, one: &mut (dyn FnMut() + Send), other: &mut (dyn FnMut() + Send)) {
+    if steps < STEPS_MIN {
+        one();
+        other();
+    } else {
+        rayon::join(one, other);
+    }
+}
+
+/// Numbers that threads fill in. No two threads use the same place.
+#[derive(Default)]
+pub(super) struct Column(Vec<AtomicU32>);
+
+impl Column {
+    pub(super) fn filled(length: usize, number: u32) -> Column {
+        Column(vec![number; length].into_iter().map(AtomicU32::new).collect())
+    }
+
+    /// Number at a place; `None` beyond the end.
+    #[inline(always)]
+    pub(super) fn find(&self, place: u32) -> Option<u32> {
+        Some(self.0.get(place as usize)?.load(Ordering::Relaxed))
+    }
+
+    #[inline(always)]
+    pub(super) fn get(&self, place: u32) -> u32 {
+        self.0[place as usize].load(Ordering::Relaxed)
+    }
+
+    #[inline(always)]
+    pub(super) fn set(&self, place: u32, number: u32) {
+        self.0[place as usize].store(number, Ordering::Relaxed);
+    }
+
+    pub(super) fn into_numbers(self) -> Vec<u32> {
+        self.0.into_iter().map(AtomicU32::into_inner).collect()
+    }
+}

@@ -1,0 +1,157 @@
+//! Reads the record of a long run in parts, and keeps only the operations that are needed.
+
+use tribunal_checkers::Budget;
+use tribunal_history::reading::{AfterPart, Part, PartJudge};
+use tribunal_history::{Check, Dropped, Event, EventKind, History, Nanos, Phase, Record, Trial};
+
+use super::{RunFolder, StoreError};
+use crate::judge::Window;
+
+/// Number of events that are read at a time, and that a page has on each side of a violation.
+const PART_EVENTS: u32 = 1 << 18;
+
+/// Record, with warnings about missing parts.
+type Read = Result<(Record, Vec<String>), StoreError>;
+
+impl RunFolder {
+    /// As [`RunFolder::record`], for showing the run. If the run dropped operations from memory,
+    /// the history has those of its first counterexample, those around it, and the last ones.
+    ///
+    /// # Errors
+    /// As [`RunFolder::record`].
+    pub fn shown_record(&self, trial: &Trial) -> Read {
+        if !trial.health.iter().any(|row| row.name == Check::DROPPED) {
+            return self.record();
+        }
+        let witness = trial.violations().find_map(|finding| finding.witness.as_ref());
+        let shown: Vec<u32> =
+            witness.iter().flat_map(|it| &it.operations).map(|it| it.index).collect();
+        let (middle, until) = (shown.last().copied(), end_of_load(trial));
+        self.record_with(trial.plan.time_limit, &|history, position, event| {
+            let number = history.number_of(position);
+            position + PART_EVENTS >= history.len() as u32
+                || event.time >= until
+                || middle.is_some_and(|middle| middle.abs_diff(number) < PART_EVENTS)
+                || shown.contains(&number)
+        })
+    }
+
+    /// As [`RunFolder::record`], without the operations that `window` drops, for judging the run.
+    ///
+    /// # Errors
+    /// As [`RunFolder::record`].
+    #[doc(hidden)]
+    pub fn judged_record(&self, trial: &Trial, window: Window, budget: &Budget<'_>) -> Read {
+        let (record, until) = (self.record_of_faults()?, end_of_load(trial));
+        let mut judging = Judging { window, record, until, budget };
+        let (mut record, warnings) = self.record_in_parts(Some(&mut judging))?;
+        record.history.set_dropped(judging.window.dropped().clone());
+        self.restore_doubted_keys(&mut record, trial.plan.time_limit)?;
+        Ok((record, warnings))
+    }
+
+    /// Gives a history that lacks operations all those of the keys on which a value was seen that
+    /// it does not write. `load` is the planned length of the load.
+    ///
+    /// # Errors
+    /// As [`RunFolder::record`].
+    #[doc(hidden)]
+    pub fn restore_doubted_keys(&self, record: &mut Record, load: Nanos) -> Result<(), StoreError> {
+        let kept = &record.history;
+        let keys = kept.dropped().map(|_| Window::keys_in_doubt(kept)).unwrap_or_default();
+        if !keys.is_empty() {
+            let (restored, _) = self.record_with(load, &|history, position, event| {
+                kept.position_of(history.number_of(position)).is_some()
+                    || keys.contains(&history.value(event.key))
+            })?;
+            record.history = restored.history;
+        }
+        Ok(())
+    }
+
+    /// Record with the operations whose invocations `keeps` accepts.
+    fn record_with(&self, load: Nanos, keeps: Keeps<'_>) -> Read {
+        let (record, dropped) = (self.record_of_faults()?, Dropped::new(load));
+        let mut choosing = Choosing { keeps, record, dropped };
+        let (mut record, warnings) = self.record_in_parts(Some(&mut choosing))?;
+        let is_dropped = choosing.marks(std::mem::take(&mut record.history));
+        record.history = choosing.record.history.without(&is_dropped).0;
+        record.history.set_dropped(choosing.dropped);
+        Ok((record, warnings))
+    }
+
+    fn record_of_faults(&self) -> Result<Record, StoreError> {
+        Ok(Record { faults: self.faults(&mut Vec::new())?, ..Record::default() })
+    }
+}
+
+fn end_of_load(trial: &Trial) -> Nanos {
+    let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
+    load.and_then(|span| span.ended).unwrap_or(Nanos::MAX)
+}
+
+/// Whether the operation stays that this event at this position of the history so far invokes.
+type Keeps<'a> = &'a dyn Fn(&History, u32, &Event) -> bool;
+
+/// Drops operations without judging them.
+struct Choosing<'a> {
+    keeps: Keeps<'a>,
+    /// The faults, and the last part.
+    record: Record,
+    dropped: Dropped,
+}
+
+impl Choosing<'_> {
+    /// Marks and counts the operations of a part that go.
+    fn marks(&mut self, mut history: History) -> Vec<bool> {
+        history.set_dropped(self.dropped.clone());
+        let goes = |(position, event): (u32, &Event)| {
+            event.kind == EventKind::Invoke && !(self.keeps)(&history, position, event)
+        };
+        let is_dropped: Vec<bool> = (0..).zip(history.events()).map(goes).collect();
+        self.record.history = history;
+        self.dropped.add(&self.record, &is_dropped);
+        is_dropped
+    }
+}
+
+impl PartJudge for Choosing<'_> {
+    fn first_length(&self) -> usize {
+        2 * PART_EVENTS as usize
+    }
+
+    fn judge(&mut self, part: Part<'_>) -> AfterPart {
+        let is_dropped = self.marks(part.history().clone());
+        let kept = is_dropped.len().saturating_sub(2 * is_dropped.iter().filter(|it| **it).count());
+        AfterPart::Continue {
+            is_dropped,
+            opened: Vec::new(),
+            events: kept.max(PART_EVENTS as usize),
+        }
+    }
+}
+
+/// Drops the operations that a window names.
+struct Judging<'a> {
+    window: Window,
+    /// The faults, and the last part.
+    record: Record,
+    until: Nanos,
+    budget: &'a Budget<'a>,
+}
+
+impl PartJudge for Judging<'_> {
+    fn first_length(&self) -> usize {
+        self.window.first_length()
+    }
+
+    fn judge(&mut self, part: Part<'_>) -> AfterPart {
+        self.record.history = part.history().clone();
+        let judged = self.window.judge(&self.record, self.until, self.budget);
+        AfterPart::Continue {
+            is_dropped: judged.is_dropped,
+            opened: Vec::new(),
+            events: judged.events,
+        }
+    }
+}
