@@ -82,10 +82,10 @@ fn rest(all: &Transactions<'_>, reads: &Reads, recent: u32) -> Vec<bool> {
             waiting.push(txn);
         }
     }
-    waiting.extend(all.steps.iter().filter(|it| is_in_use[it.key as usize]).map(|it| it.txn));
+    waiting.extend(all.each_step().filter(|it| is_in_use[it.key as usize]).map(|it| it.txn));
     // For each key, rank and transaction of the steps that are not yet known to be of the rest.
     let mut ranked = vec![Vec::new(); all.keys.len()];
-    for (number, step) in (0..).zip(&all.steps).filter(|(_, it)| !is_in_use[it.key as usize]) {
+    for (number, step) in (0..).zip(all.each_step()).filter(|(_, it)| !is_in_use[it.key as usize]) {
         ranked[step.key as usize].extend(rank(all, reads, number).map(|rank| (rank, step.txn)));
     }
     ranked.iter_mut().for_each(|steps: &mut Vec<(u32, u32)>| steps.sort_ascending());

@@ -3,11 +3,11 @@
 use std::ops::Range;
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::Sort;
+use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::anomaly::{Anomalies, Anomaly};
 use super::groups::NONE;
-use super::shares::{Column, both, in_parallel, ranges};
+use super::shares::{Bits, Column, both, in_parallel, ranges};
 use super::transactions::{Datatype, Ending, Origin, Transactions};
 use crate::Malformed;
 use crate::models::text::bad_argument;
@@ -34,11 +34,10 @@ pub(super) struct Reads {
     pub also_seen: Vec<(u32, u32)>,
     /// Version that was read and last write of each transaction in a lost update, sorted.
     pub lost: Vec<(u32, u32)>,
-    /// For each write, the next write of the same transaction to the same key, or [`NONE`].
-    pub next_own: Vec<u32>,
-    /// For each write, the last write of the first transaction that read it and wrote the key.
-    /// Otherwise [`NONE`].
-    pub updated_by: Vec<u32>,
+    /// Writes after which their transaction writes the same key again.
+    intermediate: Bits,
+    /// Writes, each with the last write of the first transaction that read it and wrote the key.
+    pub updates: Vec<(u32, u32)>,
     /// For each append, its position in the longest list of its key, or [`NONE`].
     pub position: Vec<u32>,
     pub keys: Vec<KeyReads>,
@@ -50,7 +49,8 @@ pub(super) struct Reads {
 /// Results of the reads of one key.
 #[derive(Clone, Copy)]
 pub(super) struct KeyReads {
-    /// As [`Reads::updated_by`], for the initial value.
+    /// Last write of the first transaction that read the initial value and wrote the key, or
+    /// [`NONE`].
     pub initial_updated_by: u32,
     /// Read with the longest list, or [`NONE`].
     pub longest: u32,
@@ -59,11 +59,9 @@ pub(super) struct KeyReads {
 }
 
 /// Parts of [`Reads`] with a place for each step.
-#[derive(Default)]
 struct Columns {
     source: Column,
-    next_own: Column,
-    updated_by: Column,
+    intermediate: Bits,
     position: Column,
     /// For each append, the last read whose list was found to contain it.
     listed_by: Column,
@@ -74,6 +72,7 @@ struct Columns {
 struct Share {
     also_seen: Vec<(u32, u32)>,
     lost: Vec<(u32, u32)>,
+    updates: Vec<(u32, u32)>,
     keys: Vec<KeyReads>,
     /// Transactions of unknown outcome that a read saw.
     seen: Vec<u32>,
@@ -90,6 +89,8 @@ struct Resolver<'a> {
     writes: Vec<(ValueId, Ending, u32)>,
     /// Place in `writes` of the last value that was looked up.
     last_found: usize,
+    /// [`Reads::updates`] of the key.
+    updated_by: SortedMap<u32, u32>,
     /// Write of each element of the longest list; [`NONE`] for garbage.
     order: Vec<u32>,
 }
@@ -100,20 +101,13 @@ impl Reads {
     /// # Errors
     /// If two writes to a key have the same value, and neither failed.
     pub(super) fn of(all: &Transactions<'_>) -> Result<Reads, Malformed> {
-        let (steps, mut columns, mut committed) = (all.steps.len(), Columns::default(), Vec::new());
+        let (steps, mut source, mut committed) = (all.steps.len(), Column::default(), Vec::new());
+        both(steps, &mut || source = Column::filled(steps, NONE), &mut || {
+            committed = all.calls.iter().map(|call| call.result().is_some()).collect();
+        });
         let appends = if all.datatype == Datatype::List { steps } else { 0 };
-        let Columns { source, next_own, updated_by, position, listed_by } = &mut columns;
-        both(
-            steps,
-            &mut || {
-                [*source, *next_own, *position] =
-                    [steps, steps, appends].map(|it| Column::filled(it, NONE));
-            },
-            &mut || {
-                [*updated_by, *listed_by] = [steps, appends].map(|it| Column::filled(it, NONE));
-                committed = all.calls.iter().map(|call| call.result().is_some()).collect();
-            },
-        );
+        let [position, listed_by] = [appends; 2].map(|it| Column::filled(it, NONE));
+        let columns = Columns { source, intermediate: Bits::below(steps), position, listed_by };
         let shares = in_parallel(ranges(all.keys.len(), steps), &|keys| {
             Resolver::resolve(all, &columns, keys)
         });
@@ -121,8 +115,8 @@ impl Reads {
             source: columns.source.into_numbers(),
             also_seen: Vec::new(),
             lost: Vec::new(),
-            next_own: columns.next_own.into_numbers(),
-            updated_by: columns.updated_by.into_numbers(),
+            intermediate: columns.intermediate,
+            updates: Vec::new(),
             position: columns.position.into_numbers(),
             keys: Vec::with_capacity(all.keys.len()),
             committed,
@@ -132,6 +126,7 @@ impl Reads {
             let share = share?;
             reads.also_seen.extend(share.also_seen);
             reads.lost.extend(share.lost);
+            reads.updates.extend(share.updates);
             reads.keys.extend(share.keys);
             share.seen.iter().for_each(|txn| reads.committed[*txn as usize] = true);
             reads.anomalies.extend(share.anomalies);
@@ -152,7 +147,7 @@ impl Reads {
     /// Whether the step is the last write of a committed transaction to its key.
     pub(super) fn is_final_write(&self, all: &Transactions<'_>, step: u32) -> bool {
         let it = all.step(step);
-        it.is_write && self.committed[it.txn as usize] && self.next_own[step as usize] == NONE
+        it.is_write && self.committed[it.txn as usize] && !self.intermediate.has(step)
     }
 }
 
@@ -164,11 +159,14 @@ impl Resolver<'_> {
     ) -> Result<Share, Malformed> {
         let key = KeyReads { initial_updated_by: NONE, longest: NONE, fork: NONE };
         let (share, writes, order) = (Share::default(), Vec::new(), Vec::new());
-        let mut resolver = Resolver { all, columns, share, key, writes, last_found: 0, order };
+        let updated_by = SortedMap::new();
+        let mut resolver =
+            Resolver { all, columns, share, key, writes, last_found: 0, updated_by, order };
         for number in keys {
             resolver.key = key;
             resolver.resolve_key(all.by_key.get(number as u32))?;
             resolver.share.keys.push(resolver.key);
+            resolver.share.updates.extend(std::mem::take(&mut resolver.updated_by));
         }
         Ok(resolver.share)
     }
@@ -178,9 +176,7 @@ impl Resolver<'_> {
     fn fetch(&self, steps: &[u32]) {
         let mut sum = 0;
         for &step in &steps[..steps.len().min(FETCHED_MAX)] {
-            sum ^= self.all.txn(step)
-                ^ self.columns.next_own.get(step)
-                ^ self.columns.source.get(step);
+            sum ^= self.all.txn(step) ^ self.columns.source.get(step);
         }
         std::hint::black_box(sum);
     }
@@ -208,7 +204,7 @@ impl Resolver<'_> {
             let step = all.step(number);
             if step.is_write {
                 if before != NONE && all.txn(before) == step.txn {
-                    self.columns.next_own.set(before, number);
+                    self.columns.intermediate.add(before);
                 }
                 before = number;
                 self.writes.push((step.value, step.ending, number));
@@ -306,7 +302,7 @@ impl Resolver<'_> {
             self.columns.position.set(write, position);
         }
         for &(.., earlier) in &self.writes {
-            let (write, position) = (self.columns.next_own.get(earlier), &self.columns.position);
+            let (write, position) = (self.next_write(earlier), &self.columns.position);
             if write != NONE && position.get(write) < position.get(earlier) {
                 self.share.anomalies.add(Anomaly::SkippedAppend { read, earlier, write });
             }
@@ -357,9 +353,12 @@ impl Resolver<'_> {
     }
 
     fn record_update(&mut self, source: u32, write: u32) {
-        match self.columns.updated_by.find(source).unwrap_or(self.key.initial_updated_by) {
-            NONE if source == INITIAL => self.key.initial_updated_by = write,
-            NONE => self.columns.updated_by.set(source, write),
+        let updated_by = match source {
+            INITIAL => &mut self.key.initial_updated_by,
+            _ => self.updated_by.entry(source).or_insert(NONE),
+        };
+        match *updated_by {
+            NONE => *updated_by = write,
             first => {
                 self.share.anomalies.add(Anomaly::LostUpdate { source, first, second: write });
                 self.share.lost.extend([(source, first), (source, write)]);
@@ -367,10 +366,16 @@ impl Resolver<'_> {
         }
     }
 
+    /// Next write of the same transaction to the same key; [`NONE`] if there is none.
+    #[inline(always)]
+    fn next_write(&self, write: u32) -> u32 {
+        if self.columns.intermediate.has(write) { self.all.next_write(write) } else { NONE }
+    }
+
     /// Returns `source` unless it is an intermediate write, and then [`NONE`].
     #[inline(always)]
     fn final_source(&mut self, read: u32, source: u32) -> u32 {
-        let later = self.columns.next_own.find(source).unwrap_or(NONE);
+        let later = self.next_write(source);
         if later == NONE {
             return source;
         }

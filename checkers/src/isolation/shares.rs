@@ -49,12 +49,6 @@ impl Column {
         Column(vec![number; length].into_iter().map(AtomicU32::new).collect())
     }
 
-    /// Number at a place; `None` beyond the end.
-    #[inline(always)]
-    pub(super) fn find(&self, place: u32) -> Option<u32> {
-        Some(self.0.get(place as usize)?.load(Ordering::Relaxed))
-    }
-
     #[inline(always)]
     pub(super) fn get(&self, place: u32) -> u32 {
         self.0[place as usize].load(Ordering::Relaxed)
@@ -67,5 +61,25 @@ impl Column {
 
     pub(super) fn into_numbers(self) -> Vec<u32> {
         self.0.into_iter().map(AtomicU32::into_inner).collect()
+    }
+}
+
+/// Set of numbers below a limit, to which threads add.
+pub(super) struct Bits(Column);
+
+impl Bits {
+    pub(super) fn below(limit: usize) -> Bits {
+        Bits(Column::filled(limit.div_ceil(32), 0))
+    }
+
+    pub(super) fn add(&self, number: u32) {
+        self.0.0[number as usize / 32].fetch_or(1 << (number % 32), Ordering::Relaxed);
+    }
+
+    /// False also for a number beyond the limit.
+    #[inline(always)]
+    pub(super) fn has(&self, number: u32) -> bool {
+        let Some(word) = self.0.0.get(number as usize / 32) else { return false };
+        word.load(Ordering::Relaxed) >> (number % 32) & 1 == 1
     }
 }

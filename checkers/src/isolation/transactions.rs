@@ -1,5 +1,6 @@
 //! Transactions of a history, with their steps in one array.
 
+mod packed;
 mod reading;
 
 use std::ops::Range;
@@ -7,6 +8,7 @@ use std::ops::Range;
 use tribunal_history::{Call, History, ValueId, Values};
 
 use super::groups::{Groups, NONE};
+use packed::Packed;
 
 /// Kind of value that each key has.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +59,7 @@ pub(super) struct Transactions<'a> {
     /// Value of a register that nobody has written.
     pub initial: ValueId,
     pub calls: Vec<Call>,
-    pub steps: Vec<Step>,
+    pub steps: Vec<Packed>,
     /// First step of each transaction, and the number of all steps.
     starts: Vec<u32>,
     /// Key with each number.
@@ -98,7 +100,7 @@ impl<'a> Transactions<'a> {
             starts: (0..=calls.len() as u32).map(start).collect(),
             by_key: Groups::of(keys.len(), &pairs),
             calls,
-            steps,
+            steps: steps.into_iter().map(Packed::of).collect(),
             keys,
             reported: Vec::new(),
             has_predicates: true,
@@ -112,13 +114,18 @@ impl<'a> Transactions<'a> {
 
     #[inline(always)]
     pub(super) fn step(&self, step: u32) -> Step {
-        self.steps[step as usize]
+        self.steps[step as usize].step()
+    }
+
+    /// All steps, in order.
+    pub(super) fn each_step(&self) -> impl Iterator<Item = Step> {
+        self.steps.iter().map(|packed| packed.step())
     }
 
     /// Transaction of a step.
     #[inline(always)]
     pub(super) fn txn(&self, step: u32) -> u32 {
-        self.steps[step as usize].txn
+        self.step(step).txn
     }
 
     #[inline(always)]
@@ -142,6 +149,13 @@ impl<'a> Transactions<'a> {
     pub(super) fn last_write(&self, txn: u32, key: u32) -> u32 {
         let writes = self.steps_on(txn, key).iter().rev().find(|step| self.step(**step).is_write);
         writes.copied().unwrap_or(NONE)
+    }
+
+    /// Next write of the same transaction to the same key; [`NONE`] if there is none.
+    pub(super) fn next_write(&self, step: u32) -> u32 {
+        let own = self.steps_on(self.txn(step), self.step(step).key);
+        let mut later = own[own.partition_point(|it| *it <= step)..].iter().copied();
+        later.find(|it| self.step(*it).is_write).unwrap_or(NONE)
     }
 
     /// Elements of the list that a read returned.

@@ -40,6 +40,11 @@ impl Versions {
         };
         let mut is_update = vec![false; all.steps.len()];
         reads.lost.iter().for_each(|(_, write)| is_update[*write as usize] = follows_updates);
+        let has_chains = follows_updates && all.datatype == Datatype::Register;
+        let mut updated_by = vec![NONE; if has_chains { all.steps.len() } else { 0 }];
+        for &(write, update) in reads.updates.iter().filter(|_| has_chains) {
+            updated_by[write as usize] = update;
+        }
         // For each write, the chain that it ends.
         let mut ends = vec![NONE; all.steps.len()];
         let mut last_reads = Vec::new();
@@ -48,7 +53,9 @@ impl Versions {
             versions.key_starts.push(first);
             match all.datatype {
                 Datatype::List => versions.add_list(all, reads, key),
-                Datatype::Register => versions.add_register(all, reads, key, &mut is_update),
+                Datatype::Register => {
+                    versions.add_register(all, reads, key, &updated_by, &mut is_update)
+                }
             }
             let mut end = versions.writes.len();
             let mut initial_ends = NONE;
@@ -110,6 +117,7 @@ impl Versions {
         all: &Transactions<'_>,
         reads: &Reads,
         key: u32,
+        updated_by: &[u32],
         is_update: &mut [bool],
     ) {
         let steps = all.by_key.get(key);
@@ -117,7 +125,7 @@ impl Versions {
         let updated_by = |write: u32| match write {
             _ if !follows_updates => NONE,
             INITIAL => reads.keys[key as usize].initial_updated_by,
-            _ => reads.updated_by[write as usize],
+            _ => updated_by[write as usize],
         };
         for update in steps.iter().copied().chain([INITIAL]).map(updated_by) {
             if update != NONE {

@@ -103,7 +103,7 @@ impl<'a> Places<'a> {
             of_txn[*txn as usize] = place;
         }
         let mut of_unread = vec![NONE; all.keys.len()];
-        for (step, position) in all.steps.iter().zip(&reads.position) {
+        for (step, position) in all.each_step().zip(&reads.position) {
             if step.is_write && *position == NONE && reads.committed[step.txn as usize] {
                 let first = &mut of_unread[step.key as usize];
                 *first = of_txn[step.txn as usize].min(*first);
@@ -312,7 +312,7 @@ impl Visibility<'_> {
     /// has its own row, which includes all elements before it.
     fn rows(&self) -> (Vec<u32>, usize) {
         let Analysis { all, reads, .. } = self.analysis;
-        let mut row_of: Vec<u32> = all.steps.iter().map(|step| step.txn).collect();
+        let mut row_of: Vec<u32> = all.each_step().map(|step| step.txn).collect();
         let mut rows = all.len();
         for (row, _) in row_of.iter_mut().zip(&reads.position).filter(|(_, it)| **it != NONE) {
             *row = rows;

@@ -201,10 +201,10 @@ impl History {
         self.events.len()
     }
 
-    /// Number of operations, including [dropped](History::dropped) ones. O(events).
+    /// Number of operations, including [dropped](History::dropped) ones. O(processes).
     pub fn operations(&self) -> u64 {
-        let invocations = self.events.iter().filter(|event| event.kind == EventKind::Invoke);
-        invocations.count() as u64 + self.dropped().map_or(0, Dropped::operations)
+        let open = self.processes.values().filter(|it| matches!(it, ProcessState::Outstanding(_)));
+        (self.len() + open.count()) as u64 / 2 + self.dropped().map_or(0, Dropped::operations)
     }
 
     /// Returns true if there are no events.

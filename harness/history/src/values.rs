@@ -150,9 +150,9 @@ impl Values {
         })
     }
 
-    /// Adds a step of a transaction without looking for an equal one, which takes most of the time
-    /// of reading. So equal steps, and their transactions, may have different ids. Only histories
-    /// for the checker of isolation levels have such *plain steps*.
+    /// Adds a step of a transaction without looking for an equal one among all values, which takes
+    /// most of the time of reading. So equal steps, and their transactions, may have different ids.
+    /// Only histories for the checker of isolation levels have such *plain steps*.
     #[inline(always)]
     pub(crate) fn add_step(&mut self, step: [ValueId; 3]) -> ValueId {
         self.stored.push_step(step)

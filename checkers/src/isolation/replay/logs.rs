@@ -52,7 +52,8 @@ pub(super) fn write(all: &Transactions<'_>, commits: &[u32]) -> (Groups, Vec<u32
     // Steps that are no committed writes go to a last place, which saves a branch.
     let count = starts[all.keys.len()];
     let mut writes = vec![0; count as usize + 1];
-    for (number, step) in all.steps.iter().enumerate() {
+    for (number, packed) in all.steps.iter().enumerate() {
+        let step = packed.step();
         let place = (starts[step.key as usize] + length[number]).wrapping_sub(1);
         writes[select_unpredictable(length[number] > 0, place, count) as usize] = number as u32;
     }

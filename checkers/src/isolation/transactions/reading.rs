@@ -7,6 +7,7 @@ use std::ops::Range;
 use foldhash::fast::FixedState;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
+use super::packed::Packed;
 use super::{Datatype, Ending, Origin, Step, Transactions};
 use crate::Malformed;
 use crate::isolation::groups::{Groups, NONE};
@@ -35,7 +36,7 @@ struct Share<'a> {
     names: [Option<ValueId>; 2],
     /// Number of the share's first step.
     first: u32,
-    steps: &'a mut [Step],
+    steps: &'a mut [Packed],
     filled: usize,
     keys: Keys,
     /// See [`Transactions::reported`].
@@ -62,7 +63,7 @@ impl<'a> Transactions<'a> {
         }
         starts.push(count as u32);
         let (mut steps, mut by_key) = (Vec::new(), Column::default());
-        both(count, &mut || steps = vec![Step::BLANK; count], &mut || {
+        both(count, &mut || steps = vec![Packed::of(Step::BLANK); count], &mut || {
             by_key = Column::filled(count, 0)
         });
         let write = if datatype == Datatype::List { "append" } else { "w" };
@@ -121,9 +122,10 @@ fn join(shares: Vec<Share<'_>>, by_key: Column) -> (Vec<ValueId>, Groups) {
     in_parallel(numbered, &|(first, steps, mut places)| {
         places.iter_mut().for_each(|(key, place)| *place += starts[*key as usize]);
         for (number, step) in steps.iter_mut().enumerate() {
-            let (key, place) = &mut places[step.key as usize];
+            let (key, place) = &mut places[step.step().key as usize];
             by_key.set(*place, first + number as u32);
-            (step.key, *place) = (*key, *place + 1);
+            step.set_key(*key);
+            *place += 1;
         }
     });
     (keys.all, Groups::of_starts(starts, by_key.into_numbers()))
@@ -233,7 +235,7 @@ impl Share<'_> {
     fn push(&mut self, key: ValueId, step: Step) {
         let key = self.keys.number(key);
         self.keys.counts[key as usize] += 1;
-        self.steps[self.filled] = Step { key, ..step };
+        self.steps[self.filled] = Packed::of(Step { key, ..step });
         self.filled += 1;
     }
 }

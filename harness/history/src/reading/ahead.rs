@@ -2,8 +2,8 @@
 //!
 //! Each block gets a table of values of its own. The reading thread takes the blocks in order,
 //! absorbs their values and adds their entries. A parser stops at the first entry that it cannot
-//! take, and the reading thread parses the rest of that block itself. So the history, its ids and
-//! all errors are the same with any number of threads.
+//! take, and the reading thread parses the rest of that block itself. So the history, the order of
+//! its interned values and all errors are the same with any number of threads.
 
 use std::collections::VecDeque;
 use std::io::{self, Read};
@@ -12,7 +12,7 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use super::direct::{Entries, Layout, parse_block};
 
 /// Number of blocks that wait for each parser, or for the reading thread.
-const BLOCKS_PER_THREAD: usize = 3;
+const BLOCKS_PER_THREAD: usize = 2;
 
 /// Limits for reading ahead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -12,6 +12,9 @@ const MEDIUM_MAX: usize = 64;
 /// Number of positions whose shared copies are allocated together.
 const PAGE_LENGTH: usize = 1 << 10;
 
+/// Number of bits of the hashes of recent steps. Their table stays in the processor's cache.
+const RECENT_BITS: u32 = 13;
+
 /// Borrowed form of a stored value, so that a lookup does not allocate.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Borrowed<'a> {
@@ -44,6 +47,8 @@ pub(super) struct Store {
     shared: Vec<OnceLock<Page>>,
     /// Plain steps. Their positions have the bit [`ValueId::STEP`].
     steps: Vec<[ValueId; 3]>,
+    /// For each hash, the position of a plain step that may have it.
+    recent_steps: Vec<u32>,
     /// As `shared`, for the plain steps.
     shared_steps: Vec<OnceLock<Page>>,
 }
@@ -64,14 +69,24 @@ impl Store {
         self.shared_steps.clear();
     }
 
+    /// Adds a plain step, unless an equal one was added recently. A completion repeats the writes
+    /// of its invocation.
     #[inline(always)]
     pub(super) fn push_step(&mut self, step: [ValueId; 3]) -> ValueId {
         let position = self.steps.len();
         self.steps.push(step);
-        if position.is_multiple_of(PAGE_LENGTH) {
+        if position.is_multiple_of(PAGE_LENGTH) || self.recent_steps.is_empty() {
+            self.recent_steps.resize(1 << RECENT_BITS, 0);
             self.fit_to_steps();
         }
-        ValueId(ValueId::STEP | position as u32)
+        let mixed = (step[1].0 ^ step[2].0.rotate_left(16)).wrapping_mul(0x9e37_79b9);
+        let recent = &mut self.recent_steps[(mixed >> (32 - RECENT_BITS)) as usize];
+        // Half of all steps repeat, so a branch would often be mispredicted.
+        let is_repeated =
+            (*recent < position as u32) & (self.steps[position.min(*recent as usize)] == step);
+        *recent = std::hint::select_unpredictable(is_repeated, *recent, position as u32);
+        self.steps.truncate(position + usize::from(!is_repeated));
+        ValueId(ValueId::STEP | *recent)
     }
 
     /// Adds the plain steps of another table, with other ids of their names.
@@ -167,12 +182,12 @@ impl Store {
         }
         match &self.entries[position as usize] {
             Entry::Short { length, members } => members.get(..usize::from(*length)),
-            _ => self.longer_list(position),
+            Entry::Medium { length, start } => {
+                self.members.get(*start..start + usize::from(*length))
+            }
+            Entry::Long(number) => Some(&self.long_lists[*number as usize]),
+            Entry::Int(_) | Entry::Text(_) => None,
         }
-    }
-
-    fn longer_list(&self, position: u32) -> Option<&[ValueId]> {
-        if let Borrowed::List(list) = self.get(position) { Some(list) } else { None }
     }
 
     #[inline]

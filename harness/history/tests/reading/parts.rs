@@ -105,6 +105,6 @@ fn plain_steps_have_the_values_of_interned_ones() {
     let interned = read_literally(text.as_bytes(), &options, &|| false).unwrap().history;
     assert!(jsonl::to_bytes(&plain) == jsonl::to_bytes(&interned));
     let steps = plain.values().list(plain.events()[39_996].value).unwrap();
-    assert_ne!(steps[0], steps[1], "the steps are plain");
+    assert_ne!(plain.events()[39_996].value, plain.events()[39_997].value, "the steps are plain");
     assert_eq!(plain.values().shared_list(steps[0]).map(|it| &**it), plain.values().list(steps[1]));
 }
