@@ -90,7 +90,7 @@ pub(super) struct Entries {
 }
 
 /// Arguments of [`Source::consume_entry`].
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct Extent {
     length: u32,
     lines: u32,
@@ -140,7 +140,7 @@ fn block_entries<const JSON: bool>(block: &mut Block, layout: Layout, has_plain_
         let start = scanner.at;
         (scanner.lines, scanner.may_span_lines) = (0, true);
         // Filled in place, because an entry is large.
-        all.push((Entry::new(0), Extent { length: 0, lines: 0, line_began: 0 }));
+        all.resize_with(all.len() + 1, || (Entry::new(0), Extent::default()));
         let Some((entry, extent)) = all.last_mut() else { return };
         if read_entry(&mut scanner, layout, entry, values).is_none() || scanner.at > *length {
             all.pop();
@@ -208,8 +208,9 @@ fn read_name<const JSON: bool>(scanner: &mut Scanner<'_, JSON>) -> Option<Field>
     // A macro, so that each comparison is one with a constant.
     macro_rules! fields {
         ($($name:literal => $field:ident),*) => {{
-            scanner.peek()?;
-            $(if scanner.takes_name($name) {
+            // The first letter leaves at most two names to compare.
+            let letter = scanner.peek_name()?;
+            $(if letter == $name[0] && scanner.takes_name($name) {
                 return Some(Field::$field);
             })*
             scanner.name()?;

@@ -115,6 +115,21 @@ impl<'b, const JSON: bool> Scanner<'b, JSON> {
     /// Skips white space and returns the next byte without consuming it.
     #[inline(always)]
     pub(super) fn peek(&mut self) -> Option<u8> {
+        match *self.bytes.get(self.at)? {
+            byte @ b'!'.. if JSON || byte != b',' => Some(byte),
+            _ => self.skip_space(),
+        }
+    }
+
+    /// As [`Scanner::peek`], but returns the byte after the quote or colon that begins a name.
+    #[inline(always)]
+    pub(super) fn peek_name(&mut self) -> Option<u8> {
+        self.peek()?;
+        self.bytes.get(self.at + 1).copied()
+    }
+
+    #[inline]
+    fn skip_space(&mut self) -> Option<u8> {
         loop {
             match *self.bytes.get(self.at)? {
                 b',' if !JSON => {}
