@@ -17,7 +17,8 @@
 //! ```
 //!
 //! Memory is bounded: besides the history, a reader stores one entry of at most [`FORM_BYTES_MAX`]
-//! bytes, and the few blocks of a long file that other threads parse meanwhile. No parser recurses more than 16 lists deep. Time is linear in the length of the input.
+//! bytes, and the few blocks of a long file that other threads parse meanwhile. No parser
+//! recurses more than 16 lists deep. Time is linear in the length of the input.
 //! With [`read_in_parts`], the caller can drop operations from the history on the way.
 
 mod ahead;
