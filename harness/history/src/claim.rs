@@ -93,11 +93,22 @@ impl Claim {
     /// about time, or packet faults may lose changes, all levels then expect the anomalies of
     /// packet faults.
     #[must_use]
-    pub fn with_late_messages(mut self) -> Claim {
+    pub fn with_late_messages(self) -> Claim {
+        self.expecting_packet_faults(Promise::is_about_time)
+    }
+
+    /// As [`Claim::with_late_messages`], for a network that loses packets. Its delays have no
+    /// bound, so an election that takes a silent node for down also expects those anomalies.
+    #[must_use]
+    pub fn with_lost_packets(self) -> Claim {
+        self.expecting_packet_faults(|first| first.is_about_time() || first == Promise::OneAtATime)
+    }
+
+    fn expecting_packet_faults(mut self, depends_on_delays: fn(Promise) -> bool) -> Claim {
         let of_packets = |rung: &ClaimLevel| rung.faults.contains(&FaultFamily::Packet);
-        let is_about_time = self.rungs.first().is_some_and(|rung| rung.promise.is_about_time());
         if let Some(at) = self.rungs.iter().position(of_packets)
-            && (is_about_time || self.rungs[at].promise == Promise::NothingInvented)
+            && (depends_on_delays(self.rungs[0].promise)
+                || self.rungs[at].promise == Promise::NothingInvented)
         {
             let (stronger, rest) = self.rungs.split_at_mut(at);
             for rung in stronger {
@@ -205,6 +216,20 @@ mod tests {
             claim.with_late_messages().rungs[0].permits("any", "late")
         };
         assert!(permits(Promise::NonBlocking) && !permits(Promise::Linearizable));
+    }
+
+    #[test]
+    fn only_lost_packets_excuse_two_leaders_and_only_if_packet_faults_do() {
+        let claim = |faults| {
+            let mut claim = Claim::one(faults, Promise::OneAtATime);
+            claim.rungs.push(ClaimLevel::new(FaultFamily::ALL.to_vec(), Promise::OnePerEpoch));
+            claim.rungs[1].allows = vec!["two leaders".into()];
+            claim
+        };
+        let permits = |claim: Claim| claim.rungs[0].permits("any", "two leaders");
+        assert!(permits(claim(vec![FaultFamily::Kill]).with_lost_packets()));
+        assert!(!permits(claim(vec![FaultFamily::Kill]).with_late_messages()));
+        assert!(!permits(claim(vec![FaultFamily::Packet]).with_lost_packets()));
     }
 
     #[test]
