@@ -13,9 +13,9 @@ pub(crate) type Conflicts = BTreeMap<u16, BTreeSet<u16>>;
 /// removes this member or all its conflict partners), as in Chen, Kanj and Jia, *Vertex cover:
 /// further observations* (2001), section 2. The search takes at most 1.47^budget steps, and far
 /// fewer for the conflicts of a partition, which separate a few groups.
-pub(crate) fn coverable(conflicts: &Conflicts, budget: usize) -> bool {
+pub(crate) fn coverable(conflicts: Conflicts, budget: usize) -> bool {
     // Explicit stack of remaining conflicts and remaining budgets.
-    let mut open = vec![(conflicts.clone(), budget)];
+    let mut open = vec![(conflicts, budget)];
     while let Some((mut rest, mut budget)) = open.pop() {
         loop {
             rest.retain(|_, others| !others.is_empty());
@@ -99,7 +99,7 @@ mod tests {
             }
             let budget = random.below(u64::from(members)) as usize;
             let expected = brute_force(&pairs, members, budget as u32);
-            assert_eq!(coverable(&conflicts, budget), expected, "{pairs:?} {budget}");
+            assert_eq!(coverable(conflicts, budget), expected, "{pairs:?} {budget}");
             yes += u32::from(expected);
         }
         assert!((5_000..15_000).contains(&yes), "{yes} of 20000 coverable");

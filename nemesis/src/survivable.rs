@@ -29,7 +29,7 @@ pub fn survivable(nodes: u16, down: &BTreeSet<NodeId>, cut: &BTreeSet<Link>) -> 
             conflicts.entry(to.0).or_default().insert(from.0);
         }
     }
-    coverable(&conflicts, spare)
+    coverable(conflicts, spare)
 }
 
 /// As [`survivable`], for groups: the nodes that are up and fully connected include a majority of

@@ -214,9 +214,9 @@ fn seed(sources: &mut SettingSources<'_>) -> Result<Seed, Failure> {
         return Ok(seed);
     }
     // At most eight digits, which are easy to copy by hand.
-    let drawn = environment::random_bits()? % 100_000_000;
-    let seed = sources.settings.seed.unwrap_or(drawn);
-    sources.value("seed", flag, |plan| plan.seed.to_string(), || drawn.to_string());
+    let draw = || environment::random_bits().map(|bits| bits % 100_000_000);
+    let seed = sources.settings.seed.map_or_else(draw, Ok)?;
+    sources.value("seed", flag, |plan| plan.seed.to_string(), || seed.to_string());
     Ok(Seed(seed))
 }
 

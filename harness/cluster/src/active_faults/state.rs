@@ -1,5 +1,7 @@
 //! Set of active faults and its combined effect.
 
+use std::sync::Arc;
+
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{ClockKind, Fault, FaultId, FaultKind, Link, NodeId};
 
@@ -15,7 +17,8 @@ const CLOCKS: [ClockKind; 2] = [ClockKind::Wall, ClockKind::Monotonic];
 /// active faults and their targets.
 #[derive(Clone, Debug, Default)]
 pub struct ActiveFaults {
-    active: SortedMap<FaultId, Fault>,
+    /// Shared, because each change copies the set.
+    active: SortedMap<FaultId, Arc<Fault>>,
 }
 
 impl ActiveFaults {
@@ -32,7 +35,7 @@ impl ActiveFaults {
             touched.add(old);
         }
         let before = self.clone();
-        self.active.insert(fault.id, fault.clone());
+        self.active.insert(fault.id, Arc::new(fault.clone()));
         touched.changes(&before, self)
     }
 
@@ -47,12 +50,12 @@ impl ActiveFaults {
 
     /// Active fault with this id.
     pub fn get(&self, id: FaultId) -> Option<&Fault> {
-        self.active.get(&id)
+        self.active.get(&id).map(Arc::as_ref)
     }
 
     /// Active faults in ascending order of id.
     pub fn active(&self) -> impl Iterator<Item = &Fault> {
-        self.active.values()
+        self.active.values().map(Arc::as_ref)
     }
 
     /// Combined effect of all active faults on `link`.
@@ -102,7 +105,7 @@ impl ActiveFaults {
     /// Whether the node is to be a member of the cluster: no active fault removes it.
     pub fn is_member(&self, node: NodeId) -> bool {
         let removes = |fault: &Fault| fault.kind == FaultKind::Leave && fault.nodes.contains(&node);
-        !self.active.values().any(removes)
+        !self.active().any(removes)
     }
 
     /// Whether any active fault freezes this clock.

@@ -4,6 +4,7 @@ mod absence;
 mod aims;
 mod changes;
 mod counting;
+mod due;
 mod places;
 mod targets;
 mod triggers;
@@ -13,6 +14,7 @@ pub use places::hit_nodes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::{Command, Entry};
+use tribunal_history::sorted::Sort;
 use tribunal_history::{
     At, CoverageMark, FaultAim, FaultFamily, FaultId, FaultRecord, Injection, Nanos, NodeId,
     NodeReading, NodeState, Plan, PlannedFault, PlannedKind, Roles, Seed, Topology,
@@ -42,7 +44,10 @@ pub(super) struct FaultTracker {
     /// Result of [`FaultTracker::next_due`], or [`Nanos::MAX`] for none, if no fault has changed
     /// since a pass that found nothing to start. It spares most events a pass over the schedule.
     idle_until: Option<Nanos>,
-    /// Indices of the faults that an event can start or end, as of that pass.
+    /// Indices that a pass visits. Most faults of a long sequence are done, or follow one that is
+    /// not installed yet.
+    open: Vec<usize>,
+    /// Indices of the faults that an event can start or end, as of the last pass.
     listening: Vec<usize>,
     /// Indices of the installed faults for which an operation can still count.
     counting: Vec<usize>,
@@ -149,6 +154,7 @@ impl FaultTracker {
             marks: marks.collect(),
             observing_until: None,
             idle_until: None,
+            open: (0..plan.schedule.faults.len()).collect(),
             listening: Vec::new(),
             counting: Vec::new(),
             unsupported: BTreeMap::new(),
@@ -179,36 +185,6 @@ impl FaultTracker {
         }
     }
 
-    /// Returns true if no start, heal or timeout is due.
-    fn is_idle(&self, now: Nanos) -> bool {
-        self.idle_until.is_some_and(|until| now < until)
-    }
-
-    /// Start time of a waiting fault, if it is known.
-    fn begins(&self, entry: &FaultEntry, load: Nanos) -> Option<Nanos> {
-        match &entry.start {
-            Some(wait) if !self.unsupported.contains_key(&entry.record.planned.id) => {
-                wait.event.map(|event| event.due)
-            }
-            _ => self.earliest(entry, load),
-        }
-    }
-
-    /// Planned time of a waiting fault, if it is known. Its event may come later.
-    fn earliest(&self, entry: &FaultEntry, load: Nanos) -> Option<Nanos> {
-        // Its place is known only when the earlier fault has its nodes.
-        if let Some(earlier) = entry.aim.place.and_then(|place| self.entry(place.earlier()?))
-            && matches!(earlier.stage, Stage::Waiting | Stage::Observing)
-        {
-            return None;
-        }
-        match entry.record.planned.at {
-            At::Time(offset) => Some(load + offset),
-            At::After { fault, delay } => Some(self.entry(fault)?.record.installed? + delay),
-            At::Mark { mark } => *self.marks.get(&mark)?,
-        }
-    }
-
     /// Starts the faults that are due. For faults whose targets depend on roles, first asks the
     /// nodes for their roles.
     pub(super) fn begin_due(
@@ -224,7 +200,7 @@ impl FaultTracker {
         self.idle_until = None;
         let (mut observe, commands) = (false, out.len());
         self.skip_dependents(out);
-        for index in 0..self.entries.len() {
+        for &index in &self.open.clone() {
             let entry = &self.entries[index];
             if entry.stage != Stage::Waiting
                 || self.begins(entry, load).is_none_or(|begins| begins > now)
@@ -265,16 +241,20 @@ impl FaultTracker {
 
     /// Skips faults that depend on a fault that was not installed.
     fn skip_dependents(&mut self, out: &mut Vec<Command>) {
-        let gone: BTreeSet<FaultId> = self
+        let mut gone: Vec<FaultId> = self
             .entries
             .iter()
             .filter(|entry| entry.stage == Stage::Done && entry.record.installed.is_none())
             .map(|entry| entry.record.planned.id)
             .collect();
+        if gone.is_empty() {
+            return;
+        }
+        gone.sort_ascending();
         for entry in &mut self.entries {
             if let At::After { fault, .. } = entry.record.planned.at
                 && entry.stage == Stage::Waiting
-                && gone.contains(&fault)
+                && gone.binary_search(&fault).is_ok()
             {
                 entry.skip(format!("fault {fault} was not installed"), out);
             }
@@ -306,6 +286,7 @@ impl FaultTracker {
         self.counting.push(index);
         let heal_at = entry.record.planned.lasts.map(|lasts| installed + lasts);
         entry.change(Stage::Active(heal_at), out);
+        self.find_open();
     }
 
     /// Handles the cluster's result of healing a fault.
@@ -364,7 +345,8 @@ impl FaultTracker {
             return;
         }
         self.idle_until = None;
-        for entry in &mut self.entries {
+        for &index in &self.open {
+            let entry = &mut self.entries[index];
             if let Stage::Active(Some(heal_at)) = entry.stage
                 && heal_at <= now
             {
@@ -434,25 +416,6 @@ impl FaultTracker {
                 _ => entry.change(entry.stage, out),
             }
         }
-    }
-
-    /// Time of the next start, heal or timeout in the schedule.
-    pub(super) fn next_due(&self, load: Nanos) -> Option<Nanos> {
-        if let Some(until) = self.idle_until {
-            return (until < Nanos::MAX).then_some(until);
-        }
-        let times = self.entries.iter().filter_map(|entry| match entry.stage {
-            Stage::Waiting => self.begins(entry, load).filter(|_| !self.must_wait(entry)),
-            Stage::Active(heal_at) => heal_at,
-            Stage::Observing | Stage::Installing | Stage::Healing | Stage::Done => None,
-        });
-        times.chain(self.observing_until).min()
-    }
-
-    /// Start time of the next waiting fault, if it is known.
-    pub(super) fn next_begin(&self, load: Nanos) -> Option<Nanos> {
-        let waiting = self.entries.iter().filter(|entry| entry.stage == Stage::Waiting);
-        waiting.filter_map(|entry| self.begins(entry, load)).min()
     }
 
     /// Descriptions of the faults in force, for the progress line.

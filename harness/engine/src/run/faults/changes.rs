@@ -64,6 +64,7 @@ impl FaultTracker {
             self.spared.insert(id, spared.clone());
         }
         let aim = self.entries[like].aim.recorded();
+        self.open.push(self.entries.len());
         self.entries.push(FaultEntry { aim, ..FaultEntry::new(PlannedFault { id, ..fault }) });
         self.idle_until = None;
     }

@@ -60,7 +60,7 @@ impl FaultTracker {
     /// Resolves the targets of all faults that waited for the nodes' roles.
     fn resolve_all(&mut self, now: Nanos, known: RoleContext<'_>, out: &mut Vec<Command>) {
         (self.observing_until, self.idle_until) = (None, None);
-        for index in 0..self.entries.len() {
+        for &index in &self.open.clone() {
             if self.entries[index].stage == Stage::Observing {
                 self.resolve_one(index, now, known, out);
             }
@@ -162,8 +162,7 @@ impl FaultTracker {
     /// fault alone leaves one. The gates then require no successful operation under these faults.
     fn update_survivable(&mut self) {
         let cut: BTreeSet<Link> = self
-            .entries
-            .iter()
+            .open_entries()
             .filter(|entry| entry.is_in_force())
             .filter_map(|entry| entry.record.resolved.as_ref())
             .flat_map(|fault| fault.severed().iter().copied())
@@ -177,7 +176,7 @@ impl FaultTracker {
 
     /// Nodes that a fault in force stops or pauses.
     pub(super) fn stopped_nodes(&self) -> BTreeSet<NodeId> {
-        let held = self.entries.iter().filter(|entry| {
+        let held = self.open_entries().filter(|entry| {
             let stops = |fault: &Fault| fault.kind.stops_nodes();
             entry.is_in_force() && entry.record.resolved.as_ref().is_some_and(stops)
         });

@@ -100,7 +100,8 @@ impl FaultTracker {
     /// Notes the faults that wait for an event, and for no other fault.
     pub(super) fn find_listening(&mut self, load: Nanos) {
         self.listening.clear();
-        for (index, entry) in self.entries.iter().enumerate() {
+        for &index in &self.open {
+            let entry = &self.entries[index];
             let listens = match entry.stage {
                 Stage::Waiting => entry.start.is_some() && self.earliest(entry, load).is_some(),
                 Stage::Active(_) => entry.end.is_some(),
