@@ -45,7 +45,8 @@ example:
 # Compare the public items with those of a release (needs `cargo install cargo-semver-checks`).
 semver release="1859f758":
     cargo semver-checks --workspace --exclude tribunal-runner --exclude tribunal-allocator \
-        --exclude tribunal-tracer --exclude tribunal-disk --exclude tribunal-namespace --baseline-rev {{release}} --release-type patch
+        --exclude tribunal-tracer --exclude tribunal-disk --exclude tribunal-namespace --exclude tribunal-remote \
+        --baseline-rev {{release}} --release-type patch
 
 # Check the workflows against the schema of GitHub Actions (needs `cargo install action-validator`).
 workflows:

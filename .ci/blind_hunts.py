@@ -71,7 +71,7 @@ def main() -> None:
     flags = parser.parse_args()
     bugs = [it for it in planted_bugs(flags.program) if re.search(flags.only, " ".join(it))]
     rows = []
-    print("| System | Bug | Median | Worst |\n|---|---|---:|---:|")
+    print("| System | Bug | Median | Worst | Found |\n|---|---|---:|---:|---:|")
     for system, bug in bugs:
         command = [flags.program, *SEARCHES[flags.search].split(), "--system", system, "--bug", bug]
         seeds = [str(seed * SEED_STEPS[flags.search]) for seed in flags.seeds]
@@ -79,7 +79,8 @@ def main() -> None:
         rows.append(times)
         figures = statistics.median(times), max(times)
         cells = " | ".join("missed" if math.isinf(it) else f"{it:.1f} s" for it in figures)
-        print(f"| `{system}` | `{bug}` | {cells} |", flush=True)
+        found = sum(map(math.isfinite, times))
+        print(f"| `{system}` | `{bug}` | {cells} | {found} |", flush=True)
     for place, seed in enumerate(flags.seeds):
         print(f"seed {seed}: {sum(math.isfinite(row[place]) for row in rows)} of {len(rows)} found")
 
