@@ -83,6 +83,12 @@ impl StoreError {
         source.kind() == std::io::ErrorKind::AlreadyExists
     }
 
+    /// Returns true if a file did not fit into the memory that was allowed for it.
+    pub fn lacks_memory(&self) -> bool {
+        let StoreError::Read { source, .. } = self else { return false };
+        source.kind() == std::io::ErrorKind::OutOfMemory
+    }
+
     fn read(what: &Path, source: std::io::Error) -> StoreError {
         StoreError::Read { what: what.display().to_string(), source }
     }

@@ -2,11 +2,11 @@
 
 use crate::sorted::{Sort, SortedMap};
 use crate::{
-    Call, Completion, EventKind, Function, History, Nanos, NodeId, ProcessId, Record, ValueId,
+    Call, Completion, EventKind, FaultRecord, Function, History, Nanos, NodeId, ProcessId, Record,
+    ValueId,
 };
 
-/// Latencies are counted in this many ranges for each power of two, as a power of two. So each is
-/// known within 0.8 %.
+/// Number of bits after the leading one that a latency keeps. So each is known within 0.8 %.
 const LATENCY_BITS: u32 = 6;
 /// Maximum number of errors that are counted with their texts.
 const ERROR_TEXTS_MAX: usize = 100;
@@ -14,8 +14,6 @@ const ERROR_TEXTS_MAX: usize = 100;
 const SLICE_LENGTHS_MS: [u64; 4] = [60_000, 10_000, 1_000, 100];
 /// A slice is at most this fraction of the load.
 const SLICES_MIN: u64 = 300;
-/// Time for which reports show a fault that is never healed.
-const INSTANT_WINDOW: Nanos = Nanos::from_secs(1);
 
 /// Counts and latencies of dropped operations, and the numbers of the events that remain.
 ///
@@ -109,7 +107,12 @@ impl Dropped {
     fn boundaries(&self, record: &Record) -> Vec<Nanos> {
         let of_faults = record.faults.iter().flat_map(|fault| {
             let instant_end = fault.installed.or(fault.begun).filter(|_| fault.healed.is_none());
-            [fault.begun, fault.installed, fault.healed, instant_end.map(|it| it + INSTANT_WINDOW)]
+            [
+                fault.begun,
+                fault.installed,
+                fault.healed,
+                instant_end.map(|it| it + FaultRecord::INSTANT_WINDOW),
+            ]
         });
         let mut all: Vec<Nanos> = of_faults.chain([self.first_success]).flatten().collect();
         all.sort_ascending();

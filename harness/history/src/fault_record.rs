@@ -39,6 +39,10 @@ pub struct FaultRecord {
 }
 
 impl FaultRecord {
+    /// Time for which reports count a fault without a planned duration as active.
+    #[doc(hidden)]
+    pub const INSTANT_WINDOW: Nanos = Nanos::from_secs(1);
+
     /// Creates the record of a fault that has not begun.
     pub const fn planned(planned: PlannedFault) -> FaultRecord {
         FaultRecord {

@@ -201,12 +201,6 @@ impl History {
         self.events.len()
     }
 
-    /// Number of operations, including [dropped](History::dropped) ones. O(processes).
-    pub fn operations(&self) -> u64 {
-        let open = self.processes.values().filter(|it| matches!(it, ProcessState::Outstanding(_)));
-        (self.len() + open.count()) as u64 / 2 + self.dropped().map_or(0, Dropped::operations)
-    }
-
     /// Returns true if there are no events.
     pub fn is_empty(&self) -> bool {
         self.events.is_empty()

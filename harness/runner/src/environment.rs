@@ -1,5 +1,9 @@
 //! Properties and limits of the machine, and the wall clock.
 
+mod memory;
+
+pub(crate) use memory::memory_bytes;
+
 use std::io::Read;
 use std::path::Path;
 use std::sync::{Mutex, PoisonError};
@@ -76,36 +80,18 @@ pub(crate) fn describe(plan: &Plan) -> Environment {
         std::fs::read_to_string(path).map(|text| text.trim().to_owned()).unwrap_or_default()
     };
     let cpus = std::thread::available_parallelism().map_or(0, usize::from);
-    let memory = read("/proc/meminfo")
-        .lines()
-        .find_map(|line| line.strip_prefix("MemTotal:").map(|rest| rest.trim().to_owned()))
-        .unwrap_or_default();
+    let memory = memory::of_machine(Path::new("/")).map(|bytes| format!("{} kB", bytes >> 10));
     let facts = [
         ("tribunal", env!("CARGO_PKG_VERSION").to_owned()),
         ("cluster", plan.cluster.clone()),
         ("kernel", read("/proc/sys/kernel/osrelease")),
         ("processors", cpus.to_string()),
-        ("memory", memory),
+        ("memory", memory.unwrap_or_default()),
         ("clock source", read("/sys/devices/system/clocksource/clocksource0/current_clocksource")),
         ("load at the start", read("/proc/loadavg")),
     ];
     let facts = facts.map(|(name, value)| (name.to_owned(), value));
     Environment { facts: facts.into_iter().filter(|(_, value)| !value.is_empty()).collect() }
-}
-
-/// Memory of the machine in bytes, or the limit of this container if that is lower; `None` if
-/// neither is known.
-pub(crate) fn memory_bytes() -> Option<u64> {
-    static BYTES: std::sync::OnceLock<Option<u64>> = std::sync::OnceLock::new();
-    let number = |path: &str, label: &str| {
-        let text = std::fs::read_to_string(path).ok()?;
-        text.strip_prefix(label)?.split_whitespace().next()?.parse::<u64>().ok()
-    };
-    *BYTES.get_or_init(|| {
-        let limits = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
-        let total = number("/proc/meminfo", "MemTotal:").map(|kibibytes| kibibytes << 10);
-        limits.into_iter().filter_map(|path| number(path, "")).chain(total).min()
-    })
 }
 
 /// Creates the store's folder and checks the free space.

@@ -8,9 +8,6 @@ use tribunal_history::{
 use crate::faults::sides;
 use crate::text::{clean, interval, seconds};
 
-/// Time for which a fault without a planned duration counts as active.
-const INSTANT_WINDOW: Nanos = Nanos::from_secs(1);
-
 /// Outcome of a fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fate {
@@ -59,7 +56,7 @@ pub(crate) struct FaultView<'a> {
     /// Time at which the fault came into force, or at which its installation began.
     pub(crate) began: Option<Nanos>,
     /// End of the fault; `None` if the fault was not healed or never began. A fault without a
-    /// planned duration ends after [`INSTANT_WINDOW`].
+    /// planned duration ends after `FaultRecord::INSTANT_WINDOW`.
     pub(crate) ended: Option<Nanos>,
     /// Time during which the fault was in force, as text.
     pub(crate) actual: String,
@@ -130,7 +127,9 @@ fn view<'a>(
     let began = record.installed.or(record.begun);
     let ended = match (record.healed, planned.lasts, began) {
         (Some(healed), _, _) => Some(healed),
-        (None, None, Some(began)) if !planned.is_departure() => Some(began + INSTANT_WINDOW),
+        (None, None, Some(began)) if !planned.is_departure() => {
+            Some(began + FaultRecord::INSTANT_WINDOW)
+        }
         (None, _, _) => None,
     };
     let label = clean(aim.own.as_deref().unwrap_or(planned.family_name()), 40);

@@ -154,3 +154,16 @@ fn a_killed_run_leaves_a_readable_compressed_history() {
     run.kill().and_then(|()| run.wait()).unwrap();
     call(&tribunal, "check latest").exits(2).prints("its gzip data is incomplete");
 }
+
+#[test]
+fn a_killed_run_that_dropped_operations_is_checked_in_parts() {
+    let tribunal = Tribunal::new();
+    let words = "run --system memory --nemesis none --rate 2000 --time-limit 5m --window 200";
+    let mut command = tribunal.command(&words.split(' ').collect::<Vec<_>>());
+    let mut run = command.stderr(Stdio::null()).spawn().unwrap();
+    let size = || std::fs::metadata(latest(&tribunal, "history.jsonl")).map_or(0, |it| it.len());
+    wait_until("several windows", || size() > 500_000);
+    run.kill().and_then(|()| run.wait()).unwrap();
+    call(&tribunal, "check latest --window 200 --format json").exits(2).prints("before them");
+    call(&tribunal, "report latest").exits(0);
+}

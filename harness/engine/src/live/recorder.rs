@@ -14,6 +14,7 @@ const BUFFER_BYTES: usize = 64 * 1024;
 
 /// Record in memory, and the files to which each new entry is appended.
 pub(super) struct Recorder {
+    folder: RunFolder,
     record: Record,
     faults: SortedMap<FaultId, FaultRecord>,
     history: Sink,
@@ -75,7 +76,15 @@ impl Recorder {
             Err(problem) => error = Some(problem),
         }
         history.buffer.extend_from_slice(jsonl::header(&record.history).as_bytes());
-        Recorder { record, faults: SortedMap::new(), history, fault_lines, node_lines, error }
+        Recorder {
+            folder: folder.clone(),
+            record,
+            faults: SortedMap::new(),
+            history,
+            fault_lines,
+            node_lines,
+            error,
+        }
     }
 
     /// Returns true if a write has failed.
@@ -96,6 +105,10 @@ impl Recorder {
 
     /// Removes the marked operations from memory. `dropped` has counted them.
     pub(super) fn drop_operations(&mut self, is_dropped: &[bool], dropped: &Dropped) {
+        if self.record.history.dropped().is_none() {
+            // Without the mark, a killed run is read whole, with the same results.
+            drop(self.folder.mark_as_long());
+        }
         self.record.history = self.record.history.without(is_dropped).0;
         self.record.history.set_dropped(dropped.clone());
     }

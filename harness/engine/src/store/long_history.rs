@@ -1,5 +1,7 @@
 //! Reads the record of a long run in parts, and keeps only the operations that are needed.
 
+use std::io;
+
 use tribunal_checkers::Budget;
 use tribunal_history::reading::{AfterPart, Part, PartJudge};
 use tribunal_history::{Check, Dropped, Event, EventKind, History, Nanos, Phase, Record, Trial};
@@ -14,6 +16,20 @@ const PART_EVENTS: u32 = 1 << 18;
 type Read = Result<(Record, Vec<String>), StoreError>;
 
 impl RunFolder {
+    /// Notes in `run.json` that the run drops operations, so that it is read in parts even if it is
+    /// killed.
+    pub(crate) fn mark_as_long(&self) -> Result<(), StoreError> {
+        let mut trial = self.trial()?;
+        trial.health.push(Check {
+            name: Check::DROPPED.into(),
+            passed: None,
+            figure: "legal operations; the file has them".into(),
+            remedy: String::new(),
+            shared: false,
+        });
+        self.replace_json("run.json", &trial)
+    }
+
     /// As [`RunFolder::record`], for showing the run. If the run dropped operations from memory,
     /// the history has those of its first counterexample, those around it, and the last ones.
     ///
@@ -27,7 +43,7 @@ impl RunFolder {
         let shown: Vec<u32> =
             witness.iter().flat_map(|it| &it.operations).map(|it| it.index).collect();
         let (middle, until) = (shown.last().copied(), end_of_load(trial));
-        self.record_with(trial.plan.time_limit, &|history, position, event| {
+        self.record_with(trial.plan.time_limit, u64::MAX, &|history, position, event| {
             let number = history.number_of(position);
             position + PART_EVENTS >= history.len() as u32
                 || event.time >= until
@@ -46,7 +62,7 @@ impl RunFolder {
         let mut judging = Judging { window, record, until, budget };
         let (mut record, warnings) = self.record_in_parts(Some(&mut judging))?;
         record.history.set_dropped(judging.window.dropped().clone());
-        self.restore_doubted_keys(&mut record, trial.plan.time_limit)?;
+        self.restore_doubted_keys(&mut record, trial.plan.time_limit, budget.bytes)?;
         Ok((record, warnings))
     }
 
@@ -54,26 +70,38 @@ impl RunFolder {
     /// it does not write. `load` is the planned length of the load.
     ///
     /// # Errors
-    /// As [`RunFolder::record`].
+    /// As [`RunFolder::record`], or if the operations take more than `bytes_max`.
     #[doc(hidden)]
-    pub fn restore_doubted_keys(&self, record: &mut Record, load: Nanos) -> Result<(), StoreError> {
+    pub fn restore_doubted_keys(
+        &self,
+        record: &mut Record,
+        load: Nanos,
+        bytes_max: u64,
+    ) -> Result<(), StoreError> {
         let kept = &record.history;
         let keys = kept.dropped().map(|_| Window::keys_in_doubt(kept)).unwrap_or_default();
         if !keys.is_empty() {
-            let (restored, _) = self.record_with(load, &|history, position, event| {
-                kept.position_of(history.number_of(position)).is_some()
-                    || keys.contains(&history.value(event.key))
-            })?;
+            let (restored, _) =
+                self.record_with(load, bytes_max, &|history, position, event| {
+                    kept.position_of(history.number_of(position)).is_some()
+                        || keys.contains(&history.value(event.key))
+                })?;
             record.history = restored.history;
         }
         Ok(())
     }
 
     /// Record with the operations whose invocations `keeps` accepts.
-    fn record_with(&self, load: Nanos, keeps: Keeps<'_>) -> Read {
+    fn record_with(&self, load: Nanos, bytes_max: u64, keeps: Keeps<'_>) -> Read {
         let (record, dropped) = (self.record_of_faults()?, Dropped::new(load));
-        let mut choosing = Choosing { keeps, record, dropped };
+        let mut choosing = Choosing { keeps, record, dropped, bytes_max, is_full: false };
         let (mut record, warnings) = self.record_in_parts(Some(&mut choosing))?;
+        if choosing.is_full {
+            let reason =
+                format!("the keys with a violation need more than {} MiB", bytes_max >> 20);
+            let error = io::Error::new(io::ErrorKind::OutOfMemory, reason);
+            return Err(StoreError::read(&self.path.join(self.history_name()), error));
+        }
         let is_dropped = choosing.marks(std::mem::take(&mut record.history));
         record.history = choosing.record.history.without(&is_dropped).0;
         record.history.set_dropped(choosing.dropped);
@@ -99,6 +127,9 @@ struct Choosing<'a> {
     /// The faults, and the last part.
     record: Record,
     dropped: Dropped,
+    /// Memory of a part beyond which the reading ends.
+    bytes_max: u64,
+    is_full: bool,
 }
 
 impl Choosing<'_> {
@@ -121,6 +152,10 @@ impl PartJudge for Choosing<'_> {
     }
 
     fn judge(&mut self, part: Part<'_>) -> AfterPart {
+        self.is_full = part.history().bytes() as u64 > self.bytes_max;
+        if self.is_full {
+            return AfterPart::Stop;
+        }
         let is_dropped = self.marks(part.history().clone());
         let kept = is_dropped.len().saturating_sub(2 * is_dropped.iter().filter(|it| **it).count());
         AfterPart::Continue {
@@ -155,3 +190,6 @@ impl PartJudge for Judging<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

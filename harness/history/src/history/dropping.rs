@@ -12,6 +12,12 @@ impl History {
         self.dropped.as_deref()
     }
 
+    /// Number of operations, including [dropped](History::dropped) ones. O(processes).
+    pub fn operations(&self) -> u64 {
+        let open = self.processes.values().filter(|it| matches!(it, ProcessState::Outstanding(_)));
+        (self.len() + open.count()) as u64 / 2 + self.dropped().map_or(0, Dropped::operations)
+    }
+
     /// Says which operations the history lacks. [`Dropped::add`] must have counted all of them.
     #[doc(hidden)]
     pub fn set_dropped(&mut self, dropped: Dropped) {

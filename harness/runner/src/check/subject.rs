@@ -319,7 +319,10 @@ fn of_run(
         Subject { record, ..of_file }
     } else {
         let (record, messages) = (reading.record)(&folder, &trial).map_err(|error| {
-            let help = "check its history.jsonl with --lenient, which skips the damaged part";
+            let help = match error.lacks_memory() {
+                true => "raise --memory",
+                false => "check its history.jsonl with --lenient, which skips the damaged part",
+            };
             unreadable(error.to_string(), help)
         })?;
         messages.into_iter().for_each(|warning| warnings.add(warning));

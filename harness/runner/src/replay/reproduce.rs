@@ -116,7 +116,7 @@ fn compare(stored: &StoredRun, bundle: &Bundle, trace: &StoredTrace, now: &Repea
         if bundled.is_some_and(|bundled| bundled.digest != Digest::of(&recorded)) {
             changed.push(format!("{name} was changed since the run"));
         }
-        if name == HISTORY_FILES[1] {
+        if name.ends_with(".gz") {
             let history = jsonl::read(&recorded[..]).map(|it| it.history).unwrap_or_default();
             recorded = jsonl::to_bytes(&history);
         }

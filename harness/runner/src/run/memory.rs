@@ -32,6 +32,11 @@ pub(crate) fn window(settings: &Settings) -> Result<u64, Failure> {
     })
 }
 
+/// Memory that the history of a run may use, in bytes.
+pub(super) fn history_bytes() -> Option<u64> {
+    environment::memory_bytes().map(|bytes| bytes / HISTORY_SHARE)
+}
+
 /// Memory that the check after a run may use, in bytes.
 pub(crate) fn check_bytes() -> u64 {
     environment::memory_bytes().map_or(0, |bytes| bytes / CHECK_SHARE).max(Budget::DEFAULT.bytes)
@@ -43,7 +48,7 @@ pub(super) fn limits(prepared: &PreparedTest) -> MemoryLimits {
         matches!(prepared.workload.object, Object::MultiList | Object::MultiRegister);
     let limits = MemoryLimits {
         window: window_of(prepared),
-        history_bytes_max: environment::memory_bytes().map(|bytes| bytes / HISTORY_SHARE),
+        history_bytes_max: history_bytes(),
         // The final reads need the rest.
         check_bytes_max: has_transactions.then(|| check_bytes() / 5 * 4),
     };

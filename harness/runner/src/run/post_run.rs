@@ -48,8 +48,16 @@ pub(super) fn conclude(
         run_output.record.log_matches =
             folder.fatal_lines(trial.fatal_texts.as_deref(), &run_output.record.faults);
     }
-    let restored = folder.restore_doubted_keys(&mut run_output.record, trial.plan.time_limit);
-    run_output.harness_errors.extend(restored.err().map(|error| error.to_string()));
+    let (load, bytes_max) = (trial.plan.time_limit, super::memory::history_bytes());
+    let record = &mut run_output.record;
+    if let Err(error) = folder.restore_doubted_keys(record, load, bytes_max.unwrap_or(u64::MAX)) {
+        let help = "; judge the run with `tribunal check` and a larger --memory";
+        let help = if error.lacks_memory() { help } else { "" };
+        run_output.harness_errors.push(format!("{error}{help}"));
+        // A stale value would look invented, which a claim may forbid although it allows the first.
+        let has_exceptions = prepared.claim().rungs.iter().any(|level| !level.allows.is_empty());
+        run_output.cut_short |= has_exceptions;
+    }
     if let Some(row) = run_output.health.iter().find(|row| row.name == MemoryLimits::FULL) {
         prepared.context.say(format!("warning: memory is full: {}; {}", row.figure, row.remedy));
     }
