@@ -2,8 +2,8 @@
 
 use tribunal_history::FaultFamily::{self, Client, Clock, Kill, Packet, Partition, Pause, Power};
 use tribunal_history::{
-    Action, At, FaultId, LinkHeal, Nanos, PacketFault, PartitionShape, Place, PlannedFault,
-    PlannedKind, Targets, Trigger,
+    Action, At, ClockKind, FaultId, LinkHeal, Nanos, PacketFault, PartitionShape, Place,
+    PlannedFault, PlannedKind, Targets, Trigger,
 };
 
 use super::stock::{Sample, Stock};
@@ -190,17 +190,31 @@ impl Writer<'_> {
     }
 
     fn stall(&mut self) -> (Sample, Nanos) {
-        let mut sample =
-            self.stock.pick(&[Pause, Pause, Client, Client, Clock], self.source.random);
-        if !self.stock.is_given && sample.fault.family == Client {
-            sample.fault.kind = PlannedKind::ClientCut { at_heal: LinkHeal::Deliver };
-            sample.fault.targets = Targets::One;
-        } else if !self.stock.is_given && matches!(sample.fault.family, Pause | Clock) {
-            sample.fault.targets = Targets::Leader;
+        // A wrong clock ends leases without a wait, so there is time for more of these faults.
+        let families = [Pause, Client, Client, Clock, Clock, Clock];
+        let mut sample = self.stock.pick(&families, self.source.random);
+        let most = self.times.stall();
+        match sample.fault.family {
+            _ if self.stock.is_given => {}
+            Client => {
+                sample.fault.kind = PlannedKind::ClientCut { at_heal: LinkHeal::Deliver };
+                // Many requests must be late, and some clients must go on meanwhile.
+                let has_spare =
+                    self.source.test.test().topology(self.source.test.plan.nodes).serving().len()
+                        > 2;
+                sample.fault.targets = if has_spare { Targets::Majority } else { Targets::One };
+            }
+            Clock if self.stock.has_clock_jumps() => {
+                let jump = |clock| PlannedKind::ClockJump { clock, by_ns: most.0 as i64 };
+                sample.fault.kind = jump(ClockKind::Monotonic);
+                (sample.twin, sample.fault.targets) =
+                    (Some(jump(ClockKind::Wall)), Targets::Leader);
+            }
+            Pause | Clock => sample.fault.targets = Targets::Leader,
+            _ => {}
         }
-        let most = self.times.stall().as_millis();
-        let lasts = Nanos::from_millis(self.source.random.between(most / 2, most));
-        // A wrong clock ends leases without a wait.
+        let lasts =
+            Nanos::from_millis(self.source.random.between(most.as_millis() / 2, most.as_millis()));
         let lasts = if sample.fault.family == Clock { self.times.failover } else { lasts };
         (sample, lasts)
     }

@@ -62,6 +62,11 @@ impl Stock {
         self.samples.iter().any(|it| it.fault.family == family)
     }
 
+    /// A claim may cover only clocks that drift.
+    pub(super) fn has_clock_jumps(&self) -> bool {
+        self.samples.iter().any(|it| matches!(it.fault.kind, PlannedKind::ClockJump { .. }))
+    }
+
     /// A fault of one of these families, or of any if the stock has none of them.
     ///
     /// # Panics

@@ -104,7 +104,7 @@ pub(super) const STYLES: [Style; 7] = [
             ..USUAL
         },
         faults: Faults::Sequences(&[Stall]),
-        slow_of_four: 0,
+        slow_of_four: 2,
         ..MIXED
     },
     MIXED,

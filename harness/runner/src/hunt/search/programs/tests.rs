@@ -49,10 +49,27 @@ fn runs_have_every_workload_and_exactly_the_claimed_families() {
 #[test]
 fn the_clients_of_a_stall_wait_until_it_ends() {
     let (_, run) = search(&folder("etcd-lock")).propose(5).unwrap();
-    let stalls = run.plan.schedule.faults.iter().filter(|it| it.family != FaultFamily::Clock);
+    let is_stall =
+        |it: &&PlannedFault| matches!(it.family, FaultFamily::Client | FaultFamily::Pause);
+    let stalls = run.plan.schedule.faults.iter().filter(is_stall);
     let lengths: Vec<_> = stalls.filter_map(|fault| fault.lasts).collect();
     let range = Nanos::from_secs(4)..run.plan.operation_timeout;
     assert!(!lengths.is_empty() && lengths.iter().all(|it| range.contains(it)), "{lengths:?}");
+}
+
+#[test]
+fn stalls_move_clocks_past_a_lease_and_hold_most_clients() {
+    let search = search(&folder("etcd-lock"));
+    let runs = [5, 13, 21].map(|number| search.propose(number).unwrap().1);
+    let of = |family| faults(&runs).filter(|it| it.family == family).collect::<Vec<_>>();
+    let (clocks, cuts) = (of(FaultFamily::Clock), of(FaultFamily::Client));
+    assert!(!clocks.is_empty() && !cuts.is_empty());
+    assert!(
+        clocks
+            .iter()
+            .all(|it| matches!(it.kind, PlannedKind::ClockJump { by_ns: 6_000_000_000.., .. }))
+    );
+    assert!(cuts.iter().all(|it| it.targets == Targets::Majority));
 }
 
 #[test]
