@@ -54,6 +54,9 @@ fn clean_removes_only_the_containers_of_killed_runs() {
         let mut command: Command = tribunal.command(&[&run[..], &["--time-limit", "60s"]].concat());
         command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("it starts")
     };
+    // The first run builds the image, which on a busy machine takes longer than the wait below.
+    let short = ["--time-limit", "1s", "--fail-on", "invalid,harness"];
+    Tribunal::new().call(&[&run[..], &short].concat()).exits(0);
     let (mut first, mut second) = (start(&killed), start(&live));
     for tribunal in [&killed, &live] {
         wait_until("it is set up", || {
