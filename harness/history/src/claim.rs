@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn only_lost_packets_excuse_two_leaders_and_only_if_packet_faults_do() {
+    fn only_lost_packets_excuse_two_leaders() {
         let claim = |faults| {
             let mut claim = Claim::one(faults, Promise::OneAtATime);
             claim.rungs.push(ClaimLevel::new(FaultFamily::ALL.to_vec(), Promise::OnePerEpoch));

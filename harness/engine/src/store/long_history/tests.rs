@@ -22,7 +22,7 @@ fn with_a_stale_read() -> Record {
 }
 
 #[test]
-fn a_key_that_is_read_again_shows_that_its_value_is_stale_unless_memory_lacks() {
+fn reading_a_key_again_shows_a_stale_value() {
     let (store, mut record) = (tempfile::tempdir().unwrap(), with_a_stale_read());
     let folder = RunFolder::create(store.path(), "run").unwrap();
     folder.write_record(&record).unwrap();
