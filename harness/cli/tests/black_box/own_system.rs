@@ -116,7 +116,7 @@ def perform(body):
     path = os.path.join(os.path.dirname(__file__), "changes-" + LOCAL_READS)
     with open(path, "a+") as file:
         if function == "cas":
-            return [-1, value[1]]
+            return [-2 if value[0] == -1 else -1, value[1]]  # never the expected value
         if function in ("write", "add"):
             file.write(json.dumps([time.time(), NODE, value]) + "\n")
             return value
