@@ -44,7 +44,10 @@ impl Toy {
 fn a_strict_claim_keeps_the_promise_behind_a_time_limit() {
     if has_program("python3") {
         let toy = Toy::claiming(&[ENDS, EXACT]);
-        toy.run("--time-limit 2s --option local-reads=1 --strict-claim").exits(1).prints("stale");
+        let run = toy.run("--time-limit 2s --option local-reads=1 --strict-claim").exits(1);
+        // The name depends on whether a client happens to see the newer value later.
+        let names = ["✗ stale read", "✗ lost write"];
+        assert!(names.iter().any(|name| run.stdout.contains(name)), "{}", run.stdout);
     }
 }
 
