@@ -2,9 +2,13 @@
 
 use std::os::unix::fs::DirEntryExt;
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::sorted::Sort;
+
+/// Longest wait for a process to complete an `exec`.
+const EXEC_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A process id with the start time of the process. Unlike the id alone, this pair is not reused
 /// within a boot.
@@ -44,13 +48,11 @@ pub struct Stat {
 impl Stat {
     /// Fields of a process; `None` if there is no such process.
     pub fn read(pid: u32) -> Option<Stat> {
-        Stat::parse(&String::from_utf8_lossy(&std::fs::read(format!("/proc/{pid}/stat")).ok()?))
+        Stat::parse(&stat_text(pid)?)
     }
 
-    /// Counts the fields from the last closing parenthesis, because the process name may contain
-    /// parentheses.
     fn parse(text: &str) -> Option<Stat> {
-        let mut fields = text.rsplit_once(')')?.1.split_ascii_whitespace();
+        let mut fields = stat_fields(text)?;
         let state = fields.next()?.chars().next()?;
         // proc_pid_stat(5): state, parent and group are fields 3 to 5, the start time is 22.
         let parent = fields.next()?.parse().ok()?;
@@ -70,6 +72,17 @@ impl Stat {
     }
 }
 
+fn stat_text(pid: u32) -> Option<String> {
+    let bytes = std::fs::read(format!("/proc/{pid}/stat")).ok()?;
+    Some(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+/// Fields from the third on. They follow the last closing parenthesis, because the process name may
+/// contain parentheses.
+fn stat_fields(text: &str) -> Option<impl Iterator<Item = &str>> {
+    Some(text.rsplit_once(')')?.1.split_ascii_whitespace())
+}
+
 /// Id of the machine's current boot, if it has one.
 pub(crate) fn boot_id() -> Option<String> {
     let id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
@@ -87,12 +100,12 @@ pub(crate) fn namespace() -> String {
 pub(crate) enum Variable {
     Value(String),
     Absent,
-    /// The environment belongs to another user, or the process has ended, or it is calling `exec`.
+    /// The environment is empty or belongs to another user, or the process has ended.
     Unreadable,
 }
 
 pub(crate) fn variable(pid: u32, name: &str) -> Variable {
-    let bytes = std::fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
+    let bytes = environment(pid).unwrap_or_default();
     if bytes.is_empty() {
         return Variable::Unreadable;
     }
@@ -103,6 +116,47 @@ pub(crate) fn variable(pid: u32, name: &str) -> Variable {
         .map_or(Variable::Absent, |value| {
             Variable::Value(String::from_utf8_lossy(value).into_owned())
         })
+}
+
+/// Environment of a process. During an `exec` the kernel gives nothing or a part of it, so this
+/// reads again for up to [`EXEC_TIMEOUT`].
+#[expect(clippy::disallowed_methods, reason = "no event tells the end of an `exec`")]
+fn environment(pid: u32) -> Option<Vec<u8>> {
+    let deadline = Instant::now() + EXEC_TIMEOUT;
+    loop {
+        let bytes = std::fs::read(format!("/proc/{pid}/environ")).ok()?;
+        let is_whole = match Image::of(pid) {
+            Some(Image::Loaded { environment_bytes }) => bytes.len() as u64 == environment_bytes,
+            // Some sandboxes give no addresses for any process.
+            Some(Image::Loading) => Image::of(std::process::id()) == Some(Image::Loading),
+            None => true,
+        };
+        if is_whole || Instant::now() >= deadline {
+            return Some(bytes);
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
+/// State of the program in the memory of a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Image {
+    Loading,
+    Loaded { environment_bytes: u64 },
+}
+
+impl Image {
+    /// `None` for a thread of the kernel, and for a process that has ended.
+    fn of(pid: u32) -> Option<Image> {
+        let text = stat_text(pid)?;
+        let field = |number: usize| stat_fields(&text)?.nth(number - 3)?.parse::<u64>().ok();
+        // proc_pid_stat(5). `exec` sets the start of the code after the ends of the environment.
+        let (memory, code, start, end) = (field(23)?, field(26)?, field(50)?, field(51)?);
+        (memory > 0).then_some(match code {
+            0 => Image::Loading,
+            _ => Image::Loaded { environment_bytes: end.saturating_sub(start) },
+        })
+    }
 }
 
 /// Command name of a process, for messages.
@@ -143,6 +197,24 @@ mod tests {
         );
         assert_eq!(Stat::parse("42 (a) S 1 2"), None);
         assert_eq!(Stat::parse(""), None);
+    }
+
+    #[test]
+    fn a_variable_is_read_while_the_process_calls_exec() {
+        let mut command = std::process::Command::new("env");
+        command.args(["env"; 100]).args(["sleep", "60"]).env("THE_MARK", "kept");
+        let mut child = command.spawn().unwrap();
+        let (pid, kept) = (child.id(), Variable::Value("kept".into()));
+        let runs = || Stat::read(pid).is_some_and(|stat| !stat.has_ended());
+        let readings = std::iter::from_fn(|| {
+            (name(pid) != "sleep" && runs()).then(|| variable(pid, "THE_MARK"))
+        });
+        // Until its first `exec`, the child has the environment of this process.
+        let wrong = readings.skip_while(|it| *it == Variable::Absent).find(|it| *it != kept);
+        let last = variable(pid, "THE_MARK");
+        child.kill().unwrap();
+        child.wait().unwrap();
+        assert_eq!((wrong, last), (None, kept));
     }
 
     #[test]
