@@ -110,8 +110,16 @@ impl World<'_> {
         jumps
     }
 
+    /// Sets the clocks of a node that has just started. A fault that found the node down takes
+    /// effect now.
+    pub(crate) fn start_clocks(&mut self, node: NodeId) {
+        let hits = |fault: &&Fault| fault.kind.clock().is_some() && fault.nodes.contains(&node);
+        self.clock_faults_at_start.extend(self.active_faults.active().filter(hits).map(|it| it.id));
+        self.set_clocks(node);
+    }
+
     /// Sets the clocks of a node to the sum of all faults in force, except strobes.
-    pub(crate) fn set_clocks(&mut self, node: NodeId) {
+    fn set_clocks(&mut self, node: NodeId) {
         let remaining = self.active_faults.clocks(node);
         let clocks = [ClockKind::Wall, ClockKind::Monotonic];
         let frozen = clocks.into_iter().filter(|clock| self.active_faults.is_frozen(node, *clock));

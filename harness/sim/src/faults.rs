@@ -119,7 +119,7 @@ impl World<'_> {
                 Transition::Clock { .. } => {}
             }
         }
-        let mut result = (None, None);
+        let mut result = (None, self.clock_faults_at_start.remove(&id).then_some(true));
         if fault.kind.clock().is_some()
             && let Some(jumps) = self.heal_clocks(&fault)
         {

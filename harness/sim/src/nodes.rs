@@ -71,7 +71,7 @@ impl World<'_> {
                 sim_node.role = None;
                 sim_node.is_to_join = true;
                 let node = sim_node.node;
-                self.set_clocks(node);
+                self.start_clocks(node);
             }
             Err(refused) => {
                 let (disk, reason) = *refused;

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 
 use tribunal_cluster::{ActiveFaults, Command, DriverEvent, Entry, Interpreter};
-use tribunal_history::sorted::SortedMap;
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{FaultId, FaultRecord, Nanos, NodeId, NodeRole, ProcessId, Record, Roles};
 use tribunal_nodes::erased::{AnyMessage, Protocol};
 use tribunal_nodes::{Invariants, VecMap};
@@ -66,6 +66,8 @@ pub(crate) struct World<'a> {
     pub(crate) healing: SortedMap<FaultId, Healing>,
     /// State of the clock strobe faults in force.
     pub(crate) strobes: SortedMap<FaultId, Strobe>,
+    /// Clock faults in force under which one of their nodes has started.
+    pub(crate) clock_faults_at_start: SortedSet<FaultId>,
     /// Damage of all disks; decides which further disk faults are permitted.
     pub(crate) atlas: Atlas,
     pub(crate) wanted: Wanted,
@@ -135,6 +137,7 @@ impl<'a> World<'a> {
             traffic_before: SortedMap::new(),
             healing: SortedMap::new(),
             strobes: SortedMap::new(),
+            clock_faults_at_start: SortedSet::new(),
             atlas: Atlas::new(endpoints as u16 - 1, Limits::WithinClaims),
             wanted: Wanted::by(interpreter),
             interpreter,
