@@ -54,6 +54,12 @@ impl Machine {
         Machine { sessions: Sessions::new(config.sessions), ..self }
     }
 
+    /// Forgets the answers to the last commands. A system that can give one session to two clients
+    /// calls this after reading a snapshot, which does not say whose answers it has.
+    pub(crate) fn forget_answers(&mut self) {
+        self.sessions.forget_answers();
+    }
+
     /// Applies an operation past the sessions, for the planted bug `apply.replay_twice`.
     pub(crate) fn execute_again(&mut self, operation: &Operation) {
         let _ = self.state.apply(self.applied, operation);
@@ -257,6 +263,17 @@ mod tests {
         let mut back = back.completed(&config(2)).unwrap();
         assert_eq!(back, machine);
         assert_eq!(back.apply(3, &append(1, 1, "a")).mark, Some(CoverageMark::DuplicateAnswered));
+    }
+
+    #[test]
+    fn a_command_with_a_forgotten_answer_is_not_applied_again() {
+        let mut machine = Machine::new(&config(2));
+        machine.apply(1, &Input::OpenSession);
+        machine.apply(2, &append(1, 1, "a"));
+        machine.forget_answers();
+        assert_eq!(machine.apply(3, &append(1, 1, "a")).response, Response::Unknown);
+        assert_eq!(machine.apply(4, &append(1, 2, "b")).response, Response::Done(None));
+        assert_eq!(read(&machine), Value::text("ab"));
     }
 
     #[test]

@@ -162,6 +162,13 @@ impl Sessions {
         }
     }
 
+    /// Makes every stored answer [`Response::Unknown`]. A repeated command is still not applied.
+    pub(super) fn forget_answers(&mut self) {
+        for reply in self.open.values_mut().filter_map(|session| session.reply.as_mut()) {
+            *reply = Response::Unknown;
+        }
+    }
+
     /// Restores the parts of a decoded table that are not stored. Returns false if two sessions
     /// have the same last use.
     pub(super) fn complete(&mut self, limit: u32) -> bool {

@@ -175,9 +175,12 @@ impl<F: Form> PrimaryBackup<F> {
 
     /// Whether the state can contain changes that the next primary lacks.
     pub(super) fn loses_changes(&self) -> bool {
-        F::COPIES == Copies::Primary
-            || F::PROMOTION == Promotion::Highest
-            || self.planted.shows_unreplicated
+        Self::form_loses_changes() || self.planted.shows_unreplicated
+    }
+
+    /// Whether that is so without a planted bug.
+    pub(super) fn form_loses_changes() -> bool {
+        F::COPIES == Copies::Primary || F::PROMOTION == Promotion::Highest
     }
 
     /// Node that forms the views.

@@ -29,8 +29,8 @@ pub(super) fn recover<F: Form>(
     }
     let (mut log, mut machine) = (Log::default(), Machine::new(config));
     if let Some(bytes) = &disk.snapshot {
-        let (end, restored) =
-            state::decode_snapshot(config, bytes).map_err(|error| refused(error.to_string()))?;
+        let (end, restored) = state::decode_snapshot::<F>(config, bytes)
+            .map_err(|error| refused(error.to_string()))?;
         (log, machine) = (Log::starting_at(end), restored);
     }
     let snapshot = log.base().index;

@@ -18,13 +18,16 @@ const GROWTH_MAX: u64 = 16;
 ///
 /// # Errors
 /// If the bytes are not a valid snapshot, or the snapshot is inconsistent.
-pub(super) fn decode_snapshot(
+pub(super) fn decode_snapshot<F: Form>(
     config: &Config,
     bytes: &[u8],
 ) -> Result<(Position, Machine), SnapshotError> {
-    let (end, machine): (Position, Machine) = decode(bytes)?;
+    let (end, mut machine): (Position, Machine) = decode(bytes)?;
     if machine.applied() != end.index {
         return Err(SnapshotError::Contradiction("its state is not that of its last index"));
+    }
+    if PrimaryBackup::<F>::form_loses_changes() {
+        machine.forget_answers();
     }
     Ok((end, machine.completed(config)?))
 }
@@ -76,7 +79,7 @@ impl<F: Form> PrimaryBackup<F> {
     /// Replaces the state by a received snapshot. Returns false if the snapshot is unreadable; a
     /// later heartbeat requests it again.
     pub(super) fn install(&mut self, index: u64, bytes: Vec<u8>, out: &mut Effects<Self>) -> bool {
-        let Ok((end, machine)) = decode_snapshot(&self.config, &bytes) else { return false };
+        let Ok((end, machine)) = decode_snapshot::<F>(&self.config, &bytes) else { return false };
         if end.index != index {
             return false;
         }
