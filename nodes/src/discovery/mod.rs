@@ -33,6 +33,13 @@ const OLD_LIST_USED: CoverageMark = CoverageMark::new("old-list-used");
 /// committed, for the timers, and for the commit of the failure.
 const COMMIT_MILLIS: u64 = 500;
 
+/// Part of [`COMMIT_MILLIS`] that is for [`CATCH_UP_HEARTBEATS`] of the default length.
+const CATCH_UP_MILLIS: u64 = 300;
+
+/// Heartbeats for which a commit may wait for a restarted follower: one until the leader hears of
+/// it, and two until the leader sends again what was lost.
+const CATCH_UP_HEARTBEATS: u64 = 3;
+
 /// Configuration of discovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct DiscoveryConfig {
@@ -80,7 +87,9 @@ pub const INFO: CoreInfo = CoreInfo {
 /// leader's timers begin again. Faults that delay renewals or timers leave no bound.
 fn claim(config: &Config) -> Claim {
     use FaultFamily::{Client, Clock, Kill, Power};
-    let millis = config.discovery.ttl.as_millis() + COMMIT_MILLIS;
+    let catch_up = CATCH_UP_HEARTBEATS * config.heartbeat.as_millis();
+    let millis =
+        config.discovery.ttl.as_millis() + COMMIT_MILLIS + catch_up.saturating_sub(CATCH_UP_MILLIS);
     let bounded = Promise::ListedWithin(millis.try_into().unwrap_or(u16::MAX));
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let level = |faults, promise, allows: &[&str], by_design: &[&str]| ClaimLevel {
