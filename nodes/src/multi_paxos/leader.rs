@@ -76,6 +76,7 @@ impl MultiPaxos {
         peer.last_contact = at.monotonic;
         match answer {
             Message::Accepted { slots, .. } => {
+                let lacks_more = peer.resent.is_some_and(|slot| slots.contains(&slot));
                 for slot in slots.into_iter().filter(|slot| *slot > applied) {
                     let place = (slot - applied - 1) as usize;
                     if let Some(proposal) = leadership.proposals.get_mut(place) {
@@ -83,6 +84,9 @@ impl MultiPaxos {
                     }
                 }
                 self.choose(out);
+                if lacks_more {
+                    self.resend(from, out);
+                }
             }
             Message::HeartbeatReply { round, .. } => {
                 peer.round = peer.round.max(round);
@@ -155,17 +159,22 @@ impl MultiPaxos {
     }
 
     /// Repeats, in one message, the values that `to` has not accepted although they were proposed
-    /// before the previous heartbeat.
-    fn resend(&self, to: NodeId, out: &mut Effects<MultiPaxos>) {
+    /// before the previous heartbeat. The answer to that message brings the next one.
+    fn resend(&mut self, to: NodeId, out: &mut Effects<MultiPaxos>) {
         let RoleState::Leader(leadership) = &self.role else { return };
         let slots = self.machine.applied() + 1..=leadership.proposed_before;
         let missing: Vec<(u64, SlotValue)> = slots
             .zip(&leadership.proposals)
             .filter(|(_slot, proposal)| !proposal.accepted_by.contains(to))
-            .take(self.config.batch_entries.max(1) as usize)
+            .take(self.config.batch_entries.max(1) as usize + 1)
             .filter_map(|(slot, _)| Some((slot, self.votes.get(&slot)?.value.clone())))
             .collect();
         let count = self.batch_len(missing.iter().map(|(_slot, value)| value));
         self.send_values(to, &missing[..count], out);
+        if let RoleState::Leader(leadership) = &mut self.role
+            && let Some(peer) = leadership.peers.get_mut(&to)
+        {
+            peer.resent = (count < missing.len()).then(|| missing[count - 1].0);
+        }
     }
 }

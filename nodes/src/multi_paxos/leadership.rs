@@ -57,6 +57,8 @@ pub(super) struct Peer {
     pub(super) last_contact: Nanos,
     /// Last round of heartbeats that the peer answered.
     pub(super) round: u64,
+    /// Last slot that was sent again, if the peer lacks more values than that message held.
+    pub(super) resent: Option<u64>,
 }
 
 /// State that a node has only while it leads.
@@ -87,7 +89,10 @@ impl Leadership {
             proposals: VecDeque::new(),
             proposed_before: applied,
             durability: Durability::recovered(applied),
-            peers: peers.iter().map(|peer| (*peer, Peer { last_contact: now, round: 0 })).collect(),
+            peers: peers
+                .iter()
+                .map(|peer| (*peer, Peer { last_contact: now, round: 0, resent: None }))
+                .collect(),
             round: 0,
             reads: VecDeque::new(),
             seen_requests: SeenRequests::default(),
