@@ -28,6 +28,10 @@ const WINDOW: usize = 100;
 /// crash.
 const DEVIATION_MIN: Nanos = Nanos::from_millis(100);
 
+/// Longest limit, in minimum deviations. Each outage that is just too short for a suspicion raises
+/// the limit, so without a bound a server that crashes often would no longer be suspected.
+const LIMIT_DEVIATIONS_MAX: u64 = 17;
+
 /// z(t) for the thresholds 1, 2, …, in units of 1/10,000.
 const QUANTILES: [u64; 16] = [
     12_816, 23_263, 30_902, 37_190, 42_649, 47_534, 51_993, 56_120, 59_978, 63_613, 67_060, 70_345,
@@ -49,6 +53,7 @@ pub(super) struct PhiAccrual {
     /// Time of the last heartbeat; `None` if the next heartbeat ends no interval.
     last: Option<Nanos>,
     limit: Nanos,
+    limit_max: Nanos,
 }
 
 impl PhiAccrual {
@@ -65,6 +70,7 @@ impl PhiAccrual {
             // Until an interval is measured, the configured heartbeat interval is the best
             // estimate.
             limit: silence(config.heartbeat, floor, quantile),
+            limit_max: floor.times(LIMIT_DEVIATIONS_MAX),
         }
     }
 
@@ -86,7 +92,7 @@ impl PhiAccrual {
         }
         self.intervals.push_back(interval);
         let (mean, deviation) = mean_and_deviation(&self.intervals);
-        self.limit = silence(mean, deviation.max(self.floor), self.quantile);
+        self.limit = silence(mean, deviation.max(self.floor), self.quantile).min(self.limit_max);
     }
 
     /// Makes the next heartbeat begin an interval without ending one.
@@ -167,6 +173,12 @@ mod tests {
         assert_eq!(regular.intervals.len(), WINDOW);
         let irregular = detector_after(None, 8, [20, 500].into_iter().cycle().take(300));
         assert_eq!(irregular.limit().as_millis(), 260 + 1_346);
+    }
+
+    #[test]
+    fn short_outages_raise_the_limit_only_up_to_its_bound() {
+        let flapping = detector_after(None, 8, [100, 600, 1_600, 4_000].into_iter());
+        assert_eq!(flapping.limit().as_millis(), 1_700);
     }
 
     #[test]

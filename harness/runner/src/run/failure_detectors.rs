@@ -26,8 +26,8 @@ pub(crate) fn detector_checker(plan: &Plan) -> Option<Box<dyn Checker>> {
 }
 
 /// Checker that gives nodes four election timeouts or twenty heartbeat intervals, whichever is
-/// longer, to suspect a crashed server. This also suffices for φ-accrual detectors: if heartbeats
-/// were regular, φ reaches the largest threshold, 16, after ten missing heartbeats.
+/// longer, to suspect a crashed server. This also suffices for φ-accrual detectors, whose limit
+/// is at most seventeen intervals or 1.7 s.
 fn checker(config: &Config) -> FailureDetector {
     let notice =
         config.election_min.times(4).max(config.heartbeat.times(20)).max(SUSPICION_LIMIT_MIN);
