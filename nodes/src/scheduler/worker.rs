@@ -47,7 +47,8 @@ impl Worker {
     ) {
         let now = at.monotonic;
         let mut reports = Vec::new();
-        for lease in self.timers.due(now, &if leads { jobs.leases() } else { Vec::new() }) {
+        // Followers time the leases too, or none would end while leaders change within each lease.
+        for lease in self.timers.due(now, &jobs.leases()).into_iter().filter(|_| leads) {
             reports.push(Report::Expire(lease.id, lease.version));
             outbox.marks.push(WORKER_SILENT);
         }

@@ -3,7 +3,7 @@
 //! A renewal is a log entry that raises the lease's version. The leader notes when it first sees a
 //! version, and after the lease's time asks the log to end *that version*. The holder counts from
 //! when it asked for the renewal, which is earlier. So even a deposed leader ends no lease early,
-//! and a new leader begins with a full lease for every holder.
+//! and a new leader that has not timed them begins with a full lease for every holder.
 
 use tribunal_history::Nanos;
 use tribunal_history::sorted::SortedMap;
