@@ -65,7 +65,8 @@ impl World<'_> {
             FaultKind::HandOver => self.hand_over(fault, &mut installed),
             FaultKind::Suspend => {
                 self.install_clocks(fault, ClockKind::Monotonic, &mut installed);
-                installed.effective = Some(node_affected);
+                // The clock stops even if another fault has paused the node already.
+                installed.effective = installed.effective.map(|moved| moved || node_affected);
             }
             FaultKind::ClockJump { clock, .. }
             | FaultKind::ClockDrift { clock, .. }
