@@ -200,7 +200,8 @@ impl Conditions {
         let longest = match delay {
             Delay::Constant(time) => time,
             Delay::Uniform { max, .. } => max,
-            Delay::Exponential { min, mean } => min + mean,
+            // One message in seven takes longer, and holds back the next ones of its stream.
+            Delay::Exponential { min, mean } => min + mean.times(2),
             Delay::HeavyTail { usual, .. } => usual,
         };
         let is_slow = longest.times(2) >= timeout;
