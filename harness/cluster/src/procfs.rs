@@ -146,16 +146,22 @@ enum Image {
 }
 
 impl Image {
-    /// `None` for a thread of the kernel, and for a process that has ended.
+    /// `None` for a thread of the kernel, a process that has ended, and hidden addresses.
     fn of(pid: u32) -> Option<Image> {
-        let text = stat_text(pid)?;
-        let field = |number: usize| stat_fields(&text)?.nth(number - 3)?.parse::<u64>().ok();
+        Image::parse(&stat_text(pid)?)
+    }
+
+    fn parse(text: &str) -> Option<Image> {
+        let field = |number: usize| stat_fields(text)?.nth(number - 3)?.parse::<u64>().ok();
         // proc_pid_stat(5). `exec` sets the start of the code after the ends of the environment.
         let (memory, code, start, end) = (field(23)?, field(26)?, field(50)?, field(51)?);
-        (memory > 0).then_some(match code {
-            0 => Image::Loading,
-            _ => Image::Loaded { environment_bytes: end.saturating_sub(start) },
-        })
+        match code {
+            _ if memory == 0 => None,
+            0 => Some(Image::Loading),
+            // The reader may not trace the process, but new kernels can still give it `environ`.
+            1 => None,
+            _ => Some(Image::Loaded { environment_bytes: end.saturating_sub(start) }),
+        }
     }
 }
 
@@ -215,6 +221,16 @@ mod tests {
         child.kill().unwrap();
         child.wait().unwrap();
         assert_eq!((wrong, last), (None, kept));
+    }
+
+    #[test]
+    fn hidden_addresses_give_no_size_of_the_environment() {
+        let image = |code, ends| {
+            let (before, between) = ("0 ".repeat(20), "0 ".repeat(23));
+            Image::parse(&format!("7 (a) {before}4096 0 0 {code} {between}{ends} 0"))
+        };
+        assert_eq!(image(8192, "100 130"), Some(Image::Loaded { environment_bytes: 30 }));
+        assert_eq!(image(1, "0 0"), None);
     }
 
     #[test]
