@@ -187,7 +187,9 @@ fn an_asynchronous_primary_loses_changes_that_only_it_had() {
     cluster.heartbeats(4);
     assert!(cluster.marks.contains(&BACKUP_PROMOTED));
     assert!(cluster.marks.contains(&CoverageMark::SnapshotInstalled));
-    assert_eq!(cluster.core(N2).machine(), cluster.core(N3).machine());
+    let mut without_answers = cluster.core(N3).machine().clone();
+    without_answers.forget_answers();
+    assert_eq!(cluster.core(N2).machine(), &without_answers);
 }
 
 #[test]
