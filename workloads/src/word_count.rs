@@ -18,6 +18,8 @@ pub struct WordCounts {
     randoms: Vec<Random>,
     /// Keys of the jobs that may be unfinished, each with its number of tasks.
     unfinished: Vec<(i64, usize)>,
+    /// Those of these keys whose submission has ended without an answer.
+    unsure: Vec<i64>,
     last_key: i64,
 }
 
@@ -28,6 +30,7 @@ impl WordCounts {
         WordCounts {
             randoms: (0..options.concurrency).map(random).collect(),
             unfinished: Vec::new(),
+            unsure: Vec::new(),
             last_key: 0,
         }
     }
@@ -56,12 +59,20 @@ impl Generator for WordCounts {
     fn completed(&mut self, _thread: u32, operation: &Operation, outcome: &Outcome) {
         self.unfinished.retain(|(key, tasks)| match (operation.function, outcome) {
             _ if operation.key != Value::Int(*key) => true,
-            (Function::Add, _) => matches!(outcome, Outcome::Ok(_)),
+            // Unanswered jobs count too, or they would pile up on a slow network.
+            (Function::Add, _) => !matches!(outcome, Outcome::Fail(_)),
+            (_, Outcome::Ok(Value::Nil)) => !self.unsure.contains(key),
             (_, Outcome::Ok(Value::List(parts))) => {
                 !matches!(parts.first(), Some(Value::List(committed)) if committed.len() >= *tasks)
             }
             _ => true,
         });
+        if let (Function::Add, Value::Int(key), Outcome::Info(_)) =
+            (operation.function, &operation.key, outcome)
+        {
+            self.unsure.push(*key);
+        }
+        self.unsure.retain(|key| self.unfinished.iter().any(|job| job.0 == *key));
     }
 
     fn final_reads(&self) -> Vec<Operation> {
@@ -73,5 +84,27 @@ impl Generator for WordCounts {
 
     fn probe(&self) -> Operation {
         Operation::new(Function::Read, UNUSED_KEY, Value::Nil)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tribunal_history::{ErrorClass, Seed};
+
+    use super::*;
+
+    #[test]
+    fn an_unanswered_job_counts_until_a_read_lacks_it() {
+        let mut jobs = WordCounts::new(&GeneratorOptions::new(Seed(1), 1));
+        let mut perform = |outcome: Outcome| {
+            let operation = jobs.next(0, NodeId(1)).unwrap();
+            jobs.completed(0, &operation, &outcome);
+            operation.function
+        };
+        for _ in 0..UNFINISHED_MAX {
+            assert_eq!(perform(Outcome::Info(ErrorClass::Timeout)), Function::Add);
+        }
+        assert_eq!(perform(Outcome::Ok(Value::Nil)), Function::Read);
+        assert_eq!(perform(Outcome::Ok(Value::Nil)), Function::Add);
     }
 }
