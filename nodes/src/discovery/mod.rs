@@ -21,24 +21,13 @@ use serde::{Deserialize, Serialize};
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Nanos, Object, Promise};
 
 pub(crate) use crate::service::Service;
-use crate::service::{LOG, survived_faults};
+use crate::service::{LOG, expiry_promise, survived_faults};
 use crate::{Config, CoreInfo, LEADER_OPTIONS, NodeCount, NodeOption, info};
 
 /// The leader reported that an instance has failed its check.
 const CHECK_FAILED: CoverageMark = CoverageMark::new("check-failed");
 /// A node balanced a request by a list that it could not confirm.
 const OLD_LIST_USED: CoverageMark = CoverageMark::new("old-list-used");
-
-/// Time in milliseconds that the claim allows besides the TTL: for the last renewal to be
-/// committed, for the timers, and for the commit of the failure.
-const COMMIT_MILLIS: u64 = 500;
-
-/// Part of [`COMMIT_MILLIS`] that is for [`CATCH_UP_HEARTBEATS`] of the default length.
-const CATCH_UP_MILLIS: u64 = 300;
-
-/// Heartbeats for which a commit may wait for a restarted follower: one until the leader hears of
-/// it, and two until the leader sends again what was lost.
-const CATCH_UP_HEARTBEATS: u64 = 3;
 
 /// Configuration of discovery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -87,10 +76,7 @@ pub const INFO: CoreInfo = CoreInfo {
 /// leader's timers begin again. Faults that delay renewals or timers leave no bound.
 fn claim(config: &Config) -> Claim {
     use FaultFamily::{Client, Clock, Kill, Power};
-    let catch_up = CATCH_UP_HEARTBEATS * config.heartbeat.as_millis();
-    let millis =
-        config.discovery.ttl.as_millis() + COMMIT_MILLIS + catch_up.saturating_sub(CATCH_UP_MILLIS);
-    let bounded = Promise::ListedWithin(millis.try_into().unwrap_or(u16::MAX));
+    let bounded = expiry_promise(config.discovery.ttl, config.heartbeat);
     let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect();
     let level = |faults, promise, allows: &[&str], by_design: &[&str]| ClaimLevel {
         allows: names(allows),

@@ -17,7 +17,7 @@ pub(crate) use worker::Worker;
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Nanos, Object, Promise};
 
 pub(crate) use crate::service::Service;
-use crate::service::{LOG, survived_faults};
+use crate::service::{LOG, expiry_promise, survived_faults};
 use crate::{Config, CoreInfo, LEADER_OPTIONS, NodeCount, NodeOption, info};
 
 /// The leader asked to end the lease of a silent worker.
@@ -27,8 +27,6 @@ const BACKUP_BEGUN: CoverageMark = CoverageMark::new("backup-task-begun");
 
 /// Time for which a worker keeps a task without a renewal.
 const LEASE: Nanos = Nanos::from_millis(600);
-/// Time in milliseconds that the claim allows besides the lease, for timers and commits.
-const COMMIT_MILLIS: u16 = 500;
 
 const OPTIONS: [NodeOption; LEADER_OPTIONS.len() + 1] = info::leader_options_and([LOG]);
 
@@ -48,8 +46,7 @@ pub const INFO: CoreInfo = CoreInfo {
 /// in time unless faults delay renewals or timers.
 fn claim(config: &Config) -> Claim {
     let crashes = vec![FaultFamily::Client, FaultFamily::Kill, FaultFamily::Power];
-    let mut claim =
-        Claim::one(crashes, Promise::ListedWithin(LEASE.as_millis() as u16 + COMMIT_MILLIS));
+    let mut claim = Claim::one(crashes, expiry_promise(LEASE, config.heartbeat));
     claim.rungs.push(ClaimLevel {
         allows: vec!["task held by the dead".into()],
         ..ClaimLevel::new(survived_faults(config), Promise::ExactlyOnce)

@@ -6,10 +6,12 @@
 
 mod any_log;
 mod core;
+mod expiry;
 mod leases;
 
 pub use any_log::{LogKind, LogMessage, LogRecord};
 pub(crate) use any_log::{OPTION as LOG, survived_faults};
 pub(crate) use core::{Outbox, Passed};
 pub use core::{Service, ServiceMessage};
+pub(crate) use expiry::expiry_promise;
 pub(crate) use leases::{Lease, LeaseTimers};
