@@ -14,6 +14,11 @@ use super::direct::{Entries, Layout, parse_block};
 /// Number of blocks that wait for each parser, or for the reading thread.
 const BLOCKS_PER_THREAD: usize = 2;
 
+/// The same number after [`EARLY_BLOCKS`]. More blocks keep all cores busy while one thread stalls,
+/// and their memory is then small beside that of the history.
+const LATE_BLOCKS_PER_THREAD: usize = 16;
+const EARLY_BLOCKS: usize = 256;
+
 /// Limits for reading ahead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Division {
@@ -59,7 +64,8 @@ pub(super) struct Ahead {
     parsers: Vec<Parser>,
     /// Parser of each block, in the order of the file.
     waiting: VecDeque<usize>,
-    next_parser: usize,
+    /// Number of blocks that the parsers got, in turns.
+    sent: usize,
     block_bytes: usize,
     /// Bytes after the last block.
     rest: Vec<u8>,
@@ -80,7 +86,7 @@ impl Ahead {
         (!parsers.is_empty()).then(|| Ahead {
             parsers,
             waiting: VecDeque::new(),
-            next_parser: 0,
+            sent: 0,
             block_bytes: division.block_bytes,
             rest: Vec::new(),
             end: None,
@@ -92,13 +98,16 @@ impl Ahead {
     /// # Errors
     /// If the file cannot be read after the last block.
     pub(super) fn next(&mut self, from: &mut dyn Read, mut used: Block) -> io::Result<Block> {
-        while self.end.is_none() && self.waiting.len() < self.parsers.len() * BLOCKS_PER_THREAD {
+        let each =
+            if self.sent < EARLY_BLOCKS { BLOCKS_PER_THREAD } else { LATE_BLOCKS_PER_THREAD };
+        while self.end.is_none() && self.waiting.len() < self.parsers.len() * each {
             let block = self.read(from, std::mem::take(&mut used));
             if block.length > 0 {
-                let sent = self.parsers[self.next_parser].unparsed.send(block);
+                let parser = self.sent % self.parsers.len();
+                let sent = self.parsers[parser].unparsed.send(block);
                 sent.expect("invariant: a parser lives as long as its channel");
-                self.waiting.push_back(self.next_parser);
-                self.next_parser = (self.next_parser + 1) % self.parsers.len();
+                self.waiting.push_back(parser);
+                self.sent += 1;
             }
         }
         match self.waiting.pop_front() {
