@@ -1,4 +1,4 @@
-//! How soon a service promises to end the lease of a dead holder.
+//! Time within which a service promises to end the lease of a dead holder.
 
 use tribunal_history::{Nanos, Promise};
 
