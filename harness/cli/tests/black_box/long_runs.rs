@@ -101,9 +101,10 @@ fn a_late_violation_is_found_and_names_the_lines_of_the_file() {
             (&operation["invoked"], &operation["process"])
         );
     }
+    // The history has several anomalies, and the one that is named depends on what was dropped.
     for window in [0, 200] {
-        let anomaly = trial["findings"][0]["anomaly"].as_str().unwrap();
-        call(&tribunal, &format!("check latest --window {window}")).exits(1).prints(anomaly);
+        let checked = call(&tribunal, &format!("check latest --window {window}"));
+        checked.exits(1).prints("not linearizable").prints("kill #1");
     }
 }
 
