@@ -3,6 +3,7 @@
 pub(crate) mod logs;
 pub(crate) mod markdown;
 pub(crate) mod page;
+pub(crate) mod rows;
 pub(crate) mod status;
 pub(crate) mod summary;
 pub(crate) mod terminal;

@@ -5,7 +5,7 @@
 use tribunal_history::{Check, Trial};
 
 use super::{Grade, Grades};
-use crate::run::summary::Row;
+use crate::run::rows::Row;
 use crate::text::thousands;
 
 /// Beginning of the names of these rows.

@@ -4,7 +4,8 @@ use tribunal_history::{Record, Trial};
 
 use crate::faults::view::{FaultView, fault_views};
 use crate::figures::statistics::Statistics;
-use crate::run::summary::{Row, Summary, worst};
+use crate::run::rows::Row;
+use crate::run::summary::{Summary, worst};
 use crate::text::{capitalised, clean, thousands, with_clients};
 
 /// Maximum number of faults in the table.

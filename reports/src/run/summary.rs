@@ -9,39 +9,19 @@ use crate::faults::view::{Fate, FaultView};
 use crate::figures::partitions::Partitions;
 use crate::grades::rows::{self as grades, is_grade, limits_grade};
 use crate::run::logs::last_lines;
+use crate::run::rows::{
+    ROWS_MAX, Row, SENTENCE_MAX, bounded_rows, gate, gate_text, health, properties, threshold,
+};
 use crate::run::status::RunStatus;
-use crate::text::{capitalised, clean, counted, listed, thousands};
+use crate::text::{capitalised, clean, counted, listed};
 use crate::violation::cause::Cause;
 use crate::violation::decisive_pair::{DecisivePair, WitnessRow, decisive_pair};
 use crate::violation::text_counterexample::TextCounterexample;
 
-/// Maximum number of rows in each of the three tables.
-const ROWS_MAX: usize = 16;
 /// Maximum number of further violations below the sentence. The table of properties has the rest.
 const OTHER_VIOLATIONS_MAX: usize = 3;
 /// Checkers whose summaries contain measurements. Reports show these summaries for a pass as well.
 const MEASURING_CHECKERS: [&str; 2] = ["failure-detector", "converges"];
-/// Maximum length of a sentence from outside this crate, in characters.
-const SENTENCE_MAX: usize = 240;
-
-/// Row in the table of properties, of gates or of health checks.
-pub(crate) struct Row {
-    pub(crate) name: String,
-    /// Mark that has the same meaning as the colour.
-    pub(crate) mark: &'static str,
-    /// `valid`, `invalid`, `unknown`, `warning` or `plain`.
-    pub(crate) class: &'static str,
-    pub(crate) figure: String,
-    /// Number of keys and operations that were checked, or the remedy if the check failed.
-    pub(crate) remark: String,
-}
-
-impl Row {
-    /// Whether the row shows a violation, an undecided property or a failed check.
-    pub(crate) fn is_failed(&self) -> bool {
-        !matches!(self.class, "valid" | "plain")
-    }
-}
 
 /// Texts that describe a run.
 pub(crate) struct Summary {
@@ -193,11 +173,16 @@ impl Summary {
             (_, None, None) => "Not known: neither a checker nor a gate gives a reason".into(),
         };
         let operations = counted(self.operations, "operation", "operations");
-        self.paragraph.push(match trial.state {
-            RunState::Running => {
+        let violation = trial.findings.iter().find(|it| it.verdict == Verdict::Invalid);
+        self.paragraph.push(match (trial.state, violation) {
+            (RunState::Running, _) => {
                 "The run is still in progress, or it was killed; nothing was judged.".into()
             }
-            RunState::Finished | RunState::Interrupted | RunState::HarnessError => format!(
+            (_, Some(finding)) => format!(
+                "A violation was found, but this run does not prove a bug: {}.",
+                clean(&finding.summary, SENTENCE_MAX)
+            ),
+            (_, None) => format!(
                 "No violation was found in {operations}, but that is not enough to call it a pass."
             ),
         });
@@ -420,94 +405,4 @@ fn pair_lines(decisive_pair: &DecisivePair) -> Vec<String> {
     };
     let witness_rows = decisive_pair.a.iter().chain(std::iter::once(&decisive_pair.b));
     witness_rows.map(line).chain(std::iter::once(decisive_pair.explanation.clone())).collect()
-}
-
-/// Rows for all findings, followed by the violations that the claim allows.
-fn properties(trial: &Trial) -> Vec<Row> {
-    let expected = trial.expected.iter().map(|it| Row {
-        mark: "",
-        class: "plain",
-        figure: format!("{} (expected)", clean(&it.finding.anomaly, 60)),
-        ..property(&it.finding)
-    });
-    trial.findings.iter().map(property).chain(expected).collect()
-}
-
-fn property(finding: &Finding) -> Row {
-    let checker = clean(&finding.checker, 60);
-    let subject = clean(&finding.subject, 60);
-    let name = match (finding.verdict, subject.is_empty()) {
-        (Verdict::Valid, _) | (_, true) => checker,
-        (_, false) => format!("{checker}: {subject}"),
-    };
-    let figure = match finding.verdict {
-        Verdict::Valid => "valid".into(),
-        Verdict::Invalid if finding.anomaly.is_empty() => "violated".into(),
-        Verdict::Invalid => clean(&finding.anomaly, 60),
-        Verdict::Unknown => "unknown".into(),
-    };
-    let remark = match (finding.cost.keys, finding.cost.operations) {
-        (0, 0) => String::new(),
-        (0, operations) => counted(operations, "operation", "operations"),
-        (keys, operations) => format!(
-            "{}, {}",
-            counted(keys, "key", "keys"),
-            counted(operations, "operation", "operations")
-        ),
-    };
-    let class = match finding.verdict {
-        Verdict::Valid => "valid",
-        Verdict::Unknown => "unknown",
-        Verdict::Invalid => "invalid",
-    };
-    Row { name, mark: finding.verdict.mark(), class, figure, remark }
-}
-
-fn gate(check: &Check) -> Row {
-    check_row(check, ("✗", "unknown"))
-}
-
-/// The explanation of a missed grade is in the paragraph, so its row does not repeat it.
-fn threshold(check: &Check) -> Row {
-    let row = gate(check);
-    if limits_grade(check) { Row { remark: String::new(), ..row } } else { row }
-}
-
-fn health(check: &Check) -> Row {
-    check_row(check, ("!", "warning"))
-}
-
-fn check_row(check: &Check, failed: (&'static str, &'static str)) -> Row {
-    let (mark, class) = match check.passed {
-        Some(true) => ("✓", "valid"),
-        Some(false) => failed,
-        None => ("", "plain"),
-    };
-    let remedy = if check.passed == Some(false) { check.remedy.as_str() } else { "" };
-    Row {
-        name: clean(&check.name, 100),
-        mark,
-        class,
-        figure: clean(&check.figure, 60),
-        remark: clean(remedy, SENTENCE_MAX),
-    }
-}
-
-fn gate_text(check: &Check) -> String {
-    let (name, figure) = (clean(&check.name, 100), clean(&check.figure, 60));
-    if figure.is_empty() { name } else { format!("{name}: {figure}") }
-}
-
-fn bounded_rows(
-    rows: impl IntoIterator<Item = Row>,
-    what: &str,
-    cuts: &mut Vec<String>,
-) -> Vec<Row> {
-    let mut rows = rows.into_iter();
-    let shown = rows.by_ref().take(ROWS_MAX).collect();
-    match rows.count() as u64 {
-        0 => {}
-        rest => cuts.push(format!("{} more {what}", thousands(rest))),
-    }
-    shown
 }

@@ -4,7 +4,8 @@ use tribunal_history::{Record, Trial};
 
 use crate::Style;
 use crate::faults::view::fault_views;
-use crate::run::summary::{Row, Summary};
+use crate::run::rows::Row;
+use crate::run::summary::Summary;
 use crate::text::counted;
 use crate::text_table::{align, joined};
 use crate::violation::decisive_pair::WitnessRow;

@@ -10,15 +10,19 @@ pub(crate) struct Ended {
     pub(crate) stderr: String,
 }
 
+impl From<Output> for Ended {
+    fn from(Output { status, stdout, stderr }: Output) -> Ended {
+        let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
+        Ended { code: status.code(), stdout: text(stdout), stderr: text(stderr) }
+    }
+}
+
 impl Ended {
     /// Runs the program without colours and waits for its end.
     pub(crate) fn of(command: &mut Command) -> Ended {
         // Remove the variables of GitHub Actions, in which the tests themselves may run.
         command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
-        let Output { status, stdout, stderr } =
-            command.env("NO_COLOR", "1").output().expect("it starts");
-        let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
-        Ended { code: status.code(), stdout: text(stdout), stderr: text(stderr) }
+        command.env("NO_COLOR", "1").output().expect("it starts").into()
     }
 
     /// Asserts the exit code; prints the output on failure.

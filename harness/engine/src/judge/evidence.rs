@@ -1,7 +1,7 @@
 //! Judges a finished run by all its evidence.
 
 use tribunal_checkers::Budget;
-use tribunal_history::{Cost, Finding, Record, RunState, Trial, Verdict};
+use tribunal_history::{Cost, Finding, Nanos, Record, RunState, Trial, Verdict};
 use tribunal_systems::RIGHTS;
 
 use super::gates::GateKind;
@@ -23,6 +23,8 @@ pub struct Evidence {
     pub alarm: Option<OnlineViolation>,
     /// Whether the checkers must not run: the run had no load, or was cut short.
     pub is_cut_short: bool,
+    /// Length of a stall of the machine, if that is the only pause among the faults.
+    pub stall: Option<Nanos>,
 }
 
 /// Runs the checkers, and stores findings, expected violations, the claim's gate and the verdict in
@@ -46,8 +48,8 @@ pub fn judge_run(
                 .filter(|it| GateKind::of(it) == GateKind::Service)
                 .for_each(|it| it.passed = None);
         }
-        trial.gates.push(obligations.gate(record));
         trial.findings = checked.findings.into_iter().chain(observed.findings).collect();
+        trial.gates.push(obligations.gate(record, evidence.stall, &trial.findings));
         trial.expected = checked.expected.into_iter().chain(observed.expected).collect();
         let expected = trial.expected.iter().map(|expected| &expected.finding);
         let defect = checker_defect(trial.findings.iter().chain(expected), evidence.alarm.as_ref());
@@ -100,8 +102,6 @@ fn checker_defect<'a>(
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::Nanos;
-
     use super::*;
 
     #[test]

@@ -1,6 +1,6 @@
 //! Gate of the claim, and the kinds of gates that the verdict treats specially.
 
-use tribunal_history::{Check, Claim, FaultFamily, FaultProfile, Record, TestFile, Trial};
+use tribunal_history::{Check, Claim, FaultFamily, FaultProfile, Nanos, Record, TestFile, Trial};
 
 /// Name in `run.json` of the gate that checks the faults against the system's claim.
 const CLAIM_GATE: &str = "faults inside the claim";
@@ -64,6 +64,31 @@ pub(super) fn claim_gate(claim: &Claim, effective: &FaultProfile, record: &Recor
         figure,
         remedy: "leave these out of --nemesis".into(),
         shared: false,
+    }
+}
+
+/// Gate of the claim for a run whose only pause is a stall of the machine. A stall may cause a
+/// violation, but it hides none, so it fails no run in which all properties hold.
+pub(super) fn claim_gate_after_stall(
+    (claim, effective): (&Claim, &FaultProfile),
+    record: &Record,
+    stall: Nanos,
+    all_hold: bool,
+) -> Check {
+    let with_stall = claim_gate(claim, effective, record);
+    if with_stall.passed == Some(true) {
+        return with_stall;
+    }
+    let mut injected = effective.clone();
+    injected.families.retain(|family| *family != FaultFamily::Pause);
+    let without_stall = claim_gate(claim, &injected, record);
+    if all_hold || without_stall.passed == Some(false) {
+        return without_stall;
+    }
+    Check {
+        figure: format!("this machine stalled for {stall}, which counts as a pause"),
+        remedy: "use a less busy machine, or add pause to the faults of the claim".into(),
+        ..with_stall
     }
 }
 

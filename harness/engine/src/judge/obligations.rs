@@ -14,7 +14,7 @@ use tribunal_history::{
 use tribunal_workloads::Workload;
 
 use super::allowance::{Allowance, allowed_by};
-use super::gates::claim_gate;
+use super::gates::{claim_gate, claim_gate_after_stall};
 use super::window::in_whole_run;
 pub(super) use lasting::{is_of_nodes, measures_time};
 use prefix_judge::PrefixJudge;
@@ -214,8 +214,10 @@ impl Obligations {
     }
 
     /// Gate: the claim covers the faults.
-    pub(super) fn gate(&self, record: &Record) -> Check {
-        claim_gate(&self.claim, &self.faults, record)
+    pub(super) fn gate(&self, record: &Record, stall: Option<Nanos>, found: &[Finding]) -> Check {
+        let Some(stall) = stall else { return claim_gate(&self.claim, &self.faults, record) };
+        let all_hold = found.iter().all(|finding| finding.verdict == Verdict::Valid);
+        claim_gate_after_stall((&self.claim, &self.faults), record, stall, all_hold)
     }
 }
 

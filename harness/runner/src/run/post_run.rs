@@ -94,11 +94,12 @@ pub(super) fn judged(
     trial.gates = summary.gates;
     let mut effective = summary.effective;
     let were_paused = run_output.longest_gap > GAP_LIMIT && run_output.has_nodes;
-    if were_paused {
+    let mut evidence = Evidence::default();
+    if were_paused && !effective.families.contains(&FaultFamily::Pause) {
+        evidence.stall = Some(run_output.longest_gap);
         effective.insert(FaultFamily::Pause);
     }
     let has_load = trial.phases.iter().any(|span| span.phase == Phase::Load);
-    let mut evidence = Evidence::default();
     evidence.observed = run_output.findings;
     evidence.alarm = run_output.violation;
     // A user's checker could take the missing final reads of a broken run for lost data.

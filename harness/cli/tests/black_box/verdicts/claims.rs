@@ -2,12 +2,18 @@
 
 use std::fs;
 use std::path::PathBuf;
+use std::process::{Command, Stdio};
+use std::time::Instant;
 
-use crate::support::{Ended, Tribunal, has_program};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+
+use crate::support::{Ended, Tribunal, has_program, wait_until};
 
 // A stall of a busy machine counts as a pause.
 const ENDS: &str = "[[claim]]\nfaults = ['pause']\npromise = 'ends-within 10s'\n";
 const EXACT: &str = "[[claim]]\nfaults = ['pause']\npromise = 'linearizable'\n";
+const WITHOUT_PAUSES: &str = "[[claim]]\npromise = 'linearizable'\n";
 
 /// The system of `tribunal new system` with another claim.
 struct Toy {
@@ -33,10 +39,51 @@ impl Toy {
         fs::write(self.folder.join(file), text.replace(from, to)).unwrap();
     }
 
-    fn run(&self, flags: &str) -> Ended {
+    fn command(&self, flags: &str) -> Command {
         let fixed = ["run", "--system", self.folder.to_str().unwrap(), "--nemesis", "none"];
         let flags = ["--seed", "3"].into_iter().chain(flags.split_whitespace());
-        self.tribunal.call(&fixed.into_iter().chain(flags).collect::<Vec<_>>())
+        self.tribunal.command(&fixed.into_iter().chain(flags).collect::<Vec<_>>())
+    }
+
+    fn run(&self, flags: &str) -> Ended {
+        Ended::of(&mut self.command(flags))
+    }
+
+    /// Stops the controller for half a second during the load, as a busy machine may.
+    fn run_with_stall(&self, flags: &str) -> Ended {
+        let mut command = self.command(&format!("--time-limit 4s {flags}"));
+        let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+        let history = self.tribunal.store().join("latest/history.jsonl");
+        wait_until("the load goes on", || fs::metadata(&history).is_ok_and(|it| it.len() > 1000));
+        let controller = Pid::from_raw(child.id() as i32);
+        kill(controller, Signal::SIGSTOP).unwrap();
+        let stopped = Instant::now();
+        wait_until("the stall is long enough", || stopped.elapsed().as_millis() > 500);
+        kill(controller, Signal::SIGCONT).unwrap();
+        Ended::from(child.wait_with_output().unwrap()).prints("longest scheduling gap !")
+    }
+}
+
+#[test]
+fn a_stall_outside_the_claim_leaves_a_clean_run_valid() {
+    if has_program("python3") {
+        Toy::claiming(&[WITHOUT_PAUSES]).run_with_stall("").exits(0);
+    }
+}
+
+#[test]
+fn a_stall_that_may_explain_a_violation_is_named() {
+    if has_program("python3") {
+        let run = Toy::claiming(&[WITHOUT_PAUSES]).run_with_stall("--option local-reads=1");
+        let run = run.exits(2).prints("this machine stalled for").prints("a less busy machine");
+        run.prints("A violation was found, but");
+    }
+}
+
+#[test]
+fn a_stall_inside_the_claim_excuses_no_violation() {
+    if has_program("python3") {
+        Toy::claiming(&[EXACT]).run_with_stall("--option local-reads=1").exits(1);
     }
 }
 
@@ -54,8 +101,8 @@ fn a_strict_claim_keeps_the_promise_behind_a_time_limit() {
 #[test]
 fn causal_nodes_that_never_replicate_do_not_converge() {
     if has_program("python3") {
-        let levels = ["[[claim]]\npromise = 'causal'\n", "[[claim]]\npromise = 'convergent'\n"];
-        let toy = Toy::claiming(&levels);
+        let levels = ["causal", "convergent"].map(|it| EXACT.replace("linearizable", it));
+        let toy = Toy::claiming(&[&levels.concat()]);
         toy.replace("server.py", r#"if NODE == "n1":"#, "if NODE:");
         toy.run("--time-limit 2s --recovery-limit 2s").exits(1).prints("convergence");
     }

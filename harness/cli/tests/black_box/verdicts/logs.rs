@@ -131,7 +131,8 @@ args = ["{here}/client.py"]
 
 [[claim]]
 promise = "nothing-lost"
-faults = []
+# A stall of a busy machine counts as a pause.
+faults = ["pause"]
 "#;
 
 /// Log with gaps between its offsets, whose polls are short and do not show the newest messages.
