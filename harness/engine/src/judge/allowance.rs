@@ -1,7 +1,7 @@
 //! Decides whether a claim allows a violation.
 
 use tribunal_history::{
-    Claim, ClaimLevel, FaultProfile, Finding, Nanos, Promise, Record, TestFile,
+    Claim, ClaimLevel, FaultFamily, FaultProfile, Finding, Nanos, Promise, Record, TestFile,
 };
 
 /// Subject of a promise. A level never stands in for one about another subject.
@@ -64,18 +64,22 @@ impl<'a> Allowance<'a> {
 
 /// Reason why the claim allows a violation of `promise`, under the faults that began before it.
 /// `None` if the violation is a bug. With `planted` bugs, only what the system has by design is
-/// allowed.
+/// allowed. `unrecorded` is a further kind of fault that the nodes may have had.
 pub(super) fn allowed_by(
     claim: &Claim,
     record: &Record,
     (promise, finding): (Option<Promise>, &Finding),
     planted: bool,
+    unrecorded: Option<FaultFamily>,
 ) -> Option<String> {
     let had_begun =
         |begun: Option<Nanos>| finding.at.is_none_or(|at| begun.is_some_and(|begun| begun <= at));
     let begun = || record.faults.iter().filter(|fault| had_begun(fault.begun));
-    let (faults, own) =
+    let (mut faults, own) =
         (FaultProfile::recorded(begun()), record.test().effective_own_faults(&mut begun()));
+    if let Some(family) = unrecorded {
+        faults.insert(family);
+    }
     let claim = &record.test().claim_under(claim.clone(), &own);
     let permits = |level: &&ClaimLevel| match planted {
         true => level.by_design.contains(&finding.anomaly),

@@ -85,10 +85,17 @@ pub(super) fn claim_gate_after_stall(
     if all_hold || without_stall.passed == Some(false) {
         return without_stall;
     }
+    stall_gate(stall)
+}
+
+/// Failed gate of the claim, for a stall that may explain what the checkers found.
+pub(super) fn stall_gate(stall: Nanos) -> Check {
     Check {
+        name: CLAIM_GATE.into(),
+        passed: Some(false),
         figure: format!("this machine stalled for {stall}, which counts as a pause"),
-        remedy: "use a less busy machine, or add pause to the faults of the claim".into(),
-        ..with_stall
+        remedy: "use a less busy machine, or add pause to the strongest level of the claim".into(),
+        shared: false,
     }
 }
 

@@ -8,13 +8,13 @@ mod prefix_tests;
 
 use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel, Monitor};
 use tribunal_history::{
-    Check, Claim, ClaimLevel, ExpectedViolation, FaultProfile, Finding, Nanos, Object, Promise,
-    Record, TestFile, Verdict,
+    Check, Claim, ClaimLevel, ExpectedViolation, FaultFamily, FaultProfile, Finding, Nanos, Object,
+    Promise, Record, TestFile, Verdict,
 };
 use tribunal_workloads::Workload;
 
 use super::allowance::{Allowance, allowed_by};
-use super::gates::{claim_gate, claim_gate_after_stall};
+use super::gates::{claim_gate, claim_gate_after_stall, stall_gate};
 use super::window::in_whole_run;
 pub(super) use lasting::{is_of_nodes, measures_time};
 use prefix_judge::PrefixJudge;
@@ -176,7 +176,10 @@ impl Obligations {
             let found = found.map(|finding| (*promise, in_whole_run(finding, &record.history)));
             let mut sorted = Sorted::new(found, &self.claim, record, self.is_planted);
             for expected in &mut sorted.expected {
-                expected.finding.details.extend(self.hidden_anomalies(*promise, &**checker));
+                expected
+                    .finding
+                    .details
+                    .extend(self.hidden_anomalies(*promise, &**checker, record));
             }
             all.findings.append(&mut sorted.findings);
             all.expected.append(&mut sorted.expected);
@@ -191,11 +194,21 @@ impl Obligations {
 
     /// Line that names the forbidden anomalies which an expected violation of this checker may
     /// hide. Only the checker of isolation levels goes on after its first anomaly.
-    fn hidden_anomalies(&self, promise: Option<Promise>, checker: &dyn Checker) -> Option<String> {
+    fn hidden_anomalies(
+        &self,
+        promise: Option<Promise>,
+        checker: &dyn Checker,
+        record: &Record,
+    ) -> Option<String> {
         let name = checker.name();
-        let Allowance::Listed(levels) = Allowance::of(&self.claim, promise, &self.faults) else {
-            return None;
+        let allowance = match Allowance::of(&self.claim, promise, &self.faults) {
+            // A run can be valid although a stall of the machine is outside the claim.
+            Allowance::Outside => {
+                Allowance::of(&self.claim, promise, &FaultProfile::recorded(&record.faults))
+            }
+            inside => inside,
         };
+        let Allowance::Listed(levels) = allowance else { return None };
         let mut forbidden = checker.anomalies();
         forbidden.retain(|anomaly| !levels.iter().any(|level| level.permits(name, anomaly)));
         let names_all = name == Isolation::list_append(IsolationLevel::SERIALIZABLE).name();
@@ -216,8 +229,20 @@ impl Obligations {
     /// Gate: the claim covers the faults.
     pub(super) fn gate(&self, record: &Record, stall: Option<Nanos>, found: &[Finding]) -> Check {
         let Some(stall) = stall else { return claim_gate(&self.claim, &self.faults, record) };
+        let mut violations = found.iter().filter(|it| it.verdict == Verdict::Invalid).peekable();
+        // Nobody knows whether the nodes stalled too, so these are neither bugs nor expected.
+        if violations.peek().is_some() && violations.all(|it| self.pause_allows(it, record)) {
+            return stall_gate(stall);
+        }
         let all_hold = found.iter().all(|finding| finding.verdict == Verdict::Valid);
         claim_gate_after_stall((&self.claim, &self.faults), record, stall, all_hold)
+    }
+
+    /// Whether the claim would allow this violation after a pause.
+    fn pause_allows(&self, violation: &Finding, record: &Record) -> bool {
+        let weakest = self.checkers.iter().rfind(|(_, it)| it.name() == violation.checker);
+        let found = (weakest.and_then(|(promise, _)| *promise), violation);
+        allowed_by(&self.claim, record, found, self.is_planted, Some(FaultFamily::Pause)).is_some()
     }
 }
 
@@ -244,7 +269,7 @@ impl Sorted {
         let mut sorted = Sorted::default();
         for (promise, finding) in found {
             let is_violation = finding.verdict == Verdict::Invalid;
-            let reason = || allowed_by(claim, record, (promise, &finding), planted);
+            let reason = || allowed_by(claim, record, (promise, &finding), planted, None);
             match is_violation.then(reason).flatten() {
                 Some(reason) => sorted.expected.push(ExpectedViolation { finding, reason }),
                 None => sorted.findings.push(finding),

@@ -14,6 +14,9 @@ use crate::support::{Ended, Tribunal, has_program, wait_until};
 const ENDS: &str = "[[claim]]\nfaults = ['pause']\npromise = 'ends-within 10s'\n";
 const EXACT: &str = "[[claim]]\nfaults = ['pause']\npromise = 'linearizable'\n";
 const WITHOUT_PAUSES: &str = "[[claim]]\npromise = 'linearizable'\n";
+const WEAK: &str = "[[claim]]\nfaults = ['pause']\npromise = 'nothing-invented'\n";
+const ALLOWS_STALE: &str =
+    "allows = ['stale read', 'not linearizable', 'lost write', 'lost update']\n";
 
 /// The system of `tribunal new system` with another claim.
 struct Toy {
@@ -81,6 +84,32 @@ fn a_stall_that_may_explain_a_violation_is_named() {
 }
 
 #[test]
+fn a_violation_that_pauses_allow_is_unknown_after_a_stall() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
+        toy.run_with_stall("--option local-reads=1").exits(2).prints("this machine stalled for");
+    }
+}
+
+#[test]
+fn a_stall_excuses_nothing_that_the_weaker_level_forbids() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK]);
+        toy.run_with_stall("--option local-reads=1").exits(1);
+    }
+}
+
+#[test]
+fn a_stalled_run_still_says_what_was_not_judged() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[WITHOUT_PAUSES, ALLOWS_STALE]);
+        toy.run_with_stall("--option local-reads=1")
+            .exits(0)
+            .prints("whether there are other anomalies");
+    }
+}
+
+#[test]
 fn a_stall_inside_the_claim_excuses_no_violation() {
     if has_program("python3") {
         Toy::claiming(&[EXACT]).run_with_stall("--option local-reads=1").exits(1);
@@ -111,8 +140,7 @@ fn causal_nodes_that_never_replicate_do_not_converge() {
 #[test]
 fn run_and_check_allow_an_anomaly_behind_a_time_limit() {
     if has_program("python3") {
-        let allows = "allows = ['stale read', 'not linearizable', 'lost write', 'lost update']\n";
-        let toy = Toy::claiming(&[ENDS, EXACT, allows]);
+        let toy = Toy::claiming(&[ENDS, EXACT, ALLOWS_STALE]);
         let run = toy.run("--time-limit 2s --option local-reads=1");
         for ended in [run, toy.tribunal.call(&["check", "latest"])] {
             ended.exits(0).prints("This is expected").prints("whether there are other anomalies");

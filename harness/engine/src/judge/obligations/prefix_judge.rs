@@ -121,7 +121,7 @@ impl PrefixJudge {
                 it.verdict == Verdict::Invalid
                     && scope.anomalies.contains(&it.anomaly.as_str())
                     && (!measures_time(name) || it.at.is_some_and(|at| self.is_settled(at, now)))
-                    && allowed_by(claim, &self.record, (*promise, it), *is_planted).is_none()
+                    && allowed_by(claim, &self.record, (*promise, it), *is_planted, None).is_none()
             };
             if let Some(found) = checker.check(&self.record, &budget).into_iter().find(is_alarm) {
                 let (event, why) = (events.len() as u32 - 1, found.summary);
