@@ -5,6 +5,10 @@ use tribunal_history::NodeId;
 use super::{Ballot, Message, MultiPaxos, Record, SlotValue, Vote};
 use crate::{Effects, EventContext, WriteId, WriteOp};
 
+/// Lowest limit for the votes in one part of a promise. Each part costs a round trip without a
+/// leader, and after a crash of all nodes the candidate needs every vote since its snapshot.
+const PROMISE_BATCH_MIN: u32 = 64;
+
 impl MultiPaxos {
     /// Phase 1b: promises a ballot for all slots at once, and sends the votes from slot `first` on.
     pub(super) fn on_prepare(
@@ -32,7 +36,9 @@ impl MultiPaxos {
         }
         // Also for each further part of the promise, which may take longer than the timeout.
         self.reset_election_timer(at, out);
-        let count = self.batch_len(self.votes.range(first..).map(|(_slot, vote)| &vote.value));
+        let most = self.config.batch_entries.max(PROMISE_BATCH_MIN) as usize;
+        let values = self.votes.range(first..).map(|(_slot, vote)| &vote.value);
+        let count = self.count_within_bytes(values.take(most));
         let mut votes = self.votes.range(first..).map(|(slot, vote)| (*slot, vote.clone()));
         let listed: Vec<(u64, Vote)> = votes.by_ref().take(count).collect();
         let next = votes.next().map(|(slot, _vote)| slot);

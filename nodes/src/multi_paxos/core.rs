@@ -319,8 +319,16 @@ impl MultiPaxos {
         &self,
         values: impl Iterator<Item = &'a super::SlotValue>,
     ) -> usize {
+        self.count_within_bytes(values.take(self.config.batch_entries.max(1) as usize))
+    }
+
+    /// Number of values within the size limit of a message; at least 1 if there is any.
+    pub(super) fn count_within_bytes<'a>(
+        &self,
+        values: impl Iterator<Item = &'a super::SlotValue>,
+    ) -> usize {
         let (mut count, mut total) = (0, 0);
-        for value in values.take(self.config.batch_entries.max(1) as usize) {
+        for value in values {
             total += ballot::bytes(value);
             if count > 0 && total > self.config.batch_bytes as usize {
                 break;

@@ -83,7 +83,7 @@ fn a_promise_in_pages_counts_after_the_last_page() {
     let last = vec![(2, vote(1_002, 2))];
     bench.deliver(N2, Message::Promise { ballot, from: 2, votes: last, next: None });
     assert_eq!(proposals(&mut bench), [(1, put(1)), (2, put(2))]);
-    let mut acceptor = Bench::new(&Config { batch_entries: 1, ..config() });
+    let mut acceptor = Bench::new(&Config { batch_bytes: 1, ..config() });
     let values = vec![(1, put(1)), (3, put(3))];
     acceptor.deliver(N2, Message::Accept { ballot: Ballot(1_002), values, chosen: 0 });
     acceptor.now += 1_000;
@@ -92,6 +92,19 @@ fn a_promise_in_pages_counts_after_the_last_page() {
     let votes = vec![(1, vote(1_002, 1))];
     let page = Message::Promise { ballot: Ballot(2_003), from: 1, votes, next: Some(3) };
     assert_eq!(acceptor.take(N3), [page]);
+}
+
+#[test]
+fn a_promise_has_64_votes_however_small_batches_are() {
+    let mut acceptor = Bench::new(&Config { batch_entries: 1, ..config() });
+    let values = (1..=70).map(|slot| (slot, put(1))).collect();
+    acceptor.deliver(N2, Message::Accept { ballot: Ballot(1_002), values, chosen: 0 });
+    acceptor.now += 1_000;
+    acceptor.deliver(N3, Message::Prepare { ballot: Ballot(2_003), from: 1 });
+    acceptor.sync();
+    let votes = (1..=64).map(|slot| (slot, vote(1_002, 1))).collect();
+    let part = Message::Promise { ballot: Ballot(2_003), from: 1, votes, next: Some(65) };
+    assert_eq!(acceptor.take(N3), [part]);
 }
 
 #[test]
