@@ -1,12 +1,13 @@
 //! Judges a finished run by all its evidence.
 
 use tribunal_checkers::Budget;
-use tribunal_history::{Cost, Finding, Nanos, Record, RunState, Trial, Verdict};
+use tribunal_history::{Cost, Finding, Record, RunState, Trial, Verdict};
 use tribunal_systems::RIGHTS;
 
 use super::gates::GateKind;
 use super::losses::doubt_after_loss;
 use super::obligations::Obligations;
+use super::stall::Stall;
 use super::verdict::give_verdict;
 use crate::OnlineViolation;
 
@@ -23,8 +24,9 @@ pub struct Evidence {
     pub alarm: Option<OnlineViolation>,
     /// Whether the checkers must not run: the run had no load, or was cut short.
     pub is_cut_short: bool,
-    /// Length of a stall of the machine, if that is the only pause among the faults.
-    pub stall: Option<Nanos>,
+    /// Stall of the machine, if it can change the verdict. The obligations then include a pause.
+    #[doc(hidden)]
+    pub stall: Option<Stall>,
 }
 
 /// Runs the checkers, and stores findings, expected violations, the claim's gate and the verdict in
@@ -102,6 +104,8 @@ fn checker_defect<'a>(
 
 #[cfg(test)]
 mod tests {
+    use tribunal_history::Nanos;
+
     use super::*;
 
     #[test]

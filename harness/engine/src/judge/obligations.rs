@@ -15,6 +15,7 @@ use tribunal_workloads::Workload;
 
 use super::allowance::{Allowance, allowed_by};
 use super::gates::{claim_gate, claim_gate_after_stall, stall_gate};
+use super::stall::{Stall, has_pause};
 use super::window::in_whole_run;
 pub(super) use lasting::{is_of_nodes, measures_time};
 use prefix_judge::PrefixJudge;
@@ -227,12 +228,16 @@ impl Obligations {
     }
 
     /// Gate: the claim covers the faults.
-    pub(super) fn gate(&self, record: &Record, stall: Option<Nanos>, found: &[Finding]) -> Check {
-        let Some(stall) = stall else { return claim_gate(&self.claim, &self.faults, record) };
+    pub(super) fn gate(&self, record: &Record, stall: Option<Stall>, found: &[Finding]) -> Check {
+        let usual = || claim_gate(&self.claim, &self.faults, record);
+        let Some(stall) = stall.map(|it| it.longest) else { return usual() };
         let mut violations = found.iter().filter(|it| it.verdict == Verdict::Invalid).peekable();
         // Nobody knows whether the nodes stalled too, so these are neither bugs nor expected.
         if violations.peek().is_some() && violations.all(|it| self.pause_allows(it, record)) {
             return stall_gate(stall);
+        }
+        if has_pause(&record.faults) {
+            return usual();
         }
         let all_hold = found.iter().all(|finding| finding.verdict == Verdict::Valid);
         claim_gate_after_stall((&self.claim, &self.faults), record, stall, all_hold)

@@ -139,3 +139,24 @@ fn expected_violations_leave_a_run_valid() {
     let judgement = judge(&Record::default(), &checkers, &Budget::DEFAULT, context, Vec::new());
     assert_eq!((judgement.verdict, judgement.expected.len()), (Verdict::Valid, 1));
 }
+
+#[test]
+fn a_stall_matters_unless_a_pause_or_alarm_came_first() {
+    let mut stall = None;
+    Stall::note(&mut stall, Nanos::ZERO, Stall::GAP_MAX);
+    assert_eq!(stall, None);
+    Stall::note(&mut stall, Nanos::from_secs(2), Nanos::from_millis(300));
+    Stall::note(&mut stall, Nanos::from_secs(9), Nanos::from_secs(1));
+    let stall = stall.unwrap();
+    assert_eq!(stall.longest, Nanos::from_secs(1));
+    for (second, matters) in [(1, false), (3, true)] {
+        let mut record = partitioned(second);
+        assert!(stall.matters(&record, None));
+        let time = Nanos::from_secs(second);
+        let alarm = crate::OnlineViolation { checker: "any", time, event: 0, words: String::new() };
+        assert_eq!(stall.matters(&record, Some(&alarm)), matters);
+        let planned = &mut record.faults[0].planned;
+        (planned.family, planned.kind) = (FaultFamily::Pause, PlannedKind::Pause);
+        assert_eq!(stall.matters(&record, None), matters);
+    }
+}

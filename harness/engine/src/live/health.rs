@@ -2,6 +2,8 @@
 
 use tribunal_history::{Check, Nanos, Record};
 
+use crate::judge::Stall;
+
 /// Errors during the teardown of a run.
 #[derive(Debug, Default)]
 pub(super) struct TearDownErrors {
@@ -45,7 +47,7 @@ pub(super) fn health(
         row("events lost", lost.is_none(), lost.unwrap_or("0").into()),
         step("healed", &tear_down_errors.healing, "no fault left in force"),
         step("cleaned up", &tear_down_errors.tear_down, "nothing left"),
-        row("longest scheduling gap", gap <= Nanos::from_millis(250), gap.to_string()),
+        row("longest scheduling gap", gap <= Stall::GAP_MAX, gap.to_string()),
         Check { passed: None, ..row("memory per operation", true, format!("{memory} bytes")) },
     ]
 }

@@ -18,7 +18,7 @@ use tribunal_cluster::{
 use tribunal_history::{Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 
 use super::{ClusterWithSpec, LiveOptions, MemoryLimits, RunOutput, drive_with};
-use crate::Fitting;
+use crate::{Fitting, Stall};
 
 /// As [`drive`](super::drive), but blocks: driver and clients run on this thread, and the tasks of
 /// the cluster on `background`, which must have threads of its own.
@@ -30,10 +30,11 @@ pub fn drive_on_this_thread(
     background: &Handle,
 ) -> Result<RunOutput, ClusterError> {
     drive_fitted(options, Fitting::default(), MemoryLimits::default(), background)
+        .map(|(output, _)| output)
 }
 
 /// As [`drive_on_this_thread`], for a run that fits its faults and its length to the system, and
-/// limits its memory.
+/// limits its memory. Also returns the stalls of the machine.
 ///
 /// # Errors
 /// The same.
@@ -42,7 +43,7 @@ pub fn drive_fitted(
     fitting: Fitting,
     limits: MemoryLimits,
     background: &Handle,
-) -> Result<RunOutput, ClusterError> {
+) -> Result<(RunOutput, Option<Stall>), ClusterError> {
     let runtime = Builder::new_current_thread().enable_all().build().map_err(|error| {
         let what = format!("cannot start the runtime: {error}");
         ClusterError::Environment { what, remedy: "see `tribunal doctor`".into() }

@@ -8,7 +8,7 @@ use std::time::Instant;
 
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
-use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, drive_fitted};
+use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, Stall, drive_fitted};
 use tribunal_history::{Plan, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
 
@@ -150,7 +150,7 @@ fn perform(
     let run_output = live(&runtime, folder, token, origin, &prepared, (progress, interrupts));
     let _ = runtime.block_on(follower);
     let done = match run_output {
-        Ok(mut run_output) => {
+        Ok((mut run_output, stall)) => {
             prepared.fitting.amend(&mut begun.plan, &run_output.record, &run_output.summary.phases);
             // The run may have added faults.
             prepared.fitting.test.faults.clone_from(&run_output.record.test().faults);
@@ -159,8 +159,14 @@ fn perform(
                     write_inputs(folder, &begun, prepared.test()).err().map(|it| it.message),
                 );
             }
-            let done =
-                post_run::conclude(begun, folder, &prepared, run_output, counter.interrupts());
+            let done = post_run::conclude(
+                begun,
+                folder,
+                &prepared,
+                run_output,
+                stall,
+                counter.interrupts(),
+            );
             bundled(done, folder, &prepared, None)
         }
         Err(error) => post_run::not_set_up(begun, folder, &error),
@@ -180,7 +186,7 @@ fn perform_simulated(
     let interrupts = counter.interrupts();
     let (run_output, details) =
         sim::drive(folder, prepared, run_options(prepared, true), interrupts);
-    let (mut trial, mut record) = post_run::judged(begun, prepared, run_output, interrupts);
+    let (mut trial, mut record) = post_run::judged(begun, prepared, run_output, None, interrupts);
     if prepared.shares_gates {
         tribunal_engine::leave_gates_to_batch(&mut trial);
     }
@@ -300,7 +306,7 @@ fn live(
     origin: Instant,
     prepared: &PreparedTest,
     (progress, interrupts): (watch::Sender<Progress>, mpsc::UnboundedReceiver<()>),
-) -> Result<RunOutput, ClusterError> {
+) -> Result<(RunOutput, Option<Stall>), ClusterError> {
     let _inside = runtime.enter();
     let (cluster, access) = clusters::cluster_and_access(folder, token, origin, prepared)?;
     let options = LiveOptions {

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use tribunal_checkers::Budget;
 use tribunal_cluster::{ClusterError, DISK_IS_FULL};
 use tribunal_engine::{
-    Evidence, MemoryLimits, Obligations, RunFolder, RunOutput, judge_run, timed_log_lines,
+    Evidence, MemoryLimits, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
 };
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial};
@@ -29,9 +29,6 @@ const CHECK_TIME_PER_EVENT: Duration = Duration::from_micros(20);
 const BRIEF_STATES: u64 = 20_000;
 /// Largest number of characters of the nemesis in a file name.
 const NEMESIS_CHARS_MAX: usize = 100;
-/// If the kernel did not schedule this process for longer than this time, the nodes may have been
-/// paused as well. Half of the default election timeout.
-const GAP_LIMIT: Nanos = Nanos::from_millis(250);
 
 /// Checks a run, writes its remaining files, and renders the report.
 pub(super) fn conclude(
@@ -39,6 +36,7 @@ pub(super) fn conclude(
     folder: &RunFolder,
     prepared: &PreparedTest,
     mut run_output: RunOutput,
+    stall: Option<Stall>,
     interrupts: &AtomicU32,
 ) -> FinishedRun {
     // A node that ends on a full disk logs a fatal line first. So may the other nodes, which share
@@ -61,7 +59,7 @@ pub(super) fn conclude(
     if let Some(row) = run_output.health.iter().find(|row| row.name == MemoryLimits::FULL) {
         prepared.context.say(format!("warning: memory is full: {}; {}", row.figure, row.remedy));
     }
-    let (mut trial, mut record) = judged(trial, prepared, run_output, interrupts);
+    let (mut trial, mut record) = judged(trial, prepared, run_output, stall, interrupts);
     crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
     record.messages = routed_messages(&prepared.context, folder, (&trial, &record));
     save(trial, record, folder)
@@ -72,6 +70,7 @@ pub(super) fn judged(
     mut trial: Trial,
     prepared: &PreparedTest,
     run_output: RunOutput,
+    stall: Option<Stall>,
     interrupts: &AtomicU32,
 ) -> (Trial, Record) {
     let mut record = run_output.record;
@@ -93,10 +92,10 @@ pub(super) fn judged(
     };
     trial.gates = summary.gates;
     let mut effective = summary.effective;
-    let were_paused = run_output.longest_gap > GAP_LIMIT && run_output.has_nodes;
     let mut evidence = Evidence::default();
-    if were_paused && !effective.families.contains(&FaultFamily::Pause) {
-        evidence.stall = Some(run_output.longest_gap);
+    evidence.stall = stall
+        .filter(|it| run_output.has_nodes && it.matters(&record, run_output.violation.as_ref()));
+    if evidence.stall.is_some() {
         effective.insert(FaultFamily::Pause);
     }
     let has_load = trial.phases.iter().any(|span| span.phase == Phase::Load);

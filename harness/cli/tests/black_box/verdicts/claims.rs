@@ -43,8 +43,9 @@ impl Toy {
     }
 
     fn command(&self, flags: &str) -> Command {
-        let fixed = ["run", "--system", self.folder.to_str().unwrap(), "--nemesis", "none"];
-        let flags = ["--seed", "3"].into_iter().chain(flags.split_whitespace());
+        let fixed = ["run", "--system", self.folder.to_str().unwrap(), "--seed", "3"];
+        let faults = if flags.contains("--schedule") { "" } else { "--nemesis none" };
+        let flags = faults.split_whitespace().chain(flags.split_whitespace());
         self.tribunal.command(&fixed.into_iter().chain(flags).collect::<Vec<_>>())
     }
 
@@ -52,8 +53,12 @@ impl Toy {
         Ended::of(&mut self.command(flags))
     }
 
-    /// Stops the controller for half a second during the load, as a busy machine may.
+    /// Stops the controller for half a second during the load, as a busy machine may. Local reads
+    /// begin only then.
     fn run_with_stall(&self, flags: &str) -> Ended {
+        let marker = self.folder.join("stalled");
+        let only_then = format!("if os.path.exists({marker:?}) and LOCAL_READS");
+        self.replace("server.py", "if LOCAL_READS", &only_then);
         let mut command = self.command(&format!("--time-limit 4s {flags}"));
         let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let history = self.tribunal.store().join("latest/history.jsonl");
@@ -62,6 +67,7 @@ impl Toy {
         kill(controller, Signal::SIGSTOP).unwrap();
         let stopped = Instant::now();
         wait_until("the stall is long enough", || stopped.elapsed().as_millis() > 500);
+        fs::write(marker, "").unwrap();
         kill(controller, Signal::SIGCONT).unwrap();
         Ended::from(child.wait_with_output().unwrap()).prints("longest scheduling gap !")
     }
@@ -88,6 +94,19 @@ fn a_violation_that_pauses_allow_is_unknown_after_a_stall() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
         toy.run_with_stall("--option local-reads=1").exits(2).prints("this machine stalled for");
+    }
+}
+
+#[test]
+fn a_stall_counts_although_a_pause_is_injected_later() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
+        let schedule = toy.folder.join("pause.json");
+        let pause = r#"{"tribunal_schedule": 1, "faults": [{"id": 1, "family": "pause",
+            "kind": "pause", "targets": "one", "at": "3500ms", "lasts": "200ms"}]}"#;
+        fs::write(&schedule, pause).unwrap();
+        let flags = format!("--option local-reads=1 --schedule {}", schedule.display());
+        toy.run_with_stall(&flags).exits(2).prints("this machine stalled for");
     }
 }
 
