@@ -51,6 +51,11 @@ impl<'a> ScriptPasses<'a> {
         is_accepted
     }
 
+    /// As [`Self::try_plan`], but `None` when the time is up.
+    fn try_in_time(&mut self, plan: Plan) -> Option<bool> {
+        (!self.oracle.is_over()).then(|| self.try_plan(plan))
+    }
+
     fn show_progress(&self) {
         let operations = self.plan.script.as_ref().map_or(0, |script| script.operations.len());
         self.oracle.show_progress(operations, &self.plan);

@@ -6,11 +6,16 @@
 ///
 /// Uses *ddmin* of Zeller and Hildebrandt, *Simplifying and Isolating Failure-Inducing Input* (IEEE
 /// TSE 2002, §3.2), with complements only: at most O(n²) tests, O(n log n) if few items are needed.
-/// Keeps the order. To stop early, `fails` can return false from some time on.
-pub(super) fn ddmin<T: Clone>(items: &[T], mut fails: impl FnMut(&[T]) -> bool) -> Vec<T> {
+/// Keeps the order. Stops as soon as `fails` returns `None`.
+pub(super) fn ddmin<T: Clone>(items: &[T], mut fails: impl FnMut(&[T]) -> Option<bool>) -> Vec<T> {
     let mut kept = items.to_vec();
-    if kept.is_empty() || fails(&[]) {
-        return Vec::new();
+    if kept.is_empty() {
+        return kept;
+    }
+    match fails(&[]) {
+        Some(true) => return Vec::new(),
+        Some(false) => {}
+        None => return kept,
     }
     let mut parts = 2;
     while kept.len() >= 2 {
@@ -20,11 +25,10 @@ pub(super) fn ddmin<T: Clone>(items: &[T], mut fails: impl FnMut(&[T]) -> bool) 
         while from < kept.len() && kept.len() >= 2 {
             let to = (from + size).min(kept.len());
             let rest: Vec<T> = kept[..from].iter().chain(&kept[to..]).cloned().collect();
-            if !rest.is_empty() && fails(&rest) {
-                kept = rest;
-                shrank = true;
-            } else {
-                from = to;
+            match if rest.is_empty() { Some(false) } else { fails(&rest) } {
+                Some(true) => (kept, shrank) = (rest, true),
+                Some(false) => from = to,
+                None => return kept,
             }
         }
         if size == 1 && !shrank {
@@ -52,7 +56,7 @@ mod tests {
             let mut asked = 0;
             let left = ddmin(&items, |some| {
                 asked += 1;
-                needed.iter().all(|one| some.contains(one))
+                Some(needed.iter().all(|one| some.contains(one)))
             });
             assert_eq!(left, needed);
             assert!(asked <= 2 * count * count + 10, "{asked} of {count}");
@@ -63,7 +67,7 @@ mod tests {
     fn the_result_is_minimal_if_several_subsets_fail() {
         // The test fails with any two of the first ten items.
         let fails = |some: &[u64]| some.iter().filter(|one| **one < 10).count() >= 2;
-        let left = ddmin(&(0..40).collect::<Vec<_>>(), fails);
+        let left = ddmin(&(0..40).collect::<Vec<_>>(), |some| Some(fails(some)));
         assert_eq!(left.len(), 2);
         assert!(fails(&left));
     }
@@ -73,8 +77,9 @@ mod tests {
         let mut patience = 3;
         let left = ddmin(&(0..100).collect::<Vec<u64>>(), |some| {
             patience -= 1;
-            patience >= 0 && some.contains(&77)
+            (patience >= 0).then(|| some.contains(&77))
         });
+        assert_eq!(patience, -1, "no candidate is made after the stop");
         assert!(left.contains(&77) && left.len() < 100 && left.len() > 1);
     }
 }

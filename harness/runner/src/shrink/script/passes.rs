@@ -158,7 +158,7 @@ impl ScriptPasses<'_> {
             }
             plan
         };
-        ddmin(&all, |some| self.try_plan(with(some)));
+        ddmin(&all, |some| self.try_in_time(with(some)));
     }
 
     fn remove_faults(&mut self) {
@@ -170,7 +170,7 @@ impl ScriptPasses<'_> {
         };
         // `try_plan` stores each accepted plan at once, so the progress is kept when the time is
         // up.
-        ddmin(&base.schedule.faults, |some| self.try_plan(with(some)));
+        ddmin(&base.schedule.faults, |some| self.try_in_time(with(some)));
     }
 
     /// Removes as many groups of operations as possible. Operations with an equal `key` form a
@@ -185,7 +185,7 @@ impl ScriptPasses<'_> {
             }
             plan
         };
-        ddmin(&distinct_keys(&base, &key), |some| self.try_plan(with(some)));
+        ddmin(&distinct_keys(&base, &key), |some| self.try_in_time(with(some)));
     }
 
     fn remove_single_operations(&mut self) {
@@ -198,6 +198,6 @@ impl ScriptPasses<'_> {
             }
             plan
         };
-        ddmin(&script.operations, |some| self.try_plan(with(some)));
+        ddmin(&script.operations, |some| self.try_in_time(with(some)));
     }
 }
