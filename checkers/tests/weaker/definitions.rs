@@ -74,6 +74,18 @@ pub(crate) fn some_choice(all: &[Op], holds: impl Fn(&[Op]) -> bool) -> bool {
     })
 }
 
+/// All subsets of a set of bits, in ascending order.
+fn subsets(all: u32) -> impl Iterator<Item = u32> {
+    std::iter::successors(Some(0), move |&last| (last != all).then(|| ((last | !all) + 1) & all))
+}
+
+#[test]
+fn subsets_are_all_numbers_without_other_bits() {
+    for all in 0..256 {
+        assert!(subsets(all).eq((0..=all).filter(|bits| bits & !all == 0)), "{all}");
+    }
+}
+
 /// Whether `one` precedes `two` in session order.
 fn precedes_in_session(operations: &[Op], one: usize, two: usize) -> bool {
     operations[one].session == operations[two].session
@@ -173,15 +185,13 @@ fn extend(operations: &[Op], model: CausalModel, placed: &mut Vec<(usize, u32)>)
         if done & 1 << next != 0 || before & !done != 0 {
             continue;
         }
-        for past in 0..=done {
+        for others in subsets(done & !before) {
             // A causal past contains the earlier operations of the session, and the causal pasts of
             // its members.
+            let past = before | others;
             let closed =
                 placed.iter().all(|(index, below)| past & 1 << index == 0 || below & !past == 0);
-            if past & !done != 0 || before & !past != 0 || !closed {
-                continue;
-            }
-            if !explains(operations, model, placed, past, next) {
+            if !closed || !explains(operations, model, placed, past, next) {
                 continue;
             }
             placed.push((next, past));
@@ -313,11 +323,7 @@ fn visible(operations: &[Op], arbitration: &[usize], set: u8) -> bool {
     let choices: Vec<Vec<u32>> = reads
         .iter()
         .map(|read| {
-            (0..1_u32 << operations.len())
-                .filter(|bits| {
-                    all.clone()
-                        .all(|index| bits & 1 << index == 0 || operations[index].writes.is_some())
-                })
+            subsets(arbitration.iter().fold(0, |bits, write| bits | 1 << write))
                 .filter(|bits| {
                     let last = arbitration.iter().rev().find(|write| {
                         bits & 1 << **write != 0 && operations[**write].key == operations[*read].key
