@@ -1,6 +1,5 @@
 //! Runs the program with its own store.
 
-use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -36,13 +35,10 @@ impl Tribunal {
         // Remove the variables of GitHub Actions, in which the tests themselves may run.
         command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
         // A shell starts background jobs with SIGINT ignored, and the program respects that. Tests
-        // that interrupt it would then wait for the whole run.
-        let accept_interrupts = || {
-            // SAFETY: the default action installs no handler.
-            unsafe { signal(Signal::SIGINT, SigHandler::SigDfl) }.map(drop).map_err(Into::into)
-        };
-        // SAFETY: the closure only calls `signal`, which is safe between fork and exec.
-        unsafe { command.pre_exec(accept_interrupts) };
+        // that interrupt it would then wait for the whole run. The program inherits the action;
+        // `pre_exec` would make each start copy this large process.
+        // SAFETY: the default action installs no handler.
+        unsafe { signal(Signal::SIGINT, SigHandler::SigDfl) }.expect("SIGINT can be handled");
         command
     }
 
