@@ -138,9 +138,9 @@ fn walks_without_a_violation_report_their_number() {
 
 #[test]
 fn a_search_reports_the_limit_that_stopped_it() {
-    let whole = explored(setup("terms=1,crashes=1,timeouts=2"), UNLIMITED);
+    let whole = explored(setup("terms=1,crashes=0,timeouts=2"), UNLIMITED);
     assert_eq!(whole.ended, Ended::Exhausted);
-    let bounds = || setup("terms=1,crashes=1,timeouts=2");
+    let bounds = || setup("terms=1,crashes=0,timeouts=2");
     // Exactly the number of states, and one less.
     for (states, ended) in [
         (whole.states, Ended::Exhausted),

@@ -43,7 +43,7 @@ impl Node for Counters {
 
 pub(crate) fn test(has_bug: bool) -> Test {
     let nodes = SimulatedNodes::new("mine", move |disk, _io| Counters { added: disk, has_bug });
-    Test::new(nodes).workload("counter").nemesis("partition,power").seed(1)
+    Test::new(nodes).workload("counter").nemesis("partition,power").rate(50).seed(1)
 }
 
 #[test]
