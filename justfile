@@ -44,7 +44,7 @@ example:
 
 # Compare the public items with those of a release (needs `cargo install cargo-semver-checks`).
 semver release="1859f758":
-    cargo semver-checks --workspace --exclude tribunal-runner --exclude tribunal-allocator \
+    cargo semver-checks --workspace --exclude tribunal-runner --exclude tribunal-allocator --exclude tribunal-sampling \
         --exclude tribunal-tracer --exclude tribunal-disk --exclude tribunal-namespace --exclude tribunal-remote \
         --baseline-rev {{release}} --release-type patch
 

@@ -239,6 +239,19 @@ jobs:
           SCENARIOS: ${{ matrix.scenarios }}
         run: .ci/on-rigs full "$SCENARIOS"
 
+  tests:
+    name: the gate with every seed and case
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: .ci/as-root sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - env:
+          TRIBUNAL_FULL_TESTS: "1"
+        run: .ci/run
+
   example:
     runs-on: ubuntu-latest
     timeout-minutes: 30

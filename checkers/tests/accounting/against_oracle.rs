@@ -8,6 +8,7 @@ use tribunal_checkers::accounting::{
     UniqueIds,
 };
 use tribunal_history::{EventKind, Finding, History, Seed, Value, Verdict};
+use tribunal_sampling::sample;
 
 use crate::oracle::{self, OracleResult};
 use crate::oracle_report::report_counts;
@@ -191,42 +192,42 @@ fn compare_transactions(count: u64) {
 
 #[test]
 fn sets_agree_with_the_oracle() {
-    compare_sets(COUNT);
+    compare_sets(sample(COUNT));
 }
 
 #[test]
 fn full_sets_agree_with_the_oracle() {
-    compare_full_sets(COUNT);
+    compare_full_sets(sample(COUNT));
 }
 
 #[test]
 fn queues_agree_with_the_oracle() {
-    compare_queues(COUNT);
+    compare_queues(sample(COUNT));
 }
 
 #[test]
 fn ids_agree_with_the_oracle() {
-    compare_ids(COUNT);
+    compare_ids(sample(COUNT));
 }
 
 #[test]
 fn counters_agree_with_the_oracle() {
-    compare_counters(COUNT);
+    compare_counters(sample(COUNT));
 }
 
 #[test]
 fn banks_agree_with_the_oracle() {
-    compare_banks(COUNT);
+    compare_banks(sample(COUNT));
 }
 
 #[test]
 fn forks_agree_with_the_oracle() {
-    compare_forks(COUNT);
+    compare_forks(sample(COUNT));
 }
 
 #[test]
 fn transactions_agree_with_the_oracle() {
-    compare_transactions(COUNT);
+    compare_transactions(sample(COUNT));
 }
 
 #[test]

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use tribunal_checkers::accounting::{Agreement, Validity};
 use tribunal_checkers::{Checker, Linearizable};
 use tribunal_history::{EventKind, Random, Seed, Value, Verdict};
+use tribunal_sampling::sample;
 
 use crate::script::{Line, history, judge};
 
@@ -60,7 +61,7 @@ fn lines(random: &mut Random) -> Vec<Line> {
 #[test]
 fn agreement_is_linearizability_of_unique_proposals() {
     let mut met: BTreeMap<String, u64> = BTreeMap::new();
-    for number in 0..40_000 {
+    for number in 0..sample(40_000) {
         let lines = lines(&mut Seed(18).child_at("agreement", number).random());
         let finding = judge(&Agreement, history(&lines));
         let register = judge(&Linearizable::register(), history(&lines));
@@ -81,7 +82,7 @@ fn agreement_is_linearizability_of_unique_proposals() {
         *met.entry(name).or_default() += 1;
     }
     for name in ["valid", "two values decided", "value from nowhere", "lost write"] {
-        assert!(met.get(name).is_some_and(|count| *count > 400), "{name}: {met:?}");
+        assert!(met.get(name).is_some_and(|count| *count > sample(400)), "{name}: {met:?}");
     }
 }
 

@@ -7,6 +7,7 @@ use tribunal_checkers::accounting::{
 };
 use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{EventKind, Function, Random, Record, Seed, Value, Verdict};
+use tribunal_sampling::sample;
 
 use crate::script::{Line, history, judge, judge_script, lines};
 
@@ -122,7 +123,7 @@ fn random_lines(random: &mut Random) -> Vec<Line> {
 fn unexpected_shapes_cause_no_panic() {
     let checkers = all_checkers();
     let mut judged = 0;
-    for number in 0..6_000 {
+    for number in 0..sample(6_000) {
         let mut random = Seed(6).child_at("chaos", number).random();
         let lines = random_lines(&mut random);
         for checker in &checkers {
@@ -130,7 +131,7 @@ fn unexpected_shapes_cause_no_panic() {
             judged += u32::from(finding.verdict != Verdict::Unknown);
         }
     }
-    assert!(judged > 2_000, "only {judged} of the histories were judged at all");
+    assert!(judged > sample(2_000), "only {judged} of the histories were judged at all");
 }
 
 #[test]

@@ -50,12 +50,12 @@ fn compare_longer(count: u64) {
 
 #[test]
 fn lists_agree_with_the_oracle() {
-    compare(true, (2_000, 6), &LEVELS, Promises::None);
+    compare(true, (tribunal_sampling::sample(2_000), 6), &LEVELS, Promises::None);
 }
 
 #[test]
 fn registers_agree_with_the_oracle() {
-    compare(false, (2_000, 6), &LEVELS, Promises::None);
+    compare(false, (tribunal_sampling::sample(2_000), 6), &LEVELS, Promises::None);
 }
 
 #[test]
@@ -90,7 +90,13 @@ fn many_promises_about_keys_agree_with_the_oracle() {
 fn long_histories_have_the_level_of_their_store_only() {
     for (number, mode) in (0..).zip(Mode::ALL) {
         for has_lists in [true, false] {
-            let shape = Shape { mode, has_lists, transactions: 3_000, clients: 10, keys: 5 };
+            let shape = Shape {
+                mode,
+                has_lists,
+                transactions: tribunal_sampling::sample(3_000),
+                clients: 10,
+                keys: 5,
+            };
             let record = record(&run(shape, &mut Seed(number).random()), has_lists);
             let promise = mode.promise().map(level);
             for asked in IsolationLevel::with_names() {

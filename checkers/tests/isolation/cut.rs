@@ -67,7 +67,7 @@ fn compare_short_histories(count: u64) {
 
 #[test]
 fn short_histories_keep_their_verdicts() {
-    compare_short_histories(10_000);
+    compare_short_histories(tribunal_sampling::sample(10_000));
 }
 
 #[test]

@@ -4,6 +4,7 @@ use tribunal_checkers::Linearizable;
 use tribunal_history::{
     ErrorClass, Function, History, Nanos, Operation, Outcome, ProcessId, Value, Verdict,
 };
+use tribunal_sampling::sample;
 
 use crate::oracle_report::report_counts;
 use crate::rig::{brute_verdict, judge, show};
@@ -68,9 +69,14 @@ fn history(order: &[usize], chosen: &[&(Operation, Outcome)]) -> History {
 /// Compares every history of `count` operations, with at most `processes` of them open at once.
 /// Returns the number of histories.
 fn compare_every(count: usize, processes: usize) -> u64 {
+    compare_first(usize::MAX, count, processes)
+}
+
+/// The same for the first `most` orders of beginnings and ends.
+fn compare_first(most: usize, count: usize, processes: usize) -> u64 {
     let kinds = kinds();
     let (mut judged, mut valid) = (0, 0);
-    for order in orders(count, processes) {
+    for order in orders(count, processes).into_iter().take(most) {
         for number in 0..kinds.len().pow(count as u32) {
             let chosen: Vec<&(Operation, Outcome)> = (0..count as u32)
                 .map(|place| &kinds[number / kinds.len().pow(place) % kinds.len()])
@@ -97,7 +103,8 @@ fn histories_of_three_operations_agree_with_the_oracle() {
 
 #[test]
 fn four_operations_of_two_processes_agree_with_the_oracle() {
-    assert_eq!(compare_every(4, 2), 27 * 11 * 11 * 11 * 11);
+    assert_eq!(orders(4, 2).len(), 27);
+    assert_eq!(compare_first(sample(27), 4, 2), sample(27) * 11 * 11 * 11 * 11);
 }
 
 #[test]

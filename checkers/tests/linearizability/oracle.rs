@@ -3,6 +3,7 @@
 
 use tribunal_checkers::Linearizable;
 use tribunal_history::{Seed, Verdict};
+use tribunal_sampling::sample;
 
 use crate::oracle_report::report_counts;
 use crate::rig::{Shape, brute_verdict, judge, random_history, show};
@@ -49,17 +50,17 @@ mod default_run {
 
     #[test]
     fn registers_with_repeated_values_agree_with_the_oracle() {
-        super::registers_with_repeated_values_agree_with_the_oracle(HISTORY_COUNT);
+        super::registers_with_repeated_values_agree_with_the_oracle(super::sample(HISTORY_COUNT));
     }
 
     #[test]
     fn registers_with_unique_values_agree_with_the_oracle() {
-        super::registers_with_unique_values_agree_with_the_oracle(HISTORY_COUNT);
+        super::registers_with_unique_values_agree_with_the_oracle(super::sample(HISTORY_COUNT));
     }
 
     #[test]
     fn maps_agree_with_the_oracle() {
-        super::maps_agree_with_the_oracle(HISTORY_COUNT);
+        super::maps_agree_with_the_oracle(super::sample(HISTORY_COUNT));
     }
 }
 

@@ -3,6 +3,7 @@
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 use tribunal_checkers::Linearizable;
 use tribunal_history::{Completion, Function, History, Seed, Value, Verdict};
+use tribunal_sampling::sample;
 
 use crate::rig::{Shape, judge, random_history, show};
 
@@ -64,7 +65,7 @@ fn is_consistent(history: &History) -> bool {
 
 #[test]
 fn verdicts_agree_with_stateright() {
-    let (count, mut valid) = (6_000, 0);
+    let (count, mut valid) = (sample(6_000), 0);
     for number in 0..count {
         let mut random = Seed(2).child_at("stateright", number).random();
         let unique = random.chance(1, 2);

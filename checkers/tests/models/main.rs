@@ -21,6 +21,7 @@ use sets::Sets;
 use transactions::Transactions;
 use tribunal_checkers::{Applied, Budget, Model, Ruling, decide};
 use tribunal_history::Seed;
+use tribunal_sampling::sample;
 
 /// Number of histories for each model in the default run.
 const COUNT: u64 = 20_000;
@@ -87,32 +88,32 @@ fn compare_transactions(count: u64) {
 
 #[test]
 fn sets_agree_with_brute_force() {
-    compare_sets(COUNT);
+    compare_sets(sample(COUNT));
 }
 
 #[test]
 fn counters_agree_with_brute_force() {
-    compare_counters(COUNT);
+    compare_counters(sample(COUNT));
 }
 
 #[test]
 fn ids_agree_with_brute_force() {
-    compare_ids(COUNT);
+    compare_ids(sample(COUNT));
 }
 
 #[test]
 fn locks_agree_with_brute_force() {
-    compare_locks(COUNT);
+    compare_locks(sample(COUNT));
 }
 
 #[test]
 fn semaphores_agree_with_brute_force() {
-    compare_semaphores(COUNT);
+    compare_semaphores(sample(COUNT));
 }
 
 #[test]
 fn transactions_agree_with_brute_force() {
-    compare_transactions(COUNT);
+    compare_transactions(sample(COUNT));
 }
 
 /// Comparisons with the oracle on a million histories each, which `.ci/oracles` runs.

@@ -17,6 +17,7 @@ use tribunal_history::{
     Event, EventKind, Finding, Function, History, Nanos, Operation, Outcome, ProcessId, Record,
     Seed, Value, ValueId, Verdict, Witness,
 };
+use tribunal_sampling::sample;
 
 /// Number of histories for each object.
 const COUNT: u64 = 4_000;
@@ -139,22 +140,22 @@ fn versions_and_transactions() -> Vec<Begun> {
 
 #[test]
 fn registers_and_maps_begin_with_any_value() {
-    compare(&registers_and_maps(), COUNT);
+    compare(&registers_and_maps(), sample(COUNT));
 }
 
 #[test]
 fn lists_sets_queues_and_stacks_begin_with_elements() {
-    compare(&containers(), COUNT);
+    compare(&containers(), sample(COUNT));
 }
 
 #[test]
 fn counters_begin_with_any_number() {
-    compare(&counters(), COUNT);
+    compare(&counters(), sample(COUNT));
 }
 
 #[test]
 fn versioned_registers_and_transactions_begin_with_values() {
-    compare(&versions_and_transactions(), COUNT);
+    compare(&versions_and_transactions(), sample(COUNT));
 }
 
 #[test]

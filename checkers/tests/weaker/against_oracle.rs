@@ -8,6 +8,7 @@ use tribunal_history::{
     Event, Function, History, Nanos, Operation, Outcome, ProcessId, Record, Seed, Value, ValueId,
     Verdict,
 };
+use tribunal_sampling::sample;
 
 use crate::definitions::{self, CausalModel, Op};
 use crate::histories::{self, Shape};
@@ -179,12 +180,12 @@ fn compare_guarantees(
 
 #[test]
 fn models_agree_with_their_definitions() {
-    compare_all_models(COUNT);
+    compare_all_models(sample(COUNT));
 }
 
 #[test]
 fn guarantees_agree_with_their_definitions() {
-    compare_all_guarantees(COUNT);
+    compare_all_guarantees(sample(COUNT));
 }
 
 /// Same history with 54 more processes, each of which writes a value of its own. The vector clocks

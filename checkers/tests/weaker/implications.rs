@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use tribunal_checkers::{BoundedStaleness, Budget, Checker};
 use tribunal_history::{Nanos, Record, Seed, Verdict};
+use tribunal_sampling::sample;
 
 use crate::histories::{self, Shape};
 use crate::litmus::{decided, findings};
@@ -40,7 +41,7 @@ const INDEPENDENT: &[(&str, &str)] = &[
 fn implications_hold_and_their_converses_do_not() {
     let mut seen: BTreeMap<(&str, &str), u64> = BTreeMap::new();
     let pairs = || IMPLICATIONS.iter().chain(INDEPENDENT).copied();
-    let random = (0..12_000).map(|number| {
+    let random = (0..sample(12_000)).map(|number| {
         let mut random = Seed(8).child_at("arrows", number).random();
         let keys = 1 + (number % 3) as i64;
         let operations = random.between(4, 12);

@@ -2,6 +2,7 @@
 //! compared with the oracle.
 
 use tribunal_history::{Random, Seed};
+use tribunal_sampling::sample;
 
 use crate::linearizability::decide::decide;
 use crate::linearizability::interval::moment;
@@ -283,7 +284,7 @@ pub(crate) fn parts_keep_an_order<S: Store>(
 {
     let shape = Shape { lie_every: 0, ..shape };
     let (mut accepted, mut refused) = (0, 0);
-    for number in 0..6_000 {
+    for number in 0..sample(6_000) {
         let mut random = Seed(3).child_at(name, number).random();
         let history = history(store, &mut random, shape);
         if !has_order(store.model(), &history) {
@@ -297,7 +298,7 @@ pub(crate) fn parts_keep_an_order<S: Store>(
             refused += u32::from(!has_order(store.model(), &conflict));
         }
     }
-    assert!(accepted > 600 && refused > 60, "{accepted}, {refused}");
+    assert!(accepted > sample(600) && refused > sample(60), "{accepted}, {refused}");
 }
 
 /// Judges every history of `count` operations of these kinds, with every possible order of

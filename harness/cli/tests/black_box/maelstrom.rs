@@ -4,6 +4,8 @@
 mod command_line;
 mod course;
 
+use tribunal_sampling::sample_of;
+
 use crate::support::{Ended, Tribunal, has_program};
 
 /// Path of the example node that the repository includes.
@@ -21,7 +23,7 @@ fn the_example_keeps_the_promise_of_every_workload() {
         return;
     }
     let tribunal = Tribunal::new();
-    for workload in ["echo", "broadcast", "g-set", "lin-kv", "kafka"] {
+    for workload in sample_of(["echo", "broadcast", "g-set", "lin-kv", "kafka"]) {
         run(&tribunal, "", workload, &[]).exits(0).prints("VALID");
     }
     run(&tribunal, "", "unique-ids", &["--nemesis", "partition"]).exits(0).prints("VALID");

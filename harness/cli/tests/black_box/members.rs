@@ -1,5 +1,7 @@
 //! Changes of members and read leases, with their planted bugs.
 
+use tribunal_sampling::sample_of;
+
 use crate::support::Tribunal;
 
 /// Planted bugs, each with a seed near which the command of `list bugs` finds it.
@@ -20,7 +22,7 @@ const SEEDS: &[(&str, &str)] = &[
 fn listed_commands_find_their_bugs_and_spare_correct_nodes() {
     let tribunal = Tribunal::new();
     let listed = tribunal.call(&["list", "bugs"]).exits(0).stdout;
-    for (bug, seed) in SEEDS {
+    for (bug, seed) in sample_of(SEEDS) {
         let flag = format!(" --bug {bug} ");
         let line = listed.lines().find(|line| line.contains(&flag)).expect("it is listed");
         let command = line.trim().trim_start_matches("tribunal ");

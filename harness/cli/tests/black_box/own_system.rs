@@ -8,6 +8,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use tribunal_sampling::sample_of;
+
 use crate::support::{Ended, Tribunal, has_program, nodes_of, wait_until};
 
 /// Runs `tribunal new system toy` beside the store.
@@ -133,11 +135,11 @@ fn lagging_nodes_are_valid_and_diverging_ones_are_not() {
     if !has_program("python3") {
         return;
     }
-    for (workload, promise, read) in [
+    for (workload, promise, read) in sample_of([
         ("register", "convergent", "([None] + seen)[-1]"),
         ("counter", "convergent", "sum(seen)"),
         ("set", "at-least-once", "seen"),
-    ] {
+    ]) {
         let tribunal = Tribunal::new();
         let folder = new_system(&tribunal);
         let server =

@@ -1,6 +1,8 @@
 //! A Redis cluster, from its creation to the verdict. The tests skip on a machine without the
 //! program `redis-server`.
 
+use tribunal_sampling::sample_of;
+
 use crate::support::{Ended, Tribunal, has_program};
 
 fn run(tribunal: &Tribunal, flags: &[&str]) -> Ended {
@@ -14,7 +16,7 @@ fn every_workload_is_valid_without_faults() {
         return;
     }
     let tribunal = Tribunal::new();
-    for workload in ["set", "register", "counter", "queue"] {
+    for workload in sample_of(["set", "register", "counter", "queue"]) {
         run(&tribunal, &["--workload", workload, "--nemesis", "none"]).exits(0).prints("VALID");
     }
 }

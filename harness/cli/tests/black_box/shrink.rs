@@ -10,6 +10,7 @@ use std::process::Stdio;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use serde_json::Value;
+use tribunal_sampling::sample_of;
 
 use crate::support::Tribunal;
 
@@ -134,14 +135,14 @@ fn shrink_all_of(bug: &str, seeds: (u64, u64), most: usize, time_limit: &str) ->
 
 #[test]
 fn shrunk_runs_fail_in_the_same_way() {
-    for (bug, seeds) in [
+    for (bug, seeds) in sample_of([
         ("read.local_leader", (3, 1)),
         ("session.none", (1, 1)),
         ("session.none", (2, 30)),
         ("wal.ack_before_fsync", (10, 1)),
         ("vote.no_persist", (341, 1)),
         ("commit.prior_term_by_count", (366, 1)),
-    ] {
+    ]) {
         let outcome = shrink_all_of(bug, seeds, 2, "2s");
         assert!(!outcome.is_empty(), "{bug} does not show in {seeds:?}");
         for one in outcome {

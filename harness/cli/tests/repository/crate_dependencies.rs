@@ -9,6 +9,7 @@ use cargo_metadata::{DependencyKind, MetadataCommand, Package};
 /// Crates of this workspace on which each crate may depend.
 const ALLOWED: &[(&str, &[&str])] = &[
     ("allocator", &[]),
+    ("sampling", &[]),
     ("history", &[]),
     ("checkers", &["history"]),
     ("workloads", &["history", "checkers"]),

@@ -1,6 +1,7 @@
 //! Complete runs under clock faults: strobe, freeze, suspend and leap.
 
 use tribunal_history::{FaultFamily, PlannedKind};
+use tribunal_sampling::sample;
 
 use crate::rig::{Trial, assert_clean, run};
 
@@ -13,7 +14,7 @@ fn trial_under(nemesis: &'static str, seed: u64) -> Trial {
 #[test]
 fn runs_are_clean_under_each_clock_fault() {
     for nemesis in NEMESES {
-        for seed in 0..6 {
+        for seed in 0..sample(6) {
             let trial = trial_under(nemesis, seed);
             let outcome = run(&trial);
             assert_clean(&trial, &outcome);
@@ -26,7 +27,7 @@ fn runs_are_clean_under_each_clock_fault() {
 
 #[test]
 fn runs_are_clean_under_clock_faults_and_crashes() {
-    for seed in 0..4 {
+    for seed in 0..sample(4) {
         let nemesis = "clock,clock:strobe,clock:freeze,clock:suspend,clock:leap,kill,power";
         let trial = Trial { secs: 100, ..trial_under(nemesis, seed) };
         assert_clean(&trial, &run(&trial));

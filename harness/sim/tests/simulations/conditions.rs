@@ -9,6 +9,7 @@ use tribunal_history::{
 };
 use tribunal_nemesis::{GenerateOptions, Medium, generate};
 use tribunal_nodes::Config;
+use tribunal_sampling::sample;
 use tribunal_sim::{Conditions, Delay, Transport};
 
 use crate::rig::{Outcome, Trial, run};
@@ -227,14 +228,14 @@ fn correct_nodes_are_clean_under_all_conditions() {
     for system in SYSTEMS {
         for conditions in ALL {
             let mut ok = 0;
-            for seed in 0..40 {
+            for seed in 0..sample(40) {
                 let nodes = if seed % 4 < 2 { 3 } else { 5 };
                 let config = if seed % 2 == 0 { compacting } else { short_timeouts };
                 let trial = Trial { nodes, config, ..trial(system, conditions, seed) };
                 ok += assert_no_violation(&trial, &run(&trial));
             }
             // Short-lived leaders complete few operations.
-            assert!(ok > 400, "{system}, {}: {ok} operations ended ok", conditions.nemesis);
+            assert!(ok > sample(400), "{system}, {}: {ok} operations ended ok", conditions.nemesis);
         }
     }
 }

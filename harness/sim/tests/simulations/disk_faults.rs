@@ -2,6 +2,7 @@
 //! outside the claim appear in the run's summary.
 
 use tribunal_history::{FaultFamily, FaultRecord, NodeEvent, NodeState, Promise};
+use tribunal_sampling::sample;
 use tribunal_sim::{Conditions, Transport};
 
 use crate::rig::{Outcome, Trial, assert_clean, run};
@@ -35,20 +36,20 @@ fn count_effective(outcome: &Outcome) -> usize {
 fn raft_survives_disk_faults_within_its_claim() {
     for nemesis in SURVIVABLE {
         let mut triggered = 0;
-        for seed in 0..4 {
+        for seed in 0..sample(4) {
             let trial = trial_under(nemesis, seed);
             let outcome = run(&trial);
             assert_clean(&trial, &outcome);
             assert_eq!(outcome.summary.effective.families, [FaultFamily::Disk]);
             triggered += count_effective(&outcome);
         }
-        assert!(triggered >= 12, "{nemesis} had an effect only {triggered} times");
+        assert!(triggered >= sample(12), "{nemesis} had an effect only {triggered} times");
     }
 }
 
 #[test]
 fn raft_survives_disk_faults_with_all_other_faults() {
-    for seed in 0..4 {
+    for seed in 0..sample(4) {
         let nemesis = "partition,kill,pause,clock,power,packet,disk";
         // Datagrams, because a stream hides duplicated and reordered packets.
         let conditions = Conditions::LOCAL.with_transport(Transport::Datagram);
@@ -98,7 +99,7 @@ fn disk_loss_weakens_the_claim_of_raft() {
     let claim = tribunal_systems::find("raft").unwrap().claim();
     for nemesis in OUTSIDE_CLAIM {
         let mut triggered = 0;
-        for seed in 0..6 {
+        for seed in 0..sample(6) {
             let outcome = run(&trial_under(nemesis, seed));
             assert_eq!(outcome.simulated.problem, None);
             let effective = &outcome.summary.effective;
@@ -109,7 +110,7 @@ fn disk_loss_weakens_the_claim_of_raft() {
                 triggered += 1;
             }
         }
-        assert!(triggered >= 3, "{nemesis} had an effect only in {triggered} runs");
+        assert!(triggered >= sample(3), "{nemesis} had an effect only in {triggered} runs");
     }
 }
 

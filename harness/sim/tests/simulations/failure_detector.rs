@@ -3,6 +3,7 @@
 use tribunal_checkers::{Budget, Checker, FailureDetector};
 use tribunal_history::{Finding, Nanos, Verdict};
 use tribunal_nodes::Config;
+use tribunal_sampling::sample;
 use tribunal_sim::{Conditions, Delay};
 
 use crate::rig::{Trial, run};
@@ -30,7 +31,7 @@ fn trial(nemesis: &'static str, config: fn(&mut Config), seed: u64) -> Trial {
 #[test]
 fn both_detectors_suspect_crashed_servers_only() {
     for config in [|_: &mut Config| {}, accrual] {
-        for seed in 0..10 {
+        for seed in 0..sample(10) {
             let found = judge(&trial("partition,kill", config, seed));
             assert_eq!(found.verdict, Verdict::Valid, "seed {seed}: {found:?}");
             assert!(found.summary.contains("no wrong suspicion"), "seed {seed}: {found:?}");

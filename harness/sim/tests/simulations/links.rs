@@ -8,6 +8,7 @@ use tribunal_history::{
     MessageFate, Nanos, NodeId, PacketFault, PartitionShape, PlannedFault, PlannedKind, Schedule,
     Targets,
 };
+use tribunal_sampling::sample;
 use tribunal_sim::{
     Conditions, MessageLogOptions, NoWatch, SimOptions, Simulated, Transport, simulate,
 };
@@ -65,7 +66,7 @@ fn assert_in_order(trial: &Trial, messages: &[Message]) {
 fn streams_keep_their_order_under_every_fault() {
     for nemesis in ["partition", "pause", "clog", "packet:delay", "packet:bandwidth", "packet:loss"]
     {
-        for seed in 0..4 {
+        for seed in 0..sample(4) {
             let trial = Trial { nemesis, rate: 500, ..Trial::new(seed) };
             let (_, messages) = logged(&trial);
             assert_in_order(&trial, &messages);
@@ -151,7 +152,7 @@ fn only_the_crash_that_occurred_is_reported() {
 #[test]
 fn a_power_cut_clears_the_page_cache_of_a_killed_node() {
     // The kill leaves unsynced bytes only in some runs.
-    let texts = (0..20).flat_map(|seed| {
+    let texts = (0..sample(20)).flat_map(|seed| {
         let faults = vec![
             fault(1, PlannedKind::Kill, node(1), (1_000, 3_000)),
             fault(2, PlannedKind::Power, node(1), (2_000, 3_000)),

@@ -2,6 +2,7 @@
 
 use tribunal_history::{Nanos, NodeEvent, NodeId, Note, PlannedKind, Role, Verdict};
 use tribunal_nodes::{Config, Membership};
+use tribunal_sampling::sample;
 
 use crate::rig::{Outcome, Trial, assert_clean, run};
 
@@ -32,7 +33,7 @@ fn members_change_under_other_faults() {
             "membership:replace,pause",
         ] {
             let mut effective = 0;
-            for seed in 0..6 {
+            for seed in 0..sample(6) {
                 let trial = Trial { nemesis, config, ..Trial::new(seed) };
                 let Outcome { simulated, verdict, findings, .. } = run(&trial);
                 assert_eq!((&simulated.problem, &simulated.violation), (&None, &None), "{trial:?}");
@@ -41,7 +42,7 @@ fn members_change_under_other_faults() {
                 let removals = faults.filter(|fault| fault.planned.kind == PlannedKind::Leave);
                 effective += removals.filter(|fault| fault.effective == Some(true)).count();
             }
-            assert!(effective >= 5, "{nemesis}: only {effective} removals had an effect");
+            assert!(effective >= sample(5), "{nemesis}: only {effective} removals had an effect");
         }
     }
 }

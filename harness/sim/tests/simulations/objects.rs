@@ -1,6 +1,7 @@
 //! Every protocol serves every workload under faults.
 
 use tribunal_history::{Object, Verdict};
+use tribunal_sampling::sample;
 use tribunal_workloads::WORKLOADS;
 
 use crate::rig::{Trial, assert_clean, judged, run};
@@ -13,7 +14,7 @@ fn assert_every_workload_is_clean(system: &'static str, nodes: u16, nemesis: &'s
     for workload in workloads.filter(|workload| objects.contains(&workload.object)) {
         // Several workloads share this object.
         let seeds = if workload.object == Object::MultiRegister { 1 } else { 2 };
-        for seed in 0..seeds {
+        for seed in 0..sample(seeds) {
             let workload = workload.name;
             let trial = Trial { system, nodes, workload, nemesis, ..Trial::new(seed) };
             assert_clean(&trial, &run(&trial));
@@ -66,7 +67,7 @@ fn commitment_services_and_gossip_keep_their_claims() {
 fn nodes_join_and_leave() {
     for system in ["raft", "multi-paxos", "multi-raft"] {
         for (nodes, nemesis) in [(3, "membership"), (5, "membership"), (5, "membership,kill")] {
-            for seed in 0..4 {
+            for seed in 0..sample(4) {
                 let trial = Trial { system, nodes, nemesis, secs: 40, ..Trial::new(seed) };
                 let outcome = run(&trial);
                 assert_clean(&trial, &outcome);

@@ -2,6 +2,7 @@
 //! links.
 
 use tribunal_history::{FaultFamily, FaultRecord};
+use tribunal_sampling::sample;
 use tribunal_sim::{Conditions, Transport};
 
 use crate::rig::{Trial, assert_clean, run};
@@ -33,7 +34,7 @@ fn healed(fault: &FaultRecord) -> &str {
 fn runs_are_clean_under_each_packet_fault() {
     for (nemesis, family) in NEMESES {
         let mut texts = String::new();
-        for seed in 0..4 {
+        for seed in 0..sample(4) {
             for transport in [Transport::Stream, Transport::Datagram] {
                 let trial = trial_under(nemesis, seed, transport);
                 let outcome = run(&trial);
@@ -55,7 +56,7 @@ fn runs_are_clean_under_each_packet_fault() {
 
 #[test]
 fn replayed_messages_do_no_harm_after_restarts() {
-    for seed in 0..4 {
+    for seed in 0..sample(4) {
         for transport in [Transport::Stream, Transport::Datagram] {
             let nemesis = "packet:replay,restart-storm,isolate-leader";
             let trial = Trial { secs: 60, ..trial_under(nemesis, seed, transport) };

@@ -5,6 +5,7 @@ use tribunal_history::{
     PlannedKind, Promise, Schedule, Seed, Targets, Verdict,
 };
 use tribunal_nemesis::{GenerateOptions, generate};
+use tribunal_sampling::sample;
 
 use crate::rig::{Outcome, Trial, assert_clean, run};
 
@@ -23,7 +24,7 @@ fn runs_are_clean_under_each_process_fault() {
         ("crash-at-send", FaultFamily::Power),
         ("swap-disks", FaultFamily::Disk),
     ] {
-        for seed in 0..6 {
+        for seed in 0..sample(6) {
             let trial = trial_under(nemesis, seed);
             let outcome = run(&trial);
             assert_clean(&trial, &outcome);
@@ -101,7 +102,7 @@ fn a_wiped_node_can_lose_committed_entries() {
     let spec = nemesis.parse().unwrap();
     let options = GenerateOptions { overlap: true, ..GenerateOptions::default() };
     let mut broken = 0;
-    for seed in 0..12 {
+    for seed in 0..sample(12) {
         let schedule = Some(generate(&spec, Seed(seed), Nanos::from_secs(60), &options));
         let trial = Trial { secs: 60, nodes: 3, schedule, ..trial_under(nemesis, seed) };
         let outcome = run(&trial);
@@ -131,7 +132,7 @@ fn equal_seeds_give_equal_runs() {
 #[test]
 fn planned_crashes_survive_a_disk_swap() {
     let spec = "crash-at-write,crash-at-sync,swap-disks".parse().expect("known names");
-    for seed in 0..60 {
+    for seed in 0..sample(60) {
         let interval = Some(Nanos::from_millis(500));
         let options = GenerateOptions { overlap: true, interval, ..GenerateOptions::default() };
         let load = Nanos::from_secs(10);

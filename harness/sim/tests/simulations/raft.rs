@@ -1,5 +1,7 @@
 //! Raft in the simulator: runs without planted bugs are clean and deterministic.
 
+use tribunal_sampling::sample;
+
 use crate::rig::{Trial, assert_clean, run};
 
 #[test]
@@ -13,7 +15,7 @@ fn a_run_without_faults_is_valid() {
 
 #[test]
 fn the_default_run_is_valid() {
-    for seed in 0..20 {
+    for seed in 0..sample(20) {
         let trial = Trial::new(seed);
         assert_clean(&trial, &run(&trial));
     }

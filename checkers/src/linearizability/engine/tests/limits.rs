@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tribunal_history::{Seed, ValueId};
+use tribunal_sampling::{sample, sample_of};
 
 use super::small_models::{Queue, QueueInput};
 use crate::generate::{Functions, Generator, Written};
@@ -34,7 +35,7 @@ fn a_search_exceeds_its_budget_by_at_most_a_tenth() {
     assert!(matches!(all.answer, Answer::Impossible(_)));
     assert!(all.states > 5_000 && all.bytes > 500_000, "{} {}", all.states, all.bytes);
     let mut decided = 0;
-    for part in 1..40 {
+    for part in sample_of(1..40) {
         let states = all.states * part / 32;
         let outcome =
             search(&Typed::new(&Queue, &operations), &Budget { states, ..Budget::DEFAULT });
@@ -56,7 +57,7 @@ fn a_search_exceeds_its_budget_by_at_most_a_tenth() {
             }
         }
     }
-    assert!(decided > 5, "smaller searches continue when memory runs out: {decided}");
+    assert!(decided > sample(5), "smaller searches continue when memory runs out: {decided}");
 }
 
 /// As soon as a search has shown that no order passes an event, the verdict is *impossible*, even

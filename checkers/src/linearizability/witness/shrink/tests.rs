@@ -1,6 +1,7 @@
 //! Comparison of every reduction with a search through all orders.
 
 use tribunal_history::{Completion, History, Random, Seed, Verdict};
+use tribunal_sampling::sample;
 
 use std::collections::BTreeSet;
 
@@ -72,7 +73,7 @@ fn each(name: &str, count: u64, mut test: impl FnMut(&mut Random, &History, Vec<
 #[test]
 fn the_normal_form_keeps_every_verdict() {
     let (mut dropped, mut bounded, mut possible) = (0, 0, 0);
-    each("normal", 40_000, |_, history, operations| {
+    each("normal", sample(40_000), |_, history, operations| {
         let before = is_possible(&operations);
         let mut after = operations;
         let applied = normalise(&mut after);
@@ -81,14 +82,17 @@ fn the_normal_form_keeps_every_verdict() {
         bounded += applied.bounded;
         possible += u64::from(before);
     });
-    assert!(dropped > 4_000 && bounded > 2_000, "dropped {dropped}, bounded {bounded}");
-    assert!((15_000..35_000).contains(&possible), "{possible} of 40,000 are possible");
+    assert!(
+        dropped > sample(4_000) && bounded > sample(2_000),
+        "dropped {dropped}, bounded {bounded}"
+    );
+    assert!((sample(15_000)..sample(35_000)).contains(&possible), "{possible} are possible");
 }
 
 #[test]
 fn reductions_keep_a_possible_history_possible() {
     let mut reduced = 0;
-    each("reductions", 30_000, |random, history, operations| {
+    each("reductions", sample(30_000), |random, history, operations| {
         if !is_possible(&operations) || operations.is_empty() {
             return;
         }
@@ -120,7 +124,7 @@ fn reductions_keep_a_possible_history_possible() {
             assert!(is_possible(&candidate), "{}", show(history));
         }
     });
-    assert!(reduced > 50_000, "{reduced} operations left out in all");
+    assert!(reduced > sample(50_000), "{reduced} operations left out in all");
 }
 
 #[test]
@@ -165,7 +169,7 @@ fn a_shrunk_conflict_is_impossible_and_small() {
 #[test]
 fn a_possible_history_has_no_anomaly_class() {
     let mut classes = std::collections::BTreeMap::new();
-    each("classes", 80_000, |_, history, operations| {
+    each("classes", sample(80_000), |_, history, operations| {
         let possible = brute_verdict(history) == Verdict::Valid;
         let anomaly = classify(&operations, &operations);
         if possible {
@@ -176,5 +180,5 @@ fn a_possible_history_has_no_anomaly_class() {
         }
     });
     assert_eq!(classes.len(), 6, "{classes:?}");
-    assert!(classes.values().all(|count| *count > 50), "{classes:?}");
+    assert!(classes.values().all(|count| *count > sample(50)), "{classes:?}");
 }

@@ -3,6 +3,8 @@
 use std::fmt::Write;
 use std::io::{self, Read};
 
+use tribunal_sampling::sample;
+
 use super::*;
 use crate::reading::ahead::Division;
 use crate::reading::read::read_as;
@@ -202,7 +204,7 @@ fn compare(rounds: u64) {
 
 #[test]
 fn the_direct_reader_agrees_with_the_general_one() {
-    compare(1_500);
+    compare(sample(1_500));
 }
 
 #[test]

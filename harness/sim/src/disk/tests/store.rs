@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tribunal_nodes::WriteOp;
 use tribunal_nodes::store::{Opened, RecordStore, Store, StoreError};
+use tribunal_sampling::sample;
 
 use super::*;
 
@@ -195,7 +196,7 @@ pub(super) fn plan_crash(disk: &mut SimDisk, random: &mut Random) {
 #[test]
 fn crashes_lose_no_durable_data() {
     let (mut in_call, mut torn, mut recovering) = (0, 0, 0);
-    for seed in 0..200 {
+    for seed in 0..sample(200) {
         let mut random = Seed(seed).child("store").random();
         let mut node = Node::new(segment(&mut random), false);
         for _ in 0..100 {
@@ -215,5 +216,8 @@ fn crashes_lose_no_durable_data() {
             assert_eq!(report.acknowledged_lost, 0);
         }
     }
-    assert!(in_call > 9_000 && torn > 400 && recovering > 500, "{in_call} {torn} {recovering}");
+    assert!(
+        in_call > sample(9_000) && torn > sample(400) && recovering > sample(500),
+        "{in_call} {torn} {recovering}"
+    );
 }

@@ -3,6 +3,7 @@
 
 use tribunal_nodes::WriteOp;
 use tribunal_nodes::store::{RecordStore, StoreError};
+use tribunal_sampling::sample;
 
 use super::store::{AnyStore, Found, Node, StoreContent, mode, plan_crash, segment};
 use super::*;
@@ -39,7 +40,7 @@ fn arm_survivable(node: &mut Node, random: &mut Random) {
 #[test]
 fn disk_errors_stop_the_store_without_data_loss() {
     let (mut refused, mut triggered) = (0, 0);
-    for seed in 0..150 {
+    for seed in 0..sample(150) {
         let mut random = Seed(seed).child("errors").random();
         let mut node = Node::new(segment(&mut random), false);
         for _ in 0..100 {
@@ -63,7 +64,7 @@ fn disk_errors_stop_the_store_without_data_loss() {
             node.disk.crash(&mut random, mode);
         }
     }
-    assert!(refused > 200 && triggered > 2_000, "{refused} {triggered}");
+    assert!(refused > sample(200) && triggered > sample(2_000), "{refused} {triggered}");
 }
 
 /// After bits flip before the last write, the store refuses to open, unless the damaged data was
@@ -71,7 +72,7 @@ fn disk_errors_stop_the_store_without_data_loss() {
 #[test]
 fn a_store_refuses_flipped_bits() {
     let (mut refused, mut harmless) = (0, 0);
-    for seed in 0..3_000 {
+    for seed in 0..sample(3_000) {
         let mut random = Seed(seed).child("rot").random();
         let mut node = Node::new(segment(&mut random), false);
         for _ in 0..=random.below(4) {
@@ -98,7 +99,7 @@ fn a_store_refuses_flipped_bits() {
             Found::Older => unreachable!("without `keeps_earlier` an older state panics"),
         }
     }
-    assert!(refused > 2_000 && harmless < 400, "{refused} {harmless}");
+    assert!(refused > sample(2_000) && harmless < sample(400), "{refused} {harmless}");
 }
 
 /// The store may return to an earlier state or refuse to open, but never shows a state that it did
