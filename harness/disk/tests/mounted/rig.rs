@@ -5,6 +5,7 @@ use std::fs;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use nix::mount::{MntFlags, MsFlags, umount2};
@@ -36,7 +37,20 @@ pub(crate) fn errno<T>(result: io::Result<T>) -> i32 {
     result.err().map_or(0, |error| error.raw_os_error().unwrap())
 }
 
+/// Keeps other tests from mounting and from starting programs until this thread ends.
+///
+/// A child has all descriptors of this process until `exec` closes them. If another test ends its
+/// mount meanwhile, the child waits forever to flush a file, because it keeps `/dev/fuse` open.
+fn take_turn() {
+    static TURN: Mutex<()> = Mutex::new(());
+    thread_local! {
+        static HELD: MutexGuard<'static, ()> = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    }
+    HELD.with(|_| ());
+}
+
 pub(crate) fn shell(directory: &Path, script: &str) -> Result<String, String> {
+    take_turn();
     let output = Command::new("sh").args(["-ec", script]).current_dir(directory).output().unwrap();
     let text = |bytes| String::from_utf8_lossy(bytes).trim().to_owned();
     if output.status.success() { Ok(text(&output.stdout)) } else { Err(text(&output.stderr)) }
@@ -65,6 +79,7 @@ impl Rig {
 
     /// Mounts a new disk; `None` if the machine refuses.
     pub(crate) fn with(options: DiskOptions) -> Option<Rig> {
+        take_turn();
         need("FUSE", tribunal_disk::probe_device())?;
         need("a mount namespace, which needs root", unshare(CloneFlags::CLONE_NEWNS))?;
         let (none, private) = (None::<&str>, MsFlags::MS_REC | MsFlags::MS_PRIVATE);
