@@ -49,10 +49,11 @@ fn stores(campaign_folder: &Path) -> Vec<PathBuf> {
     stores
 }
 
-/// Log lines of a store's runs.
+/// Log lines of a store's runs, without one that is still being written.
 fn log_lines(store: &Path) -> Vec<Value> {
     let text = std::fs::read_to_string(store.join("runs.jsonl")).unwrap_or_default();
-    text.lines().map(|line| serde_json::from_str(line).expect("JSON")).collect()
+    let whole = text.split_inclusive('\n').filter(|line| line.ends_with('\n'));
+    whole.map(|line| serde_json::from_str(line).expect("JSON")).collect()
 }
 
 #[test]
