@@ -101,6 +101,10 @@ fn a_violation_that_pauses_allow_is_unknown_after_a_stall() {
 fn a_stall_counts_although_a_pause_is_injected_later() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
+        // Local reads end before the pause, so that only the stall can explain a stale one.
+        let stalled = format!("os.path.getmtime({:?})", toy.folder.join("stalled"));
+        let briefly = format!("key in LAST_SEEN and __import__('time').time() < {stalled} + 1.5:");
+        toy.replace("server.py", "key in LAST_SEEN:", &briefly);
         let schedule = toy.folder.join("pause.json");
         let pause = r#"{"tribunal_schedule": 1, "faults": [{"id": 1, "family": "pause",
             "kind": "pause", "targets": "one", "at": "3500ms", "lasts": "200ms"}]}"#;
