@@ -31,6 +31,25 @@ impl Record {
     pub fn set_test(&mut self, test: TestFile) {
         self.history.test = test;
     }
+
+    /// The record as it was just before this time: operations and faults that ended later are open.
+    /// Lines of logs have no time, so it has none.
+    #[doc(hidden)]
+    pub fn before(&self, end: Nanos) -> Record {
+        let earlier = |time: Option<Nanos>| time.filter(|time| *time < end);
+        let mut prefix = Record { history: self.history.before(end), ..Record::default() };
+        for fault in self.faults.iter().filter(|fault| earlier(fault.begun).is_some()) {
+            let (healed, first_ok) = (earlier(fault.healed), earlier(fault.first_ok));
+            prefix.faults.push(FaultRecord { healed, first_ok, ..fault.clone() });
+        }
+        for event in &self.node_events {
+            let (NodeEvent::State { time, .. } | NodeEvent::Note { time, .. }) = event;
+            if *time < end {
+                prefix.node_events.push(event.clone());
+            }
+        }
+        prefix
+    }
 }
 
 /// State of a node, as the controller sees it.

@@ -62,9 +62,32 @@ impl<'a> Allowance<'a> {
     }
 }
 
+/// Whether a level allows an anomaly. With `planted` bugs it allows only what the system has by
+/// design.
+pub(super) fn permits(level: &ClaimLevel, planted: bool, checker: &str, anomaly: &str) -> bool {
+    match planted {
+        true => level.by_design.iter().any(|it| it == anomaly),
+        false => level.permits(checker, anomaly),
+    }
+}
+
+/// The claim, the faults and the names of the system's own faults at this time; for `None`, at the
+/// end of the record.
+pub(super) fn as_of<'a>(
+    claim: &Claim,
+    record: &'a Record,
+    time: Option<Nanos>,
+) -> (Claim, FaultProfile, Vec<&'a str>) {
+    let had_begun =
+        |begun: Option<Nanos>| time.is_none_or(|at| begun.is_some_and(|begun| begun <= at));
+    let begun = || record.faults.iter().filter(|fault| had_begun(fault.begun));
+    let own = record.test().effective_own_faults(&mut begun());
+    (record.test().claim_under(claim.clone(), &own), FaultProfile::recorded(begun()), own)
+}
+
 /// Reason why the claim allows a violation of `promise`, under the faults that began before it.
-/// `None` if the violation is a bug. With `planted` bugs, only what the system has by design is
-/// allowed. `unrecorded` is a further kind of fault that the nodes may have had.
+/// `None` if the violation is a bug. `unrecorded` is a further kind of fault that the nodes may
+/// have had.
 pub(super) fn allowed_by(
     claim: &Claim,
     record: &Record,
@@ -72,20 +95,12 @@ pub(super) fn allowed_by(
     planted: bool,
     unrecorded: Option<FaultFamily>,
 ) -> Option<String> {
-    let had_begun =
-        |begun: Option<Nanos>| finding.at.is_none_or(|at| begun.is_some_and(|begun| begun <= at));
-    let begun = || record.faults.iter().filter(|fault| had_begun(fault.begun));
-    let (mut faults, own) =
-        (FaultProfile::recorded(begun()), record.test().effective_own_faults(&mut begun()));
+    let (claim, mut faults, own) = as_of(claim, record, finding.at);
     if let Some(family) = unrecorded {
         faults.insert(family);
     }
-    let claim = &record.test().claim_under(claim.clone(), &own);
-    let permits = |level: &&ClaimLevel| match planted {
-        true => level.by_design.contains(&finding.anomaly),
-        false => level.permits(&finding.checker, &finding.anomaly),
-    };
-    let allowed = match Allowance::of(claim, promise, &faults) {
+    let permits = |level: &&ClaimLevel| permits(level, planted, &finding.checker, &finding.anomaly);
+    let allowed = match Allowance::of(&claim, promise, &faults) {
         Allowance::Outside => return None,
         Allowance::Listed(levels) => {
             // A level may allow an exception to its own promise, so the sentence names both.

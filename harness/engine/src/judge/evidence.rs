@@ -51,7 +51,7 @@ pub fn judge_run(
                 .for_each(|it| it.passed = None);
         }
         trial.findings = checked.findings.into_iter().chain(observed.findings).collect();
-        trial.gates.push(obligations.gate(record, evidence.stall, &trial.findings));
+        trial.gates.push(obligations.gate(record, evidence.stall, &mut trial.findings, budget));
         trial.expected = checked.expected.into_iter().chain(observed.expected).collect();
         let expected = trial.expected.iter().map(|expected| &expected.finding);
         let defect = checker_defect(trial.findings.iter().chain(expected), evidence.alarm.as_ref());

@@ -6,6 +6,7 @@ use tribunal_history::{
     Check, Claim, ExpectedViolation, FaultProfile, Finding, Object, Promise, Record, Verdict,
 };
 
+use super::earlier::EarlierSearch;
 use super::gates::claim_gate;
 use super::obligations::Sorted;
 use super::verdict::Grounds;
@@ -56,8 +57,15 @@ pub fn judge(
     mut gates: Vec<Check>,
 ) -> RunJudgement {
     let JudgeContext { claim, effective, planted } = context;
-    let found = checkers.iter().flat_map(|checker| checker.check(record, budget)).collect();
-    let (findings, expected) = set_expected_apart(found, record, claim, planted);
+    let (mut findings, mut expected) = (Vec::new(), Vec::new());
+    for checker in checkers.iter().map(Box::as_ref) {
+        let mut sorted = sort(checker.check(record, budget), record, claim, planted);
+        let promise = sorted.expected.first().and_then(|it| promise_of(&it.finding, claim));
+        EarlierSearch { record, claim, is_planted: planted, promise, checker, budget }
+            .amend(&mut sorted);
+        findings.append(&mut sorted.findings);
+        expected.append(&mut sorted.expected);
+    }
     gates.push(claim_gate(claim, effective, record));
     let grounds = Grounds {
         findings: &findings,
@@ -70,16 +78,21 @@ pub fn judge(
 }
 
 /// Separates the violations that the claim allows from the other findings. With planted bugs, only
-/// those that the system has by design are expected.
+/// those that the system has by design are expected. Only the time of each finding decides;
+/// [`judge`] also looks for earlier violations.
 pub fn set_expected_apart(
     found: Vec<Finding>,
     record: &Record,
     claim: &Claim,
     planted: bool,
 ) -> (Vec<Finding>, Vec<ExpectedViolation>) {
-    let found = found.into_iter().map(|finding| (promise_of(&finding, claim), finding));
-    let Sorted { findings, expected } = Sorted::new(found, claim, record, planted);
+    let Sorted { findings, expected } = sort(found, record, claim, planted);
     (findings, expected)
+}
+
+fn sort(found: Vec<Finding>, record: &Record, claim: &Claim, planted: bool) -> Sorted {
+    let found = found.into_iter().map(|finding| (promise_of(&finding, claim), finding));
+    Sorted::new(found, claim, record, planted)
 }
 
 /// First promise of the claim whose checker can have found this violation: by the checker's name,

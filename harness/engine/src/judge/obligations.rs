@@ -1,12 +1,11 @@
 //! Checks and load that a claim requires of a run.
 
-mod lasting;
 mod prefix_judge;
 mod prefix_monitor;
 #[cfg(test)]
 mod prefix_tests;
 
-use tribunal_checkers::{Budget, Checker, Isolation, IsolationLevel, Monitor};
+use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor};
 use tribunal_history::{
     Check, Claim, ClaimLevel, ExpectedViolation, FaultFamily, FaultProfile, Finding, Nanos, Object,
     Promise, Record, TestFile, Verdict,
@@ -14,10 +13,11 @@ use tribunal_history::{
 use tribunal_workloads::Workload;
 
 use super::allowance::{Allowance, allowed_by};
+use super::earlier::{Earlier, EarlierSearch, replaces};
 use super::gates::{claim_gate, claim_gate_after_stall, stall_gate};
+use super::lasting::names_all;
 use super::stall::{Stall, has_pause};
 use super::window::in_whole_run;
-pub(super) use lasting::{is_of_nodes, measures_time};
 use prefix_judge::PrefixJudge;
 use prefix_monitor::PrefixMonitor;
 
@@ -176,6 +176,7 @@ impl Obligations {
             let found = checker.check(record, budget).into_iter();
             let found = found.map(|finding| (*promise, in_whole_run(finding, &record.history)));
             let mut sorted = Sorted::new(found, &self.claim, record, self.is_planted);
+            self.search(*promise, &**checker, record, budget).amend(&mut sorted);
             for expected in &mut sorted.expected {
                 expected
                     .finding
@@ -188,13 +189,24 @@ impl Obligations {
         all
     }
 
+    fn search<'a>(
+        &'a self,
+        promise: Option<Promise>,
+        checker: &'a dyn Checker,
+        record: &'a Record,
+        budget: &'a Budget<'a>,
+    ) -> EarlierSearch<'a> {
+        let (claim, is_planted) = (&self.claim, self.is_planted);
+        EarlierSearch { record, claim, is_planted, promise, checker, budget }
+    }
+
     /// Names of the checkers.
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
         self.checkers.iter().map(|(_, checker)| checker.name())
     }
 
     /// Line that names the forbidden anomalies which an expected violation of this checker may
-    /// hide. Only the checker of isolation levels goes on after its first anomaly.
+    /// hide.
     fn hidden_anomalies(
         &self,
         promise: Option<Promise>,
@@ -212,8 +224,7 @@ impl Obligations {
         let Allowance::Listed(levels) = allowance else { return None };
         let mut forbidden = checker.anomalies();
         forbidden.retain(|anomaly| !levels.iter().any(|level| level.permits(name, anomaly)));
-        let names_all = name == Isolation::list_append(IsolationLevel::SERIALIZABLE).name();
-        (!names_all && !forbidden.is_empty()).then(|| {
+        (!names_all(name) && !forbidden.is_empty()).then(|| {
             format!(
                 "{}whether there are other anomalies behind the expected one ({})",
                 Finding::NOT_JUDGED,
@@ -227,17 +238,40 @@ impl Obligations {
         Sorted::new(observed.into_iter().map(|it| (None, it)), &self.claim, record, self.is_planted)
     }
 
-    /// Gate: the claim covers the faults.
-    pub(super) fn gate(&self, record: &Record, stall: Option<Stall>, found: &[Finding]) -> Check {
-        let usual = || claim_gate(&self.claim, &self.faults, record);
-        let Some(stall) = stall.map(|it| it.longest) else { return usual() };
+    /// Gate: the claim covers the faults. A stall does not count if there is a violation before it,
+    /// which then takes the place of its checker's finding.
+    pub(super) fn gate(
+        &self,
+        record: &Record,
+        stall: Option<Stall>,
+        found: &mut [Finding],
+        budget: &Budget<'_>,
+    ) -> Check {
+        let Some(stall) = stall else { return claim_gate(&self.claim, &self.faults, record) };
+        let gate = self.gate_after_stall(record, stall.longest, found);
+        for (promise, checker) in self.checkers.iter().filter(|_| gate.passed == Some(false)) {
+            let is_own =
+                |it: &Finding| it.verdict == Verdict::Invalid && it.checker == checker.name();
+            let search = self.search(*promise, &**checker, record, budget);
+            if let Some(first) = found.iter().position(is_own)
+                && let Earlier::Violation(earlier) = search.before(stall.began)
+            {
+                let place = found.iter().position(|it| is_own(it) && replaces(&earlier, it));
+                found[place.unwrap_or(first)] = earlier;
+                return claim_gate(&self.claim, &FaultProfile::recorded(&record.faults), record);
+            }
+        }
+        gate
+    }
+
+    fn gate_after_stall(&self, record: &Record, stall: Nanos, found: &[Finding]) -> Check {
         let mut violations = found.iter().filter(|it| it.verdict == Verdict::Invalid).peekable();
         // Nobody knows whether the nodes stalled too, so these are neither bugs nor expected.
         if violations.peek().is_some() && violations.all(|it| self.pause_allows(it, record)) {
             return stall_gate(stall);
         }
         if has_pause(&record.faults) {
-            return usual();
+            return claim_gate(&self.claim, &self.faults, record);
         }
         let all_hold = found.iter().all(|finding| finding.verdict == Verdict::Valid);
         claim_gate_after_stall((&self.claim, &self.faults), record, stall, all_hold)

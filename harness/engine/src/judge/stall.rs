@@ -8,7 +8,7 @@ use crate::OnlineViolation;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stall {
     /// Time before which there was certainly none.
-    began: Nanos,
+    pub(super) began: Nanos,
     pub(super) longest: Nanos,
 }
 

@@ -1,4 +1,5 @@
 mod claims;
+mod earlier;
 
 use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{

@@ -7,9 +7,9 @@ use tribunal_history::{
     with_thousands,
 };
 
-use super::obligations::{Obligations, is_of_nodes, measures_time};
+use super::lasting::{LINEARIZABLE, is_of_nodes, measures_time};
+use super::obligations::Obligations;
 
-const LINEARIZABLE: &str = "linearizable";
 const NOTHING_INVENTED: &str = "nothing-invented";
 /// Fraction of a window that always stays, so that a page shows what led to a violation.
 const RECENT_SHARE: usize = 16;

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::{ByProcess, History, ProcessState};
-use crate::{Dropped, Event, EventKind, Function, ProcessId};
+use crate::{Dropped, Event, EventKind, Function, Nanos, ProcessId};
 
 impl History {
     /// Figures of the operations that a long run has dropped from memory; `None` if the history is
@@ -48,6 +48,18 @@ impl History {
         let is_apart = |other: &u32| lacks(*other) != lacks(position);
         let end = (position..self.len() as u32).find(is_apart).unwrap_or(self.len() as u32);
         (0..position).rfind(is_apart).map_or(0, |before| before + 1)..end
+    }
+
+    /// The events before this time, at the same positions. It has no figures of dropped operations.
+    pub(crate) fn before(&self, end: Nanos) -> History {
+        let mut prefix = self.emptied();
+        for event in self.events.iter().take_while(|event| event.time < end) {
+            let at = prefix.push(*event).expect("invariant: a prefix of a history is a history");
+            prefix.add_remark(self.error_text(at), self.answered_by(at));
+            prefix.consumer_marks.extend(self.consumer_mark(at).map(|mark| (at, mark)));
+            prefix.finals.extend(self.is_marked_final(at).then_some(at));
+        }
+        prefix
     }
 
     /// Each event with its position, and whether it stays if the operations with these marks go.

@@ -53,6 +53,14 @@ impl Toy {
         Ended::of(&mut self.command(flags))
     }
 
+    /// Flags for local reads, and for one short fault with these fields.
+    fn local_reads_with(&self, fault: &str) -> String {
+        let fault = format!(r#"{{"id": 1, {fault}, "targets": "one", "lasts": "200ms"}}"#);
+        let schedule = format!(r#"{{"tribunal_schedule": 1, "faults": [{fault}]}}"#);
+        let file = self.tribunal.file("fault.json", &schedule);
+        format!("--option local-reads=1 --schedule {}", file.display())
+    }
+
     /// Stops the controller for half a second during the load, as a busy machine may. Local reads
     /// begin only then.
     fn run_with_stall(&self, flags: &str) -> Ended {
@@ -101,16 +109,25 @@ fn a_violation_that_pauses_allow_is_unknown_after_a_stall() {
 fn a_stall_counts_although_a_pause_is_injected_later() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
-        // Local reads end before the pause, so that only the stall can explain a stale one.
-        let stalled = format!("os.path.getmtime({:?})", toy.folder.join("stalled"));
-        let briefly = format!("key in LAST_SEEN and __import__('time').time() < {stalled} + 1.5:");
-        toy.replace("server.py", "key in LAST_SEEN:", &briefly);
-        let schedule = toy.folder.join("pause.json");
-        let pause = r#"{"tribunal_schedule": 1, "faults": [{"id": 1, "family": "pause",
-            "kind": "pause", "targets": "one", "at": "3500ms", "lasts": "200ms"}]}"#;
-        fs::write(&schedule, pause).unwrap();
-        let flags = format!("--option local-reads=1 --schedule {}", schedule.display());
+        let flags = toy.local_reads_with(r#""family": "pause", "kind": "pause", "at": "3500ms""#);
         toy.run_with_stall(&flags).exits(2).prints("this machine stalled for");
+    }
+}
+
+#[test]
+fn a_fault_excuses_no_earlier_violation_on_another_key() {
+    if has_program("python3") {
+        let after_kills = WEAK.replace("'pause'", "'pause', 'kill'");
+        let toy = Toy::claiming(&[EXACT, &after_kills, ALLOWS_STALE]);
+        // The checker shows the first key, whose reads become local only after the fault.
+        let is_late = "os.times().elapsed > LAST_SEEN.setdefault('began', os.times().elapsed) + 2";
+        let local = format!("key in LAST_SEEN and (key != '0' or {is_late}):");
+        toy.replace("server.py", "key in LAST_SEEN:", &local);
+        let flags = toy.local_reads_with(r#""family": "kill", "kind": "kill", "at": "1500ms""#)
+            + " --time-limit 4s";
+        for ended in [toy.run(&flags), toy.tribunal.call(&["check", "latest"])] {
+            ended.exits(1);
+        }
     }
 }
 

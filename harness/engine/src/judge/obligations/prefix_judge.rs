@@ -2,18 +2,16 @@
 
 use tribunal_checkers::{Alarm, Budget, Checker};
 use tribunal_history::{
-    ClaimLevel, Event, FaultRecord, Finding, Injection, Nanos, NodeEvent, NodeState, Promise,
-    Record, Value, ValueId, Verdict,
+    ClaimLevel, Event, FaultRecord, Finding, Nanos, NodeEvent, NodeState, Promise, Record, Value,
+    ValueId, Verdict,
 };
 
 use super::Obligations;
-use super::lasting::{is_of_nodes, keeps_its_name, lasting_anomalies, measures_time};
-use crate::judge::allowance::{Allowance, allowed_by};
+use crate::judge::allowance::{Allowance, allowed_by, permits};
+use crate::judge::lasting::{is_of_nodes, is_settled, keeps_its_name, lasting_anomalies};
 
 /// Shortest time between two judgements.
 const INTERVAL_MIN: Nanos = Nanos::from_secs(1);
-/// Time after which all reports about a moment have arrived.
-const SETTLE_TIME: Nanos = Nanos::from_secs(1);
 /// Maximum number of states for each key in one judgement.
 const STATES_MAX: u64 = 200_000;
 /// Maximum memory of one judgement, in bytes.
@@ -120,7 +118,7 @@ impl PrefixJudge {
             let is_alarm = |it: &Finding| {
                 it.verdict == Verdict::Invalid
                     && scope.anomalies.contains(&it.anomaly.as_str())
-                    && (!measures_time(name) || it.at.is_some_and(|at| self.is_settled(at, now)))
+                    && is_settled(it, &self.record.faults, now)
                     && allowed_by(claim, &self.record, (*promise, it), *is_planted, None).is_none()
             };
             if let Some(found) = checker.check(&self.record, &budget).into_iter().find(is_alarm) {
@@ -130,27 +128,11 @@ impl PrefixJudge {
         }
         None
     }
-
-    /// Whether there was a moment without a fault between `at` and [`SETTLE_TIME`] before `now`.
-    fn is_settled(&self, at: Nanos, now: Nanos) -> bool {
-        let faults = &self.record.faults;
-        let covers = |fault: &FaultRecord, moment| {
-            fault.begun.is_some_and(|begun| begun <= moment)
-                && !matches!(fault.injection, Some(Injection::Skipped(_)))
-                && fault.healed.is_none_or(|healed| healed > moment)
-        };
-        let heals = faults.iter().filter_map(|fault| fault.healed).filter(|healed| *healed > at);
-        let mut moments = heals.chain([at]).filter(|moment| *moment + SETTLE_TIME <= now);
-        moments.any(|moment| !faults.iter().any(|fault| covers(fault, moment)))
-    }
 }
 
 /// Whether the claim forbids an anomaly of this checker even after all planned faults.
 fn forbids(of: &Obligations, promise: Option<Promise>, checker: &str, anomaly: &str) -> bool {
-    let permits = |level: &ClaimLevel| match of.is_planted {
-        true => level.by_design.iter().any(|it| it == anomaly),
-        false => level.permits(checker, anomaly),
-    };
+    let permits = |level: &ClaimLevel| permits(level, of.is_planted, checker, anomaly);
     match Allowance::of(&of.claim, promise, &of.faults) {
         Allowance::Outside => !of.claim.rungs.iter().any(permits),
         Allowance::Listed(levels) => !levels.into_iter().any(permits),

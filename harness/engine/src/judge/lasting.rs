@@ -2,6 +2,11 @@
 //! violation in the whole record. docs/checkers/online.md gives the reasons.
 
 use tribunal_checkers::Checker;
+use tribunal_history::{FaultRecord, Finding, Injection, Nanos};
+
+pub(super) const LINEARIZABLE: &str = "linearizable";
+/// Time after which all reports about a moment have arrived.
+const SETTLE_TIME: Nanos = Nanos::from_secs(1);
 
 /// Anomalies of a checker that last. A checker that the table lacks has none.
 pub(super) fn lasting_anomalies(
@@ -52,15 +57,37 @@ pub(super) fn keeps_its_name(checker: &str, anomaly: &str) -> bool {
     )
 }
 
+/// Whether the checker goes on after its first anomaly, and has a finding for each.
+pub(super) fn names_all(checker: &str) -> bool {
+    checker == "isolation"
+}
+
 /// Whether the checker measures spans of time. It takes the end of a prefix for the end of every
 /// open span, so its violations last only when those around them have really ended.
-pub(in crate::judge) fn measures_time(checker: &str) -> bool {
+pub(super) fn measures_time(checker: &str) -> bool {
     ["ends-within", "one-at-a-time", "failure-detector", "listings", "dead-workers", "exclusive"]
         .contains(&checker)
 }
 
+/// Whether a violation does not depend on `end`, the end of its prefix. If its checker measures
+/// time, a moment without a fault must follow it, at least [`SETTLE_TIME`] before the end.
+pub(super) fn is_settled(violation: &Finding, faults: &[FaultRecord], end: Nanos) -> bool {
+    if !measures_time(&violation.checker) {
+        return true;
+    }
+    let Some(at) = violation.at else { return false };
+    let covers = |fault: &FaultRecord, moment| {
+        fault.begun.is_some_and(|begun| begun <= moment)
+            && !matches!(fault.injection, Some(Injection::Skipped(_)))
+            && fault.healed.is_none_or(|healed| healed > moment)
+    };
+    let heals = faults.iter().filter_map(|fault| fault.healed).filter(|healed| *healed > at);
+    let mut moments = heals.chain([at]).filter(|moment| *moment + SETTLE_TIME <= end);
+    moments.any(|moment| !faults.iter().any(|fault| covers(fault, moment)))
+}
+
 /// Whether the checker judges the nodes. Other checkers without a promise are the caller's own,
 /// whatever their names.
-pub(in crate::judge) fn is_of_nodes(checker: &str) -> bool {
+pub(super) fn is_of_nodes(checker: &str) -> bool {
     ["no-crash", "one-leader", "failure-detector"].contains(&checker)
 }
