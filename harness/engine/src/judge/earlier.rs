@@ -9,7 +9,7 @@ use tribunal_history::{
     Claim, EventKind, Finding, Function, History, Nanos, Promise, Record, ValueId, Verdict,
 };
 
-use super::allowance::{Allowance, as_of, permits};
+use super::allowance::{Allowance, allowed_by, as_of, permits};
 use super::lasting::{
     LINEARIZABLE, is_of_nodes, is_settled, keeps_its_name, lasting_anomalies, names_all,
 };
@@ -87,7 +87,10 @@ impl EarlierSearch<'_> {
             let anomaly = forbidden.iter().find(|it| **it == found.anomaly);
             let is_proven = anomaly
                 .is_some_and(|it| (is_name_enough || keeps_its_name(name, it)) && lasts(it))
-                && is_settled(&found, &prefix.faults, end);
+                && is_settled(&found, &prefix.faults, end)
+                // The claim may allow it under another name of the checker.
+                && allowed_by(self.claim, &prefix, (self.promise, &found), self.is_planted, None)
+                    .is_none();
             found.summary = format!("before {end}, {}", found.summary);
             match found.verdict {
                 Verdict::Valid => {}
