@@ -2,16 +2,19 @@
 //! each message (Lamport, *Time, Clocks, and the Ordering of Events in a Distributed System*, CACM
 //! 1978, figure 1).
 
+mod drawing;
+
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
     Witness, WitnessOperation,
 };
 
-use crate::drawing::svg::{Anchor, Svg, line_to, move_to};
-use crate::text::{clean, counted, seconds, shortened};
+use crate::drawing::svg::Svg;
+use crate::text::{clean, counted, seconds};
 use crate::timeline::node_lanes::{NODES_MAX, NodeLane, node_lanes};
 use crate::violation::lost_message::LostMessage;
+use drawing::Drawing;
 
 /// Maximum number of messages that are drawn. Earlier ones are left out.
 pub(crate) const MESSAGES_MAX: usize = 240;
@@ -41,7 +44,6 @@ const PLAIN_HEIGHT: f64 = 5.0;
 /// Height of a gap in which no event happened for longer than [`GAP_DURATION_MIN`].
 const GAP_HEIGHT: f64 = 16.0;
 const GAP_DURATION_MIN: Nanos = Nanos::from_millis(5);
-const ARROW_SIZE: f64 = 5.0;
 
 /// Unit in which the diagram shows times.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -344,170 +346,4 @@ fn row(message: &Message, clock: AxisUnit) -> MessageRow {
 /// Horizontal position of a node's line. The first line belongs to the clients.
 fn column(node: Option<NodeId>) -> f64 {
     LEFT + node.map_or(0.0, |node| f64::from(node.0)) * COLUMN_WIDTH
-}
-
-struct Drawing<'a> {
-    svg: Svg,
-    clock: AxisUnit,
-    timeline: &'a [(Nanos, TimelinePoint)],
-    heights: &'a SortedMap<TimelinePoint, f64>,
-    bottom: f64,
-    /// Left edge of the column of texts.
-    texts: f64,
-}
-
-impl Drawing<'_> {
-    fn y(&self, point: TimelinePoint) -> f64 {
-        self.heights.get(&point).copied().unwrap_or(self.bottom)
-    }
-
-    /// Vertical position of a time: that of the last event up to this time.
-    fn y_at(&self, at: Nanos) -> f64 {
-        let before = self.timeline.partition_point(|(time, _)| *time <= at);
-        match before.checked_sub(1) {
-            Some(last) => self.y(self.timeline[last].1),
-            None => TOP,
-        }
-    }
-
-    /// Writes times at the left edge, with a minimum distance between them.
-    fn time(&mut self) {
-        let mut last = f64::NEG_INFINITY;
-        for (at, point) in self.timeline {
-            let y = self.heights.get(point).copied().unwrap_or(TOP);
-            if *point != TimelinePoint::Violated && y - last >= 3.0 * LABELLED_HEIGHT {
-                self.svg.text((4.0, y + 3.5), Anchor::Start, "tick", &self.clock.precise(*at));
-                last = y;
-            }
-        }
-    }
-
-    fn lines(&mut self, lanes: &[NodeLane], (from, until): (Nanos, Nanos)) {
-        let x = column(None);
-        self.svg.text((x, 18.0), Anchor::Middle, "lane-name", "clients");
-        self.svg.line((x, TOP - 16.0), (x, self.bottom), "node-up");
-        for lane in lanes {
-            let x = column(Some(lane.node));
-            self.svg.text((x, 18.0), Anchor::Middle, "lane-name", &lane.node.to_string());
-            self.svg.line((x, TOP - 16.0), (x, self.bottom), "node-up");
-            for (spans, class) in [
-                (&lane.leading, "node-leads"),
-                (&lane.paused, "node-paused"),
-                (&lane.down, "node-down"),
-            ] {
-                for (began, ended) in spans.iter().filter(|it| it.0 <= until && it.1 >= from) {
-                    let top = if *began <= from { TOP - 16.0 } else { self.y_at(*began) };
-                    let bottom = if *ended >= until { self.bottom } else { self.y_at(*ended) };
-                    match class {
-                        "node-leads" => self.svg.line((x, top), (x, bottom), class),
-                        _ => self.svg.rect((x - 4.0, top), (8.0, bottom - top), class, ""),
-                    }
-                }
-            }
-        }
-    }
-
-    /// Draws a line across the whole diagram, with the description of the violation above it.
-    fn violation(&mut self, width: f64, words: &str) {
-        let y = self.y(TimelinePoint::Violated);
-        self.svg.line((0.0, y), (width, y), "finding-line violation");
-        self.svg.text((self.texts, y - 6.0), Anchor::Start, "finding-label", words);
-    }
-
-    /// Writes a text in the column of texts, with a dotted line to the place that it describes.
-    fn label(&mut self, (x, y): (f64, f64), class: &str, words: &str) {
-        self.svg.line((x, y), (self.texts - 4.0, y), "leader");
-        self.svg.text((self.texts, y + 3.5), Anchor::Start, class, words);
-    }
-
-    fn state_change(&mut self, number: usize, change: &Change) {
-        let (x, y) = (column(Some(change.node)), self.y(TimelinePoint::Change(number)));
-        let words = format!("{} {}", change.node, change.words);
-        self.label((x, y), "finding-label", &words);
-    }
-
-    fn message(&mut self, number: usize, message: &Message, is_needed: bool, is_lost: bool) {
-        let from = (column(message.from), self.y(TimelinePoint::Sent(number)));
-        let (right, full) = (column(message.to), message.ended.is_some());
-        let ends = match full {
-            true => self.y(TimelinePoint::Ended(number)),
-            false if is_stopped_at_unknown_time(message) => from.1 + STOPPED_HEIGHT,
-            false => from.1 + LABELLED_HEIGHT,
-        };
-        let stops = !message.fate.came();
-        // The arrow of a message that did not arrive ends before the receiver.
-        let share = match (message.fate, stops) {
-            (_, false) => 1.0,
-            (MessageFate::Lost, _) => 0.45,
-            (_, true) => 0.82,
-        };
-        let to = (from.0 + (right - from.0) * share, ends);
-        let mut commands = String::new();
-        move_to(&mut commands, from);
-        line_to(&mut commands, to);
-        let class = match message.fate {
-            MessageFate::Came if is_needed => "message needed",
-            MessageFate::Came => "message",
-            MessageFate::Repeated => "message repeated",
-            MessageFate::UnderWay => "message open",
-            MessageFate::Lost | MessageFate::Held | MessageFate::Cut | MessageFate::Damaged => {
-                "message stopped"
-            }
-        };
-        let entry = row(message, self.clock);
-        let title = format!("{}, {}: {}, {}", entry.path, entry.sent, entry.label, entry.fate);
-        self.svg.path(&commands, class, &title);
-        let towards = if right >= from.0 { 1.0 } else { -1.0 };
-        match message.fate {
-            MessageFate::Came | MessageFate::Repeated => self.head(to, towards),
-            MessageFate::UnderWay => {}
-            MessageFate::Held => self.mark(to, [(-2.0, -2.0), (2.0, 2.0)]),
-            MessageFate::Lost | MessageFate::Cut | MessageFate::Damaged => {
-                self.mark(to, [(-3.5, 3.5), (3.5, -3.5)]);
-            }
-        }
-        let term = message.term.map(|term| format!(" t{term}")).unwrap_or_default();
-        let label = shortened(&clean(&message.label, 60), LABEL_CHARS_MAX);
-        let class = match (is_needed, is_lost) {
-            (true, _) => "message-label needed",
-            (_, true) => "message-label lost",
-            _ => "message-label",
-        };
-        self.label(from, class, &format!("{}: {label}{term}", entry.path));
-    }
-
-    /// Draws two strokes where a message was stopped. Each has the horizontal offsets of its upper
-    /// and its lower end.
-    fn mark(&mut self, at: (f64, f64), strokes: [(f64, f64); 2]) {
-        let mut commands = String::new();
-        for (top, bottom) in strokes {
-            move_to(&mut commands, (at.0 + top, at.1 - 3.5));
-            line_to(&mut commands, (at.0 + bottom, at.1 + 3.5));
-        }
-        self.svg.path(&commands, "stop-mark", "");
-    }
-
-    /// Draws the head of an arrow that points to the right (1) or to the left (-1).
-    fn head(&mut self, to: (f64, f64), towards: f64) {
-        let mut commands = String::new();
-        move_to(&mut commands, to);
-        line_to(&mut commands, (to.0 - towards * ARROW_SIZE * 1.6, to.1 - ARROW_SIZE * 0.7));
-        line_to(&mut commands, (to.0 - towards * ARROW_SIZE * 1.6, to.1 + ARROW_SIZE * 0.7));
-        commands.push('z');
-        self.svg.path(&commands, "message-head", "");
-    }
-
-    /// Marks the beginning and the end of an operation of the counterexample.
-    fn operation(&mut self, number: usize, name: &str, operation: &WitnessOperation) {
-        let label = shortened(&clean(&operation.label, 60), LABEL_CHARS_MAX);
-        for (point, words) in [
-            (TimelinePoint::Began(number), format!("{name} begins: {label}")),
-            (TimelinePoint::Finished(number), format!("{name} ends")),
-        ] {
-            if let Some(y) = self.heights.get(&point).copied() {
-                self.svg.circle((column(None), y), 3.4, "dot");
-                self.label((column(None), y), "reason", &words);
-            }
-        }
-    }
 }
