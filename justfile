@@ -4,6 +4,10 @@
 verify:
     bash .ci/run
 
+# Run the tests that `cargo test` leaves to the gate.
+slow-tests:
+    .ci/slow-tests
+
 # Format, and apply the fixes that clippy suggests.
 fix:
     cargo fmt --all

@@ -192,6 +192,7 @@ fn a_killed_simulation_continues_with_the_same_result() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn an_interrupted_campaign_makes_only_the_missing_runs() {
     let text = "name = \"live\"\n[[matrix]]\nsystems = [\"memory\"]\nworkloads = [\"register\", \
                 \"queue\"]\nseed = 1\nruns = 6\ntime-limit = \"300ms\"\n\

@@ -26,6 +26,7 @@ fn remaining(tribunal: &Tribunal) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_run_in_containers_is_valid_and_removes_them() {
     if !has_engine() {
         return;
@@ -44,6 +45,7 @@ fn a_run_in_containers_is_valid_and_removes_them() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn clean_removes_only_the_containers_of_killed_runs() {
     if !has_engine() {
         return;
@@ -82,6 +84,7 @@ fn clean_removes_only_the_containers_of_killed_runs() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_demo_finds_its_bug_in_containers() {
     if !has_engine() {
         return;

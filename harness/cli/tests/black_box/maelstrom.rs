@@ -18,6 +18,7 @@ fn run(tribunal: &Tribunal, arguments: &str, workload: &str, flags: &[&str]) -> 
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_example_keeps_the_promise_of_every_workload() {
     if !has_program("python3") {
         return;
@@ -33,6 +34,7 @@ fn the_example_keeps_the_promise_of_every_workload() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
     if !has_program("python3") {
         return;
@@ -48,6 +50,7 @@ fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_log_that_hides_its_last_messages_is_not_valid() {
     if has_program("python3") {
         let flags = ["--nemesis", "none", "--recovery-limit", "2s"];
@@ -65,6 +68,7 @@ fn under(fault: &str, (arguments, workload): (&str, &str), flags: &[&str]) -> En
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn messages_behind_a_bandwidth_limit_arrive_at_the_heal() {
     if has_program("python3") {
         let fault = r#""family":"packet","kind":{"packet":{"fault":{"bandwidth":1000}}}"#;
@@ -82,6 +86,7 @@ fn requests_of_clients_are_never_duplicated() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn transactions_are_judged_at_the_chosen_level() {
     if !has_program("python3") {
         return;
@@ -95,6 +100,7 @@ fn transactions_are_judged_at_the_chosen_level() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_report_shows_the_messages() {
     if !has_program("python3") {
         return;
@@ -129,6 +135,7 @@ fn errors_teach_the_protocol() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_stored_plan_needs_the_program_again() {
     if !has_program("python3") {
         return;

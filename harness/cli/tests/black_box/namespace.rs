@@ -32,6 +32,7 @@ fn process(tribunal: &Tribunal, name: &str) -> Option<u32> {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn nothing_survives_the_kill_of_any_part() {
     if !has_namespaces() {
         return;
@@ -77,6 +78,7 @@ fn systems_without_a_network_of_ours_are_refused() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn faults_of_clients_reach_a_client_program() {
     if !has_namespaces() || !has_program("python3") {
         return;

@@ -145,6 +145,7 @@ fn a_built_in_object_takes_a_generator_or_a_model_alone() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_broken_program_is_an_error_of_the_harness() {
     if !has_program("python3") {
         return;

@@ -37,6 +37,7 @@ fn run(tribunal: &Tribunal, folder: &str, flags: &[&str]) -> Ended {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_new_system_runs_and_its_weak_option_is_found() {
     if !has_program("python3") {
         return;
@@ -131,6 +132,7 @@ def perform(body):
 "#;
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn lagging_nodes_are_valid_and_diverging_ones_are_not() {
     if !has_program("python3") {
         return;
@@ -159,6 +161,7 @@ fn lagging_nodes_are_valid_and_diverging_ones_are_not() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_fatal_line_about_a_full_disk_is_no_violation() {
     let tribunal = Tribunal::new();
     let folder = new_system(&tribunal);
@@ -189,6 +192,7 @@ fn wrong_paths_of_a_system_are_explained() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_killed_server_restarts_with_its_data() {
     if !has_program("python3") {
         return;
@@ -217,6 +221,7 @@ fn a_client_in_python_needs_no_copy_of_the_module_and_may_print() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
@@ -240,6 +245,7 @@ fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
@@ -260,6 +266,7 @@ fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn servers_that_do_not_start_are_reported_with_their_last_lines() {
     if !has_program("python3") {
         return;
@@ -327,6 +334,7 @@ fn a_secret_reaches_the_programs_but_no_file() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_node_is_down_when_one_of_its_processes_ends() {
     if !has_program("python3") {
         return;
@@ -343,6 +351,7 @@ fn a_node_is_down_when_one_of_its_processes_ends() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_workload_of_the_folder_is_run_and_checked_again() {
     if !has_program("python3") {
         return;
@@ -362,6 +371,7 @@ fn a_workload_of_the_folder_is_run_and_checked_again() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn existing_nodes_are_tested_and_keep_running() {
     if !has_program("python3") {
         return;

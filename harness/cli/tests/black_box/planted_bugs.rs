@@ -66,6 +66,7 @@ const SEEDS: &[(&str, u32)] = &[
 ];
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn listed_commands_find_their_bugs_and_spare_correct_nodes() {
     try_listed_commands(5);
 }

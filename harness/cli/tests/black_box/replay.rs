@@ -197,6 +197,7 @@ fn a_live_run_is_repeated_and_its_failures_counted() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_simulated_failure_is_repeated_with_real_processes() {
     let tribunal = simulated(&[WITH_BUG, &["--option", "transport=stream"]].concat(), 1);
     let id = file(&tribunal, "").file_name().unwrap().to_string_lossy().into_owned();
@@ -228,6 +229,7 @@ fn a_simulated_failure_is_repeated_with_real_processes() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_shrunk_run_is_repeated_with_its_exact_operations() {
     let tribunal = simulated(WITH_BUG, 1);
     tribunal.call(&["shrink", "--time-limit", "20s"]).exits(1);

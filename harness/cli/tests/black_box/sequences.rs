@@ -105,6 +105,7 @@ fn the_flag_overlap_skips_no_fault_for_a_majority() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn etcd_is_killed_at_a_line_of_its_restart() {
     if !has_program("etcd") {
         return;

@@ -134,6 +134,7 @@ fn shrink_all_of(bug: &str, seeds: (u64, u64), most: usize, time_limit: &str) ->
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn shrunk_runs_fail_in_the_same_way() {
     for (bug, seeds) in sample_of([
         ("read.local_leader", (3, 1)),

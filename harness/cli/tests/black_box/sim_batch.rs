@@ -128,6 +128,7 @@ fn invalid_options_are_refused() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_shrunk_failure_is_a_run_that_can_be_repeated() {
     let tribunal = Tribunal::new();
     let planted = ["--bug", "session.none", "--nemesis", "lose-reply", "--workload", "kv-append"];

@@ -185,6 +185,7 @@ fn no_step_outlives_an_interrupt_or_the_kill_of_tribunal() {
 }
 
 #[tokio::test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 async fn steps_in_containers_share_the_data_of_their_node() {
     if !has_docker().await {
         return;

@@ -59,6 +59,7 @@ fn assert_evidence(tribunal: &Tribunal, texts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn synced_writes_survive_cuts_at_every_call() {
     if !has_disks() {
         return;
@@ -70,6 +71,7 @@ fn synced_writes_survive_cuts_at_every_call() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_cut_loses_unsynced_writes_and_a_kill_does_not() {
     if !has_disks() {
         return;
@@ -94,6 +96,7 @@ fn files_of_the_set_up_survive_a_cut() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_node_may_stop_after_disk_errors() {
     if !has_disks() {
         return;
@@ -162,6 +165,7 @@ fn a_clock_jump_ends_a_long_timeout() {
 }
 
 #[tokio::test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 async fn containers_get_clocks_and_disks() {
     let device = std::fs::metadata("/dev/fuse").map_err(|error| format!("/dev/fuse: {error}"));
     if !has_docker().await || !has_tracer() || !is_met("TRIBUNAL_REQUIRE_FUSE", device) {

@@ -20,6 +20,7 @@ fn the_watches_of_etcd_are_valid() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_client_that_drops_an_event_at_a_reconnect_is_found() {
     if !has_program("etcd") {
         return;

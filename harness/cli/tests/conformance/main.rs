@@ -16,19 +16,21 @@ mod sites;
 /// Defines a test for each case on each cluster. All clusters share one list, so none can omit a
 /// case.
 macro_rules! conforms {
-    (@on $needs_rig:tt, $cluster:ident, $cluster_kind:expr, [$($case:ident),* $(,)?]) => {
+    (@on ($ignored:tt, $reason:tt), $cluster:ident, $kind:expr, [$($case:ident),* $(,)?]) => {
         mod $cluster {
+            use crate::rig::ClusterKind;
+
             $(#[tokio::test]
-            #[cfg_attr($needs_rig, ignore = "needs a rig: .ci/machines/conformance")]
+            #[cfg_attr($ignored, ignore = $reason)]
             async fn $case() {
-                if let Some(cluster_kind) = $cluster_kind {
+                if let Some(cluster_kind) = $kind {
                     crate::cases::$case(cluster_kind).await;
                 }
             })*
         }
     };
-    ($cases:tt, $($cluster:ident: $cluster_kind:expr, needs_rig = $needs_rig:tt;)*) => {
-        $(conforms!(@on $needs_rig, $cluster, $cluster_kind, $cases);)*
+    ($cases:tt, $($cluster:ident: $kind:expr, ignored = $ignored:tt;)*) => {
+        $(conforms!(@on $ignored, $cluster, $kind, $cases);)*
     };
 }
 
@@ -51,11 +53,11 @@ conforms! {
         healing_all_faults_is_idempotent,
         clusters_do_not_affect_each_other,
     ],
-    process: Some(crate::rig::ClusterKind::Process), needs_rig = false;
-    namespace: crate::rig::ClusterKind::namespace(), needs_rig = false;
-    docker: crate::rig::ClusterKind::docker().await, needs_rig = false;
-    ssh: Some(crate::rig::ClusterKind::Ssh), needs_rig = true;
-    kubernetes: Some(crate::rig::ClusterKind::Kubernetes), needs_rig = true;
+    process: Some(ClusterKind::Process), ignored = (false, "");
+    namespace: ClusterKind::namespace(), ignored = (false, "");
+    docker: ClusterKind::docker().await, ignored = (true, "slow; .ci/slow-tests runs it");
+    ssh: Some(ClusterKind::Ssh), ignored = (true, "needs .ci/machines/conformance");
+    kubernetes: Some(ClusterKind::Kubernetes), ignored = (true, "needs .ci/machines/conformance");
 }
 
 #[tokio::test]
@@ -71,6 +73,7 @@ fn a_foreign_system_runs_in_namespaces() {
 }
 
 #[tokio::test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 async fn a_foreign_system_runs_in_containers() {
     if prerequisites::has_docker().await {
         foreign::a_foreign_system_is_judged("docker");

@@ -166,6 +166,7 @@ fn signals_ignored_at_the_start_stay_ignored() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn nodes_restart_after_the_program_file_was_replaced() {
     let tribunal = Tribunal::new();
     // Use a folder next to the program, because the folder for temporary files may forbid

@@ -54,6 +54,7 @@ fn every_challenge_tells_solutions_from_mistakes() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn typed_solutions_pass() {
     if has_program("python3") {
         for challenge in ["1", "2", "3c", "4", "5b", "6c"] {
@@ -94,6 +95,7 @@ fn an_early_read_of_a_node_that_falls_silent_proves_no_loss() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn nodes_are_read_again_while_another_is_silent() {
     if has_program("python3") {
         let more = "--node-count 2 --time-limit 0.5 --rate 200 --recovery-limit 4";

@@ -82,6 +82,7 @@ impl Toy {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_stall_outside_the_claim_leaves_a_clean_run_valid() {
     if has_program("python3") {
         Toy::claiming(&[WITHOUT_PAUSES]).run_with_stall("").exits(0);
@@ -89,6 +90,7 @@ fn a_stall_outside_the_claim_leaves_a_clean_run_valid() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_stall_that_may_explain_a_violation_is_named() {
     if has_program("python3") {
         let run = Toy::claiming(&[WITHOUT_PAUSES]).run_with_stall("--option local-reads=1");
@@ -98,6 +100,7 @@ fn a_stall_that_may_explain_a_violation_is_named() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_violation_that_pauses_allow_is_unknown_after_a_stall() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
@@ -106,6 +109,7 @@ fn a_violation_that_pauses_allow_is_unknown_after_a_stall() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_stall_counts_although_a_pause_is_injected_later() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
@@ -132,6 +136,7 @@ fn a_fault_excuses_no_earlier_violation_on_another_key() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_stall_excuses_nothing_that_the_weaker_level_forbids() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK]);
@@ -140,6 +145,7 @@ fn a_stall_excuses_nothing_that_the_weaker_level_forbids() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_stalled_run_still_says_what_was_not_judged() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, ALLOWS_STALE]);
@@ -150,6 +156,7 @@ fn a_stalled_run_still_says_what_was_not_judged() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_stall_inside_the_claim_excuses_no_violation() {
     if has_program("python3") {
         Toy::claiming(&[EXACT]).run_with_stall("--option local-reads=1").exits(1);
@@ -168,6 +175,7 @@ fn a_strict_claim_keeps_the_promise_behind_a_time_limit() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn causal_nodes_that_never_replicate_do_not_converge() {
     if has_program("python3") {
         let levels = ["causal", "convergent"].map(|it| EXACT.replace("linearizable", it));
@@ -178,6 +186,7 @@ fn causal_nodes_that_never_replicate_do_not_converge() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn run_and_check_allow_an_anomaly_behind_a_time_limit() {
     if has_program("python3") {
         let toy = Toy::claiming(&[ENDS, EXACT, ALLOWS_STALE]);

@@ -214,6 +214,7 @@ fn a_live_log_whose_first_messages_are_late_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_live_log_that_skips_or_hides_a_message_is_invalid() {
     if has_program("python3") {
         run("skip", "30s").exits(1).prints("poll skip");

@@ -97,6 +97,7 @@ def reaches_first():
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn faults_go_to_the_node_that_has_commands() {
     if !has_program("python3") {
         return;

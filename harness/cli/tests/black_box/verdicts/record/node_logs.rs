@@ -4,6 +4,7 @@ use super::{run, stored, write_system};
 use crate::support::{Ended, Tribunal, has_program};
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_fatal_line_counts_in_the_middle_of_a_cut_log() {
     if !has_program("python3") {
         return;
