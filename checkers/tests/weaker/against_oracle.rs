@@ -90,7 +90,7 @@ fn compare(
     assert!(unknown * 100 <= count * 80, "{unknown} of {count} of {name} are unknown");
 }
 
-fn compare_all_models(count: u64) {
+fn compare_order_models(count: u64) {
     let sequential = &SequentialConsistency;
     compare("sequential", (count, UNIQUE), sequential, false, definitions::sequential);
     compare("sequential-repeated", (count, REPEATED), sequential, false, definitions::sequential);
@@ -101,19 +101,18 @@ fn compare_all_models(count: u64) {
     compare("pram-repeated", (count, REPEATED), &Pram, true, definitions::pram);
     compare("regular", (count, UNIQUE), &Regular, false, definitions::regular);
     compare("regular-repeated", (count, REPEATED), &Regular, false, definitions::regular);
-    let models = [
-        (("causal", "causal-repeated"), CausalConsistency::causal(), CausalModel::Weak),
-        (
-            ("convergent", "convergent-repeated"),
-            CausalConsistency::convergent(),
-            CausalModel::Convergent,
-        ),
-    ];
-    for ((name, repeated), checker, model) in models {
-        let holds = |operations: &[Op]| definitions::causal(operations, model);
-        compare(name, (count, UNIQUE), &checker, false, holds);
-        compare(repeated, (count, REPEATED), &checker, true, holds);
-    }
+}
+
+fn compare_causal_model(count: u64, model: CausalModel) {
+    let (name, repeated, checker) = match model {
+        CausalModel::Weak => ("causal", "causal-repeated", CausalConsistency::causal()),
+        CausalModel::Convergent => {
+            ("convergent", "convergent-repeated", CausalConsistency::convergent())
+        }
+    };
+    let holds = |operations: &[Op]| definitions::causal(operations, model);
+    compare(name, (count, UNIQUE), &checker, false, holds);
+    compare(repeated, (count, REPEATED), &checker, true, holds);
 }
 
 /// Checks that a guarantee is valid if and only if it can be added to every set of guarantees that
@@ -180,7 +179,17 @@ fn compare_guarantees(
 
 #[test]
 fn models_agree_with_their_definitions() {
-    compare_all_models(sample(COUNT));
+    compare_order_models(sample(COUNT));
+}
+
+#[test]
+fn causal_consistency_agrees_with_its_definition() {
+    compare_causal_model(sample(COUNT), CausalModel::Weak);
+}
+
+#[test]
+fn causal_convergence_agrees_with_its_definition() {
+    compare_causal_model(sample(COUNT), CausalModel::Convergent);
 }
 
 #[test]
@@ -232,7 +241,9 @@ mod many {
     #[test]
     #[ignore = "minutes in release mode"]
     fn models_agree_with_their_definitions() {
-        compare_all_models(MANY);
+        compare_order_models(MANY);
+        compare_causal_model(MANY, CausalModel::Weak);
+        compare_causal_model(MANY, CausalModel::Convergent);
     }
 
     #[test]

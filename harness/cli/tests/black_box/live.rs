@@ -268,6 +268,7 @@ fn processes_support_packet_delay_but_not_loss() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_load_begins_when_the_cluster_serves() {
     let tribunal = Tribunal::new();
     for system in ["raft", "multi-raft"] {
@@ -282,6 +283,7 @@ fn the_load_begins_when_the_cluster_serves() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_run_says_early_what_it_knows() {
     let tribunal = Tribunal::new();
     let ended = tribunal.call(&["run", "--system", "memory", "--time-limit", "3s"]).exits(0);

@@ -80,6 +80,7 @@ fn other_workloads_and_a_window_of_zero_keep_all_operations() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_late_violation_is_found_and_names_the_lines_of_the_file() {
     if !has_program("redis-server") {
         return;

@@ -64,6 +64,7 @@ fn check(history: &str, kind: &str, (text, argument): (&str, &str)) -> Ended {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn correct_seats_are_valid_but_only_with_their_model() {
     if !has_program("python3") {
         return;
@@ -81,6 +82,7 @@ fn correct_seats_are_valid_but_only_with_their_model() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_planted_bug_ends_the_load_and_is_found_again() {
     if !has_program("python3") {
         return;
@@ -123,6 +125,7 @@ fn the_checker_of_the_manual_shows_its_operations() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_built_in_object_takes_a_generator_or_a_model_alone() {
     if !has_program("python3") {
         return;

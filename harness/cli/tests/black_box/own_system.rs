@@ -205,6 +205,7 @@ fn a_killed_server_restarts_with_its_data() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_client_in_python_needs_no_copy_of_the_module_and_may_print() {
     if !has_program("python3") {
         return;

@@ -127,6 +127,7 @@ fn etcd_is_killed_at_a_line_of_its_restart() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_schedule_that_waits_for_a_sync_gets_a_disk() {
     let device = tribunal_disk::probe_device().map_err(|it| it.what);
     if !(is_met("TRIBUNAL_REQUIRE_FUSE", device) && has_namespaces() && has_program("redis-server"))

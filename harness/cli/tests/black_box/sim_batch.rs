@@ -160,6 +160,7 @@ fn a_shrunk_failure_is_a_run_that_can_be_repeated() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_batch_with_shrink_shows_a_shrunk_example() {
     let tribunal = Tribunal::new();
     let run = "run --cluster sim --system single --bug session.none --workload kv-append \

@@ -73,6 +73,7 @@ fn stored(tribunal: &Tribunal, file: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn steps_run_in_order_at_their_places_and_save_their_output() {
     for cluster in clusters().filter(|_| has_program("redis-server")) {
         let tribunal = Tribunal::new();

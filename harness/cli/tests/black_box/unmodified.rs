@@ -151,6 +151,7 @@ fn a_loss_that_the_disk_could_explain_is_unknown() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_clock_jump_ends_a_long_timeout() {
     if !has_tracer() {
         return;

@@ -11,6 +11,7 @@ fn run(tribunal: &Tribunal, flags: &str) -> Ended {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_watches_of_etcd_are_valid() {
     if has_program("etcd") {
         let tribunal = Tribunal::new();

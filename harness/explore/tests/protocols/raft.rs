@@ -78,6 +78,7 @@ fn an_election_of_three_nodes_is_exhausted_repeatably() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn an_unsaved_vote_leads_to_two_leaders() {
     let bounds = "terms=1,crashes=1,timeouts=2";
     let search = explored(planted("vote.no_persist", bounds), UNLIMITED);
@@ -94,6 +95,7 @@ fn an_unsaved_vote_leads_to_two_leaders() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn messages_before_the_sync_lead_to_two_leaders() {
     let trail =
         found(explored(planted("wal.ack_before_fsync", "terms=1,crashes=1,timeouts=2"), UNLIMITED));

@@ -95,6 +95,7 @@ fn a_node_stopped_by_its_disk_restarts_after_the_heal() {
 
 /// Under these faults, Raft promises only that no value is invented.
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn disk_loss_weakens_the_claim_of_raft() {
     let claim = tribunal_systems::find("raft").unwrap().claim();
     for nemesis in OUTSIDE_CLAIM {

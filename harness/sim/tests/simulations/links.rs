@@ -78,6 +78,7 @@ fn streams_keep_their_order_under_every_fault() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_healed_bandwidth_limit_has_no_later_effect() {
     let narrow = PacketFault { bandwidth: 1_000, ..PacketFault::CLEAR };
     for transport in [Transport::Stream, Transport::Datagram] {

@@ -23,18 +23,21 @@ fn assert_every_workload_is_clean(system: &'static str, nodes: u16, nemesis: &'s
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn raft_serves_every_workload() {
     assert_every_workload_is_clean("raft", 5, "partition,kill");
     assert_every_workload_is_clean("raft", 3, "power,clock");
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn multi_paxos_serves_every_workload() {
     assert_every_workload_is_clean("multi-paxos", 5, "partition,kill");
     assert_every_workload_is_clean("multi-paxos", 3, "power,clock");
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn several_raft_groups_serve_every_workload() {
     assert_every_workload_is_clean("multi-raft", 5, "partition,kill");
     assert_every_workload_is_clean("multi-raft", 3, "power,clock");
@@ -46,6 +49,7 @@ fn a_single_node_serves_every_workload() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn commitment_services_and_gossip_keep_their_claims() {
     let commitment = ["two-phase-commit", "three-phase-commit"];
     for system in commitment.into_iter().chain(["lock-service", "discovery", "scheduler", "gossip"])

@@ -29,6 +29,7 @@ fn concurrent_queue(enqueues: usize, wanted: &[u8]) -> Vec<Interval<Queue>> {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_search_exceeds_its_budget_by_at_most_a_tenth() {
     let operations = concurrent_queue(7, &[6, 1, 3, 3]);
     let all = search(&Typed::new(&Queue, &operations), &Budget::DEFAULT);

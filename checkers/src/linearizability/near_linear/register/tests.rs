@@ -180,6 +180,7 @@ fn a_short_chain_of_overlapping_cas_is_in_the_conflict() {
 /// cas proves that this cas took effect. That one crashed too, and so on, so the conflict needs all
 /// of them.
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_short_chain_of_crashed_cas_is_in_the_conflict() {
     for (links, applies) in [(20, true), (100, false)] {
         let saw = |number: u64| CellOutput::Saw(value(number));

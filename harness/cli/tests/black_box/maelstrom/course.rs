@@ -87,6 +87,7 @@ fn the_run_waits_for_values_that_no_node_shows_yet() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn an_early_read_of_a_node_that_falls_silent_proves_no_loss() {
     if has_program("python3") {
         let more = "--time-limit 0.5 --rate 200 --operation-timeout 1 --recovery-limit 3";

@@ -119,6 +119,7 @@ fn a_stall_counts_although_a_pause_is_injected_later() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_fault_excuses_no_earlier_violation_on_another_key() {
     if has_program("python3") {
         let after_kills = WEAK.replace("'pause'", "'pause', 'kill'");
@@ -164,6 +165,7 @@ fn a_stall_inside_the_claim_excuses_no_violation() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_strict_claim_keeps_the_promise_behind_a_time_limit() {
     if has_program("python3") {
         let toy = Toy::claiming(&[ENDS, EXACT]);
@@ -222,6 +224,7 @@ fn a_misspelt_anomaly_gets_a_warning_with_the_right_name() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_level_applies_only_to_the_workloads_that_it_names() {
     if !has_program("python3") {
         return;

@@ -207,6 +207,7 @@ fn a_live_log_with_late_and_short_polls_is_valid() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_live_log_whose_first_messages_are_late_is_unknown() {
     if has_program("python3") {
         run("late", "1s").exits(2).prints("late or lost");

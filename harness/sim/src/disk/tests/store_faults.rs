@@ -105,6 +105,7 @@ fn a_store_refuses_flipped_bits() {
 /// The store may return to an earlier state or refuse to open, but never shows a state that it did
 /// not have before.
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn faults_outside_the_claim_only_restore_earlier_states() {
     let kinds = [
         InjectedFault::LyingSync,

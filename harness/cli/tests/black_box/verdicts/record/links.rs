@@ -42,6 +42,7 @@ const PARTITION: &str = "--workload unique-ids --nodes 3 --concurrency 3 --rate 
                          --nemesis partition --time-limit 2s --recovery-limit 1s";
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_run_that_needs_udp_through_the_proxies_says_so() {
     if !has_program("python3") {
         return;
@@ -68,6 +69,7 @@ def reaches_first():
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_server_that_hides_its_sockets_is_named_as_the_cause() {
     if !has_program("python3") {
         return;
