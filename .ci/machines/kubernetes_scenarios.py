@@ -64,15 +64,16 @@ def await_agents_end(lab: Lab) -> None:
 def short(lab: Lab) -> None:
     """Both kinds of pods at once. The new ones have no C library and no shell."""
     lab.create_etcd()
-    # On a busy machine, an election may outlast such short faults.
+    # An election may outlast such short faults, so they spare the leader. The cut comes last:
+    # without pre-vote, a follower of etcd that returns from it deposes the leader.
     cut, kill, pause = (
         {**kind, "targets": "follower", "at": at, "lasts": "3s"}
-        for kind, at in [(CUT, "1s"), (KILL, "5s"), (PAUSE, "5s")]
+        for kind, at in [(CUT, "5s"), (KILL, "1s"), (PAUSE, "1s")]
     )
-    new = lab.run("--nodes 3 --image localhost/no-library:1 --time-limit 9s", cut, kill)
+    new = lab.run("--nodes 3 --image localhost/no-library:1 --time-limit 9s", kill, cut)
     lab.await_etcd()
     before = inside(lab)
-    old = lab.run(f"{EXISTING} --time-limit 9s", cut, pause)
+    old = lab.run(f"{EXISTING} --time-limit 9s", pause, cut)
     new.exits(0)
     old.exits(0)
     assert not lab.items("jobs,pods -l tribunal.run")
