@@ -2,7 +2,6 @@
 
 pub(crate) mod dropped;
 pub(crate) mod partitions;
-pub(crate) mod percentile;
 pub(crate) mod run_figures;
 pub(crate) mod run_line;
 pub(crate) mod series;

@@ -2,23 +2,21 @@
 
 use std::fmt::Write as _;
 
+use tribunal_history::percentile::jepsen_percentile;
 use tribunal_history::sorted::Sort;
 
-/// Quantiles in thousandths, and their names.
-const POINTS: [(usize, &str); 5] =
-    [(0, "0"), (500, "0.5"), (950, "0.95"), (990, "0.99"), (1_000, "1")];
+/// Quantiles in percent, and their names.
+const POINTS: [(u8, &str); 5] = [(0, "0"), (50, "0.5"), (95, "0.95"), (99, "0.99"), (100, "1")];
 
 /// Text such as `lost latency: 0: 12 ms, 0.5: 40 ms, …, 1: 90 ms` for latencies in nanoseconds;
-/// `None` if there are none. Quantile q of n latencies is the one at position ⌊q · n⌋ in ascending
-/// order, or the last if q is 1. O(n log n).
+/// `None` if there are none. O(n log n).
 pub(crate) fn quantiles(what: &str, mut latencies: Vec<u64>) -> Option<String> {
     latencies.sort_ascending();
-    let last = latencies.len().checked_sub(1)?;
     let mut line = format!("{what}:");
-    for (number, (thousandths, name)) in POINTS.iter().enumerate() {
-        let place = (latencies.len() * thousandths / 1_000).min(last);
+    for (number, (percent, name)) in POINTS.iter().enumerate() {
+        let latency = jepsen_percentile(&latencies, *percent)?;
         let comma = if number > 0 { "," } else { "" };
-        let _ = write!(line, "{comma} {name}: {} ms", latencies[place] / 1_000_000);
+        let _ = write!(line, "{comma} {name}: {} ms", latency / 1_000_000);
     }
     Some(line)
 }

@@ -2,10 +2,9 @@
 //! touch. Apart from that, the axis keeps the real proportions as far as possible. Greedy, after
 //! Porcupine's visualisation: one pass from left to right, O(n log n).
 
+use tribunal_history::percentile::jepsen_percentile;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, Witness};
-
-use crate::figures::percentile::upper_median;
 
 /// Minimum distance between two events on the axis, in pixels.
 const EDGE_DISTANCE_MIN: f64 = 13.0;
@@ -136,7 +135,8 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
 fn median_gap(edges: &[(Nanos, Edge)]) -> f64 {
     let gaps = edges.windows(2).map(|pair| pair[1].0.since(pair[0].0).0);
     let mut gaps: Vec<u64> = gaps.filter(|gap| *gap > 0).collect();
-    upper_median(&mut gaps).unwrap_or(1) as f64
+    gaps.sort_ascending();
+    jepsen_percentile(&gaps, 50).map_or(1.0, |gap| *gap as f64)
 }
 
 #[cfg(test)]

@@ -1,11 +1,11 @@
 //! Figures of a run that thresholds and trends use: throughput, latency, share of `ok`, recovery.
 
+use tribunal_history::percentile::counted_percentile;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Check, Dropped, History, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::faults::view::{Fate, fault_views};
 use crate::figures::dropped;
-use crate::figures::percentile::counted_percentile;
 
 /// Time for which the departure of a node counts as a fault. A departure is never healed.
 const DEPARTURE_WINDOW: Nanos = Nanos::from_secs(1);

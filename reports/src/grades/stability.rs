@@ -3,6 +3,7 @@
 //! The checker of that name judges all reads, and gives only text. Grades leave repeated final
 //! reads out, and their explanations need each value.
 
+use tribunal_history::percentile::jepsen_percentile;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, Nanos, NodeId, Value, ValueId, Values};
 
@@ -99,10 +100,9 @@ impl Stability {
         &self.elements[self.elements.partition_point(|it| it.latency.is_none())..]
     }
 
-    /// Of n stable values the one at position ⌊n · percent / 100⌋, or else the last.
+    /// The stable value with this percentile of the latencies.
     pub(super) fn percentile(&self, percent: u8) -> Option<&Element> {
-        let stable = self.stable();
-        stable.get(stable.len() * usize::from(percent) / 100).or(stable.last())
+        jepsen_percentile(self.stable(), percent)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Figures of each night, for the trends. A *night* is a date in UTC on which something ran.
 
+use tribunal_history::percentile::percentile;
 use tribunal_history::sorted::{Sort, SortedMap, distinct};
 use tribunal_history::{Nanos, RunState};
 
@@ -8,7 +9,6 @@ use super::catalog::{
 };
 use super::filter::Filter;
 use super::status::Status;
-use crate::figures::percentile::percentile;
 
 /// Maximum number of nights in a trend; older ones are left out.
 pub(super) const NIGHTS_MAX: usize = 60;
