@@ -25,7 +25,7 @@ impl Flavor for Appender<'_> {
         Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     fn try_extend(&mut self, bytes: &[u8]) -> postcard::Result<()> {
         // Most pieces are numbers of one or two bytes, for which a call of `memcpy` takes longer.
         match *bytes {

@@ -42,9 +42,8 @@ impl MultiPaxos {
     pub(super) fn serve_reads(&mut self, out: &mut Effects<MultiPaxos>) {
         self.answer_reads(out);
         let RoleState::Leader(leadership) = &mut self.role else { return };
-        let is_idle = leadership.confirmed_round() == leadership.round;
         let waits = leadership.reads.back().is_some_and(|read| read.round > leadership.round);
-        if is_idle && waits {
+        if waits && leadership.confirmed_round() == leadership.round {
             leadership.round += 1;
             self.send_heartbeats(out);
             // A single node is its own majority, so the round is confirmed at once.
@@ -55,6 +54,9 @@ impl MultiPaxos {
     fn answer_reads(&mut self, out: &mut Effects<MultiPaxos>) {
         let applied = self.machine.applied();
         let RoleState::Leader(leadership) = &mut self.role else { return };
+        if leadership.reads.is_empty() {
+            return;
+        }
         let confirmed = leadership.confirmed_round();
         let mut answered = false;
         while let Some(read) = leadership.reads.front()

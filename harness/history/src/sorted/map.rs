@@ -1,6 +1,7 @@
 //! An ordered map that is cheap to compile.
 
 use std::borrow::Borrow;
+use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
@@ -57,7 +58,7 @@ impl<K, V> SortedMap<K, V> {
     }
 
     pub fn last_key_value(&self) -> Option<(&K, &V)> {
-        self.iter().next_back()
+        self.leaves.last()?.last().map(|(key, value)| (key, value))
     }
 
     pub fn iter_mut(&mut self) -> impl DoubleEndedIterator<Item = (&K, &mut V)> {
@@ -139,6 +140,12 @@ impl<K: Ord, V> SortedMap<K, V> {
             if key < self.leaves[middle][0].0.borrow() { end = middle } else { leaf = middle }
         }
         let Some(entries) = self.leaves.get(leaf) else { return Err((0, 0)) };
+        // Logs are mostly read and extended at their end.
+        match entries.last().map(|last| last.0.borrow().cmp(key)) {
+            Some(Ordering::Equal) => return Ok((leaf, entries.len() - 1)),
+            Some(Ordering::Less) => return Err((leaf, entries.len())),
+            _ => {}
+        }
         match entries.binary_search_by(|entry| entry.0.borrow().cmp(key)) {
             Ok(at) => Ok((leaf, at)),
             Err(at) => Err((leaf, at)),
@@ -468,6 +475,7 @@ mod tests {
                 }
                 let from = random.below(keys);
                 assert_eq!((map.len(), map.get(&from)), (plain.len(), plain.get(&from)));
+                assert_eq!(map.last_key_value(), plain.last_key_value());
                 let [from, to] =
                     [from, from + 1 + random.below(9)].map(|key| match random.below(41) {
                         0 => Bound::Unbounded,
