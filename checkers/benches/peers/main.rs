@@ -1,4 +1,5 @@
-//! Benchmark of this crate's checkers and two other libraries: `cargo bench -p tribunal-checkers`.
+//! Benchmark of this crate's checkers and two other libraries:
+//! `cargo bench -p tribunal-checkers -F benchmarks`.
 //!
 //! All checkers of a row judge the same histories of a register. Each history is converted to the
 //! form of each checker in advance, so the times cover only the checks. The benchmark stops if a
