@@ -1,4 +1,4 @@
-//! Checks `.cargo/rustc`, through which every build of the workspace goes.
+//! Checks `.cargo/rustc`, through which every build in the repository goes.
 
 use std::process::Command;
 
@@ -12,10 +12,32 @@ fn added(compiler: &[&str], flags: &str) -> String {
     String::from_utf8(output.stdout).unwrap().strip_prefix(flags).unwrap().trim().to_owned()
 }
 
+fn of_release(name: &str, level: &str) -> String {
+    added(&["echo"], &format!("--crate-name {name} lib.rs -C opt-level={level} -C metadata=0"))
+}
+
 #[test]
-fn only_optimised_crates_of_the_test_profile_change() {
-    assert!(added(&["echo"], OF_TESTS).starts_with("-Copt-level=1 "));
+fn test_programs_get_level_0_and_libraries_keep_theirs() {
+    assert!(added(&["echo"], OF_TESTS).starts_with("-Cno-prepopulate-passes "));
     assert!(added(&["echo"], &format!("--test {OF_TESTS}")).starts_with("-Copt-level=0 "));
+}
+
+#[test]
+fn a_release_optimises_loops_only_in_hot_crates() {
+    for (name, level) in [("tribunal_checkers", "s"), ("tribunal_nodes", "2"), ("tokio", "2")] {
+        assert!(of_release(name, level).contains("licm<"), "{name}");
+    }
+    for name in ["tribunal_runner", "hyper"] {
+        let flags = of_release(name, "z");
+        assert!(flags.starts_with("-Cno-prepopulate-passes ") && !flags.contains("licm<"));
+    }
+}
+
+#[test]
+fn other_crates_keep_the_standard_passes() {
+    for (name, level) in [("tribunal_sim", "2"), ("serde_json", "2"), ("tribunal_nodes", "3")] {
+        assert_eq!(of_release(name, level), "", "{name}");
+    }
     for missing in ["-C opt-level=1 ", "-C overflow-checks=on "] {
         assert_eq!(added(&["echo"], &OF_TESTS.replace(missing, "--test ")), "");
     }
