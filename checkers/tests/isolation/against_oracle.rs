@@ -59,6 +59,7 @@ fn registers_agree_with_the_oracle() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn longer_histories_of_registers_agree_with_the_oracle() {
     compare_longer(200);
 }

@@ -6,6 +6,7 @@ use crate::store::{End, Mode, Shape, Step, record, run};
 use crate::{checker, findings, level};
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn findings_are_right_with_any_number_of_threads() {
     let cases = [
         (Mode::Serial, false, "strong-session-read-atomic"),

@@ -97,6 +97,7 @@ fn the_planted_bug_ends_the_load_and_is_found_again() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_model_judges_files_in_json_and_edn() {
     if !has_program("python3") {
         return;

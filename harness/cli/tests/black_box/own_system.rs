@@ -307,6 +307,7 @@ fn errors_in_the_description_name_file_and_line() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_secret_reaches_the_programs_but_no_file() {
     if !has_program("python3") {
         return;

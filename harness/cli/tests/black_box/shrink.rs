@@ -220,6 +220,7 @@ fn changed(tribunal: &Tribunal, change: impl Fn(&mut Value)) -> String {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn operations_on_missing_nodes_are_refused() {
     let tribunal = small();
     let plan = changed(&tribunal, |plan| plan["script"]["operations"][0]["node"] = "n99".into());
@@ -255,6 +256,7 @@ fn a_plan_of_another_version_is_refused() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_modified_run_is_not_shrunk() {
     let tribunal = stale();
     let file = |name: &str| tribunal.store().join("latest").canonicalize().unwrap().join(name);

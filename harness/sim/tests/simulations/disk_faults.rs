@@ -116,6 +116,7 @@ fn disk_loss_weakens_the_claim_of_raft() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn equal_seeds_give_equal_disks() {
     for nemesis in SURVIVABLE.iter().chain(OUTSIDE_CLAIM) {
         let trace = |seed| run(&Trial { secs: 20, ..trial_under(nemesis, seed) }).simulated.trace;

@@ -63,6 +63,7 @@ fn assert_in_order(trial: &Trial, messages: &[Message]) {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn streams_keep_their_order_under_every_fault() {
     for nemesis in ["partition", "pause", "clog", "packet:delay", "packet:bandwidth", "packet:loss"]
     {

@@ -68,6 +68,7 @@ fn commitment_services_and_gossip_keep_their_claims() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn nodes_join_and_leave() {
     for system in ["raft", "multi-paxos", "multi-raft"] {
         for (nodes, nemesis) in [(3, "membership"), (5, "membership"), (5, "membership,kill")] {
@@ -90,6 +91,7 @@ fn nodes_join_and_leave() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn commands_applied_twice_are_found_on_each_object() {
     for system in ["raft", "multi-paxos"] {
         for workload in ["kv-append", "queue", "set", "counter", "log"] {

@@ -194,6 +194,7 @@ fn crashed_operations_alone_have_the_empty_order() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_stretch_gives_the_same_verdict_with_fewer_states() {
     let (mut invalid, mut saved) = (0, 0);
     for seed in 0..120 {

@@ -159,7 +159,8 @@ fn a_crashed_send_gets_an_offset_assigned_after_it_began() {
 }
 
 #[test]
-fn an_accepted_reduction_keeps_a_legal_order() {
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn an_accepted_reduction_of_a_log_keeps_a_legal_order() {
     let part = |random: &mut Random, history: &[Operation]| {
         let Ok(offsets) = Changes::of(&Log, history) else { return Vec::new() };
         let some: Vec<usize> = (0..history.len()).filter(|_| random.chance(1, 3)).collect();

@@ -128,6 +128,7 @@ fn reductions_keep_a_possible_history_possible() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_shrunk_conflict_is_impossible_and_small() {
     let (mut conflicts, mut largest, mut total) = (0, 0, 0);
     each("cores", 20_000, |_, history, operations| {
@@ -167,6 +168,7 @@ fn a_shrunk_conflict_is_impossible_and_small() {
 /// Anomaly classes are proofs. So none may apply to a history that has a legal order, even if the
 /// whole history is given as the conflict.
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_possible_history_has_no_anomaly_class() {
     let mut classes = std::collections::BTreeMap::new();
     each("classes", sample(80_000), |_, history, operations| {

@@ -200,6 +200,7 @@ fn run_and_check_allow_an_anomaly_behind_a_time_limit() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_monitor_ends_the_load_although_a_time_limit_follows() {
     if has_program("python3") {
         let toy = Toy::claiming(&[EXACT, ENDS]);

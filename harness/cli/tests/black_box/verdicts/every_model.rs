@@ -52,8 +52,9 @@ fn a_cas_that_repeats_a_value_is_a_write() {
 }
 
 macro_rules! families {
-    ($($name:ident: $cases:path),* $(,)?) => {
+    ($($(#[$slow:meta])? $name:ident: $cases:path),* $(,)?) => {
         $(#[test]
+        $(#[$slow])?
         fn $name() {
             examine(&$cases(), FEW);
         })*
@@ -74,8 +75,10 @@ macro_rules! families {
 families! {
     registers_get_the_right_verdicts: cases::registers,
     weaker_stores_get_the_right_verdicts: cases::weaker,
+    #[ignore = "slow; .ci/slow-tests runs it"]
     linearizable_objects_get_the_right_verdicts: cases::linearizable,
     accounted_objects_get_the_right_verdicts: cases::accounted,
+    #[ignore = "slow; .ci/slow-tests runs it"]
     transactions_get_the_right_verdicts: cases::transactions,
     logs_get_the_right_verdicts: cases::logs,
 }

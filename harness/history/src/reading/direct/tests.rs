@@ -203,6 +203,7 @@ fn compare(rounds: u64) {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_direct_reader_agrees_with_the_general_one() {
     compare(sample(1_500));
 }
