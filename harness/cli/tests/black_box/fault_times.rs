@@ -92,5 +92,6 @@ fn clients_of_a_primary_need_no_service_while_cut() {
     }
     let flags = "run --system redis --nemesis lose-reply --time-limit 6s --seed 1 -v";
     let ended = Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>());
-    ended.exits(0).prints("clients use only the leader");
+    // Whether some succeed depends on timing, so a test of the engine checks the gate's reason.
+    ended.exits(0).prints("operations under client ✓");
 }

@@ -32,6 +32,7 @@ struct Ended {
     /// The plan that really ran.
     plan: Plan,
     failed: Vec<Check>,
+    passed: Vec<Check>,
     unjudged: usize,
     failovers: u64,
     faults: Vec<FaultRecord>,
@@ -60,10 +61,12 @@ fn run(mut model: Model, (mut plan, fitting): (Plan, Fitting)) -> Ended {
     fitting.amend(&mut plan, &record, &summary.phases);
     validate(&plan.schedule, plan.nodes).unwrap();
     let unjudged = summary.gates.iter().filter(|gate| gate.passed.is_none()).count();
-    let failed = summary.gates.into_iter().filter(|gate| gate.passed == Some(false)).collect();
+    let judged = summary.gates.into_iter().filter(|gate| gate.passed.is_some());
+    let (passed, failed) = judged.partition(|gate| gate.passed == Some(true));
     Ended {
         plan,
         failed,
+        passed,
         unjudged,
         failovers: run.live.unwrap().roles.failovers,
         faults: record.faults,
@@ -196,7 +199,10 @@ fn clients_of_the_leader_must_succeed_under_cuts_of_followers() {
             fault.targets = Targets::Turn(turn);
         }
         let model = Model { fails_under_faults, ..following.clone() };
-        assert_eq!(run(model, (plan, Fitting::default())).failed(), failed);
+        let ended = run(model, (plan, Fitting::default()));
+        assert_eq!(ended.failed(), failed);
+        let says_why = |gate: &Check| gate.figure.ends_with(" 0 ok; clients use only the leader");
+        assert_eq!(ended.passed.iter().any(says_why), !fails_under_faults);
     }
 }
 
