@@ -92,6 +92,6 @@ fn clients_of_a_primary_need_no_service_while_cut() {
     }
     let flags = "run --system redis --nemesis lose-reply --time-limit 6s --seed 1 -v";
     let ended = Tribunal::new().call(&flags.split(' ').collect::<Vec<_>>());
-    // Whether some succeed depends on timing, so a test of the engine checks the gate's reason.
+    // Some operations may succeed under a cut, so only the engine's test expects a reason.
     ended.exits(0).prints("operations under client ✓");
 }
