@@ -1,5 +1,6 @@
 //! Text of a long list that keeps the elements which a counterexample is about.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{ValueId, Values};
 
 use crate::count::with_thousands;
@@ -19,7 +20,7 @@ pub(crate) fn excerpt(
     values: &Values,
 ) -> Option<String> {
     let wanted: Vec<usize> =
-        (0..list.len()).filter(|at| is_wanted(*at)).take(WANTED_MAX + 1).collect();
+        (0..list.len()).filter(|at| is_wanted(*at)).take(WANTED_MAX + 1).collect_vec();
     let is_useful = list.len() > WHOLE_MAX && (1..=WANTED_MAX).contains(&wanted.len());
     is_useful.then(|| around(list, &wanted, values))
 }

@@ -12,6 +12,7 @@ use bollard::query_parameters::{AttachContainerOptionsBuilder, InspectContainerO
 use tokio::time::sleep;
 use tribunal_cluster::commands::{CommandHost, NodeCommand};
 use tribunal_cluster::{BoxFuture, End, Ledger, LogCapture, NodeContext, tasks};
+use tribunal_history::collect::CollectVec;
 
 use crate::disk_keeper::DISK_KEEPER_COMMAND;
 use crate::engine::{Engine, error_text};
@@ -109,7 +110,7 @@ impl ContainerCommands {
             entrypoint: Some([entry, job.words].concat()),
             env: Some([config.env.unwrap_or_default(), job.env].concat()),
             host_config: Some(HostConfig {
-                volumes_from: Some(node.id.into_iter().collect()),
+                volumes_from: Some(node.id.into_iter().collect_vec()),
                 mounts: None,
                 binds: None,
                 ..node.host_config.unwrap_or_default()
@@ -175,7 +176,11 @@ impl CommandHost for ContainerCommands {
             let job = Job {
                 name: format!("{name}-command-{}", self.count.fetch_add(1, Ordering::Relaxed)),
                 words: [vec![command.program.display().to_string()], command.args.clone()].concat(),
-                env: command.env.iter().map(|(name, value)| format!("{name}={value}")).collect(),
+                env: command
+                    .env
+                    .iter()
+                    .map(|(name, value)| format!("{name}={value}"))
+                    .collect_vec(),
                 output,
             };
             let code = match node.state.as_ref().and_then(|it| it.running) {

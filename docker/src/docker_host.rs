@@ -13,6 +13,7 @@ use tribunal_cluster::{
     BoxFuture, ClusterError, Host, HostSetup, Ledger, LedgerEntry, LiveCluster, LiveOptions, Logs,
     NodePlacement, SystemImage, SystemPorts, Unsupported,
 };
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Fault, Nanos, NodeId, Seed};
 
 use crate::addresses::{addresses, link_ports};
@@ -219,7 +220,7 @@ impl DockerHost {
         let failed = |reason: String| ClusterError::Start { node, reason };
         let client_port = self.published_port(node);
         let ledger = &self.options.ledger;
-        let settings: Vec<_> = self.containers.iter().map(|it| it.settings.as_ref()).collect();
+        let settings = self.containers.iter().map(|it| it.settings.as_ref()).collect_vec();
         let place = (network, &HostNames::of(node, network.subnet, &settings));
         let maker =
             ContainerMaker { engine, ledger, image: &image.name, client_port, user_image: None };
@@ -333,10 +334,10 @@ impl Host for DockerHost {
         let facts = [
             ("docker engine", format!("{}, API {}", engine.version, engine.api)),
             ("container kernel", engine.kernel.clone()),
-            ("container limits", without_repeats(limits.collect())),
-            ("container image", without_repeats(images.collect())),
+            ("container limits", without_repeats(limits.collect_vec())),
+            ("container image", without_repeats(images.collect_vec())),
         ];
-        facts.into_iter().filter(|it| !it.1.is_empty()).map(|it| (it.0.into(), it.1)).collect()
+        facts.into_iter().filter(|it| !it.1.is_empty()).map(|it| (it.0.into(), it.1)).collect_vec()
     }
 
     fn timings(&self) -> Vec<(String, Nanos)> {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use tokio::time::Instant;
 use tribunal_cluster::{BoxFuture, LinkGate, LinkState, Links};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Fault, FaultId, Link, LinkEnd, LinkHeal, NodeId, Seed};
 
@@ -134,7 +135,7 @@ impl AgentLinks {
         let mut agent_requests: SortedMap<NodeId, AgentRequest> = SortedMap::new();
         for node in nodes {
             let mine = |path: &&Path| enforcing_node(path.link) == Some(*node);
-            let breaks = self.breaks.iter().filter(mine).copied().collect();
+            let breaks = self.breaks.iter().filter(mine).copied().collect_vec();
             agent_requests.insert(*node, AgentRequest { wanted: self.wanted(*node), breaks });
         }
         let asked = self.agents.iter().filter_map(|(node, agent)| {
@@ -278,10 +279,9 @@ impl Links for AgentLinks {
 
     fn clear(&mut self, by: Instant) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
-            let held: Vec<_> =
-                self.states.keys().map(|link| (*link, LinkState::default())).collect();
+            let held = self.states.keys().map(|link| (*link, LinkState::default())).collect_vec();
             self.before.clear();
-            let all: Vec<Link> = self.agents.keys().map(|node| Link::requests(*node)).collect();
+            let all: Vec<Link> = self.agents.keys().map(|node| Link::requests(*node)).collect_vec();
             self.change(&held, &all, by).await.map(|_| ())
         })
     }

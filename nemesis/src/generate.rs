@@ -1,5 +1,6 @@
 //! Generation of a fault schedule from a seed.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{At, FaultAim, FaultId, Nanos, PlannedFault, Random, Schedule, Seed};
 
 use crate::fault_template::FaultTemplate;
@@ -130,8 +131,8 @@ impl AimedSpec {
         let items = positions.iter().map(|position| &self.items[*position]);
         (
             schedule,
-            items.clone().map(|it| it.info).collect(),
-            items.map(|it| it.aim.clone()).collect(),
+            items.clone().map(|it| it.info).collect_vec(),
+            items.map(|it| it.aim.clone()).collect_vec(),
         )
     }
 }
@@ -166,7 +167,7 @@ impl Planner {
             return;
         }
         let slots = |index: usize| std::iter::repeat_n(index, spec.items[index].slots);
-        let mut order: Vec<usize> = (0..count).flat_map(slots).collect();
+        let mut order: Vec<usize> = (0..count).flat_map(slots).collect_vec();
         let round = slot / order.len() as u64;
         self.seed.child_at("round", round).random().shuffle(&mut order);
         self.fill_slot(spec, order[(slot % order.len() as u64) as usize], slot);
@@ -223,9 +224,9 @@ impl Planner {
     }
 
     fn into_schedule(self) -> (Schedule, Vec<usize>) {
-        let mut all: Vec<_> = self.planned.into_iter().zip(self.nemeses).collect();
+        let mut all = self.planned.into_iter().zip(self.nemeses).collect_vec();
         all.sort_by_key(|((at, ..), _)| *at);
-        let nemeses = all.iter().map(|(_, nemesis)| *nemesis).collect();
+        let nemeses = all.iter().map(|(_, nemesis)| *nemesis).collect_vec();
         let numbered = all.into_iter().zip(1..);
         let faults = numbered.map(|(((at, lasts, drawn), _), number)| PlannedFault {
             id: FaultId(number),
@@ -235,6 +236,6 @@ impl Planner {
             at: At::Time(at),
             lasts,
         });
-        (Schedule::new(faults.collect()), nemeses)
+        (Schedule::new(faults.collect_vec()), nemeses)
     }
 }

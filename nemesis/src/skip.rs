@@ -1,6 +1,7 @@
 //! Reasons for skipping a planned fault.
 
 use tribunal_history::NodeId;
+use tribunal_history::collect::CollectVec;
 
 /// Reason for skipping a fault that was due. The run's record contains it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -38,7 +39,7 @@ pub enum Skip {
 }
 
 fn names(nodes: &[NodeId]) -> String {
-    let names: Vec<_> = nodes.iter().map(NodeId::to_string).collect();
+    let names = nodes.iter().map(NodeId::to_string).collect_vec();
     names.join(", ")
 }
 

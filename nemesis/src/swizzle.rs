@@ -1,5 +1,6 @@
 //! Overlapping faults that begin one after the other and end in a different order.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Random, Targets};
 
 use crate::fault_template::Drawn;
@@ -22,7 +23,7 @@ pub(crate) fn swizzle(
 ) -> Vec<(Nanos, Nanos, Drawn)> {
     let first = random.below(1_000) as u32;
     let count = random.between(2, MEMBERS_MAX) as u32;
-    let mut members: Vec<u32> = (first..first + count).collect();
+    let mut members: Vec<u32> = (first..first + count).collect_vec();
     random.shuffle(&mut members);
     let one = |member: u32| {
         let start = random.between(slot.0 / 20, slot.0 / 4);
@@ -30,5 +31,5 @@ pub(crate) fn swizzle(
         let drawn = Drawn { targets: Targets::Turn(member), ..drawn.clone() };
         (begins + Nanos(start), Nanos(end - start), drawn)
     };
-    members.into_iter().map(one).collect()
+    members.into_iter().map(one).collect_vec()
 }

@@ -8,6 +8,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, Note, Seed, Value};
 
 use crate::digest::chain;
@@ -214,7 +215,7 @@ impl<C: Core> Groups<C> {
         let kept = self.groups.iter().enumerate().filter(|(it, _)| !self.drops_others || *it == by);
         WriteOp::Checkpoint {
             snapshot: encode(&snapshots).into(),
-            tail: kept.flat_map(of_group).collect(),
+            tail: kept.flat_map(of_group).collect_vec(),
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Levels of claims under which acknowledged changes may be lost.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, ClaimLevel, FaultFamily, Promise};
 
 use crate::Invariant;
@@ -53,7 +54,7 @@ pub(crate) const STOPPED_NODES: [&str; 2] = ["unasked exit", "progress"];
 /// Level of a claim under which changes may be lost, but none is invented.
 pub(crate) fn nothing_invented(faults: Vec<FaultFamily>) -> ClaimLevel {
     ClaimLevel {
-        allows: LOSSES.iter().map(|anomaly| (*anomaly).to_owned()).collect(),
+        allows: LOSSES.iter().map(|anomaly| (*anomaly).to_owned()).collect_vec(),
         ..ClaimLevel::new(faults, Promise::NothingInvented)
     }
 }

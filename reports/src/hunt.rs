@@ -10,6 +10,7 @@ pub use finding::{FindingState, HuntFinding};
 pub use night::Night;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Nanos, RunLine, Seed, Status};
 
 use crate::batches::batch::{Batch, BatchRun, Gap, Passed};
@@ -132,7 +133,7 @@ impl HuntReport {
         let HuntReport { operations, faults, .. } = *self;
         Batch {
             title: self.title.clone(),
-            runs: lines.map(|line| BatchRun { line, report: None }).collect(),
+            runs: lines.map(|line| BatchRun { line, report: None }).collect_vec(),
             passed: Passed { runs: self.runs.valid, operations, faults, took: time(self.seconds) },
             coverage: self.coverage.clone(),
             gap: self.missing.clone().map(|words| Gap { words, is_failure }),

@@ -5,6 +5,7 @@
 //! Markdown in [`crate::run::markdown`].
 
 use tribunal_history::Nanos;
+use tribunal_history::collect::CollectVec;
 pub(crate) use tribunal_history::with_thousands as thousands;
 
 /// Minimum number of characters that a cut removes: about the length of the note about the cut.
@@ -63,7 +64,7 @@ pub(crate) fn shortened(text: &str, most: usize) -> String {
 /// `client 3 via n1`. Quoted values stay as they are.
 pub(crate) fn with_clients(line: &str) -> String {
     let rename = |text: &str| {
-        let mut words: Vec<&str> = text.split(' ').collect();
+        let mut words: Vec<&str> = text.split(' ').collect_vec();
         for position in 1..words.len() {
             let is_number = words[position].starts_with(|c: char| c.is_ascii_digit());
             if words[position - 1] == "process" && is_number {
@@ -76,7 +77,7 @@ pub(crate) fn with_clients(line: &str) -> String {
     };
     let parts = line.split('"').enumerate();
     let parts = parts.map(|(at, part)| if at % 2 == 0 { rename(part) } else { part.to_owned() });
-    parts.collect::<Vec<_>>().join("\"")
+    parts.collect_vec().join("\"")
 }
 
 /// A number with its noun: `1 fault`, `2 faults`.

@@ -1,5 +1,6 @@
 //! Workload `broker`: producers, one consumer group with committed offsets, and transactions.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::final_polls::{FinalPolls, messages};
@@ -31,7 +32,7 @@ impl GroupMembers {
         };
         GroupMembers {
             partitions: options.active_keys().into(),
-            members: (0..options.concurrency).map(member).collect(),
+            members: (0..options.concurrency).map(member).collect_vec(),
             last_message: 0,
             final_polls: FinalPolls::default(),
         }
@@ -52,7 +53,7 @@ fn last_offsets(polled: &Value) -> Vec<Value> {
         let offset = messages(log).map(|(offset, _)| offset).max()?;
         Some(Value::pair(Value::Int(partition), Value::Int(offset)))
     };
-    messages(polled).filter_map(last).collect()
+    messages(polled).filter_map(last).collect_vec()
 }
 
 impl Generator for GroupMembers {
@@ -121,7 +122,7 @@ impl Generator for GroupMembers {
 
     fn final_reads(&self) -> Vec<Operation> {
         let poll = |partition| Operation::new(Function::Poll, partition, Value::Nil);
-        (0..self.partitions as i64).map(poll).collect()
+        (0..self.partitions as i64).map(poll).collect_vec()
     }
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {

@@ -1,5 +1,6 @@
 //! Workload `consensus`: clients propose different values for the same keys.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::key_slots::{KeySlots, UNUSED_KEY};
@@ -44,7 +45,7 @@ impl Proposers {
         };
         let keys = KeySlots::new(keys);
         Proposers {
-            threads: (0..options.concurrency).map(thread).collect(),
+            threads: (0..options.concurrency).map(thread).collect_vec(),
             touched: vec![false; keys.count()],
             keys,
         }
@@ -82,7 +83,9 @@ impl Generator for Proposers {
 
     fn final_reads(&self) -> Vec<Operation> {
         let used = self.keys.used(|slot| self.touched[slot]);
-        used.into_iter().map(|key| Operation::new(Function::Read, key as i64, Value::Nil)).collect()
+        used.into_iter()
+            .map(|key| Operation::new(Function::Read, key as i64, Value::Nil))
+            .collect_vec()
     }
 
     fn probe(&self) -> Operation {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -50,7 +51,7 @@ impl ServiceClients {
     pub fn new(options: &GeneratorOptions) -> ServiceClients {
         let thread =
             |index| Thread { random: options.random_of(index), watched: None, changes: None };
-        let threads = (0..options.concurrency).map(thread).collect();
+        let threads = (0..options.concurrency).map(thread).collect_vec();
         ServiceClients { threads, nodes: BTreeMap::new(), last_id: 0, now: Nanos::ZERO }
     }
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::key_slots::{KeySlots, UNUSED_KEY};
@@ -65,9 +66,9 @@ impl Transactions {
         Transactions {
             pattern,
             shape,
-            randoms: (0..options.concurrency).map(random).collect(),
+            randoms: (0..options.concurrency).map(random).collect_vec(),
             slots: KeySlots::new(count),
-            weight_sums: sums.collect(),
+            weight_sums: sums.collect_vec(),
             written: BTreeSet::new(),
         }
     }
@@ -114,7 +115,7 @@ impl Transactions {
                     let key = self.slots.key(slot);
                     if random.chance(1, 2) { read(key) } else { self.write(slot, key, limit) }
                 };
-                (0..length).map(any_step).collect()
+                (0..length).map(any_step).collect_vec()
             }
             TransactionPattern::WriteSkew => {
                 let write = self.write(slot, 2 * key + random.below(2), SKEW_WRITES);
@@ -126,15 +127,15 @@ impl Transactions {
                     let next = first + u64::from(self.slots.uses(slot));
                     return vec![self.write(slot, next, FORK_KEYS)];
                 }
-                let mut keys: Vec<u64> = (first..first + u64::from(FORK_KEYS)).collect();
+                let mut keys: Vec<u64> = (first..first + u64::from(FORK_KEYS)).collect_vec();
                 random.shuffle(&mut keys);
-                keys.into_iter().map(read).collect()
+                keys.into_iter().map(read).collect_vec()
             }
             TransactionPattern::Monotonic if random.chance(1, 2) => {
                 vec![read(key), self.write(slot, key, limit)]
             }
             TransactionPattern::Monotonic => {
-                (0..length).map(|_| read(self.slots.key(self.slot(random)))).collect()
+                (0..length).map(|_| read(self.slots.key(self.slot(random)))).collect_vec()
             }
         }
     }
@@ -163,8 +164,8 @@ impl Generator for Transactions {
     fn completed(&mut self, _thread: u32, _operation: &Operation, _outcome: &Outcome) {}
 
     fn final_reads(&self) -> Vec<Operation> {
-        let reads: Vec<Value> = self.written.iter().copied().map(read).collect();
-        reads.chunks(FINAL_READS_MAX).map(|reads| transaction(reads.to_vec())).collect()
+        let reads: Vec<Value> = self.written.iter().copied().map(read).collect_vec();
+        reads.chunks(FINAL_READS_MAX).map(|reads| transaction(reads.to_vec())).collect_vec()
     }
 
     fn probe(&self) -> Operation {

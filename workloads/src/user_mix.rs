@@ -1,6 +1,7 @@
 //! Workloads that a system's folder defines: an object, and the share of each of its functions.
 
 use tribunal_checkers::find_checker;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, Object, UserMix, Value};
 
 use crate::{
@@ -83,7 +84,7 @@ pub fn user_workload(name: &str, mix: &UserMix) -> Result<&'static Workload, Mix
         return Err(MixError::Function(object, *function));
     }
     let functions: Vec<Function> =
-        mix.functions.iter().filter(|(_, share)| **share > 0).map(|(name, _)| *name).collect();
+        mix.functions.iter().filter(|(_, share)| **share > 0).map(|(name, _)| *name).collect_vec();
     if functions.is_empty() {
         return Err(MixError::Empty);
     }
@@ -107,7 +108,7 @@ pub fn user_workload(name: &str, mix: &UserMix) -> Result<&'static Workload, Mix
 fn generator(options: &GeneratorOptions) -> Box<dyn Generator> {
     let mix = options.mix.as_ref().expect("invariant: the plan has the workload's definition");
     let base = base_mix(mix.object).expect("invariant: `user_workload` checked the object");
-    let shares: Vec<_> = mix.functions.iter().map(|(name, share)| (*name, *share)).collect();
+    let shares = mix.functions.iter().map(|(name, share)| (*name, *share)).collect_vec();
     let uses = base.uses.and((mix.operations > 0).then_some(mix.operations));
     let mix = Mix { shares: shares.into(), uses, values: mix.values, ..base };
     Box::new(MixGenerator::new(mix, options).with_partial_polls())

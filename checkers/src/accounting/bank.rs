@@ -1,5 +1,6 @@
 //! The checker `bank`: transfers keep the sum of all balances.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, Finding, Function, Record, Value, ValueId, Values};
 
@@ -253,8 +254,7 @@ impl Expected {
             for call in key_calls.calls.iter().filter(|call| call.function == Function::Transfer) {
                 named.extend(parties(key_calls, call)?);
             }
-            let twins: Vec<_> =
-                named.iter().filter_map(|it| twin(*it, key_calls.values())).collect();
+            let twins = named.iter().filter_map(|it| twin(*it, key_calls.values())).collect_vec();
             self.accounts.extend(named.into_iter().chain(twins));
         }
         if let Some(Error::Unexpected { account, .. }) = statement.unexpected(&self.accounts, false)

@@ -5,6 +5,7 @@
 //! *disputed*: its client went on to an operation of unknown outcome, so it may have read on under
 //! another number; or a change of unknown outcome or a fault had not ended when it began.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Call, Completion, ErrorClass, EventKind, Function, History, Nanos, NodeId, ProcessId, Record,
@@ -143,7 +144,7 @@ impl<'a> Ending<'a> {
             let marked = reads.iter().filter(|(_, read)| self.admits(read));
             return marked
                 .map(|&(position, _)| FinalRead { position, is_disputed: false })
-                .collect();
+                .collect_vec();
         }
         let mut lasts: SortedMap<Observer, (usize, &Call)> = SortedMap::new();
         for &(position, read) in reads {
@@ -188,11 +189,12 @@ impl<'a> Ending<'a> {
         let calls = key_calls.calls;
         let adds = || calls.iter().filter(|call| call.function == Function::Add && !is_fail(call));
         let quiet = adds().map(|add| if is_ok(add) { add.completed } else { add.invoked }).max();
-        let open: Vec<&Call> = adds().filter(|add| add.completion == Completion::Info).collect();
+        let open: Vec<&Call> =
+            adds().filter(|add| add.completion == Completion::Info).collect_vec();
         let reads = || {
             calls.iter().enumerate().filter(|(_, it)| it.function == Function::Read && is_ok(it))
         };
-        let late: Vec<_> = reads().filter(|(_, read)| Some(read.invoked) > quiet).collect();
+        let late = reads().filter(|(_, read)| Some(read.invoked) > quiet).collect_vec();
         let mut finals = self.select(&late, &open, Nanos::ZERO);
         let mut doubt = format!("{DISPUTE}; {remedy}");
         if self.rule == FinalReads::OfRun && !self.is_marked() {
@@ -223,5 +225,5 @@ impl<'a> Ending<'a> {
 /// Positions of the final reads, with or without the disputed ones.
 pub(crate) fn positions(finals: &[FinalRead], with_disputed: bool) -> Vec<usize> {
     let reads = finals.iter().filter(|read| with_disputed || !read.is_disputed);
-    reads.map(|read| read.position).collect()
+    reads.map(|read| read.position).collect_vec()
 }

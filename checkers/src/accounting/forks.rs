@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::key_calls::KeyCalls;
@@ -109,7 +110,7 @@ impl Forks {
         };
         let groups = self.groups();
         let mut order: Vec<usize> =
-            (0..self.snapshots.len()).filter(|at| !self.snapshots[*at].from_nowhere).collect();
+            (0..self.snapshots.len()).filter(|at| !self.snapshots[*at].from_nowhere).collect_vec();
         order.sort_on_cached(|at| (groups[*at], sum(&self.snapshots[*at])));
         let (mut count, mut first): (u64, Option<(u32, Fork)>) = (0, None);
         for two in order.windows(2) {

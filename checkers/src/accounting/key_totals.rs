@@ -4,6 +4,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
@@ -281,7 +282,7 @@ impl<'a> KeyTotals<'a> {
                 .figures
                 .iter()
                 .map(|(name, count)| format!("{name}: {}", with_thousands(*count)))
-                .collect();
+                .collect_vec();
             let all = if self.keys > 1 { "in all keys: " } else { "" };
             details.push(format!("{all}{}", figures.join(", ")));
         }

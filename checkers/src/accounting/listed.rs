@@ -1,5 +1,7 @@
 //! Counts and lists as text.
 
+use tribunal_history::collect::CollectVec;
+
 use crate::count::with_thousands;
 
 /// Maximum number of members that a list names.
@@ -22,7 +24,7 @@ pub(crate) fn listed(
     names: impl Iterator<Item = String>,
     total: u64,
 ) -> Option<String> {
-    let named: Vec<String> = names.take(NAMED_MAX).collect();
+    let named: Vec<String> = names.take(NAMED_MAX).collect_vec();
     if named.is_empty() {
         return None;
     }

@@ -1,5 +1,6 @@
 //! Witness of a violation: the operations that prove it, and the argument.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{
     Call, Completion, Function, ValueId, Witness, WitnessOperation, WitnessRole,
@@ -77,7 +78,7 @@ impl<'a> Proof<'a> {
             let end = if number == last { ": a contradiction" } else { ";" };
             format!("  {line}{end}")
         }));
-        let operations = self.shown.iter().map(|position| self.operation(*position)).collect();
+        let operations = self.shown.iter().map(|position| self.operation(*position)).collect_vec();
         let place = self.shown.iter().position(|at| *at == self.culprit).unwrap_or_default();
         Witness {
             operations,

@@ -1,5 +1,7 @@
 //! Texts of the violations that the checker `versioned-store` reports.
 
+use tribunal_history::collect::CollectVec;
+
 use super::key_calls::KeyCalls;
 use super::key_result::KeyViolation;
 use super::proof::Proof;
@@ -116,7 +118,7 @@ impl ConflictText<'_> {
                     format!("no write can have made revision {revision} before {seen} saw it");
                 (
                     "no write can have made this revision",
-                    later.into_iter().chain([unmade]).collect(),
+                    later.into_iter().chain([unmade]).collect_vec(),
                 )
             }
             OrderConflict::Back { newer, older, replaced } => (

@@ -1,5 +1,6 @@
 //! The checker `set`: the last read contains every acknowledged element.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Finding, Function, Record, Values, Verdict};
 
 use super::final_reads::{Ending, FinalReads};
@@ -322,7 +323,7 @@ impl<'a> ElementTable<'a> {
             listed("recovered", self.names(Element::is_recovered), recovered),
             listed("acknowledged too late", self.names(Element::is_unexamined), unexamined),
         ];
-        let result = result.with(lines.into_iter().flatten().collect(), self.index.bytes());
+        let result = result.with(lines.into_iter().flatten().collect_vec(), self.index.bytes());
         result.without(self.repeated, "repeated element")
     }
 

@@ -1,5 +1,6 @@
 //! The checker `unique-ids`: no id is generated twice.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Function, Record};
 
 use super::index::Index;
@@ -93,7 +94,7 @@ impl Account for UniqueIds {
             format!("{} ({})", key_calls.show(index.id(number)), times(u64::from(*count)))
         });
         let mut lines: Vec<String> =
-            listed("given more than once", names, repeated).into_iter().collect();
+            listed("given more than once", names, repeated).into_iter().collect_vec();
         lines.extend(range(key_calls, &index));
         Ok(result.with(lines, index.bytes()))
     }

@@ -7,6 +7,7 @@ mod changes;
 mod operations;
 mod states;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record};
 
 use super::key_calls::KeyCalls;
@@ -61,7 +62,7 @@ fn breach<T>(
     calls: &[usize],
     argument: &[&str],
 ) -> Result<T, Stop> {
-    let argument = argument.iter().map(|line| (*line).to_owned()).collect();
+    let argument = argument.iter().map(|line| (*line).to_owned()).collect_vec();
     Err(Stop::Breach(Breach { anomaly, revision, calls: calls.to_vec(), argument }))
 }
 

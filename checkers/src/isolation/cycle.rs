@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::groups::{Groups, NONE};
@@ -24,7 +25,7 @@ pub(super) fn shortest_cycle(vertices: usize, edges: &[(u32, u32, u32)]) -> Vec<
         followed: 0,
     };
     // Every cycle has an edge to a lower vertex.
-    let mut starts: Vec<u32> = edges.iter().filter(|it| it.1 <= it.0).map(|it| it.1).collect();
+    let mut starts: Vec<u32> = edges.iter().filter(|it| it.1 <= it.0).map(|it| it.1).collect_vec();
     starts.sort_ascending();
     starts.dedup();
     let (mut best, mut weight) = (Vec::new(), u64::MAX);

@@ -3,6 +3,8 @@
 //! Each edge that can begin a cycle of the class starts a breadth-first search for a way back. A
 //! small automaton admits only the kinds of edges that the class has.
 
+use tribunal_history::collect::CollectVec;
+
 use super::decide::{Analysis, Meter, Obstacle, graph_of, on_cycles};
 use super::dependencies::{Dependencies, Hop, Link};
 use super::groups::{Groups, NONE};
@@ -40,7 +42,7 @@ pub(super) fn complete(
                     && !cycles.has(class.name(Order::None))
                     && !cycles.has(class.name(order))
             };
-            let wanted: Vec<Class> = classes.iter().copied().filter(is_wanted).collect();
+            let wanted: Vec<Class> = classes.iter().copied().filter(is_wanted).collect_vec();
             if !wanted.is_empty() {
                 let dependencies = Dependencies::new(analysis, asked.with(base, order));
                 let refuted = if base == without_rw { dependencies.level } else { asked };
@@ -279,7 +281,7 @@ impl<'a> Search<'a> {
                 };
                 if edge.to == self.hops[start].from {
                     if state == ends(self.class).1 {
-                        let mut cycle: Vec<Hop> = self.way_back(place).collect();
+                        let mut cycle: Vec<Hop> = self.way_back(place).collect_vec();
                         cycle.reverse();
                         cycle.push(edge);
                         return Some(cycle);

@@ -3,6 +3,7 @@
 mod cycles;
 mod direct;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, ValueId, Witness, WitnessRole};
 
@@ -132,8 +133,8 @@ impl<'a> Speaker<'a> {
         let mut keys: Vec<u32> = steps.iter().map(|step| all.step(*step).key).collect();
         keys.sort_ascending();
         keys.dedup();
-        let mut names: Vec<_> =
-            keys.iter().take(4).map(|it| self.show(all.keys[*it as usize])).collect();
+        let mut names =
+            keys.iter().take(4).map(|it| self.show(all.keys[*it as usize])).collect_vec();
         names.extend((keys.len() > 4).then(|| "…".to_owned()));
         format!("key{} {}", if keys.len() == 1 { "" } else { "s" }, names.join(", "))
     }
@@ -163,7 +164,7 @@ impl<'a> Speaker<'a> {
             }
             skipped = list.len().saturating_sub(2 * ELEMENTS_MAX);
         }
-        let elements: Vec<String> = list[skipped..].iter().map(|it| self.show(*it)).collect();
+        let elements: Vec<String> = list[skipped..].iter().map(|it| self.show(*it)).collect_vec();
         format!("[{}{}]", if skipped > 0 { "… " } else { "" }, elements.join(" "))
     }
 
@@ -247,11 +248,11 @@ impl<'a> Speaker<'a> {
             let steps = all.values.list(call.result().unwrap_or(call.argument)).unwrap_or_default();
             let parts = |step: &ValueId| {
                 let parts = all.values.list(*step).unwrap_or_default().iter();
-                parts.map(|it| self.show(*it).replace('"', "")).collect::<Vec<_>>().join(" ")
+                parts.map(|it| self.show(*it).replace('"', "")).collect_vec().join(" ")
             };
-            steps.iter().take(STEPS_MAX + 1).map(parts).collect()
+            steps.iter().take(STEPS_MAX + 1).map(parts).collect_vec()
         } else {
-            all.steps_of(txn).take(STEPS_MAX + 1).map(|it| self.step(it)).collect()
+            all.steps_of(txn).take(STEPS_MAX + 1).map(|it| self.step(it)).collect_vec()
         };
         texts.iter_mut().skip(STEPS_MAX).for_each(|text| *text = "…".to_owned());
         format!("txn {}", texts.join(", "))

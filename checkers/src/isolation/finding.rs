@@ -1,5 +1,6 @@
 //! Findings of a check: the verdict on the level, each anomaly, and which other levels hold.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
 
 use super::decide::{Analysis, Meter, Obstacle};
@@ -123,7 +124,11 @@ fn not_judged(level: IsolationLevel) -> Vec<String> {
         Order::Process => Some("real time between processes"),
         Order::Realtime => None,
     };
-    reads.into_iter().chain(order).map(|what| format!("{}{what}", Finding::NOT_JUDGED)).collect()
+    reads
+        .into_iter()
+        .chain(order)
+        .map(|what| format!("{}{what}", Finding::NOT_JUDGED))
+        .collect_vec()
 }
 
 /// Adds the violations of the level to `judged`, or else the number of committed transactions.
@@ -197,8 +202,9 @@ pub(super) fn judge(
 /// Lines about the anomalies that `level` forbids, and about the other levels.
 fn details(analysis: &Analysis<'_>, level: IsolationLevel, all: &Violations<'_>) -> Vec<String> {
     let direct = analysis.reads.anomalies.forbidden_by(level.base);
-    let mut anomalies: Vec<String> =
-        direct.map(|(it, count)| format!("{} ({})", it.name(), with_thousands(*count))).collect();
+    let mut anomalies: Vec<String> = direct
+        .map(|(it, count)| format!("{} ({})", it.name(), with_thousands(*count)))
+        .collect_vec();
     let cycles = all.found.iter().filter(|(_, it)| matches!(it, Violation::Cycle(_)));
     anomalies.extend(cycles.map(|(refuted, it)| it.name(analysis, *refuted).to_owned()));
     // Each level would need its own choice of the versions that predicate reads saw.
@@ -206,7 +212,7 @@ fn details(analysis: &Analysis<'_>, level: IsolationLevel, all: &Violations<'_>)
         return vec![format!("anomalies: {}", anomalies.join(", "))];
     }
     let names = |levels: &[IsolationLevel]| {
-        levels.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ")
+        levels.iter().map(|level| level.name()).collect_vec().join(", ")
     };
     let holding = if all.holding.is_empty() { "none".to_owned() } else { names(&all.holding) };
     let mut lines = vec![

@@ -1,6 +1,7 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
 use tribunal_history::ProcessId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::anomaly::Anomaly;
@@ -108,7 +109,7 @@ pub(super) fn facts(
 
 fn reported(all: &Transactions<'_>, reads: &mut Reads) -> Vec<Fact> {
     let finals = all.reported.iter().filter(|(write, _)| reads.is_final_write(all, *write));
-    let mut writes: Vec<_> = finals.map(|&(it, version)| (all.step(it).key, version, it)).collect();
+    let mut writes = finals.map(|&(it, version)| (all.step(it).key, version, it)).collect_vec();
     writes.sort_ascending();
     let mut facts = Vec::new();
     let mut add = |earlier: u32, later: u32| {
@@ -203,7 +204,8 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
     if facts.is_empty() {
         return;
     }
-    let to_initial: Vec<Fact> = facts.iter().copied().filter(|it| it.later == INITIAL).collect();
+    let to_initial: Vec<Fact> =
+        facts.iter().copied().filter(|it| it.later == INITIAL).collect_vec();
     facts.retain(|fact| fact.later != INITIAL);
     let edges: Vec<(u32, u32)> = facts.iter().map(|fact| (fact.earlier, fact.later)).collect();
     let mut inside: Vec<Fact> = Vec::new();

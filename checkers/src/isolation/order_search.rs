@@ -20,6 +20,7 @@ mod to_proof;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::decide::{Meter, Obstacle, Sorted};
@@ -159,7 +160,7 @@ impl Search<'_> {
             decision,
             read,
         });
-        ([ww], rw.collect())
+        ([ww], rw.collect_vec())
     }
 
     /// Number of positions by which `second` begins too early to follow `first`.
@@ -286,7 +287,8 @@ impl Search<'_> {
             Part::Arrow(arrow) => self.decisions.get(arrow.decision as usize),
             Part::Known(_) => None,
         });
-        let mut all: Vec<u32> = decisions.flat_map(|it| it.assumptions.iter().copied()).collect();
+        let mut all: Vec<u32> =
+            decisions.flat_map(|it| it.assumptions.iter().copied()).collect_vec();
         all.sort_ascending();
         all.dedup();
         all

@@ -11,6 +11,7 @@ use std::collections::{HashMap, VecDeque};
 use std::mem::replace;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::decide;
@@ -326,8 +327,8 @@ impl Visibility<'_> {
         let Analysis { all, reads, .. } = self.analysis;
         let finals = (0..all.steps.len() as u32).filter(|step| reads.is_final_write(all, *step));
         let of_column = finals.map(|write| (column(all.txn(write)), write));
-        let pairs: Vec<_> =
-            of_column.filter(|it| it.0 < width).map(|(at, it)| (at as u32, it)).collect();
+        let pairs =
+            of_column.filter(|it| it.0 < width).map(|(at, it)| (at as u32, it)).collect_vec();
         let sorted = Groups::of(width, &pairs);
         let pairs: Vec<_> = sorted.items().iter().map(|it| (all.step(*it).key, *it)).collect();
         Groups::of(all.keys.len(), &pairs)
@@ -393,7 +394,7 @@ impl Visibility<'_> {
         let reason = Reason::Rw { read: hidden.read, later: hidden.write, basis };
         let first = Edge { from: reader, to: writer, reason };
         let mut cycle =
-            std::iter::successors(Some(first), |it| onward.get(&it.to).copied()).collect();
+            std::iter::successors(Some(first), |it| onward.get(&it.to).copied()).collect_vec();
         self.analysis.simplify(&mut cycle);
         cycle
     }

@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 
 use foldhash::fast::FixedState;
 use rayon::prelude::*;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Finding, Record, TimeBase, ValueId, Values, Verdict};
 
@@ -202,7 +203,7 @@ impl Judge<'_> {
         for factor in ROUND_FACTORS.into_iter().chain([u64::MAX]) {
             let is_open =
                 |place: &usize| matches!(verdicts[*place].judgement, KeyJudgement::Postponed);
-            let open: Vec<usize> = (0..keys.len()).filter(is_open).collect();
+            let open: Vec<usize> = (0..keys.len()).filter(is_open).collect_vec();
             let sizes: Vec<usize> = open.iter().map(|place| keys[*place].1.len()).collect();
             let states = round_states(&sizes, factor, self.budget.states);
             let judged: Vec<OnceLock<_>> = open.iter().map(|_| OnceLock::new()).collect();

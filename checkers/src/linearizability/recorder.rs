@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use tribunal_history::collect::CollectVec;
+
 use crate::linearizability::interval::{NEVER, moment};
 use crate::{Interval, Model};
 
@@ -65,7 +67,7 @@ impl<M: Model> Recorder<M> {
     pub fn operations(&self) -> Vec<Interval<M>> {
         let log = self.lock();
         let known = log.operations.iter().zip(&log.failed);
-        known.filter(|(_, failed)| !**failed).map(|(operation, _)| operation.clone()).collect()
+        known.filter(|(_, failed)| !**failed).map(|(operation, _)| operation.clone()).collect_vec()
     }
 
     /// Number of operations invoked.

@@ -6,6 +6,7 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 pub(crate) mod anomaly;
@@ -362,7 +363,7 @@ impl<D: Discipline> Notation for Container<D> {
             ContainerInput::Put(element) => Some(element),
             _ => None,
         });
-        let extra = text::surplus(all, &put.collect::<Vec<_>>())?;
+        let extra = text::surplus(all, &put.collect_vec())?;
         let list = values.list(call.result()?).filter(|list| list.len() == all.len())?;
         let list = excerpt(list, &|at| all[at] == extra, values)?;
         Some(format!("{} → {list}", super::text::title(call, values)))

@@ -1,6 +1,7 @@
 //! Common parts of the lock models: inputs, outputs, anomaly classes, and the proof that a conflict
 //! made of whole holds is a conflict of the history.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Function};
 
@@ -224,7 +225,7 @@ fn without<L: Lock>(_: &L, operations: &[Interval<L>], units: &[u64]) -> Vec<Int
             !(gone || operation.input.is_acquire() && refused)
         })
         .cloned()
-        .collect()
+        .collect_vec()
 }
 
 /// Classifies a conflict by its operations.

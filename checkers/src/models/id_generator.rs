@@ -3,6 +3,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
@@ -124,7 +125,7 @@ impl<V: Data> Model for IdGenerator<V> {
             units: |_, operations| operations.iter().map(|o| o.call as u64).collect(),
             without: |_, operations, units| {
                 let stays = |o: &&Interval<Self>| units.binary_search(&(o.call as u64)).is_err();
-                operations.iter().filter(stays).cloned().collect()
+                operations.iter().filter(stays).cloned().collect_vec()
             },
             ..Reductions::default()
         }

@@ -5,6 +5,7 @@ mod reductions;
 use std::fmt;
 use std::marker::PhantomData;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
@@ -175,7 +176,7 @@ impl Notation for MultiRegister<ValueId, ValueId> {
         let bad = || bad_result(call, values, wanted, result);
         let answered = Micro::of_registers(result, values).filter(|it| answer_all(it, &micros));
         let reads = answered.ok_or_else(bad)?.into_iter().filter(|micro| !micro.writes());
-        let seen = reads.map(|micro| not_nil(micro.value)).collect();
+        let seen = reads.map(|micro| not_nil(micro.value)).collect_vec();
         Ok((input, Some(seen)))
     }
 
@@ -196,7 +197,7 @@ impl Notation for MultiRegister<ValueId, ValueId> {
                     (false, false) => key,
                 }
             })
-            .collect();
+            .collect_vec();
         text::shorten(&format!("{title} {}", steps.join(", ")))
     }
 
@@ -205,7 +206,7 @@ impl Notation for MultiRegister<ValueId, ValueId> {
         let shown: Vec<String> = entries
             .into_iter()
             .map(|(key, value)| format!("{}: {}", show(*key, values), show(*value, values)))
-            .collect();
+            .collect_vec();
         text::shorten(&format!("{{{}}}", shown.join(", ")))
     }
 }

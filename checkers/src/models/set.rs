@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId, Values};
 
@@ -309,7 +310,7 @@ impl Notation for Set<ValueId> {
         let mut ids: Vec<ValueId> = state.entries().into_iter().map(|(id, ())| *id).collect();
         ids.sort_ascending();
         let mut shown: Vec<String> =
-            ids.iter().take(SHOWN_MAX).map(|id| show(*id, values)).collect();
+            ids.iter().take(SHOWN_MAX).map(|id| show(*id, values)).collect_vec();
         if ids.len() > SHOWN_MAX {
             shown.push(format!("and {} more", ids.len() - SHOWN_MAX));
         }

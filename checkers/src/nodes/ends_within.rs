@@ -1,5 +1,6 @@
 //! The checker `ends-within`: clients do not wait for a key longer than a time limit.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, Completion, Cost, ErrorClass, Finding, History, Nanos, NodeId, Record, ValueId, Verdict,
@@ -78,7 +79,7 @@ impl EndsWithin {
             .iter()
             .filter(|call| is_answered(call, history))
             .filter_map(|call| call.completed_at)
-            .collect();
+            .collect_vec();
         answers.sort_ascending();
         answers.push(end);
         let mut longest: Option<Blocked> = None;
@@ -163,7 +164,7 @@ impl Checker for EndsWithin {
             )
         };
         let mut details: Vec<String> =
-            blocked.iter().skip(1).take(LISTED_MAX).map(describe).collect();
+            blocked.iter().skip(1).take(LISTED_MAX).map(describe).collect_vec();
         if blocked.len() > LISTED_MAX + 1 {
             let more = (blocked.len() - LISTED_MAX - 1) as u64;
             details.push(format!("and {}", plural(more, "more key")));

@@ -3,6 +3,7 @@
 
 mod monitoring;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, Verdict};
 
@@ -216,7 +217,7 @@ impl Completeness {
         let before = "of the crashed servers had been suspected before";
         let unjudged = "further crashes were too short, or the monitoring node stopped as well";
         let remarks = [remark(self.suspected_before, before), remark(self.unjudged, unjudged)];
-        remarks.into_iter().flatten().collect()
+        remarks.into_iter().flatten().collect_vec()
     }
 }
 
@@ -256,7 +257,7 @@ impl Accuracy {
             let (seconds, millis) = (millis / 1_000, millis % 1_000);
             format!("{monitor} suspected {server} at {seconds}.{millis:03} s, wrongly")
         };
-        let mut lines: Vec<String> = self.mistakes.iter().take(LISTED_MAX).map(line).collect();
+        let mut lines: Vec<String> = self.mistakes.iter().take(LISTED_MAX).map(line).collect_vec();
         if self.mistakes.len() > LISTED_MAX {
             lines.push(format!("and {} more times", self.mistakes.len() - LISTED_MAX));
         }

@@ -1,5 +1,6 @@
 //! The checker `one-leader`: reports terms that two nodes led.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, Leadership, Record, Verdict, leaderships};
 
@@ -35,7 +36,8 @@ impl Checker for OneLeader {
         }
         let Some((_, second)) = conflicts.first() else { return Vec::new() };
         let (at, subject) = (Some(second.from), format!("term {}", second.term));
-        let mut details: Vec<String> = conflicts.iter().take(LISTED_MAX).map(sentence).collect();
+        let mut details: Vec<String> =
+            conflicts.iter().take(LISTED_MAX).map(sentence).collect_vec();
         let summary = details[0].clone();
         if conflicts.len() > LISTED_MAX {
             details.push(format!("and {} more", conflicts.len() - LISTED_MAX));

@@ -1,5 +1,6 @@
 //! Times in which nodes did not run or could not reach each other.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     FaultRecord, Group, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
@@ -62,7 +63,7 @@ pub(crate) fn timer_restarts(record: &Record) -> Vec<Nanos> {
     });
     let without_majority = record.faults.iter().filter(|fault| !fault.survivable);
     let outages_of_majority = without_majority.flat_map(|fault| [fault.begun, fault.healed]);
-    let mut restarts: Vec<Nanos> = elections.chain(outages_of_majority.flatten()).collect();
+    let mut restarts: Vec<Nanos> = elections.chain(outages_of_majority.flatten()).collect_vec();
     restarts.sort_ascending();
     restarts
 }
@@ -110,7 +111,7 @@ impl Outages<'_> {
             fault.begun.is_some() && !matches!(fault.injection, Some(Injection::Skipped(_)))
         };
         let in_force = |fault| (in_force(fault, end), fault);
-        let faults = record.faults.iter().filter(was_in_force).map(in_force).collect();
+        let faults = record.faults.iter().filter(was_in_force).map(in_force).collect_vec();
         Outages { end, crashes, stops, faults, groups: &record.test().groups }
     }
 
@@ -134,7 +135,7 @@ impl Outages<'_> {
         };
         let cuts = self.faults.iter().filter(|(_, fault)| severs(fault)).map(|(span, _)| *span);
         let stops = self.stops(one).iter().chain(self.stops(other)).copied();
-        stops.chain(cuts).map(Span::with_reconnect_time).collect()
+        stops.chain(cuts).map(Span::with_reconnect_time).collect_vec()
     }
 
     /// Times in which the node may be unable to serve clients: it did not run, a fault affected it
@@ -159,7 +160,7 @@ impl Outages<'_> {
         let faults = self.faults.iter().filter(|(_, fault)| hinders(fault)).map(|(span, _)| *span);
         let without_spare = self.groups.iter().filter(|it| it.nodes.len() == it.quorum());
         let needed = without_spare.flat_map(|group| &group.nodes).chain(&node);
-        faults.chain(needed.flat_map(|node| self.stops(*node)).copied()).collect()
+        faults.chain(needed.flat_map(|node| self.stops(*node)).copied()).collect_vec()
     }
 
     /// Times in which any fault was in force, each extended by [`RECONNECT_TIME`].

@@ -13,6 +13,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_history::Value;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::state_sets::{STATES_MAX, StateSets};
@@ -182,7 +183,7 @@ impl Judge<'_> {
             let stays = |it: &&Operation| {
                 it.begin >= moment || it.end > moment && !visits.changes_nothing(it)
             };
-            let mut rest: Vec<_> = prefix.iter().filter(stays).cloned().collect();
+            let mut rest = prefix.iter().filter(stays).cloned().collect_vec();
             rest.iter_mut().filter(|it| it.begin < moment).for_each(Operation::weaken);
             if self.is_legal(&late, &rest) == Some(false) {
                 return Some((late, rest));
@@ -201,8 +202,7 @@ impl Judge<'_> {
     ) {
         let mut width = usize::MAX;
         while width > 1 {
-            let calls: Vec<_> =
-                operations.iter().filter(|it| may_go(it)).map(|it| it.call).collect();
+            let calls = operations.iter().filter(|it| may_go(it)).map(|it| it.call).collect_vec();
             width = width.div_ceil(2).min(calls.len()).max(1);
             for part in calls.chunks(width) {
                 if self.is_spent() {
@@ -220,7 +220,7 @@ impl Judge<'_> {
 
 /// Operations that began before `until`, with later ends unknown and without reads that lack one.
 fn cut(all: &[Operation], until: u64) -> Vec<Operation> {
-    let mut prefix: Vec<_> = all.iter().filter(|it| it.begin < until).cloned().collect();
+    let mut prefix = all.iter().filter(|it| it.begin < until).cloned().collect_vec();
     prefix.iter_mut().filter(|it| it.end > until).for_each(Operation::weaken);
     prefix.retain(|it| !(it.is_pending() && it.input.is_read));
     prefix

@@ -1,5 +1,6 @@
 //! Search for an initial value from which an illegal history would be legal.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Completion, Function, Record, Value, ValueId, Values, Verdict};
 
@@ -104,7 +105,7 @@ fn reads_and_writes(call: &Call, values: &Values) -> Vec<ReadWrite> {
     if call.function == Function::Txn || is_steps(call.argument, values) {
         let shown = call.result().unwrap_or(call.argument);
         let steps = values.list(shown).into_iter().flatten();
-        return steps.filter_map(|step| micro(*step, call, values)).collect();
+        return steps.filter_map(|step| micro(*step, call, values)).collect_vec();
     }
     let (seen, written) = match call.function {
         Function::Read | Function::Get => (call.result(), None),
@@ -140,7 +141,7 @@ fn micro(step: ValueId, call: &Call, values: &Values) -> Option<ReadWrite> {
 /// key. Also returns true if a read can be explained only by the initial value. O(n log n).
 fn seen_unwritten(calls: &[Call], values: &Values) -> (Vec<Value>, bool) {
     let mut order: Vec<&Call> =
-        calls.iter().filter(|call| call.completion != Completion::Fail).collect();
+        calls.iter().filter(|call| call.completion != Completion::Fail).collect_vec();
     let mut written: SortedSet<(ValueId, ValueId)> = SortedSet::new();
     for call in &order {
         let reads_and_writes = reads_and_writes(call, values);

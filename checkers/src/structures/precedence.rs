@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use tribunal_history::collect::CollectVec;
+
 use crate::structures::adjacent::Adjacent;
 
 /// Maximum number of members of a cycle through which a shorter cycle is searched.
@@ -54,7 +56,7 @@ fn unplaced<R>(
         earlier[precedence.to as usize] += 1;
     }
     let mut placed: Vec<u32> =
-        (0..operations as u32).filter(|operation| earlier[*operation as usize] == 0).collect();
+        (0..operations as u32).filter(|operation| earlier[*operation as usize] == 0).collect_vec();
     let mut done = 0;
     while done < placed.len() {
         for number in outgoing.of(placed[done] as usize) {

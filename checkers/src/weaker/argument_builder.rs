@@ -1,5 +1,6 @@
 //! Builder of a counterexample: collects the operations and the lines of its argument.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole};
 
@@ -115,7 +116,7 @@ impl<'a> ArgumentBuilder<'a> {
             text
         }));
         Witness {
-            operations: named.iter().map(|call| self.operation(*call)).collect(),
+            operations: named.iter().map(|call| self.operation(*call)).collect_vec(),
             core: conflict,
             clock: self.clock,
             order: Vec::new(),

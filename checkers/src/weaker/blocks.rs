@@ -1,5 +1,6 @@
 //! Blocks of one key: groups of operations that every legal order keeps together.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::read_sources::{ReadSources, Source};
@@ -108,7 +109,7 @@ impl Blocks {
             waiting[*to as usize] += 1;
         }
         let mut ready: Vec<u32> =
-            (0..self.count as u32).filter(|block| waiting[*block as usize] == 0).collect();
+            (0..self.count as u32).filter(|block| waiting[*block as usize] == 0).collect_vec();
         let mut done = 0;
         while let Some(block) = ready.pop() {
             done += 1;

@@ -1,6 +1,7 @@
 //! The checker `convergence`: in the end all processes read the same value, and it is one of the
 //! last written.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
@@ -227,7 +228,7 @@ impl<'a> Writes<'a> {
         let part = self.part;
         let last_begin = self.acknowledged.iter().map(|write| part.call(*write).invoked).max();
         let is_last = |write: &usize| Some(part.call(*write).completed) >= last_begin;
-        let lasts: Vec<usize> = self.acknowledged.iter().copied().filter(is_last).collect();
+        let lasts: Vec<usize> = self.acknowledged.iter().copied().filter(is_last).collect_vec();
         if let Some(lost) = self.unexplained(finals, &lasts, lasts.is_empty()) {
             return Outcome::Lost(lost, lasts);
         }
@@ -259,11 +260,11 @@ fn outcome(
 ) -> Outcome {
     let writes = Writes::of(part);
     let has_read = |at: &usize| part.accesses[*at].reads.is_some() && !part.accesses[*at].pending;
-    let reads: Vec<usize> = (0..part.len()).filter(has_read).collect();
+    let reads: Vec<usize> = (0..part.len()).filter(has_read).collect_vec();
     let is_unwritten = writes.acknowledged.is_empty() && writes.pending.is_empty();
     // A client that does not learn the value answers a cas with a stand-in, such as -1.
     let is_exact = |at: &usize| is_unwritten || part.call(*at).function != Function::Cas;
-    let exact: Vec<usize> = reads.iter().copied().filter(is_exact).collect();
+    let exact: Vec<usize> = reads.iter().copied().filter(is_exact).collect_vec();
     if let Some(read) = writes.unexplained(&exact, &writes.acknowledged, true) {
         return Outcome::Lost(read, Vec::new());
     }
@@ -277,7 +278,7 @@ fn outcome(
     let is_late = |(_, read): &(usize, &Call)| {
         Some(read.invoked) > last_end && Some(read.invoked_at) >= quiet && ending.admits(read)
     };
-    let late: Vec<_> = reads.iter().map(|at| (*at, part.call(*at))).filter(is_late).collect();
+    let late = reads.iter().map(|at| (*at, part.call(*at))).filter(is_late).collect_vec();
     let open: Vec<&Call> = writes.pending.iter().map(|write| part.call(*write)).collect();
     let finals = ending.select(&late, &open, settle);
     // The last read on a node speaks for all processes that read from it.
@@ -404,7 +405,7 @@ fn add_counterexample(part: &Trace<'_>, outcome: &Outcome, finding: &mut Finding
                 .take(3)
                 .filter_map(|last| part.accesses[*last].writes)
                 .map(|value| part.show(value))
-                .collect();
+                .collect_vec();
             let headline =
                 format!("{key} is {}, but {} was written last", seen(*read), listed(&last));
             (*read, line, vec![call(*read)], headline)

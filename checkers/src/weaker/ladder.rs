@@ -1,5 +1,6 @@
 //! Strongest consistency model that a key still satisfies.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, Event, EventKind, Function, History, Record, ValueId, Values, Verdict,
@@ -83,7 +84,7 @@ impl Ladder {
     /// linearizable and not sequentially consistent`.
     pub(crate) fn describe(&self) -> String {
         let mut kept: Vec<String> =
-            self.strongest().iter().map(|rung| rung.name().to_owned()).collect();
+            self.strongest().iter().map(|rung| rung.name().to_owned()).collect_vec();
         let branch = self
             .strongest()
             .is_some_and(|rung| rung > ModelRung::Linearizable && rung < ModelRung::Regular);
@@ -92,7 +93,7 @@ impl Ladder {
         }
         let of = |wanted: Verdict, prefix: &str| -> Vec<String> {
             let rungs = self.rungs.iter().filter(|(_, verdict)| *verdict == wanted);
-            rungs.map(|(rung, _)| format!("{prefix}{}", rung.name())).collect()
+            rungs.map(|(rung, _)| format!("{prefix}{}", rung.name())).collect_vec()
         };
         let (broken, unknown) = (of(Verdict::Invalid, "not "), of(Verdict::Unknown, ""));
         let mut parts = Vec::new();

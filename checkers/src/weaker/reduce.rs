@@ -1,6 +1,7 @@
 //! Reduction of a history without a common order to a small part that has none either.
 
 use tribunal_history::ValueId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::meter::Meter;
@@ -28,8 +29,11 @@ pub(crate) fn reduce<'a>(full_trace: &Trace<'a>, meter: &mut Meter<'_>) -> Trace
                 if start >= all.len() {
                     break;
                 }
-                let chosen: Vec<usize> =
-                    all[start..(start + size).min(all.len())].iter().flatten().copied().collect();
+                let chosen: Vec<usize> = all[start..(start + size).min(all.len())]
+                    .iter()
+                    .flatten()
+                    .copied()
+                    .collect_vec();
                 let mut dropped = vec![false; current.len()];
                 chosen.iter().for_each(|access| dropped[*access] = true);
                 let smaller = current.retain(|access| !dropped[access]);
@@ -100,5 +104,5 @@ fn root(parents: &mut [usize], mut place: usize) -> usize {
 
 fn reads(trace: &Trace<'_>) -> Vec<Atom> {
     let is_read = |access: &usize| trace.accesses[*access].writes.is_none();
-    (0..trace.len()).filter(is_read).map(|access| vec![access]).collect()
+    (0..trace.len()).filter(is_read).map(|access| vec![access]).collect_vec()
 }

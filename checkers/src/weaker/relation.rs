@@ -2,6 +2,8 @@
 
 use std::collections::VecDeque;
 
+use tribunal_history::collect::CollectVec;
+
 use super::read_sources::ReadSources;
 use super::trace::Trace;
 use crate::structures::adjacent::Adjacent;
@@ -58,7 +60,7 @@ impl<'a> Relation<'a> {
             let (from, to) = (writer as u32, reader as u32);
             (!implied).then_some(Pair { from, to, why: Why::ReadsFrom })
         };
-        Relation { trace, pairs: (0..trace.len()).filter_map(pair).collect() }
+        Relation { trace, pairs: (0..trace.len()).filter_map(pair).collect_vec() }
     }
 
     /// Index of the pairs by the access at which they end.
@@ -92,7 +94,7 @@ impl<'a> Relation<'a> {
             waiting[pair.to as usize] += 1;
         }
         let mut order: Vec<u32> =
-            (0..count as u32).filter(|access| waiting[*access as usize] == 0).collect();
+            (0..count as u32).filter(|access| waiting[*access as usize] == 0).collect_vec();
         let mut done = 0;
         while done < order.len() {
             let access = order[done] as usize;

@@ -2,6 +2,7 @@
 
 use std::sync::LazyLock;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Record, Verdict};
 
@@ -48,9 +49,9 @@ impl Checker for SessionGuarantees {
                     .filter(move |set| set & one.bit() != 0)
                     .map(move |set| anomaly(one, set))
             };
-            Guarantee::ALL.into_iter().flat_map(sets).collect()
+            Guarantee::ALL.into_iter().flat_map(sets).collect_vec()
         });
-        NAMES.iter().map(String::as_str).chain(["value from nowhere"]).collect()
+        NAMES.iter().map(String::as_str).chain(["value from nowhere"]).collect_vec()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -65,7 +66,7 @@ impl Begins for SessionGuarantees {
             Ok(full_trace) => full_trace,
             Err(malformed) => {
                 let finding = |one: Guarantee| verdict::malformed(one.slug(), &malformed, &calls);
-                return Guarantee::ALL.into_iter().map(finding).collect();
+                return Guarantee::ALL.into_iter().map(finding).collect_vec();
             }
         };
         let read_sources = ReadSources::of(&full_trace);
@@ -74,7 +75,7 @@ impl Begins for SessionGuarantees {
         let mut findings: Vec<Finding> = Guarantee::ALL
             .into_iter()
             .map(|guarantee| finding(guarantee, &guarantees, &read_sources, &meter))
-            .collect();
+            .collect_vec();
         if let [first, others @ ..] = &mut findings[..] {
             let claim = Guarantee::ReadYourWrites.name();
             settle_doubt(first, claim, (&full_trace, &read_sources), &mut meter);
@@ -144,8 +145,12 @@ fn contradictory(
 /// O(demands) without a cycle; with one, the function tries several cycles to find a short one.
 fn cycle(demands: &Demands, guarantees: u8) -> Option<Vec<Demand>> {
     let points = demands.points as usize;
-    let all: Vec<Demand> =
-        demands.all.iter().filter(|demand| demand.guarantees & !guarantees == 0).copied().collect();
+    let all: Vec<Demand> = demands
+        .all
+        .iter()
+        .filter(|demand| demand.guarantees & !guarantees == 0)
+        .copied()
+        .collect_vec();
     let mut starts = vec![0_u32; points + 1];
     let mut waiting = vec![0_u32; points];
     for demand in &all {
@@ -167,7 +172,7 @@ fn cycle(demands: &Demands, guarantees: u8) -> Option<Vec<Demand>> {
         sorted[start as usize..end as usize].iter().map(|number| all[*number as usize])
     };
     let mut ready: Vec<u32> =
-        (0..demands.points).filter(|point| waiting[*point as usize] == 0).collect();
+        (0..demands.points).filter(|point| waiting[*point as usize] == 0).collect_vec();
     let mut done = 0;
     while let Some(point) = ready.pop() {
         done += 1;
@@ -296,7 +301,7 @@ fn finding(
 
 fn names(set: u8) -> Vec<String> {
     let members = Guarantee::ALL.into_iter().filter(|one| set & one.bit() != 0);
-    members.map(|one| one.name().to_owned()).collect()
+    members.map(|one| one.name().to_owned()).collect_vec()
 }
 
 /// Anomaly of a guarantee that belongs to the contradictory `set`.
@@ -336,7 +341,7 @@ fn violated(
         .iter()
         .flatten()
         .map(|write| read_sources.trace.accesses[*write].call as usize)
-        .collect();
+        .collect_vec();
     let witness =
         argument.witness((&line, &calls), &read_sources.trace.initial(), read_sources.trace.len());
     let summary = if alone {

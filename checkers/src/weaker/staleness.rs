@@ -1,5 +1,6 @@
 //! The checker `bounded-staleness`: measures the age of the values that reads return.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Nanos, Record, TimeBase, Verdict};
 
@@ -207,7 +208,7 @@ pub(crate) fn versions_behind(read_sources: &ReadSources<'_>) -> Option<u32> {
     }
     let blocks = Blocks::of(read_sources).ok()?;
     let mut writes: Vec<usize> =
-        (0..trace.len()).filter(|access| trace.accesses[*access].writes.is_some()).collect();
+        (0..trace.len()).filter(|access| trace.accesses[*access].writes.is_some()).collect_vec();
     let block = |access: usize| blocks.block[access];
     let chain = block(*writes.first()?);
     if writes.iter().any(|write| block(*write) != chain) {

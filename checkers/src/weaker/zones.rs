@@ -1,5 +1,6 @@
 //! Zones of blocks: decide whether one key with unique values is atomic if its reads may be late.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::blocks::Blocks;
@@ -111,7 +112,7 @@ fn overlap(zones: &[Zone]) -> Option<ZoneConflict> {
             (other.first_end.1, one.last_begin.1),
         ))
     };
-    let mut forward: Vec<&Zone> = zones.iter().filter(is_forward).collect();
+    let mut forward: Vec<&Zone> = zones.iter().filter(is_forward).collect_vec();
     forward.sort_on(|zone| zone.first_end);
     for pair in forward.windows(2) {
         if pair[1].first_end.0 < pair[0].last_begin.0 {

@@ -19,6 +19,7 @@ use futures_util::TryStreamExt;
 use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 use tribunal_cluster::ClusterError;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use crate::engine::{Engine, cannot, error_text, status};
@@ -129,7 +130,7 @@ pub(crate) fn pack_below(program: &Path, root: &str) -> std::io::Result<(Vec<Str
     let loader = files.iter().find(|file| file.path == PROGRAM).and_then(objects::loader);
     let loader = loader.map(|it| [below(&it), "--library-path".into(), below(objects::LIBRARIES)]);
     files.iter_mut().for_each(|file| file.path = below(&file.path));
-    Ok((loader.into_iter().flatten().chain([below(PROGRAM)]).collect(), archive::pack(&files)?))
+    Ok((loader.into_iter().flatten().chain([below(PROGRAM)]).collect_vec(), archive::pack(&files)?))
 }
 
 /// Entry of the environment with which [`PROGRAM`] finds its shared objects.

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use elf::ElfBytes;
 use elf::abi::{DT_NEEDED, DT_SONAME, PT_INTERP};
 use elf::endian::AnyEndian;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::PROGRAM;
@@ -98,7 +99,7 @@ pub fn program_files(program: &Path) -> Result<Vec<(String, Vec<u8>)>, String> {
         Some(_) => ("loader".to_owned(), content),
         None => (path.rsplit('/').next().unwrap_or_default().to_owned(), content),
     };
-    Ok(files.into_iter().map(named).collect())
+    Ok(files.into_iter().map(named).collect_vec())
 }
 
 /// Path of the loader of a program; `None` for a static one.

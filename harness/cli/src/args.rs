@@ -10,6 +10,7 @@ pub(crate) use sites::SiteArgs;
 use std::path::PathBuf;
 
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use tribunal_history::collect::CollectVec;
 
 use crate::bench::BenchArgs;
 use crate::campaign::{CampaignArgs, MergeArgs};
@@ -81,7 +82,7 @@ impl Cli {
             let Cli { command: OnlyCheck::Check(args), store, format, verbose } = cli;
             return Ok(Cli { command: Command::Check(args), store, format, verbose });
         }
-        let words = with_maelstrom_words(std::env::args_os().collect())?;
+        let words = with_maelstrom_words(std::env::args_os().collect_vec())?;
         let matches = groups::with_groups(<Cli>::command()).try_get_matches_from(words);
         Cli::from_arg_matches_mut(&mut matches.map_err(tips::with_tip)?)
     }

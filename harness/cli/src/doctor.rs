@@ -14,6 +14,7 @@ use std::path::Path;
 
 use nix::sys::resource::{Resource, getrlimit};
 use serde::Serialize;
+use tribunal_history::collect::CollectVec;
 use tribunal_nemesis::{NEMESES, SupportedOn};
 use tribunal_runner::unstable::{Context, Settings, environment, prepare};
 
@@ -108,7 +109,7 @@ fn print(findings: &[Finding], is_unusable: bool, other_clusters: &str) {
 /// Nemeses that only the simulator supports, by their names for `--nemesis`.
 fn simulated() -> String {
     let alone = NEMESES.iter().filter(|nemesis| nemesis.reach() == SupportedOn::Simulated);
-    let names: Vec<_> = alone.map(|nemesis| nemesis.name).collect();
+    let names = alone.map(|nemesis| nemesis.name).collect_vec();
     names.join(", ")
 }
 

@@ -10,6 +10,7 @@ mod terminal;
 pub(crate) use man_pages::{ManArgs, man};
 
 use clap::CommandFactory;
+use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::suggest;
 
 use self::block::Block;
@@ -56,7 +57,7 @@ pub(crate) fn help(args: &HelpArgs) -> Result<Exit, Failure> {
 
 /// Names that `help` accepts, each with a description: the pages, then the other commands.
 pub(crate) fn topics() -> Vec<(String, String)> {
-    let mut topics: Vec<_> = pages().collect();
+    let mut topics = pages().collect_vec();
     let commands = command_groups(&<Cli>::command()).into_iter().flat_map(|(_, group)| group);
     topics.extend(commands.filter(|(name, _)| Page::find(name).is_none()));
     topics
@@ -70,7 +71,7 @@ fn pages() -> impl Iterator<Item = (String, String)> {
 fn contents(width: usize) -> String {
     let table = |first: &str, second: &str, rows: Vec<(String, String)>| {
         let rows = [(first.to_owned(), second.to_owned())].into_iter().chain(rows);
-        Block::Table { rows: rows.map(|row| vec![row.0, row.1]).collect(), right: Vec::new() }
+        Block::Table { rows: rows.map(|row| vec![row.0, row.1]).collect_vec(), right: Vec::new() }
     };
     let (of_checkers, general): (Vec<_>, Vec<_>) = pages().partition(|page| page.0.contains('/'));
     let usage = "`tribunal help TOPIC` shows a page of the manual, and `tribunal help COMMAND` \
@@ -110,5 +111,5 @@ fn unknown_topic(typed: &str) -> Failure {
     let topics = topics();
     // `Page::find` also accepts a name without its folder, which is closer to what users type.
     let short = topics.iter().filter_map(|(name, _)| name.rsplit('/').next());
-    suggest::unknown("topic", page::topic_of(typed), &short.collect::<Vec<_>>())
+    suggest::unknown("topic", page::topic_of(typed), &short.collect_vec())
 }

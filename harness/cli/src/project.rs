@@ -10,6 +10,7 @@ pub(crate) use location::is_found;
 
 use std::sync::Arc;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::keys::{Key, Kind};
 use tribunal_runner::unstable::{HuntSettings, Origins, Settings, Threshold, keys};
 
@@ -103,7 +104,7 @@ fn merged(
     is_used: &dyn Fn(&Key) -> bool,
 ) -> Result<Settings, Failure> {
     let profiles = file.lineage(profile)?;
-    let layers: Vec<_> = profiles.iter().map(|it| (it.name.as_str(), &it.entries[..])).collect();
+    let layers = profiles.iter().map(|it| (it.name.as_str(), &it.entries[..])).collect_vec();
     Ok(flags.clone().over(file.path(), &layers, is_used))
 }
 

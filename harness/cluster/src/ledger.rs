@@ -7,6 +7,7 @@ use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::NodeId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use crate::{ClusterError, Controller, Identity, RunOwner};
@@ -268,7 +269,7 @@ impl LedgerContent {
                 | LedgerEntry::ObjectsGone => None,
             })
             .filter(|(_, process)| !ended.contains(process))
-            .collect()
+            .collect_vec()
     }
 }
 

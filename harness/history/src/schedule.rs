@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::collect::CollectVec;
 use crate::{
     ClockKind, CoverageMark, CrashPoint, Direction, DiskFault, FaultFamily, FaultId, FaultKind,
     Link, LinkFault, LinkHeal, Nanos, NodeId, PacketFault,
@@ -34,7 +35,7 @@ impl Schedule {
             .iter()
             .copied()
             .filter(|family| self.faults.iter().any(|fault| fault.family == *family))
-            .collect()
+            .collect_vec()
     }
 }
 
@@ -158,7 +159,7 @@ impl fmt::Display for Targets {
             Targets::All => f.write_str("all"),
             Targets::Turn(turn) => write!(f, "turn {turn}"),
             Targets::Nodes(nodes) => {
-                let names: Vec<_> = nodes.iter().map(NodeId::to_string).collect();
+                let names = nodes.iter().map(NodeId::to_string).collect_vec();
                 f.write_str(&names.join(","))
             }
             Targets::Links(links) => match &links[..] {

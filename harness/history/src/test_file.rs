@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::collect::CollectVec;
 use crate::{ClaimLevel, FaultAim, FaultId, Group, NodeId, Topology};
 
 /// Content of `test.json`, which a run has unless all fields are empty. It holds names and numbers,
@@ -76,7 +77,7 @@ impl TestFile {
             [only] => format!("{} {only}", group.name),
             [] => group.name.clone(),
         };
-        let all: Vec<String> = self.groups.iter().map(words).collect();
+        let all: Vec<String> = self.groups.iter().map(words).collect_vec();
         (!all.is_empty()).then(|| all.join(", "))
     }
 }

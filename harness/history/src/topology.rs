@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::collect::CollectVec;
 use crate::{NodeId, NodeRole, Role, Roles};
 
 /// Nodes of one kind.
@@ -109,7 +110,7 @@ impl Topology {
 
     /// Nodes to which clients connect, in order.
     pub fn serving(&self) -> Vec<NodeId> {
-        NodeId::all(self.nodes()).filter(|node| self.serves(*node)).collect()
+        NodeId::all(self.nodes()).filter(|node| self.serves(*node)).collect_vec()
     }
 
     /// Whether `nodes` are enough for every group.
@@ -119,6 +120,6 @@ impl Topology {
 
     /// Leaders of the groups that have one.
     pub fn leaders(&self, roles: &Roles) -> Vec<NodeId> {
-        self.groups.iter().filter_map(|group| group.leader(roles)).collect()
+        self.groups.iter().filter_map(|group| group.leader(roles)).collect_vec()
     }
 }

@@ -30,6 +30,7 @@ pub(crate) use system::{load, workload_names};
 pub(crate) use written_schedule::{Aims, WrittenSchedule};
 
 use tribunal_engine::Fitting;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{BugSet, Plan, Seed, Setting};
 use tribunal_systems::Foreign;
 use tribunal_workloads::GeneratorOptions;
@@ -228,7 +229,7 @@ fn bugs(sources: &mut SettingSources<'_>, system: &dyn SystemUnderTest) -> Resul
     }
     let stored = sources.base.as_ref().map(|plan| plan.bugs.names().to_vec());
     let names = if flags.is_empty() { stored.unwrap_or_default() } else { flags.clone() };
-    let known: Vec<_> = system.bugs().iter().map(|bug| bug.name).collect();
+    let known = system.bugs().iter().map(|bug| bug.name).collect_vec();
     let set = BugSet::new(names.iter().map(String::as_str), system.bugs())
         .map_err(|error| suggest::unknown("bug", &error.0, &known))?;
     if !set.is_empty() {

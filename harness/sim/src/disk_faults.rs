@@ -1,6 +1,7 @@
 //! Installs and heals disk faults, and handles nodes that stop because of them.
 
 use tribunal_cluster::{Cause, NodeOutage};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     DiskFault, Fault, FaultFamily, FaultId, FaultKind, FileSystem, NodeId, NodeState, Seed,
@@ -109,7 +110,7 @@ impl World<'_> {
         }
         self.rotate_disks(&fault.nodes, false);
         fault.nodes.iter().for_each(|node| self.start_if_free(node.slot()));
-        let names: Vec<_> = fault.nodes.iter().map(NodeId::to_string).collect();
+        let names = fault.nodes.iter().map(NodeId::to_string).collect_vec();
         format!("swapped the disks of {}", names.join(", "))
     }
 
@@ -155,7 +156,7 @@ impl World<'_> {
             .files()
             .filter(|file| file.settled_len > 0)
             .map(|file| (file.name.to_owned(), file.settled_len))
-            .collect();
+            .collect_vec();
         let Some((name, len)) = random.pick(&settled) else {
             return format!(
                 "no bits flipped: the disk of {node} has no synced data before its last write"

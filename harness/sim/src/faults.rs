@@ -1,6 +1,7 @@
 //! Installs and heals faults in a simulated cluster.
 
 use tribunal_cluster::{DriverEvent, NodeOutage, Transition};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     ClockKind, DiskFault, Fault, FaultId, FaultKind, Injection, Link, LinkEnd, LinkFault, NodeId,
@@ -210,6 +211,6 @@ fn evidence(traffic: Traffic) -> String {
         .iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, label)| format!("{count} {label}"))
-        .collect();
+        .collect_vec();
     if texts.is_empty() { "no packets were sent meanwhile".into() } else { texts.join(", ") }
 }

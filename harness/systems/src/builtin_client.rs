@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tribunal_cluster::RoleSource;
 use tribunal_history::Object;
+use tribunal_history::collect::CollectVec;
 
 use crate::foreign::Callers;
 use crate::{etcd, redis};
@@ -34,7 +35,7 @@ impl BuiltinClient {
 
     /// Names of all protocols.
     pub(crate) fn names() -> Vec<&'static str> {
-        BuiltinClient::ALL.iter().map(|(name, _)| *name).collect()
+        BuiltinClient::ALL.iter().map(|(name, _)| *name).collect_vec()
     }
 
     /// Makes the clients for an object. `options` are the options of the system.

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use tribunal_history::collect::CollectVec;
+
 /// Path of an installed program.
 #[doc(hidden)]
 pub fn in_path(name: &str) -> Option<PathBuf> {
@@ -15,6 +17,6 @@ pub(crate) fn command_line(program: &str, args: &[String]) -> String {
         true => format!("{word:?}"),
         false => word.clone(),
     };
-    let words: Vec<_> = [program.to_owned()].iter().chain(args).map(quote).collect();
+    let words = [program.to_owned()].iter().chain(args).map(quote).collect_vec();
     words.join(" ")
 }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     FaultFamily, Group, NodeId, PartitionShape, PlannedFault, PlannedKind, Random, Roles, Targets,
     Topology,
@@ -18,8 +19,8 @@ pub(super) fn draw(
 ) -> Group {
     let may_be_hit =
         |group: &&Group| if is_of_clients(planned) { group.serves } else { group.harmed };
-    let mut groups: Vec<&Group> = topology.groups().iter().filter(may_be_hit).collect();
-    let all = Group::new("", groups.iter().flat_map(|it| it.nodes.iter().copied()).collect());
+    let mut groups: Vec<&Group> = topology.groups().iter().filter(may_be_hit).collect_vec();
+    let all = Group::new("", groups.iter().flat_map(|it| it.nodes.iter().copied()).collect_vec());
     let mut prefer = |suits: &dyn Fn(&Group) -> bool| {
         if groups.iter().any(|group| suits(group)) {
             groups.retain(|group| suits(group));

@@ -1,5 +1,6 @@
 //! The coordinator of a transaction: votes, pre-commits, the decision, and its confirmation.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Note, Operation, Value};
 
@@ -82,7 +83,7 @@ impl Commit {
         let others = steps.keys().copied().filter(|slot| *slot != home);
         let coordination = Coordination {
             client: Some((asker, Response::Unknown)),
-            ..Coordination::in_doubt(std::iter::once(home).chain(others).collect())
+            ..Coordination::in_doubt(std::iter::once(home).chain(others).collect_vec())
         };
         let (id, reads) = (self.next_id(), SortedMap::new());
         self.enter((id, coordination), Phase::Voting { operation, steps, reads }, out);
@@ -125,7 +126,7 @@ impl Commit {
             }),
         };
         let commands = participants.iter().filter_map(|slot| Some((*slot, command(*slot)?)));
-        self.submit_all(commands.collect(), out);
+        self.submit_all(commands.collect_vec(), out);
     }
 
     pub(super) fn on_vote(

@@ -4,6 +4,7 @@
 //! forgets it. Meanwhile nobody serves the slot, and coordinators repeat their commands.
 
 use tribunal_history::Note;
+use tribunal_history::collect::CollectVec;
 
 use super::command::Command;
 use super::placement::{Placement, Ring, SlotId};
@@ -36,7 +37,7 @@ impl Commit {
         let mut exports = Vec::new();
         for (number, shard) in self.storage.led() {
             let places = shard.slots.keys().map(|slot| (*slot, self.placement.shard(*slot)));
-            let slots: Vec<_> = places.filter(|(_, place)| *place != number).collect();
+            let slots = places.filter(|(_, place)| *place != number).collect_vec();
             if !slots.is_empty() {
                 exports.push((number, Command::Export { ring, slots }));
             }

@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, NodeId, Note};
 
@@ -164,7 +165,7 @@ impl Commit {
     /// Gives each Raft group its next batch of commands.
     pub(super) fn send_batches(&mut self, at: EventContext, out: &mut Effects<Commit>) {
         let ready = self.batches.iter_mut().filter_map(|(shard, it)| Some((*shard, it.next()?)));
-        for (shard, (number, bytes)) in ready.collect::<Vec<_>>() {
+        for (shard, (number, bytes)) in ready.collect_vec() {
             // The answer has only this id, so its low bits name the shard.
             let id = u64::from(number) << u16::BITS | u64::from(shard);
             self.pass_to_groups(at, own_request(id, shard, RequestBody::Internal(bytes)), out);

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Nanos, NodeId, Operation, Value};
 
@@ -97,7 +98,7 @@ impl Agent {
             self.send(at, catalog, (node, Message::Answer(number, true)), outbox);
         }
         let late = self.calls.iter().filter(|(_, call)| now.since(call.sent) >= CALL_TIMEOUT);
-        for number in late.map(|(number, _)| *number).collect::<Vec<_>>() {
+        for number in late.map(|(number, _)| *number).collect_vec() {
             self.end_call(now, number, "timeout", outbox);
         }
         if now >= self.next_sign {
@@ -124,8 +125,8 @@ impl Agent {
         let timed =
             catalog.entries.values().filter(|it| it.is_passing && is_timed(it.instance.node));
         let lasts = self.config.ttl;
-        let leases: Vec<_> =
-            timed.map(|it| Lease { id: it.instance.id, version: it.version, lasts }).collect();
+        let leases =
+            timed.map(|it| Lease { id: it.instance.id, version: it.version, lasts }).collect_vec();
         let due = self.timers.due(now, &leases);
         if self.never_expires && due.len() > 1 {
             return;

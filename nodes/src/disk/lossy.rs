@@ -1,3 +1,4 @@
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::{Disk, DiskError, DiskOperation};
@@ -225,7 +226,7 @@ impl<D: Disk> Disk for LossyDisk<D> {
         if self.is_write_through {
             self.below.list()
         } else {
-            Ok(self.names.keys().cloned().collect())
+            Ok(self.names.keys().cloned().collect_vec())
         }
     }
 

@@ -3,6 +3,8 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
+use tribunal_history::collect::CollectVec;
+
 use super::{Disk, DiskError, DiskOperation};
 
 /// Disk that stores its files in a directory of the file system.
@@ -26,7 +28,7 @@ impl RealDisk {
         let failed = |source| {
             DiskError::new(DiskOperation::SyncDir, &directory.display().to_string(), source)
         };
-        let missing: Vec<&Path> = directory.ancestors().take_while(|it| !it.exists()).collect();
+        let missing: Vec<&Path> = directory.ancestors().take_while(|it| !it.exists()).collect_vec();
         fs::create_dir_all(&directory).map_err(failed)?;
         // A power cut must not remove any of the new directories.
         for parent in missing.iter().filter_map(|created| created.parent()) {

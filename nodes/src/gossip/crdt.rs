@@ -1,6 +1,7 @@
 //! Replicated data types. Merging an update twice, or two in either order, gives the same state.
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Nanos, Value};
 
@@ -117,7 +118,13 @@ impl Objects {
     }
 
     pub(super) fn additions(&self, key: &Value, element: &Value) -> Vec<Dot> {
-        self.sets.get(key).and_then(|set| set.get(element)).into_iter().flatten().copied().collect()
+        self.sets
+            .get(key)
+            .and_then(|set| set.get(element))
+            .into_iter()
+            .flatten()
+            .copied()
+            .collect_vec()
     }
 
     pub(super) fn elements(&self, key: &Value) -> Value {

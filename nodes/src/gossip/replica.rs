@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::Value;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::crdt::{Dot, Objects, Update};
@@ -76,6 +77,6 @@ impl Replica {
             let until = missing.next().map_or(version, |(dot, _)| dot.1 - 1);
             Some(Delta { replica, after, until, updates })
         };
-        self.versions.iter().filter_map(delta).collect()
+        self.versions.iter().filter_map(delta).collect_vec()
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{NodeId, Note, Random, Suspicion};
 
@@ -94,7 +95,10 @@ impl Swim {
 
     fn others(&self, are_dead: bool) -> Vec<NodeId> {
         let others = self.news.iter().filter(|(node, _)| **node != self.me);
-        others.filter(|(_, it)| (it.1 == Health::Dead) == are_dead).map(|(node, _)| *node).collect()
+        others
+            .filter(|(_, it)| (it.1 == Health::Dead) == are_dead)
+            .map(|(node, _)| *node)
+            .collect_vec()
     }
 
     /// Ends a period and begins the next. Returns the member that it pings.
@@ -104,7 +108,7 @@ impl Swim {
             self.learn(silent, (self.news[&silent].0, Health::Suspected), out);
         }
         let due = self.deadlines.iter().filter(|(_, deadline)| **deadline <= self.period);
-        for node in due.map(|(node, _)| *node).collect::<Vec<_>>() {
+        for node in due.map(|(node, _)| *node).collect_vec() {
             self.learn(node, (self.news[&node].0, Health::Dead), out);
             out.notes.push(Note::Mark(DECLARED_DEAD));
         }

@@ -1,6 +1,7 @@
 //! Leader of a term and the log it was elected with.
 
 use tribunal_history::NodeId;
+use tribunal_history::collect::CollectVec;
 
 use crate::ReplicatedLog;
 
@@ -33,7 +34,7 @@ impl ElectedLeader {
         let matched = matched.max(log.compacted().saturating_sub(1));
         let tail = (matched + 1..=log.last_index())
             .map_while(|index| log.entry(index).filter(|entry| entry.0 < term))
-            .collect();
+            .collect_vec();
         ElectedLeader { term, node, incarnation, matched, tail }
     }
 

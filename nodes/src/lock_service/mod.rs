@@ -20,6 +20,7 @@ pub use call::{LockCall, LockReply};
 pub use table::LockTable;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Nanos, Object, Promise};
 
 pub(crate) use crate::service::Service;
@@ -101,7 +102,8 @@ pub const INFO: CoreInfo = CoreInfo {
 /// sleeps past its lease.
 fn claim(config: &Config) -> Claim {
     let all = survived_faults(config);
-    let with_right_clocks = all.iter().copied().filter(|it| *it != FaultFamily::Clock).collect();
+    let with_right_clocks =
+        all.iter().copied().filter(|it| *it != FaultFamily::Clock).collect_vec();
     let mut rungs = vec![
         ClaimLevel::new(with_right_clocks, Promise::Exclusive),
         ClaimLevel { allows: vec!["two holders".into()], ..ClaimLevel::new(all, Promise::Fenced) },

@@ -1,5 +1,6 @@
 //! Phase 2 of multi-Paxos: proposals of the leader.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{CoverageMark, NodeId, Note};
 
 use super::core::{HEARTBEAT, RoleState};
@@ -168,7 +169,7 @@ impl MultiPaxos {
             .filter(|(_slot, proposal)| !proposal.accepted_by.contains(to))
             .take(self.config.batch_entries.max(1) as usize + 1)
             .filter_map(|(slot, _)| Some((slot, self.votes.get(&slot)?.value.clone())))
-            .collect();
+            .collect_vec();
         let count = self.batch_len(missing.iter().map(|(_slot, value)| value));
         self.send_values(to, &missing[..count], out);
         if let RoleState::Leader(leadership) = &mut self.role

@@ -1,5 +1,6 @@
 //! Learner: transfer and application of chosen values.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{CoverageMark, NodeId, Note};
 
 use super::core::RoleState;
@@ -191,7 +192,7 @@ impl MultiPaxos {
         let last_kept = if self.planted.drops_votes { snapshot.index } else { u64::MAX };
         let votes = self.votes.iter().filter(|(slot, _vote)| **slot <= last_kept);
         let votes = votes.map(|(slot, vote)| Record::Vote { slot: *slot, vote: vote.clone() });
-        let tail = std::iter::once(Record::Promise(self.promised)).chain(votes).collect();
+        let tail = std::iter::once(Record::Promise(self.promised)).chain(votes).collect_vec();
         let write = out.write(vec![WriteOp::Checkpoint { snapshot: snapshot.bytes.clone(), tail }]);
         if let RoleState::Leader(leadership) = &mut self.role {
             let last = snapshot.index + leadership.proposals.len() as u64;

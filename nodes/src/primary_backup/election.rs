@@ -6,6 +6,7 @@
 //! and a restarted primary needs a new one.
 
 use tribunal_history::Note;
+use tribunal_history::collect::CollectVec;
 
 use super::{Form, Message, PrimaryBackup, Record, View};
 use crate::bully::textbook::BullyTextbook;
@@ -33,7 +34,7 @@ impl<F: Form> PrimaryBackup<F> {
         for effect in own.effects {
             match effect {
                 Effect::Write { ops, .. } => {
-                    out.write(ops.into_iter().flat_map(records_of).collect());
+                    out.write(ops.into_iter().flat_map(records_of).collect_vec());
                 }
                 Effect::Send { to, message, after } => {
                     out.send_after(to, Message::Election(message), after);
@@ -50,7 +51,7 @@ impl<F: Form> PrimaryBackup<F> {
         out.notes.extend(own.notes.into_iter().filter(|note| matches!(note, Note::Mark(_))));
         if let Some(number) = elected.filter(|number| *number > self.newest_view()) {
             let others = self.config.nodes.iter().copied().filter(|node| *node != self.me);
-            self.store_view(View { number, primary: self.me, backups: others.collect() }, out);
+            self.store_view(View { number, primary: self.me, backups: others.collect_vec() }, out);
         }
     }
 

@@ -5,6 +5,7 @@
 //! And a view without the old primary begins only when its new primary has left the old view, so
 //! that the old primary then lacks an acknowledgement.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Nanos, NodeId, Note, Role};
 
@@ -100,7 +101,7 @@ impl<F: super::Form> PrimaryBackup<F> {
         }
         manager.monitored.report(now, out);
         let is_heard = |node: &NodeId| manager.trusts(*node, now);
-        let heard: Vec<NodeId> = servers.iter().copied().filter(is_heard).collect();
+        let heard: Vec<NodeId> = servers.iter().copied().filter(is_heard).collect_vec();
         let View { primary, backups, .. } = &self.view;
         if heard.contains(primary) {
             // A silent backup may leave at any time, since the primary stays. A returned server
@@ -109,7 +110,7 @@ impl<F: super::Form> PrimaryBackup<F> {
             let next: Vec<NodeId> = heard
                 .into_iter()
                 .filter(|it| it != primary && (are_ready || backups.contains(it)))
-                .collect();
+                .collect_vec();
             // A view without backups would acknowledge changes that only one server has.
             if !next.is_empty() && next != *backups {
                 self.form_view(*primary, next, out);
@@ -128,7 +129,7 @@ impl<F: super::Form> PrimaryBackup<F> {
         if let Some(next) = next.copied() {
             let others = if heard.len() > 1 { heard } else { servers };
             out.note(Note::Mark(BACKUP_PROMOTED));
-            self.form_view(next, others.into_iter().filter(|it| *it != next).collect(), out);
+            self.form_view(next, others.into_iter().filter(|it| *it != next).collect_vec(), out);
         }
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Function, NodeId, Operation, Value};
 
@@ -145,9 +146,8 @@ impl Jobs {
     /// Task for an idle worker, and whether it is a backup: one that nobody runs, or else one whose
     /// only attempt is slow.
     pub(super) fn next_task(&self) -> Option<(TaskId, bool)> {
-        let of_job = |key: &Value| {
-            self.jobs[key].open_tasks().map(|it| (key.clone(), it)).collect::<Vec<_>>()
-        };
+        let of_job =
+            |key: &Value| self.jobs[key].open_tasks().map(|it| (key.clone(), it)).collect_vec();
         let offer = |task: TaskId| {
             let mut attempts = self.attempts.values().filter(|attempt| attempt.task == task);
             match (attempts.next(), attempts.next()) {
@@ -174,7 +174,7 @@ impl Jobs {
 
     pub(super) fn leases(&self) -> Vec<Lease> {
         let lease = |(&id, it): (&u64, &Attempt)| Lease { id, version: it.version, lasts: LEASE };
-        self.attempts.iter().filter(|_| !self.endless_lease).map(lease).collect()
+        self.attempts.iter().filter(|_| !self.endless_lease).map(lease).collect_vec()
     }
 
     pub(crate) fn report(&mut self, position: u64, report: Report) {

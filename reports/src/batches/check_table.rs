@@ -1,5 +1,6 @@
 //! Many checked histories as a table for a terminal.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Verdict};
 
 use crate::Style;
@@ -117,7 +118,7 @@ fn total(histories: &[Checked]) -> String {
         .into_iter()
         .filter(|(_, count)| *count > 0)
         .map(|(word, count)| format!("{} {word}", thousands(count)))
-        .collect();
+        .collect_vec();
     let operations = histories.iter().map(|history| history.operations).sum();
     let time = histories.iter().fold(Nanos::ZERO, |sum, history| sum + history.time);
     format!(

@@ -1,5 +1,6 @@
 //! Many runs as Markdown, for step summaries and mails.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use crate::batches::batch::{Batch, Tally, cell, length};
@@ -164,7 +165,7 @@ fn push_runs(out: &mut String, batch: &Batch) {
             shown_status.mark(),
             shown_status.word(),
             escaped(&cell(line)),
-            figures(line).collect::<Vec<_>>().join(" | "),
+            figures(line).collect_vec().join(" | "),
             escaped(&clean(&reason(line), 160)),
         ));
     }

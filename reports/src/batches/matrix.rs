@@ -1,5 +1,6 @@
 //! Combinations of a campaign as a matrix, and the details that a cell of it opens.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
@@ -60,25 +61,25 @@ pub(crate) struct Matrix {
 impl Matrix {
     /// Matrix of at most [`PARTS_MAX`] combinations, the worst ones; `None` if there are none.
     pub(crate) fn of(parts: &[Part]) -> Option<Matrix> {
-        let mut shown: Vec<(usize, &Part)> = (1..).zip(parts).collect();
+        let mut shown: Vec<(usize, &Part)> = (1..).zip(parts).collect_vec();
         shown.sort_on_cached(|(_, part)| part.shown_status().severity());
         shown.truncate(PARTS_MAX);
         shown.sort_on_cached(|(number, _)| *number);
-        let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect();
+        let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect_vec();
         let (columns, rows) = arranged(&names);
-        let entries: Vec<Entry> = shown.into_iter().map(entry).collect();
+        let entries: Vec<Entry> = shown.into_iter().map(entry).collect_vec();
         (!entries.is_empty()).then_some(Matrix { columns, rows, entries })
     }
 
     /// Combinations in a cell.
     pub(crate) fn in_cell(&self, cell: &[usize]) -> Vec<&Entry> {
-        cell.iter().filter_map(|position| self.entries.get(*position)).collect()
+        cell.iter().filter_map(|position| self.entries.get(*position)).collect_vec()
     }
 }
 
 fn entry((number, part): (usize, &Part)) -> Entry {
     let runs = counted(part.runs(), "run", "runs");
-    let kinds: Vec<&str> = part.failures().iter().map(|it| it.kind.as_str()).collect();
+    let kinds: Vec<&str> = part.failures().iter().map(|it| it.kind.as_str()).collect_vec();
     let failure = |it: &PartFailure| (it.clone(), it.report.as_deref().map(href));
     Entry {
         number,
@@ -90,8 +91,8 @@ fn entry((number, part): (usize, &Part)) -> Entry {
         },
         kind: kinds.first().copied().unwrap_or_default().to_owned(),
         searched: format!("{} {}", part.name(), kinds.join(" ")).to_lowercase(),
-        figures: TITLES.into_iter().zip(part.figures()).filter(|(_, it)| it != "·").collect(),
-        failures: part.failures().iter().map(failure).collect(),
+        figures: TITLES.into_iter().zip(part.figures()).filter(|(_, it)| it != "·").collect_vec(),
+        failures: part.failures().iter().map(failure).collect_vec(),
         remarks: part.remarks().to_owned(),
         page: part.page().map(href),
         command: part.command().to_owned(),
@@ -107,7 +108,8 @@ fn arranged(names: &[&str]) -> (Vec<String>, Vec<MatrixRow>) {
         columns.len() > 1 && columns.len() * rows.len() <= names.len() * CELLS_PER_PART_MAX
     };
     let found = axes.into_iter().filter_map(along).filter_map(grid).find(is_readable);
-    let listed = || names.iter().map(|name| ((*name).to_owned(), "Result".to_owned())).collect();
+    let listed =
+        || names.iter().map(|name| ((*name).to_owned(), "Result".to_owned())).collect_vec();
     found.or_else(|| grid(listed())).unwrap_or_default()
 }
 

@@ -1,6 +1,7 @@
 //! Parts of a batch, such as the combinations of a campaign, each as a row of a table.
 
 use tribunal_history::PartitionTotals;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::batches::batch::{Batch, Tally, length};
@@ -75,14 +76,14 @@ impl Part {
     /// columns from names of the form `system: workload × nemesis (cluster)`.
     pub fn of(name: &str, batch: &Batch) -> Part {
         let groups = batch.groups();
-        let failures: Vec<_> = groups.iter().take(FAILURES_MAX).map(PartFailure::of).collect();
+        let failures = groups.iter().take(FAILURES_MAX).map(PartFailure::of).collect_vec();
         let failure = failures.first().map(|it| format!("{}, {}", it.kind, it.rate));
         let lacks = batch.coverage.iter().find(|row| row.passed == Some(false));
         let gap = batch.gap.as_ref().map(|gap| gap.describe());
         let lacks = lacks.map(|row| format!("{}: {}", clean(&row.name, 100), row.figure));
         let remarks: Vec<String> =
-            gap.into_iter().chain(lacks).chain(batch.expected.iter().cloned()).collect();
-        let what: Vec<String> = failure.into_iter().chain(remarks.iter().cloned()).collect();
+            gap.into_iter().chain(lacks).chain(batch.expected.iter().cloned()).collect_vec();
+        let what: Vec<String> = failure.into_iter().chain(remarks.iter().cloned()).collect_vec();
         Part {
             name: clean(name, 300),
             shown_status: batch.shown_status(),
@@ -91,7 +92,7 @@ impl Part {
             what: clean(&what.join("; "), 600),
             remarks: clean(&remarks.join("; "), 600),
             failures,
-            group_keys: groups.into_iter().map(|group| group.key).collect(),
+            group_keys: groups.into_iter().map(|group| group.key).collect_vec(),
             partitions: batch.partitions,
             page: None,
             command: String::new(),
@@ -190,11 +191,11 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
 
 /// At most `most` parts in their order. If there are more, those that failed are kept first.
 fn worst_in_order(parts: &[Part], most: usize) -> Vec<&Part> {
-    let mut kept: Vec<(usize, &Part)> = parts.iter().enumerate().collect();
+    let mut kept: Vec<(usize, &Part)> = parts.iter().enumerate().collect_vec();
     kept.sort_on_cached(|(_, part)| part.shown_status.severity());
     kept.truncate(most);
     kept.sort_on_cached(|(place, _)| *place);
-    kept.into_iter().map(|(_, part)| part).collect()
+    kept.into_iter().map(|(_, part)| part).collect_vec()
 }
 
 /// Appends the parts as a Markdown table.

@@ -1,5 +1,7 @@
 //! Many runs as a table for a terminal.
 
+use tribunal_history::collect::CollectVec;
+
 use crate::Style;
 use crate::batches::batch::{Batch, BatchRun, length, operations};
 use crate::batches::figures::{FIGURES, figures};
@@ -51,7 +53,7 @@ pub fn batch_table(batch: &Batch, style: Style) -> String {
     let (shown, hidden) =
         if runs.len() <= ALL_MAX { (ALL_MAX, 0) } else { (0, passed.clone().count()) };
     let passed = passed.take(shown).map(|run| Row { run, what: String::new(), below: Vec::new() });
-    let rows: Vec<Row<'_>> = failed.chain(passed).collect();
+    let rows: Vec<Row<'_>> = failed.chain(passed).collect_vec();
     if !rows.is_empty() {
         push_table(&mut out, &rows[..rows.len().min(ROWS_MAX)], style);
     }
@@ -104,7 +106,11 @@ fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
     let what = if group.shrunk.is_some() { reason(&run.line) } else { group.sentence() };
     // The column cuts a long sentence before its anomaly and its fault.
     let whole = (what.chars().count() > WHAT_MAX).then(|| clean(&what, SENTENCE_MAX));
-    Row { run, what, below: whole.into_iter().chain(others).chain(rate).chain(shrunk).collect() }
+    Row {
+        run,
+        what,
+        below: whole.into_iter().chain(others).chain(rate).chain(shrunk).collect_vec(),
+    }
 }
 
 /// Appends the rows, each followed by its further lines.
@@ -129,7 +135,7 @@ fn whole_row(
     figures: impl Iterator<Item = String>,
     last: String,
 ) -> Vec<String> {
-    first.into_iter().chain(figures).chain([last]).collect()
+    first.into_iter().chain(figures).chain([last]).collect_vec()
 }
 
 fn row(Row { run, what, .. }: &Row<'_>) -> Vec<String> {

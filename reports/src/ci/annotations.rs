@@ -1,6 +1,7 @@
 //! Annotations for GitHub Actions: workflow commands, one for each kind of failure.
 
 use tribunal_history::RunLine;
+use tribunal_history::collect::CollectVec;
 
 use crate::batches::batch::Batch;
 use crate::batches::shown_status::ShownStatus;
@@ -36,7 +37,7 @@ pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<Stri
         let text = format!("{}: {}", batch.headline(), clean(figure, 200));
         error(&title, &text)
     });
-    let mut lines: Vec<String> = gap.into_iter().chain(missed).collect();
+    let mut lines: Vec<String> = gap.into_iter().chain(missed).collect_vec();
     let most = ERRORS_MAX - lines.len();
     let kinds = groups.iter().take(most).map(|group| {
         let title = format!("{} {}", group.word(), group.cell);

@@ -6,6 +6,7 @@
 //! test that proved nothing still does not look green.
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Check, ExpectedViolation, Finding, Nanos, Point, Record, RunLine, Seed, Status, Trial, Verdict,
@@ -74,7 +75,7 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
             let is_worst = worst_finding.is_some_and(|worst| std::ptr::eq(worst, it));
             case(&class, &finding(it), &explanation(trial, it, is_worst))
         })
-        .collect();
+        .collect_vec();
     cases.extend(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
     cases.extend(trial.health.iter().filter(|it| !is_grade(it)).map(|check| health(&class, check)));
     cases.extend(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
@@ -120,7 +121,8 @@ fn batch_suites(
 ) -> Vec<TestSuite> {
     let runs = batch.worst_first();
     let counted = |suite, counts: bool| if counts { suite } else { accepted(suite) };
-    let mut suites: Vec<TestSuite> = batch.gap.iter().map(|gap| gap_suite(batch, gap)).collect();
+    let mut suites: Vec<TestSuite> =
+        batch.gap.iter().map(|gap| gap_suite(batch, gap)).collect_vec();
     suites.extend(together_suite(batch).map(|suite| counted(suite, coverage_counts)));
     for run in runs.iter().take(SUITES_MAX) {
         suites.push(counted(line_suite(&run.line), counts(&run.line)));
@@ -175,7 +177,7 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
             point.verdict = Verdict::Unknown;
             point.kind = "gate".into();
             let words = [row.figure.as_str(), &row.remedy].into_iter().filter(|it| !it.is_empty());
-            point.words = clean(&words.collect::<Vec<_>>().join(": "), 300);
+            point.words = clean(&words.collect_vec().join(": "), 300);
         }
         suite.add_test_case(case("together", &point, &[]));
     }
@@ -212,7 +214,7 @@ fn line_suite(line: &RunLine) -> TestSuite {
     let mut lines = line.words.clone();
     lines.push(format!("repeat: {}", line.repeat));
     let mut cases: Vec<TestCase> =
-        line.points.iter().map(|point| case(&class, point, &lines)).collect();
+        line.points.iter().map(|point| case(&class, point, &lines)).collect_vec();
     if !cases.iter().any(is_unsuccessful) && RunStatus::of_line(line) != RunStatus::Valid {
         cases.push(undecided(&class, &line.sentence, &lines));
     }
@@ -281,7 +283,7 @@ fn case(class: &str, point: &Point, lines: &[String]) -> TestCase {
     let mut status = kind.map_or_else(TestCaseStatus::success, TestCaseStatus::non_success);
     if kind.is_some() {
         let mut text: Vec<String> =
-            lines.iter().take(LINES_MAX).map(|line| clean(line, LINE_MAX * 4)).collect();
+            lines.iter().take(LINES_MAX).map(|line| clean(line, LINE_MAX * 4)).collect_vec();
         if lines.len() > LINES_MAX {
             text.push(format!("({} more lines are left out)", lines.len() - LINES_MAX));
         }
@@ -338,7 +340,7 @@ fn explanation(trial: &Trial, finding: &Finding, is_worst: bool) -> Vec<String> 
 }
 
 fn repeat(trial: &Trial) -> Vec<String> {
-    trial.commands.iter().take(1).map(|(_, command)| format!("repeat: {command}")).collect()
+    trial.commands.iter().take(1).map(|(_, command)| format!("repeat: {command}")).collect_vec()
 }
 
 fn is_unsuccessful(case: &TestCase) -> bool {

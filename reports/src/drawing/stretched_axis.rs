@@ -2,6 +2,7 @@
 //! touch. Apart from that, the axis keeps the real proportions as far as possible. Greedy, after
 //! Porcupine's visualisation: one pass from left to right, O(n log n).
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::percentile::jepsen_percentile;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, Witness};
@@ -134,7 +135,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
 /// Median distance between neighbouring times that differ.
 fn median_gap(edges: &[(Nanos, Edge)]) -> f64 {
     let gaps = edges.windows(2).map(|pair| pair[1].0.since(pair[0].0).0);
-    let mut gaps: Vec<u64> = gaps.filter(|gap| *gap > 0).collect();
+    let mut gaps: Vec<u64> = gaps.filter(|gap| *gap > 0).collect_vec();
     gaps.sort_ascending();
     jepsen_percentile(&gaps, 50).map_or(1.0, |gap| *gap as f64)
 }

@@ -4,6 +4,7 @@
 //! matters if it was in force while the violation came about, for more than a moment. Those during
 //! the operations of the counterexample come first.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Finding, History, Nanos, NodeId, Removed, Trial, Witness};
 
@@ -51,10 +52,10 @@ pub(crate) fn relevant_faults<'a, 'b>(
         (hidden_beginning(finding, history).unwrap_or(at).min(beginning(finding, at)), at)
     });
     let is_timely = |fault: &FaultView<'_>| interval.is_some_and(|it| acts_within(fault, it));
-    let mut chosen: Vec<_> = faults.iter().filter(|it| stays(it) == Some(false)).collect();
+    let mut chosen = faults.iter().filter(|it| stays(it) == Some(false)).collect_vec();
     let evidence = if chosen.is_empty() { Evidence::Time } else { Evidence::Needed };
     if chosen.is_empty() {
-        chosen = faults.iter().filter(|it| stays(it).is_none() && is_timely(it)).collect();
+        chosen = faults.iter().filter(|it| stays(it).is_none() && is_timely(it)).collect_vec();
     }
     let touches = |fault: &FaultView<'_>| {
         let stance = |node| {
@@ -89,7 +90,7 @@ pub(crate) fn operations_during(fault: &FaultView<'_>, finding: &Finding) -> Vec
         .enumerate()
         .filter(|it| fault.acts_during(it.1))
         .map(|it| Witness::name(it.0))
-        .collect()
+        .collect_vec()
 }
 
 fn acts_within(fault: &FaultView<'_>, (from, to): (Nanos, Nanos)) -> bool {

@@ -1,5 +1,6 @@
 //! Table of the faults.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultId, Removed, TimeBase, Trial};
 
 use crate::faults::view::{Fate, FaultView};
@@ -56,7 +57,7 @@ pub(crate) fn rows<'a>(
             }),
             survivable: if fault.record.survivable { "" } else { " (no fully connected majority)" },
         })
-        .collect()
+        .collect_vec()
 }
 
 fn targets(fault: &FaultView<'_>) -> String {

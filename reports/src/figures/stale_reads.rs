@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId, Values};
 
@@ -57,8 +58,8 @@ impl Changes {
             _ => None,
         };
         let acknowledged = calls.iter().filter(|call| call.result().is_some());
-        let mut adds: Vec<_> =
-            acknowledged.filter_map(|it| Some((it.completed_at?, it.argument))).collect();
+        let mut adds =
+            acknowledged.filter_map(|it| Some((it.completed_at?, it.argument))).collect_vec();
         adds.sort_with(Ord::cmp);
         let mut sum = 0_i64;
         let running_sum = |(_, id): &(Nanos, ValueId)| {
@@ -66,7 +67,7 @@ impl Changes {
             sum
         };
         let only_grows = calls.iter().all(|call| amount(call.argument).is_some());
-        let sums = only_grows.then(|| adds.iter().map(running_sum).collect());
+        let sums = only_grows.then(|| adds.iter().map(running_sum).collect_vec());
         // An add of a list submits a job, which reads do not return as an element.
         let are_plain = calls.iter().all(|call| values.list(call.argument).is_none());
         (are_plain && are_all(&[Function::Add])).then_some(Changes::Adds(adds, sums))

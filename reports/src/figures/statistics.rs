@@ -1,6 +1,7 @@
 //! Counts and latencies of a history, by function and by error.
 
 use hdrhistogram::Histogram;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Completion, Dropped, EventKind, Function, History, Nanos, Value, ValueId};
 
@@ -115,7 +116,7 @@ fn functions(history: &History) -> Vec<FunctionRow> {
     let mut rows: Vec<FunctionRow> = tallies
         .iter()
         .map(|(function, tally)| tally.row(clean(history.function_name(*function), 40)))
-        .collect();
+        .collect_vec();
     rows.extend(others.map(|tally| tally.row(OTHERS.into())));
     rows
 }
@@ -149,7 +150,7 @@ fn error_counts<'a>(
             add((event.kind, (event.error, history.error(event)), text), event.time, 1);
         }
     }
-    let mut counts: Vec<_> = counts.into_iter().collect();
+    let mut counts = counts.into_iter().collect_vec();
     counts.sort_on_cached(|(key, (count, _))| (std::cmp::Reverse(*count), *key));
     counts
 }
@@ -182,5 +183,5 @@ fn errors(history: &History) -> (Vec<ErrorRow>, String) {
                 first: seconds(first),
             }
         });
-    (rows.collect(), if left_out == 0 { String::new() } else { thousands(left_out) })
+    (rows.collect_vec(), if left_out == 0 { String::new() } else { thousands(left_out) })
 }

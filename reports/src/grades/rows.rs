@@ -2,6 +2,7 @@
 //!
 //! A [`Trial`] can get no further field, so grades are among its health rows, each with one number.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Trial};
 
 use super::{Grade, Grades};
@@ -130,5 +131,5 @@ pub(crate) fn shown(trial: &Trial) -> Vec<Row> {
         let (name, remark) = (name.to_owned(), remark.to_owned());
         Some(Row { name, mark: "", class: "plain", figure: figure?, remark })
     };
-    rows.into_iter().filter_map(row).collect()
+    rows.into_iter().filter_map(row).collect_vec()
 }

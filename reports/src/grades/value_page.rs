@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use serde_json::json;
+use tribunal_history::collect::CollectVec;
 
 use super::Grades;
 use super::value_paths::{Carrier, Receipt, ValuePath};
@@ -42,9 +43,9 @@ impl ValuePage {
             ValueOption { label, story, receipts: receipts(path, paths.servers.len()) }
         };
         let [servers, types] = [&paths.servers, &paths.types]
-            .map(|names| names.iter().map(|name| clean(name, 40)).collect::<Vec<_>>());
+            .map(|names| names.iter().map(|name| clean(name, 40)).collect_vec());
         let names = json!({ "servers": servers, "nodes": paths.nodes, "types": types }).to_string();
-        Some(ValuePage { names, values: paths.paths.iter().map(option).collect() })
+        Some(ValuePage { names, values: paths.paths.iter().map(option).collect_vec() })
     }
 }
 

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::RunLine;
+use tribunal_history::collect::CollectVec;
 
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
@@ -121,7 +122,7 @@ impl HuntFinding {
             ("note", Some(self.remark.clone())),
         ];
         let known = facts.into_iter().filter_map(|(label, text)| Some((label, clean(&text?, 600))));
-        known.filter(|(_, text)| !text.is_empty()).collect()
+        known.filter(|(_, text)| !text.is_empty()).collect_vec()
     }
 
     pub(super) fn test(&self) -> String {

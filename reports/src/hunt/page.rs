@@ -1,6 +1,7 @@
 //! Page of a hunt: its findings, and what it has reached.
 
 use askama::Template;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, RunLine};
 
 use super::plot::plot;
@@ -59,7 +60,7 @@ impl HuntReport {
                 heading: capitalised(&finding.heading()),
                 facts: finding.facts(self.runs.made),
                 href: finding.example.as_ref().and_then(link),
-                words: words.map(|line| clean(line, 300)).collect::<Vec<_>>().join("\n"),
+                words: words.map(|line| clean(line, 300)).collect_vec().join("\n"),
                 command: ("regression test", finding.test()),
             }
         };
@@ -83,8 +84,8 @@ impl HuntReport {
                 .iter()
                 .chain(&self.remarks())
                 .map(|it| capitalised(it))
-                .collect(),
-            cards: self.shown_findings().into_iter().map(of_finding).chain(others).collect(),
+                .collect_vec(),
+            cards: self.shown_findings().into_iter().map(of_finding).chain(others).collect_vec(),
             plot: plot(&self.nights),
             reach: self.reach(),
             tables: self.tables(),
@@ -113,19 +114,19 @@ impl HuntReport {
                 title: "Hunts",
                 aside: "the latest, newest first",
                 columns: &["Hunt", "Time", "Runs", "Newly reached", "New findings"],
-                rows: self.nights.iter().rev().take(ITEMS_MAX).map(night).collect(),
+                rows: self.nights.iter().rev().take(ITEMS_MAX).map(night).collect_vec(),
             },
             Table {
                 title: "Rarest events",
                 aside: "the parts of the system that were tested least",
                 columns: &["Event", "Runs"],
-                rows: self.rarest_events.iter().take(ITEMS_MAX).map(event).collect(),
+                rows: self.rarest_events.iter().take(ITEMS_MAX).map(event).collect_vec(),
             },
             Table {
                 title: "Evidence",
                 aside: "of all runs together",
                 columns: &["Gate", "Result"],
-                rows: self.coverage.iter().take(ITEMS_MAX).map(gate).collect(),
+                rows: self.coverage.iter().take(ITEMS_MAX).map(gate).collect_vec(),
             },
         ]
     }

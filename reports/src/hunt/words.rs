@@ -1,6 +1,7 @@
 //! A hunt as text: for a terminal, as Markdown, and as annotations.
 
 use tribunal_history::Status;
+use tribunal_history::collect::CollectVec;
 
 use super::{HuntFinding, HuntReport, Night, time};
 use crate::Style;
@@ -90,7 +91,7 @@ impl HuntReport {
         let reasons = [vec![self.headline()], self.lacks(), self.remarks()].concat();
         match exit {
             Status::Valid => Vec::new(),
-            Status::Invalid => self.failing().take(ERRORS_MAX).map(of_finding).collect(),
+            Status::Invalid => self.failing().take(ERRORS_MAX).map(of_finding).collect_vec(),
             _ => vec![error(&title, &reasons.join("\n"))],
         }
     }
@@ -102,7 +103,7 @@ impl HuntReport {
     /// The findings, those that fail first.
     pub(super) fn shown_findings(&self) -> Vec<&HuntFinding> {
         let others = self.findings.iter().filter(|finding| !finding.fails());
-        self.failing().chain(others).take(ITEMS_MAX).collect()
+        self.failing().chain(others).take(ITEMS_MAX).collect_vec()
     }
 
     pub(super) fn headline(&self) -> String {
@@ -139,7 +140,7 @@ impl HuntReport {
         let sorts = self.reached.iter().filter(|(_, count)| *count > 0).take(ITEMS_MAX);
         let sorts: Vec<String> = sorts
             .map(|(sort, count)| format!("{} {}", thousands(*count), clean(sort, 60)))
-            .collect();
+            .collect_vec();
         let sorts = if sorts.is_empty() { "nothing".to_owned() } else { sorts.join(", ") };
         format!("{sorts}; {} kept to vary", counted(self.kept as u64, "run is", "runs are"))
     }
@@ -149,11 +150,11 @@ impl HuntReport {
         let failed = self.coverage.iter().filter(|row| row.passed == Some(false)).take(ITEMS_MAX);
         failed
             .map(|it| clean(&format!("{} ? {}: {}", it.name, it.figure, it.remedy), 600))
-            .collect()
+            .collect_vec()
     }
 
     pub(super) fn remarks(&self) -> Vec<String> {
-        let mut all: Vec<String> = self.missing.iter().chain(&self.notes).cloned().collect();
+        let mut all: Vec<String> = self.missing.iter().chain(&self.notes).cloned().collect_vec();
         let hidden = self.findings.len().saturating_sub(ITEMS_MAX);
         all.extend((hidden > 0).then(|| format!("{hidden} more findings are in hunt.json")));
         all.extend(
@@ -162,6 +163,6 @@ impl HuntReport {
         all.truncate(ITEMS_MAX);
         let digest = self.digest.as_ref().filter(|_| self.runs.made > 0);
         all.extend(digest.map(|digest| format!("digest of all traces {digest}")));
-        all.iter().map(|remark| clean(remark, 600)).collect()
+        all.iter().map(|remark| clean(remark, 600)).collect_vec()
     }
 }

@@ -1,5 +1,6 @@
 //! Logs of the nodes, cut to a bounded size.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{LogExcerpt, LogMatch, NodeEvent, NodeState, Record, Trial};
 
@@ -93,13 +94,13 @@ pub(crate) fn matches(matches: &[LogMatch], cuts: &mut Vec<String>) -> Vec<Match
         place: format!("{} {}:{}", it.node, clean(&it.file, 120), it.line),
         text: clean(&it.text, LINE_CHARS_MAX),
     };
-    matches.iter().take(ROWS_MAX).map(view).collect()
+    matches.iter().take(ROWS_MAX).map(view).collect_vec()
 }
 
 /// Exits of node processes, those that the harness did not cause first.
 pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
     note_cut(trial.exits.len(), "exits", cuts);
-    let mut exits: Vec<_> = trial.exits.iter().collect();
+    let mut exits = trial.exits.iter().collect_vec();
     exits.sort_on_cached(|exit| (exit.asked, exit.time, exit.node));
     exits
         .into_iter()
@@ -110,7 +111,7 @@ pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
             asked: exit.asked,
             status: clean(&exit.status, 120),
         })
-        .collect()
+        .collect_vec()
 }
 
 /// Heading and last lines of the first node that crashed, of a failed check, or of a harness error
@@ -132,7 +133,9 @@ pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
     };
     let Some((heading, text)) = crash.or(check).or_else(error) else { return Vec::new() };
     let lines = text.lines().skip(text.lines().count().saturating_sub(LAST_LINES_MAX));
-    std::iter::once(heading).chain(lines.map(|line| format!("  {}", clean(line, 200)))).collect()
+    std::iter::once(heading)
+        .chain(lines.map(|line| format!("  {}", clean(line, 200))))
+        .collect_vec()
 }
 
 fn note_cut(count: usize, what: &str, cuts: &mut Vec<String>) {

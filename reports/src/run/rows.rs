@@ -1,5 +1,6 @@
 //! Rows of a run's tables of properties, gates, thresholds and health checks.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Finding, Trial, Verdict};
 
 use crate::grades::rows::limits_grade;
@@ -37,7 +38,7 @@ pub(super) fn properties(trial: &Trial) -> Vec<Row> {
         figure: format!("{} (expected)", clean(&it.finding.anomaly, 60)),
         ..property(&it.finding)
     });
-    trial.findings.iter().map(property).chain(expected).collect()
+    trial.findings.iter().map(property).chain(expected).collect_vec()
 }
 
 fn property(finding: &Finding) -> Row {
@@ -111,7 +112,7 @@ pub(super) fn bounded_rows(
     cuts: &mut Vec<String>,
 ) -> Vec<Row> {
     let mut rows = rows.into_iter();
-    let shown = rows.by_ref().take(ROWS_MAX).collect();
+    let shown = rows.by_ref().take(ROWS_MAX).collect_vec();
     match rows.count() as u64 {
         0 => {}
         rest => cuts.push(format!("{} more {what}", thousands(rest))),

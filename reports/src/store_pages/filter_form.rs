@@ -1,5 +1,6 @@
 //! Form with which a reader changes the filter. It offers the names that occur in the store.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedSet, distinct};
 
 use super::catalog::Catalog;
@@ -52,7 +53,8 @@ impl FilterForm {
         ];
         let has_results = page != "trends";
         if has_results {
-            let anomalies = distinct(catalog.runs.iter().flat_map(|it| it.anomalies()).collect());
+            let anomalies =
+                distinct(catalog.runs.iter().flat_map(|it| it.anomalies()).collect_vec());
             let verdict = filter.verdict.map_or("", Status::name);
             fields.push(field("verdict", verdict, Status::ALL.map(Status::name)));
             fields.push(field("anomaly", &filter.anomaly, anomalies));
@@ -97,7 +99,7 @@ fn field<'a>(
     selected: &'a str,
     offered: impl IntoIterator<Item = &'a str>,
 ) -> Field {
-    let mut values: Vec<&str> = offered.into_iter().take(CHOICES_MAX).collect();
+    let mut values: Vec<&str> = offered.into_iter().take(CHOICES_MAX).collect_vec();
     if !values.contains(&selected) {
         values.push(selected);
     }
@@ -106,6 +108,6 @@ fn field<'a>(
         text: shortened(&clean(value, 60), 60),
         is_selected: value == selected,
     };
-    let choices = values.into_iter().filter(|value| !value.is_empty()).map(choice).collect();
+    let choices = values.into_iter().filter(|value| !value.is_empty()).map(choice).collect_vec();
     Field { name, label: capitalised(name), choices }
 }

@@ -1,5 +1,7 @@
 //! Query of an address: the filter, the page number and the selected runs.
 
+use tribunal_history::collect::CollectVec;
+
 use super::filter::Filter;
 use super::status::Status;
 use crate::text::clean;
@@ -88,7 +90,7 @@ impl Query {
         }
         let given = pairs.iter().filter(|(_, value)| !value.is_empty());
         let pairs: Vec<String> =
-            given.map(|(name, value)| format!("{name}={}", percent_encoded(value))).collect();
+            given.map(|(name, value)| format!("{name}={}", percent_encoded(value))).collect_vec();
         if pairs.is_empty() { page.to_owned() } else { format!("{page}?{}", pairs.join("&")) }
     }
 }

@@ -1,5 +1,7 @@
 //! Small chart of one figure over nights.
 
+use tribunal_history::collect::CollectVec;
+
 use crate::drawing::svg::{Anchor, Svg, escaped, line_to, move_to, number};
 
 /// Size in pixels. The chart fits the screen of a phone.
@@ -37,7 +39,7 @@ pub(super) fn trend_chart(
     points: &[Option<Point>],
     scale: Scale,
 ) -> String {
-    let words: Vec<&str> = points.iter().flatten().map(|point| point.words.as_str()).collect();
+    let words: Vec<&str> = points.iter().flatten().map(|point| point.words.as_str()).collect_vec();
     let description = words.last().map_or(String::new(), |last| format!("Last night: {last}"));
     let mut svg = Svg::new(id, SIZE, title, &description);
     let highest = points.iter().flatten().map(|point| point.value).max().unwrap_or(0);

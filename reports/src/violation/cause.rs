@@ -1,5 +1,6 @@
 //! The first facts about a violation: the broken rule, the nodes, and the faults that matter.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness, leaderships,
 };
@@ -56,15 +57,12 @@ impl Cause {
         at: Option<Nanos>,
     ) -> Cause {
         let nodes = nodes((trial, record), finding);
-        let ids: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect();
+        let ids: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect_vec();
         let relevant = relevant_faults((trial, &record.history), (finding, at), &ids, faults);
         let mut lines = vec![("rule", rule_text(finding))];
         if !nodes.is_empty() {
             let text = |node| node_text((trial, record), node, at, &relevant);
-            lines.push((
-                "node",
-                nodes.iter().take(NAMED_MAX).map(text).collect::<Vec<_>>().join("; "),
-            ));
+            lines.push(("node", nodes.iter().take(NAMED_MAX).map(text).collect_vec().join("; ")));
         }
         // The faults during a history from a file are unknown.
         if trial.plan.cluster != "none" || !faults.is_empty() {
@@ -76,7 +74,7 @@ impl Cause {
         lines.extend(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
         Cause {
             lines,
-            faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect(),
+            faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect_vec(),
             circumstances: circumstances(&relevant, finding, at),
             is_repetition: repetition.is_some(),
             interval: at.map(|at| (beginning(finding, at), at)),
@@ -138,11 +136,10 @@ fn node_text(
     });
     let group = record.test().group_name(*node).map(|name| clean(name, 40));
     let leads = leads.map(|it| format!("leader of term {}", it.term));
-    let facts: Vec<String> = [group, leads, stance].into_iter().flatten().collect();
+    let facts: Vec<String> = [group, leads, stance].into_iter().flatten().collect_vec();
     let mut text = node.to_string();
     if !answered.is_empty() {
-        text +=
-            &format!(" answered {}", listed(&answered.iter().rev().cloned().collect::<Vec<_>>()));
+        text += &format!(" answered {}", listed(&answered.iter().rev().cloned().collect_vec()));
     }
     if !facts.is_empty() {
         text += &format!(" ({})", facts.join(", "));
@@ -168,7 +165,7 @@ fn fault_text(
         };
         format!("{}{what} on {}, {}{during}", it.name, it.resolved, it.actual)
     };
-    let mut named: Vec<String> = relevant.faults.iter().take(NAMED_MAX).map(describe).collect();
+    let mut named: Vec<String> = relevant.faults.iter().take(NAMED_MAX).map(describe).collect_vec();
     let count = relevant.faults.len();
     if count > NAMED_MAX {
         named.push(format!("and {} more", count - NAMED_MAX));
@@ -235,6 +232,6 @@ fn circumstances(
         .faults
         .iter()
         .filter(|it| is_over(it) == is_over(first) && is_likely(it) == is_likely(first));
-    let names: Vec<String> = alike.take(2).map(|it| it.name.clone()).collect();
+    let names: Vec<String> = alike.take(2).map(|it| it.name.clone()).collect_vec();
     format!("{} {}", if is_over(first) { ", after" } else { " under" }, listed(&names))
 }

@@ -4,6 +4,7 @@
 
 mod drawing;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
@@ -139,7 +140,7 @@ pub(crate) fn draw(trial: &Trial, record: &Record) -> Option<SpaceTime> {
         Removed::Message(position) if !it.violation_stays => Some(position as usize),
         _ => None,
     });
-    let (clock, needed) = (AxisUnit::Seconds, needed.collect());
+    let (clock, needed) = (AxisUnit::Seconds, needed.collect_vec());
     let lost = LostMessage::of(trial, record);
     scene(
         recorded,
@@ -202,9 +203,9 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     if let Some((at, what)) = &violation {
         drawing.violation(width, &format!("✗ {}: {what}", clock.precise(*at)));
     }
-    let rows = messages.iter().map(|message| row(message, clock)).collect();
+    let rows = messages.iter().map(|message| row(message, clock)).collect_vec();
     let nodes = lanes.iter().map(|lane| lane.node.to_string());
-    let names = std::iter::once("clients".to_owned()).chain(nodes).collect();
+    let names = std::iter::once("clients".to_owned()).chain(nodes).collect_vec();
     Some(SpaceTime { svg: drawing.svg.finish(), names, words, rows })
 }
 
@@ -243,9 +244,9 @@ fn changes(record: &Record, (from, until): (Nanos, Nanos)) -> (Vec<Change>, usiz
         let is_within = *time >= from && *time <= until;
         is_within.then(|| Change { time: *time, node: *node, words: words.to_owned() })
     };
-    let all: Vec<Change> = record.node_events.iter().filter_map(change).collect();
+    let all: Vec<Change> = record.node_events.iter().filter_map(change).collect_vec();
     let skipped = all.len().saturating_sub(CHANGES_MAX);
-    (all.into_iter().skip(skipped).collect(), skipped)
+    (all.into_iter().skip(skipped).collect_vec(), skipped)
 }
 
 /// Operations of the first counterexample that overlap an interval, with their names.
@@ -262,7 +263,7 @@ fn shown_operations(
     named
         .filter(|(_, operation)| touches(operation))
         .map(|(position, operation)| (Witness::name(position), operation))
-        .collect()
+        .collect_vec()
 }
 
 /// All events with a position on the time axis, in order.

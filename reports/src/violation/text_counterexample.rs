@@ -1,5 +1,6 @@
 //! A counterexample as lines of text: its operations and the argument.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{History, Trial, Witness};
 
 use crate::faults::view::FaultView;
@@ -35,7 +36,7 @@ impl TextCounterexample {
             .iter()
             .take(LINES_MAX)
             .map(|line| with_clients(&clean(line.trim_start(), LINE_CHARS_MAX)))
-            .collect();
+            .collect_vec();
         if lines.len() > LINES_MAX {
             let rest = (lines.len() - LINES_MAX) as u64;
             argument
@@ -47,7 +48,7 @@ impl TextCounterexample {
         TextCounterexample {
             witness_rows: shown
                 .filter_map(|index| witness_row(run, faults, witness, index))
-                .collect(),
+                .collect_vec(),
             argument,
             size: witness.size(),
         }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, Nanos, NodeId, Operation, Outcome, Plan, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -32,7 +33,7 @@ pub(super) struct Additions {
 impl Additions {
     pub(super) fn new(options: &GeneratorOptions, lowest: Option<i64>) -> Additions {
         Additions {
-            randoms: (0..options.concurrency).map(|thread| options.random_of(thread)).collect(),
+            randoms: (0..options.concurrency).map(|thread| options.random_of(thread)).collect_vec(),
             lowest,
             elements: 0,
             acknowledged: Vec::new(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::final_polls::{FinalPolls, messages};
@@ -39,7 +40,7 @@ impl Consumers {
         };
         Consumers {
             keys: Transactions::new(TransactionPattern::ListAppend, options),
-            consumers: (0..options.concurrency).map(consumer).collect(),
+            consumers: (0..options.concurrency).map(consumer).collect_vec(),
             sent_to: BTreeSet::new(),
             final_polls: FinalPolls::default(),
         }
@@ -53,7 +54,7 @@ impl Consumer {
         let count = self.random.between(1, ASSIGNED_MAX);
         let chosen: BTreeSet<i64> = (0..count).map(|_| keys.any_key(&mut self.random)).collect();
         let kept = |key: &i64| self.positions.iter().copied().find(|it| it.0 == *key);
-        self.positions = chosen.iter().map(|key| kept(key).unwrap_or((*key, 0))).collect();
+        self.positions = chosen.iter().map(|key| kept(key).unwrap_or((*key, 0))).collect_vec();
         let keys = Value::List(chosen.into_iter().map(Value::Int).collect());
         Operation::new(Function::named("committed"), Value::Nil, keys)
     }
@@ -98,7 +99,10 @@ impl Generator for Consumers {
     }
 
     fn final_reads(&self) -> Vec<Operation> {
-        self.sent_to.iter().map(|key| Operation::new(Function::Poll, *key, Value::Nil)).collect()
+        self.sent_to
+            .iter()
+            .map(|key| Operation::new(Function::Poll, *key, Value::Nil))
+            .collect_vec()
     }
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {

@@ -1,6 +1,7 @@
 //! Order in which the calls commit. A call commits between its invocation and its end, and after
 //! every call whose message it polled.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::class::{Case, Class, Dependency, Tallies};
@@ -122,6 +123,6 @@ impl Search<'_> {
                 _ => self.dependency(writer.next),
             }
         };
-        Case::Chain(std::iter::successors(Some(first), following).collect())
+        Case::Chain(std::iter::successors(Some(first), following).collect_vec())
     }
 }

@@ -1,6 +1,7 @@
 //! Contents of the log under one choice of sends: the calls that committed, the offsets of their
 //! messages, and the messages that no poll returned.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::class::{Case, Class, Sighting, Tallies};
@@ -55,7 +56,7 @@ impl Contents {
             let at = *send as usize;
             is_committed[steps.sends[at].call as usize] && !is_polled[at] && !senders.is_pending[at]
         };
-        let unseen: Vec<u32> = (0..steps.sends.len() as u32).filter(is_missing).collect();
+        let unseen: Vec<u32> = (0..steps.sends.len() as u32).filter(is_missing).collect_vec();
         let order = commit_order(facts, &senders.of_slot, &mut tallies);
         let senders = senders.of_slot.clone();
         let mut contents = Contents { senders, offsets, order, unseen, tallies };

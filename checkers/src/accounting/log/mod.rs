@@ -13,6 +13,7 @@ mod tests;
 mod text;
 mod walk;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record, Verdict};
 
 use self::class::{Class, Tallies};
@@ -197,7 +198,7 @@ fn figures(Facts { steps, slots, .. }: Facts<'_>, contents: &Contents) -> Figure
     let counts = counts.into_iter().map(|(name, count)| (name, count as u64));
     let committed = steps.committed.len() as u64;
     let committed = (committed > 0).then_some(("offsets committed or listed", committed));
-    counts.chain(committed).chain(contents.tallies.figures()).collect()
+    counts.chain(committed).chain(contents.tallies.figures()).collect_vec()
 }
 
 fn details(Facts { steps, walk, .. }: Facts<'_>, contents: &Contents) -> Vec<String> {
@@ -224,5 +225,5 @@ fn details(Facts { steps, walk, .. }: Facts<'_>, contents: &Contents) -> Vec<Str
     let not_judged =
         not_judged.into_iter().filter(|(applies, _)| *applies && !contents.is_invalid());
     let not_judged = not_judged.map(|(_, what)| format!("{}{what}", Finding::NOT_JUDGED));
-    unseen.into_iter().chain(lag).chain(not_judged).collect()
+    unseen.into_iter().chain(lag).chain(not_judged).collect_vec()
 }

@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::class::{Case, Class, Sighting, Tallies};
@@ -72,14 +73,14 @@ impl Senders {
             .zip(slots)
             .filter(|(_, slot)| slot.acknowledged == NONE)
             .map(|(at, it)| ((it.partition, it.value), steps.ended[it.poll as usize], at))
-            .collect();
+            .collect_vec();
         orphans.sort_ascending();
         let wanted: HashSet<_, FixedState> = orphans.iter().map(|orphan| orphan.0).collect();
         let mut sends: Vec<((u32, ValueId), u32)> = (0..)
             .zip(&steps.sends)
             .map(|(at, send)| ((send.partition, send.value), at))
             .filter(|(message, _)| wanted.contains(message))
-            .collect();
+            .collect_vec();
         sends.sort_ascending();
         let mut rest = &sends[..];
         for orphans in orphans.chunk_by(|one, other| one.0 == other.0) {

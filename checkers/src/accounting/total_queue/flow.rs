@@ -1,5 +1,6 @@
 //! Assigns each delivery of a queue to the enqueue that needs it most.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Completion, Function, ValueId};
 
 use crate::accounting::index::Index;
@@ -260,6 +261,6 @@ impl<'a> Flow<'a> {
         ]
         .into_iter()
         .flatten()
-        .collect()
+        .collect_vec()
     }
 }

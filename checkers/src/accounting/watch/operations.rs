@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Function, Value, ValueId};
 
@@ -56,7 +57,7 @@ impl<'a> Operations<'a> {
     pub(super) fn of(key_calls: KeyCalls<'a>) -> Result<Operations<'a>, Malformed> {
         let values = key_calls.values();
         let mut ids: Vec<ValueId> =
-            key_calls.calls.iter().flat_map(|it| keys_of(key_calls, it)).collect();
+            key_calls.calls.iter().flat_map(|it| keys_of(key_calls, it)).collect_vec();
         ids.sort_ascending();
         ids.dedup();
         let mut keys: Vec<Value> = ids.into_iter().map(|key| values.get(key)).collect();
@@ -241,5 +242,5 @@ fn keys_of(key_calls: KeyCalls<'_>, call: &Call) -> Vec<ValueId> {
         _ => return vec![call.key],
     };
     let triples = values.list(list).unwrap_or_default().iter().filter_map(|it| values.list(*it));
-    triples.filter_map(|parts| parts.get(place).copied()).collect()
+    triples.filter_map(|parts| parts.get(place).copied()).collect_vec()
 }

@@ -1,5 +1,6 @@
 //! Arguments for cycles of dependencies.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{CycleEdge, Nanos};
 
 use super::{Argument, Speaker};
@@ -19,7 +20,7 @@ pub(super) fn argument(say: &Speaker<'_>, verifier: &Verifier<'_>) -> Argument {
     };
     let shown = &cycle[..cycle.len().min(EDGES_MAX)];
     // This cycle comes first, so that its transactions get names if not all can.
-    let drawn = shown.iter().map(|edge| drawn(say, edge).to_string()).collect();
+    let drawn = shown.iter().map(|edge| drawn(say, edge).to_string()).collect_vec();
     let last = &verifier.proof.cycle;
     let mut lines = choices(say, verifier, EDGES_MAX.saturating_sub(last.len()));
     lines.extend(last.iter().take(EDGES_MAX).map(|edge| sentence(say, verifier, edge)));
@@ -36,7 +37,7 @@ pub(super) fn argument(say: &Speaker<'_>, verifier: &Verifier<'_>) -> Argument {
         cycle: if cycle.len() <= CycleEdge::DRAWN_MAX { drawn } else { Vec::new() },
         lines,
         culprit: (culprit, "it closes the cycle".to_owned()),
-        steps: steps.collect(),
+        steps: steps.collect_vec(),
     }
 }
 
@@ -57,7 +58,7 @@ pub(super) fn last_end(verifier: &Verifier<'_>) -> Option<Nanos> {
 /// Name under which the literature knows the shape of a cycle.
 fn known_name(say: &Speaker<'_>, cycle: &[Edge]) -> Option<&'static str> {
     let all = &say.analysis.all;
-    let kinds: Vec<&str> = cycle.iter().take(5).map(|edge| edge.reason.kind()).collect();
+    let kinds: Vec<&str> = cycle.iter().take(5).map(|edge| edge.reason.kind()).collect_vec();
     let key = |edge: &Edge| edge.reason.steps().map(|(step, _)| all.step(step).key);
     let has_two_keys = cycle.iter().any(|edge| key(edge) != key(&cycle[0]));
     match kinds[..] {

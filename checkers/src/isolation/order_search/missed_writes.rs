@@ -11,6 +11,8 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
+use tribunal_history::collect::CollectVec;
+
 use crate::isolation::decide::{Analysis, Meter, Obstacle};
 use crate::isolation::dependencies::{Dependencies, Hop, Link, process_predecessors};
 use crate::isolation::groups::{Groups, NONE};
@@ -100,7 +102,7 @@ impl<'a> Logs<'a> {
         }
         let is_stale =
             |read: &u32| self.missed(*read).first().is_some_and(|it| all.txn(*it) != txn);
-        let stale: Vec<u32> = all.steps_of(txn).filter(is_stale).collect();
+        let stale: Vec<u32> = all.steps_of(txn).filter(is_stale).collect_vec();
         match self.dependencies.level.base {
             _ if stale.is_empty() => Ok(None),
             Base::CursorStability | Base::UpdateAtomic => self.direct_cycle(txn, &stale),
@@ -162,7 +164,7 @@ impl<'a> Logs<'a> {
         let all = &self.dependencies.analysis.all;
         let pairs = entries.windows(2).filter(|pair| all.txn(pair[0]) != all.txn(pair[1]));
         let reason = |it: &[u32]| Reason::Ww { earlier: it[0], later: it[1], basis: Basis::Known };
-        pairs.map(|pair| self.tie(reason(pair))).collect()
+        pairs.map(|pair| self.tie(reason(pair))).collect_vec()
     }
 
     /// Entries of its log whose transactions a step makes visible to its own.

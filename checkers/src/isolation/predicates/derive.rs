@@ -3,6 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
@@ -71,7 +72,7 @@ impl<'a> Derived<'a> {
         let mut values = history.values().clone();
         let given: Result<Vec<_>, _> = calls.iter().map(|call| steps_of(call, &values)).collect();
         let given = given.map_err(Obstacle::Malformed)?;
-        let mut keys: Vec<ValueId> = given.iter().flatten().flat_map(Given::keys).collect();
+        let mut keys: Vec<ValueId> = given.iter().flatten().flat_map(Given::keys).collect_vec();
         keys.sort_ascending();
         keys.dedup();
         keys.sort_on_cached(|key| values.get(*key));
@@ -163,7 +164,7 @@ impl<'a> Derived<'a> {
                 let hides =
                     |value, is_delete| is_delete || !predicate.accepts(&self.values.get(value));
                 let hiding: Vec<Version> =
-                    of_key.iter().filter(|it| hides(it.value, it.is_delete)).copied().collect();
+                    of_key.iter().filter(|it| hides(it.value, it.is_delete)).copied().collect_vec();
                 let candidates = match written {
                     Some(own) if hides(own.value, own.origin == Origin::Delete) => vec![own.value],
                     // Every version explains it.
@@ -218,7 +219,7 @@ impl<'a> Derived<'a> {
             (step.origin, step.ending) != (Origin::Delete, Ending::Info)
                 || seen.contains(&step.value)
         };
-        let steps = steps.into_iter().flatten().filter(is_real).collect();
+        let steps = steps.into_iter().flatten().filter(is_real).collect_vec();
         let values = (self.history, &self.values);
         Transactions::of_steps(values, self.calls.clone(), self.keys.clone(), steps)
     }

@@ -1,6 +1,7 @@
 //! Replay of the levels below read committed, at which a read may return any write.
 
 use tribunal_history::ValueId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::Replay;
@@ -19,7 +20,7 @@ impl Replay<'_> {
         let mut writes: Vec<(ValueId, u32)> = steps()
             .filter(|(_, step)| step.is_write)
             .map(|(_, step)| (step.value, self.place(step.txn)))
-            .collect();
+            .collect_vec();
         writes.sort_ascending();
         writes.dedup_by_key(|(value, _)| *value);
         let find = |value: &ValueId| writes.binary_search_by_key(value, |(it, _)| *it).ok();

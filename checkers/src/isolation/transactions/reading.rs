@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
 use super::packed::Packed;
@@ -84,7 +85,8 @@ impl<'a> Transactions<'a> {
             Ok(share)
         });
         let mut shares = shares.into_iter().collect::<Result<Vec<_>, _>>()?;
-        let reported = shares.iter_mut().flat_map(|it| std::mem::take(&mut it.reported)).collect();
+        let reported =
+            shares.iter_mut().flat_map(|it| std::mem::take(&mut it.reported)).collect_vec();
         let (keys, by_key) = join(shares, by_key);
         let has_predicates = false;
         Ok(Transactions {

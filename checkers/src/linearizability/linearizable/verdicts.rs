@@ -2,6 +2,7 @@
 //!
 //! Nothing here depends on the model, so this code is compiled once and not for each model.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, UnsupportedOperation, ValueId, Values, Verdict};
 
@@ -180,7 +181,7 @@ impl<'a> Verdicts<'a> {
         let is_other = |one: &&KeyVerdict| one.key != key.key;
         let is_bad = |one: &&KeyVerdict| one.verdict() == Verdict::Invalid;
         let bad = self.keys.iter().filter(is_other).filter(is_bad);
-        let bad: Vec<_> = bad.map(|key| (key, "judged not linearizable".to_owned())).collect();
+        let bad = bad.map(|key| (key, "judged not linearizable".to_owned())).collect_vec();
         let mut summary = format!("{}: {}", self.name(key), defect(by));
         if let Some((first, _)) = bad.first() {
             let count = plural(bad.len() as u64, "other key");
@@ -231,7 +232,7 @@ impl<'a> Verdicts<'a> {
     fn details(&self) -> Vec<String> {
         let mut details = Vec::new();
         let each = |of: &dyn Fn(&KeyVerdict) -> Option<String>| {
-            self.keys.iter().filter_map(|key| Some((key, of(key)?))).collect()
+            self.keys.iter().filter_map(|key| Some((key, of(key)?))).collect_vec()
         };
         self.list(each(&|key| self.doubt(key)), &mut details);
         details.extend(self.decided_by());
@@ -250,7 +251,7 @@ impl<'a> Verdicts<'a> {
         let parts: Vec<String> = counts
             .iter()
             .map(|(name, count)| format!("{name} ({})", plural(*count, "key")))
-            .collect();
+            .collect_vec();
         (!parts.is_empty()).then(|| format!("decided by: {}", parts.join(", ")))
     }
 
@@ -311,7 +312,7 @@ impl<'a> Verdicts<'a> {
             .iter()
             .filter(|(count, _)| *count > 0)
             .map(|(count, what)| format!("{} {what}", with_thousands(*count)))
-            .collect();
+            .collect_vec();
         (total > 0)
             .then(|| format!("of {}: {}", plural(total, "crashed operation"), parts.join(", ")))
     }

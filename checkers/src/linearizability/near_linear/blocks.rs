@@ -5,6 +5,7 @@
 //! It generalises the zones of Gibbons and Korach (1997, §4.2), whose blocks are one write and its
 //! reads. See `docs/checkers/blocks.md`.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::{Interval, Model};
@@ -136,7 +137,7 @@ pub(crate) fn block_order(
     let order = order_by_zones(&blocks)?;
     let order = head.iter().chain(order.into_iter().map(|index| &blocks[index]));
     let members = order.flat_map(|block| &operations[block.members.clone()]);
-    Ok(members.map(|operation| operation.position as usize).collect())
+    Ok(members.map(|operation| operation.position as usize).collect_vec())
 }
 
 /// The blocks with their zones, if real time allows the order of the groups within each block.

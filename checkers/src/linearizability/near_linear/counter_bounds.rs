@@ -4,6 +4,7 @@
 //! all decrements that began before the read ended. Values that are too high are found in the same
 //! way, with the signs exchanged. These bounds are necessary for a legal order, not sufficient.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::Interval;
@@ -120,8 +121,8 @@ fn conflict_outside_bounds(
             CounterInput::Read | CounterInput::Reach(_) => false,
         })
     };
-    let ups: Vec<&Operation> = adds(true).filter(|add| add.end < read.begin).collect();
-    let downs: Vec<&Operation> = adds(false).filter(|add| add.begin < read.end).collect();
+    let ups: Vec<&Operation> = adds(true).filter(|add| add.end < read.begin).collect_vec();
+    let downs: Vec<&Operation> = adds(false).filter(|add| add.begin < read.end).collect_vec();
     let many = downs.len() > 1;
     let mut conflict = vec![reduced_to_bound(read, sign)?];
     conflict.extend(sum_of(&ups, increments * i128::from(sign))?);
@@ -175,7 +176,7 @@ fn fewest_additions(operations: &[Operation], reader: usize, sign: i64) -> Optio
         .iter()
         .filter(|add| matches!(add.input, CounterInput::Add(more) if more != 0))
         .filter(|add| add.precedes(read))
-        .collect();
+        .collect_vec();
     adds.sort_on(|add| add.begin);
     let step = adds.first().map_or(1, |add| match add.input {
         CounterInput::Add(more) => wide(more),
@@ -255,7 +256,7 @@ fn conflict_with_previous_read(
         let CounterInput::Add(more) = add.input else { return false };
         more != 0 && !add.precedes(start) && add.begin < read.end
     });
-    let adds: Vec<&Operation> = between.by_ref().take(SHOWN_MAX + 1).collect();
+    let adds: Vec<&Operation> = between.by_ref().take(SHOWN_MAX + 1).collect_vec();
     let sum: i128 = adds
         .iter()
         .map(|add| match add.input {

@@ -4,6 +4,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 /// A version that no completed write created.
@@ -77,7 +78,9 @@ pub(crate) fn fill(gaps: &[Gap], crashed: &[Crashed]) -> Result<Vec<(u32, usize)
         }
     }
     let versions = gaps.iter().map(|gap| gap.version);
-    Ok(versions.zip(made.into_iter().flatten().map(|number| crashed[number].position)).collect())
+    Ok(versions
+        .zip(made.into_iter().flatten().map(|number| crashed[number].position))
+        .collect_vec())
 }
 
 /// Crashed writes of one value, in the order in which they began.

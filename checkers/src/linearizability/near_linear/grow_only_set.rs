@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::Interval;
@@ -108,7 +109,7 @@ impl Chain {
     fn of<V: Data>(operations: &[Operation<V>]) -> Chain {
         let mut reads: Vec<u32> = (0..operations.len() as u32)
             .filter(|at| shown(&operations[*at as usize]).is_some())
-            .collect();
+            .collect_vec();
         let size = |at: &u32| shown(&operations[*at as usize]).map_or(0, |shown| shown.len());
         reads.sort_on(size);
         let mut starts: Vec<u32> = Vec::new();
@@ -201,7 +202,7 @@ fn conflict<V: Data>(
 ) -> Vec<Operation<V>> {
     let adds = only.iter().filter_map(|element| elements.find(element));
     let adds = adds.map(|number| elements.adds[number as usize]);
-    let mut positions: Vec<u32> = members.iter().copied().chain(adds).collect();
+    let mut positions: Vec<u32> = members.iter().copied().chain(adds).collect_vec();
     positions.sort_ascending();
     positions.dedup();
     positions

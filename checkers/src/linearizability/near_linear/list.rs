@@ -7,6 +7,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::forced_order::{Inversion, Ranked, forced_order};
@@ -138,7 +139,7 @@ impl Lists<'_> {
             let mut operation = self.operations[position].clone();
             if let Some(seen) = operation.listed() {
                 let left: Vec<ValueId> =
-                    seen.iter().copied().filter(|element| kept.contains(element)).collect();
+                    seen.iter().copied().filter(|element| kept.contains(element)).collect_vec();
                 if left.len() < seen.len() {
                     operation.output = Some(ListOutput::Kept(left.into()));
                 }

@@ -7,6 +7,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::blocks::{BlockConflict, Placed, block_order};
@@ -276,7 +277,7 @@ impl Scan {
             let Hold { first, last } = &self.holds[*block as usize];
             [Some(*first), *last]
         });
-        let mut positions: Vec<usize> = ends.flatten().collect();
+        let mut positions: Vec<usize> = ends.flatten().collect_vec();
         positions.sort_ascending();
         positions.dedup();
         let mut conflict: Vec<Interval<L>> =
@@ -301,7 +302,7 @@ pub(crate) fn classify(conflict: &[Interval<FencedLock>]) -> Class {
             Some(FencedOutput::Token(token)) => Some((token, operation)),
             _ => None,
         })
-        .collect();
+        .collect_vec();
     for (token, one) in &given {
         for (other, later) in &given {
             if one.precedes(later) && token >= other {

@@ -11,6 +11,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
+use tribunal_history::collect::CollectVec;
 
 use super::forced_order::{Ranked, forced_order};
 use super::gaps::{Crashed, Gap, fill};
@@ -167,8 +168,11 @@ impl<'a, M: Numbered> Changes<'a, M> {
             return Ok(order);
         }
         let gaps = self.gaps(&ranked);
-        let crashed: Vec<Crashed> =
-            self.crashed_writes.iter().filter_map(|position| self.candidate(*position)).collect();
+        let crashed: Vec<Crashed> = self
+            .crashed_writes
+            .iter()
+            .filter_map(|position| self.candidate(*position))
+            .collect_vec();
         let made = fill(&gaps, &crashed).map_err(|gap| self.unfilled(&gaps[..=gap]))?;
         for (number, position) in made {
             ranked.push(Ranked::new(&self.operations[position], position, 2 * number + 1));

@@ -3,6 +3,7 @@
 //! The number only grows, so operations are ordered by the value they returned. The forced-order
 //! lemma then decides. See `docs/checkers/forced-order.md`.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::forced_order::{Inversion, Ranked, forced_order};
@@ -124,7 +125,7 @@ impl<'a> Sums<'a> {
                 same.iter().map(move |(.., position)| (*position as usize, group))
             })
             .map(|(position, group)| Ranked::new(&self.operations[position], position, group))
-            .collect();
+            .collect_vec();
         forced_order(&mut ranked)
             .map(drop)
             .map_err(|Inversion { earlier, later }| self.conflict(&[earlier, later]))

@@ -1,5 +1,6 @@
 //! Witness of a finding: the readable form of a conflict.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole, WitnessStep,
@@ -195,7 +196,7 @@ fn blocked_order(
             }
         }
     }
-    let order = stuck.order.iter().filter_map(|index| position(*index)).collect();
+    let order = stuck.order.iter().filter_map(|index| position(*index)).collect_vec();
     BlockedOrder { order, steps, refused }
 }
 
@@ -227,14 +228,14 @@ fn order(steps: Vec<(usize, String)>, shown: &[usize]) -> Vec<WitnessStep> {
         .filter_map(|(position, state)| {
             Some(WitnessStep { operation: place(position, shown)?, state })
         })
-        .collect()
+        .collect_vec()
 }
 
 fn refused(refused: &[(usize, String)], shown: &[usize]) -> Vec<(u16, String)> {
     refused
         .iter()
         .filter_map(|(position, why)| Some((place(*position, shown)?, why.clone())))
-        .collect()
+        .collect_vec()
 }
 
 /// Entries of the witness for the shown operations, each given by its call and its label.
@@ -257,5 +258,5 @@ fn operations(
         .into_iter()
         .zip(shown)
         .map(|((call, label), position)| entry(call, label, role(position)))
-        .collect()
+        .collect_vec()
 }

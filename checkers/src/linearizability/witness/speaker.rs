@@ -1,5 +1,6 @@
 //! Explanation of a conflict in the form *Let … Then … a contradiction*, as Elle prints it.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Nanos, TimeBase, Values, Witness};
 
 use super::evidence::{BlockedOrder, Evidence, Scene};
@@ -135,7 +136,7 @@ fn furthest(
     refused: &[(usize, String)],
     shown: &[usize],
 ) -> Vec<String> {
-    let names: Vec<_> = order.iter().filter_map(|position| name(*position, shown)).collect();
+    let names = order.iter().filter_map(|position| name(*position, shown)).collect_vec();
     let mut lines = vec![match names.len() {
         0 => format!("at first the state is {state};"),
         _ => {

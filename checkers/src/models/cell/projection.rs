@@ -4,6 +4,7 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::tokens::{TokenRule, token};
@@ -91,7 +92,7 @@ fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Vec<&'a Operat
     let mut found: Vec<(usize, &Operation)> = all
         .iter()
         .filter_map(|operation| Some((places.remove(&operation.call)?, operation)))
-        .collect();
+        .collect_vec();
     found.sort_on(|(place, _)| *place);
     found.into_iter().map(|(_, operation)| operation).collect()
 }

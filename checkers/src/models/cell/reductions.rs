@@ -3,6 +3,7 @@
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::anomaly::first_from_nowhere;
@@ -73,7 +74,7 @@ pub(crate) fn from_write(
             other.is_pending() || blind(other) || other.precedes(first) || first.precedes(other)
         });
     let kept: Vec<Operation> =
-        operations.iter().filter(|other| !other.precedes(first)).cloned().collect();
+        operations.iter().filter(|other| !other.precedes(first)).cloned().collect_vec();
     let kept = (allowed && kept.len() < operations.len()).then_some(kept);
     // A conflict in which no operation writes a value that was seen would be correct, but
     // misleading.
@@ -115,7 +116,7 @@ pub(crate) fn without_units(_: &Cell, operations: &[Operation], units: &[u64]) -
         }
         Some(reduced)
     };
-    operations.iter().filter_map(reduce).collect()
+    operations.iter().filter_map(reduce).collect_vec()
 }
 
 /// Two values each of which must come before the other: an operation on the first ended before one

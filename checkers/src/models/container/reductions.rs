@@ -3,6 +3,7 @@
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use super::normal::normalise;
@@ -44,7 +45,7 @@ fn units<D: Discipline>(_: &Container<D>, operations: &[Operation<D>]) -> Vec<u6
         .iter()
         .filter(|element| !drained.contains(element))
         .map(|element| unit::<D>(*element))
-        .collect()
+        .collect_vec()
 }
 
 /// Removes the operations that put in or returned only elements in `units`.
@@ -60,5 +61,5 @@ fn without_units<D: Discipline>(
         let elements = operation.elements();
         !elements.is_empty() && elements.iter().all(|element| units.contains(&unit::<D>(*element)))
     };
-    operations.iter().filter(|operation| !is_gone(operation)).cloned().collect()
+    operations.iter().filter(|operation| !is_gone(operation)).cloned().collect_vec()
 }

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{MicroOperation, MultiRegister};
@@ -112,7 +113,7 @@ pub(super) fn reductions<K: Data, V: Data>() -> Reductions<MultiRegister<K, V>> 
         },
         without: |_, operations, units| {
             let stays = |key: &K| units.binary_search(&unit(key)).is_err();
-            operations.iter().filter_map(|operation| projected(operation, stays)).collect()
+            operations.iter().filter_map(|operation| projected(operation, stays)).collect_vec()
         },
         drop_needless: |model, operations| drop(normalise(model, operations)),
         ..Reductions::default()
@@ -128,7 +129,7 @@ fn projected<K: Data, V: Data>(
     if let (Some(all), Some(seen)) = (&operation.output, &mut projected.output) {
         let reads = operation.input.iter().filter(|micro| !micro.is_write());
         let kept = reads.zip(all).filter(|(micro, _)| stays(micro.key()));
-        *seen = kept.map(|(_, value)| value.clone()).collect();
+        *seen = kept.map(|(_, value)| value.clone()).collect_vec();
     }
     projected.input.retain(|micro| stays(micro.key()));
     (!projected.input.is_empty()).then_some(projected)

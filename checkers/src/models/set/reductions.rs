@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::{Set, SetInput, SetOutput, saw};
@@ -190,7 +191,7 @@ pub(super) fn reductions<V: Data>() -> Reductions<Set<V>> {
                     operation.input.element().into_iter().chain(seen.into_iter().flatten())
                 })
                 .map(unit)
-                .collect();
+                .collect_vec();
             units.sort_ascending();
             units.dedup();
             units
@@ -201,7 +202,7 @@ pub(super) fn reductions<V: Data>() -> Reductions<Set<V>> {
                 .iter()
                 .filter(|operation| operation.input.element().is_none_or(stays))
                 .map(|operation| projected(operation, stays))
-                .collect()
+                .collect_vec()
         },
         drop_needless: |model, operations| drop(model.normalise(operations)),
         is_silent: |_, operation| {

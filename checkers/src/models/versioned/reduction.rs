@@ -2,6 +2,7 @@
 //! order.
 
 use tribunal_history::ValueId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::{Versioned, VersionedInput, VersionedOutput};
@@ -17,7 +18,7 @@ fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Option<Vec<&'a
     let mut found: Vec<(usize, &Operation)> = all
         .iter()
         .filter_map(|operation| Some((places.remove(&operation.call)?, operation)))
-        .collect();
+        .collect_vec();
     found.sort_on(|(place, _)| *place);
     (found.len() == conflict.len())
         .then(|| found.into_iter().map(|(_, original)| original).collect())

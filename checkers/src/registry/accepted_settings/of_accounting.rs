@@ -1,6 +1,7 @@
 //! Settings of the checkers that account for what is there in the end.
 
 use tribunal_history::Value;
+use tribunal_history::collect::CollectVec;
 
 use super::{
     AcceptedSettings, ELEMENTS, Make, NUMBER, Options, Parameter, SettingError, VALUE, begun, time,
@@ -128,8 +129,8 @@ fn bank(options: Options<'_>) -> Result<Bank, SettingError> {
 /// Parses names of accounts. A name that looks like a number stands for the number and for its
 /// text.
 fn accounts(text: &str) -> Option<Vec<Value>> {
-    let names: Vec<&str> = text.split(',').map(str::trim).collect();
+    let names: Vec<&str> = text.split(',').map(str::trim).collect_vec();
     let number = |name: &&str| name.parse().ok().map(Value::Int);
-    let all = names.iter().filter_map(number).chain(names.iter().map(Value::text)).collect();
+    let all = names.iter().filter_map(number).chain(names.iter().map(Value::text)).collect_vec();
     names.iter().all(|name| !name.is_empty()).then_some(all)
 }

@@ -19,6 +19,7 @@ mod worker;
 use std::net::Ipv4Addr;
 
 use tribunal_history::Link;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::routes::{Exit, Routes};
@@ -83,7 +84,7 @@ impl Impairments {
     /// Returns the reason. The previous packet faults are then in force again, unless the reason
     /// says otherwise.
     pub(super) fn set(&mut self, impairments: &[LinkImpairment]) -> Result<(), String> {
-        let before: Vec<_> = self.detours.iter().filter_map(|detour| detour.impairment).collect();
+        let before = self.detours.iter().filter_map(|detour| detour.impairment).collect_vec();
         self.apply(impairments).map_err(|error| match self.apply(&before) {
             Ok(()) => error,
             Err(again) => {

@@ -1,6 +1,7 @@
 //! Groups of commands in `--help` and in `tribunal help`.
 
 use clap::Command;
+use tribunal_history::collect::CollectVec;
 
 /// Titles of the groups, with their commands. The last group also has all other commands.
 const GROUPS: [(&str, &[&str]); 4] = [
@@ -18,7 +19,7 @@ pub(crate) fn command_groups(program: &Command) -> [(&'static str, Vec<(String, 
     };
     let mut groups = GROUPS.map(|(title, names)| {
         let commands = names.iter().filter_map(|name| program.find_subcommand(name));
-        (title, commands.map(described).collect::<Vec<_>>())
+        (title, commands.map(described).collect_vec())
     });
     let is_listed = |name| GROUPS.iter().any(|(_, names)| names.contains(&name));
     let others =

@@ -4,6 +4,8 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::Command;
 
+use tribunal_history::collect::CollectVec;
+
 /// Place of the file in a command.
 const PLACE: &str = "{}";
 
@@ -25,7 +27,7 @@ impl PeerCommand {
         let mut words = words(text)?.into_iter();
         let program = words.next().filter(|program| !program.contains(PLACE));
         let program = program.ok_or("the command names no program; write 'PROGRAM {}'")?;
-        let arguments: Vec<String> = words.collect();
+        let arguments: Vec<String> = words.collect_vec();
         if let Some(word) = arguments.iter().find(|it| it.contains(PLACE) && prefix(it).is_none()) {
             return Err(format!(
                 "{{}} is inside the word '{word}'; write it alone or as --flag={{}}, and for a \

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use tribunal_explore::{Step, Trail, messages};
 use tribunal_history::Nanos;
+use tribunal_history::collect::CollectVec;
 use tribunal_reports::{Steps, render_steps_html};
 use tribunal_runner::unstable::quoted;
 
@@ -21,15 +22,15 @@ pub(super) fn page(trail: &Trail, file: &Path) -> String {
         entry.nodes.iter().filter(|view| view.leads).map(move |view| (at, view.node))
     };
     let mut lines: Vec<String> =
-        summary::subject(&trail.setup()).lines().map(str::to_owned).collect();
+        summary::subject(&trail.setup()).lines().map(str::to_owned).collect_vec();
     lines.push(format!("Again: {} explore --replay {again}", output::program()));
     render_steps_html(&Steps {
         title: summary::violation(trail),
         lines,
         nodes: trail.nodes,
         messages: messages(trail).unwrap_or_default(),
-        happened: labels.collect(),
-        led: steps().flat_map(leads).collect(),
+        happened: labels.collect_vec(),
+        led: steps().flat_map(leads).collect_vec(),
         table: summary::table(trail),
     })
 }

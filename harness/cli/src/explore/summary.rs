@@ -1,6 +1,7 @@
 //! Texts for the results of an exploration.
 
 use tribunal_explore::{NodeView, Search, Setup, Stop, Trail, Walked};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::with_thousands;
 
 /// Cost of an exploration.
@@ -115,16 +116,16 @@ pub(super) fn violation(trail: &Trail) -> String {
 /// leader, the terms of its committed entries, `|`, the terms of its other entries, and `*` for
 /// each unsynced record.
 pub(super) fn table(trail: &Trail) -> String {
-    let cells = |nodes: &[NodeView]| nodes.iter().map(cell).collect::<Vec<_>>();
+    let cells = |nodes: &[NodeView]| nodes.iter().map(cell).collect_vec();
     let rows: Vec<Vec<String>> = std::iter::once(cells(&trail.start))
         .chain(trail.steps.iter().map(|entry| cells(&entry.nodes)))
-        .collect();
+        .collect_vec();
     let width = rows.iter().flatten().map(|cell| cell.chars().count()).max().unwrap_or(0).max(3);
     let line = |number: &str, cells: &[String], words: &str| {
-        let cells: Vec<String> = cells.iter().map(|cell| format!("{cell:width$}")).collect();
+        let cells: Vec<String> = cells.iter().map(|cell| format!("{cell:width$}")).collect_vec();
         format!("  {number:>4}  {}  {words}", cells.join("  ")).trim_end().to_owned()
     };
-    let heads: Vec<String> = trail.start.iter().map(|view| view.node.to_string()).collect();
+    let heads: Vec<String> = trail.start.iter().map(|view| view.node.to_string()).collect_vec();
     let mut lines = vec![line("", &heads, ""), line("0", &rows[0], "")];
     for (number, (entry, row)) in (1..).zip(trail.steps.iter().zip(&rows[1..])) {
         lines.push(line(&format!("{number}"), row, &entry.words));
@@ -139,7 +140,7 @@ fn cell(view: &NodeView) -> String {
     let length = log.len() as u64;
     // The commit index also counts compacted entries, which the log no longer contains.
     let committed = (*committed).min(length) as usize;
-    let terms = |terms: &[u64]| terms.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
+    let terms = |terms: &[u64]| terms.iter().map(u64::to_string).collect_vec().join(" ");
     let leads = if *leads { "L" } else { "" };
     let (kept, open) = (terms(&log[..committed]), terms(&log[committed..]));
     format!("{term}{leads} [{kept}|{open}]{}", "*".repeat(*unsynced))

@@ -1,5 +1,6 @@
 //! Pages of the manual: their topics, sections and links.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::suggest;
 
 use super::block::Block;
@@ -61,9 +62,9 @@ impl Page {
             Block::Heading { level, text } => Some((place, *level, anchor(text))),
             _ => None,
         });
-        let headings: Vec<_> = headings.collect();
+        let headings = headings.collect_vec();
         let Some((start, level, _)) = headings.iter().find(|it| it.2 == anchor(name)) else {
-            let known: Vec<_> = headings.iter().map(|it| it.2.as_str()).collect();
+            let known = headings.iter().map(|it| it.2.as_str()).collect_vec();
             return Err(suggest::unknown(&format!("section of {}", self.topic()), name, &known));
         };
         let next = headings.iter().find(|it| it.0 > *start && it.1 <= *level);
@@ -99,7 +100,7 @@ fn anchor(heading: &str) -> String {
 
 /// Path of `relative`, seen from the folder of the file `path`.
 fn beside(path: &str, relative: &str) -> String {
-    let mut parts: Vec<_> = path.split('/').collect();
+    let mut parts = path.split('/').collect_vec();
     parts.pop();
     for part in relative.split('/') {
         match part {

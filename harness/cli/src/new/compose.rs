@@ -17,6 +17,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::Value;
+use tribunal_history::collect::CollectVec;
 
 use super::language::{Language, PYTHON_PROGRAM};
 use crate::exit::{Exit, Failure};
@@ -125,16 +126,16 @@ impl Translation {
         };
         section(
             &format!("{name}/system.toml has these groups"),
-            self.groups.iter().map(group).collect(),
+            self.groups.iter().map(group).collect_vec(),
         );
         section(
             "Variables with a default are options now",
-            variables.options.iter().map(|it| self.option_line(it)).collect(),
+            variables.options.iter().map(|it| self.option_line(it)).collect_vec(),
         );
         let needed = variables.needed.iter().map(|it| format!("{}, as in {}", it.name, it.place));
-        section("These values may be secret, so export them before a run", needed.collect());
+        section("These values may be secret, so export them before a run", needed.collect_vec());
         let notes = notes.iter().map(|(note, subjects)| format!("{}: {note}", subjects.join(", ")));
-        section("Different from Compose", notes.collect());
+        section("Different from Compose", notes.collect_vec());
         let tasks = [
             format!("the client: make {name}/{client_file} speak the protocol of your service"),
             format!("the claim: check `workloads` and [[claim]] in {name}/system.toml"),
@@ -144,7 +145,7 @@ impl Translation {
             format!("Get the images with `{} build` or `pull`, and run", self.config.program);
         let build = language.build().map(|(build, _)| format!("(cd ./{name} && {build})"));
         let run = format!("{} run --system ./{name}", output::program());
-        section(&title, build.into_iter().chain([run]).collect());
+        section(&title, build.into_iter().chain([run]).collect_vec());
         lines
     }
 
@@ -167,7 +168,7 @@ fn chosen_services<'a>(
     without: &[String],
 ) -> Result<Vec<(&'a str, &'a Value)>, Failure> {
     let mut services = entries(&config.resolved["services"]);
-    let names: Vec<_> = services.iter().map(|it| it.0).collect();
+    let names = services.iter().map(|it| it.0).collect_vec();
     if let Some(name) = without.iter().find(|it| !names.contains(&it.as_str())) {
         let help = format!("name some of: {}", names.join(", "));
         return Err(Failure::new(Exit::Usage, format!("there is no service '{name}'"), help));

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_runner::ClusterKind;
 use tribunal_runner::unstable::keys::{Key, Kind};
@@ -70,7 +71,7 @@ impl ProjectFile {
         let mut source = Source {
             path,
             has_folders: false,
-            line_ends: text.match_indices('\n').map(|it| it.0).collect(),
+            line_ends: text.match_indices('\n').map(|it| it.0).collect_vec(),
         };
         let table = DeTable::parse(text).map_err(|error| {
             let failure =
@@ -135,7 +136,7 @@ impl ProjectFile {
     }
 
     fn named(&self, name: &str) -> Result<&Profile, Failure> {
-        let names = || self.profiles.iter().map(|it| it.name.as_str()).collect::<Vec<_>>();
+        let names = || self.profiles.iter().map(|it| it.name.as_str()).collect_vec();
         let found = self.profiles.iter().find(|profile| profile.name == name);
         found.ok_or_else(|| suggest::unknown("profile", name, &names()))
     }
@@ -175,7 +176,7 @@ impl Source<'_> {
             return Err(self.at(&value.span(), usage(message, help)));
         }
         let mut profile = Profile { name: name.to_owned(), inherits: None, entries: Vec::new() };
-        let mut pairs: Vec<_> = table.iter().collect();
+        let mut pairs = table.iter().collect_vec();
         pairs.sort_on_cached(|(key, _)| key.span().start);
         let mut seen: Vec<(String, &str)> = Vec::new();
         for (written, value) in pairs {
@@ -225,7 +226,7 @@ impl Source<'_> {
         };
         let entries = entries?;
         if entries.is_empty() || key.kind == Kind::Names {
-            let names: Vec<String> = entries.into_iter().map(|entry| entry.value).collect();
+            let names: Vec<String> = entries.into_iter().map(|entry| entry.value).collect_vec();
             let is_none = names.is_empty() && key.name == "nemesis";
             return Ok(vec![entry(if is_none { "none".into() } else { names.join(",") }, value)]);
         }

@@ -3,6 +3,8 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
+use tribunal_history::collect::CollectVec;
+
 use super::ProjectArgs;
 use crate::exit::{Failure, usage};
 
@@ -67,7 +69,7 @@ pub(super) fn command_beside(file: &Path, command: &str) -> String {
         let is_path = if position == 0 { word.contains('/') } else { Path::new(&path).exists() };
         if is_path { path } else { word.to_owned() }
     };
-    command.split_whitespace().enumerate().map(word).collect::<Vec<_>>().join(" ")
+    command.split_whitespace().enumerate().map(word).collect_vec().join(" ")
 }
 
 #[cfg(test)]

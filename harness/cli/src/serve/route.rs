@@ -2,6 +2,7 @@
 //!
 //! A stored file has its path in the store as its address, so links between stored pages work.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_reports::store_pages::percent_decoded;
 use tribunal_runner::unstable::is_campaign_result;
 
@@ -42,7 +43,7 @@ impl Route {
     pub(super) fn of(path: &str) -> Option<Route> {
         let names: Vec<String> =
             path.strip_prefix('/')?.split('/').map(percent_decoded).collect::<Option<_>>()?;
-        let names: Vec<&str> = names.iter().map(String::as_str).collect();
+        let names: Vec<&str> = names.iter().map(String::as_str).collect_vec();
         let (last, folders) = names.split_last()?;
         let is_name = |name: &&str| !name.starts_with('.') && !name.contains(['/', '\0']);
         if !names.iter().all(is_name) || folders.contains(&"") {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{ClockKind, Fault, FaultId, FaultKind, Link, NodeId};
 
@@ -121,7 +122,7 @@ impl ActiveFaults {
             .iter()
             .map(|clock| self.clock(node, *clock))
             .filter(|clock| clock.offset_ns != 0 || clock.ppm != 0)
-            .collect()
+            .collect_vec()
     }
 }
 
@@ -162,6 +163,6 @@ impl Touched {
                 (from != to).then_some(Transition::Clock { node: *node, from, to })
             })
         });
-        links.chain(nodes).chain(clocks).collect()
+        links.chain(nodes).chain(clocks).collect_vec()
     }
 }

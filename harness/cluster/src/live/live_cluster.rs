@@ -10,6 +10,7 @@ use tokio::join;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Action, Check, Fault, FaultAim, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState,
@@ -217,11 +218,11 @@ impl<H: Host> LiveCluster<H> {
             running.request_install(&fault, &transitions, &self.active_faults(), at_latest);
         let collected = collect(requests, deadline);
         let active_faults = Arc::clone(&self.active_faults);
-        let supervisors: Vec<_> = running
+        let supervisors = running
             .supervisors
             .iter()
             .map(|(node, supervisor)| (*node, supervisor.requests.clone()))
-            .collect();
+            .collect_vec();
         tasks::spawn(async move {
             let parts = collected.await;
             let effective = parts.iter().all(NodeOutcome::has_no_effect).then_some(false);
@@ -306,7 +307,7 @@ impl<H: Host> LiveCluster<H> {
             status: Arc::clone(&supervisor.status),
             faults: Arc::clone(&self.active_faults),
         });
-        let nodes = nodes.collect();
+        let nodes = nodes.collect_vec();
         let (by, driver_events) = (self.before(by, REPORT_MARGIN), running.driver_events.clone());
         tasks::spawn(async move {
             let _ = driver_events.send(DriverEvent::Roles(observe::roles(nodes, by).await));
@@ -321,7 +322,7 @@ impl<H: Host> LiveCluster<H> {
             .supervisors
             .iter()
             .map(|(node, supervisor)| Pending::Requested(*node, supervisor.send(kind.clone(), by)))
-            .collect();
+            .collect_vec();
         collect(requests, by + SUPERVISOR_MARGIN).await
     }
 
@@ -333,7 +334,7 @@ impl<H: Host> LiveCluster<H> {
 
     async fn release_all(&mut self) -> HostState {
         self.aimed.cancel().await;
-        let ids: Vec<FaultId> = self.active_faults().active().map(|fault| fault.id).collect();
+        let ids: Vec<FaultId> = self.active_faults().active().map(|fault| fault.id).collect_vec();
         for id in ids {
             self.active_faults().heal(id);
         }
@@ -346,7 +347,7 @@ impl<H: Host> LiveCluster<H> {
             Injection::Indeterminate(reason) => Some(reason),
             Injection::Installed(_) | Injection::Skipped(_) => None,
         };
-        let mut left: Vec<String> = parts.into_iter().filter_map(unsure).collect();
+        let mut left: Vec<String> = parts.into_iter().filter_map(unsure).collect_vec();
         if let Some(cleared) = cleared {
             left.extend(links_answer(by + SUPERVISOR_MARGIN, cleared).await.err());
         }
@@ -388,7 +389,7 @@ async fn links_answer<T>(
 /// then removes their processes.
 async fn end_supervisors(supervisors: SortedMap<NodeId, SupervisorHandle>, by: Instant) {
     // This drops all request channels, which ends the supervisors in parallel.
-    let mut tasks: Vec<_> = supervisors.into_values().map(|supervisor| supervisor.task).collect();
+    let mut tasks = supervisors.into_values().map(|supervisor| supervisor.task).collect_vec();
     if timeout_at(by, join_all(&mut tasks)).await.is_ok() {
         return;
     }
@@ -489,7 +490,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn losses(&self) -> BoxFuture<'_, Vec<Loss>> {
-        let looks: Vec<_> = self.machines.iter().map(|it| it.order(Order::Look)).collect();
+        let looks = self.machines.iter().map(|it| it.order(Order::Look)).collect_vec();
         let losses = self.host.losses();
         Box::pin(async {
             for look in looks {
@@ -513,7 +514,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn obstacles(&self) -> Vec<Check> {
-        self.host.obstacles().into_iter().chain(unfollowed_calls(&self.machines)).collect()
+        self.host.obstacles().into_iter().chain(unfollowed_calls(&self.machines)).collect_vec()
     }
 
     fn has_idle_links(&self) -> bool {

@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use base64::Engine as _;
@@ -116,7 +117,7 @@ impl std::fmt::Debug for Secrets {
 
 impl Pattern {
     fn new(text: &str, is_secret: bool) -> Pattern {
-        Pattern { characters: text.chars().map(spellings).collect(), is_secret }
+        Pattern { characters: text.chars().map(spellings).collect_vec(), is_secret }
     }
 
     fn compare(&self, bytes: &[u8]) -> Comparison {

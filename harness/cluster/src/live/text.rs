@@ -1,6 +1,7 @@
 //! Text for evidence, shared by all clusters.
 
 use tribunal_history::Link;
+use tribunal_history::collect::CollectVec;
 
 /// Maximum number of links listed by name. For further links only their number is given.
 const NAMED_MAX: usize = 8;
@@ -8,7 +9,7 @@ const NAMED_MAX: usize = 8;
 /// Lists links by name: `2 links: n1→n2, n2→n1`.
 pub fn named_links(links: &[Link]) -> String {
     let count = quantity(links.len() as u64, "link");
-    let mut names: Vec<_> = links.iter().take(NAMED_MAX).map(Link::to_string).collect();
+    let mut names = links.iter().take(NAMED_MAX).map(Link::to_string).collect_vec();
     if links.len() > NAMED_MAX {
         names.push(format!("and {} more", links.len() - NAMED_MAX));
     }

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use tokio::sync::{Notify, mpsc};
 use tokio::time::{Instant, timeout_at};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Link, LinkEnd, Nanos, NodeId, Seed};
 
 use super::envelope::Envelope;
@@ -111,7 +112,7 @@ impl Router {
     /// Clears the faults of all links.
     pub(super) fn clear(&self) {
         let clear = |link: &Link| (*link, LinkState::default());
-        let changes: Vec<_> = self.state().links.keys().map(clear).collect();
+        let changes = self.state().links.keys().map(clear).collect_vec();
         self.set(&changes);
     }
 

@@ -7,6 +7,7 @@ use futures_util::future::{join_all, select_all};
 use nix::sys::signal::Signal;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
+use tribunal_history::collect::CollectVec;
 
 use super::launch::{Launched, ProcessLauncher, STATE_CHECK_INTERVAL};
 use super::offspring::{Offspring, signal_for};
@@ -44,7 +45,7 @@ impl NodeProcesses {
     /// Started processes whose end is the end of the node.
     fn watched(&mut self) -> Vec<&mut Launched> {
         let all = self.started.iter_mut().enumerate();
-        all.filter(|(position, _)| !self.killed.contains(position)).map(|(_, it)| it).collect()
+        all.filter(|(position, _)| !self.killed.contains(position)).map(|(_, it)| it).collect_vec()
     }
 
     /// Kills the other processes of the node after one has ended.
@@ -61,12 +62,12 @@ impl NodeProcesses {
 
 impl NodeProcess for NodeProcesses {
     fn name(&self) -> String {
-        let names: Vec<_> = self.started.iter().map(NodeProcess::name).collect();
+        let names = self.started.iter().map(NodeProcess::name).collect_vec();
         names.join(", ")
     }
 
     fn ready(&self) -> BoxFuture<'static, ()> {
-        let all: Vec<_> = self.started.iter().map(NodeProcess::ready).collect();
+        let all = self.started.iter().map(NodeProcess::ready).collect_vec();
         Box::pin(async move {
             join_all(all).await;
         })
@@ -171,7 +172,7 @@ impl NodeProcess for NodeProcesses {
     }
 
     fn lines_so_far(&self) -> String {
-        let lines: Vec<_> = self.started.iter().map(Launched::either_tail).collect();
+        let lines = self.started.iter().map(Launched::either_tail).collect_vec();
         lines.join("\n").trim().to_owned()
     }
 

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use nix::fcntl::OFlag;
 use tribunal_history::Random;
+use tribunal_history::collect::CollectVec;
 
 use super::Stored;
 use super::backing::{open_below, read};
@@ -172,7 +173,8 @@ impl Stored {
         if is_zero(&bytes) {
             return Ok(None);
         }
-        let used: Vec<(u64, u8)> = (start..).zip(bytes).filter(|(_, byte)| *byte != 0).collect();
+        let used: Vec<(u64, u8)> =
+            (start..).zip(bytes).filter(|(_, byte)| *byte != 0).collect_vec();
         let Some(&(offset, old)) = random.pick(&used) else { return Ok(None) };
         let (repairs, path) = (&mut stored.metadata.repairs, path.display());
         let line = if damage == Damage::Truncate {

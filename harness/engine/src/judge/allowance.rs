@@ -1,5 +1,6 @@
 //! Decides whether a claim allows a violation.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Claim, ClaimLevel, FaultFamily, FaultProfile, Finding, Nanos, Promise, Record, TestFile,
 };
@@ -56,7 +57,7 @@ impl<'a> Allowance<'a> {
                 Allowance::NotPromised(first)
             }
             _ => Allowance::Listed(
-                of_data.into_iter().chain([first_of(Aspect::Time)]).flatten().collect(),
+                of_data.into_iter().chain([first_of(Aspect::Time)]).flatten().collect_vec(),
             ),
         }
     }

@@ -4,6 +4,7 @@
 //! the checker also judges the record up to each fault that ends a level of the claim.
 
 use tribunal_checkers::{Budget, Checker};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Claim, EventKind, Finding, Function, History, Nanos, Promise, Record, ValueId, Verdict,
@@ -115,7 +116,8 @@ impl EarlierSearch<'_> {
 
     /// Beginnings of the faults after which the claim allows a further anomaly of the checker.
     fn weakenings(&self) -> Vec<Nanos> {
-        let mut times: Vec<Nanos> = self.record.faults.iter().filter_map(|it| it.begun).collect();
+        let mut times: Vec<Nanos> =
+            self.record.faults.iter().filter_map(|it| it.begun).collect_vec();
         times.sort_ascending();
         // Faults only add up, so a level that has ended never applies again.
         let end_of = |level: usize| {
@@ -125,7 +127,7 @@ impl EarlierSearch<'_> {
             };
             times.get(times.partition_point(covers)).copied()
         };
-        let mut ends: Vec<Nanos> = (0..self.claim.rungs.len()).filter_map(end_of).collect();
+        let mut ends: Vec<Nanos> = (0..self.claim.rungs.len()).filter_map(end_of).collect_vec();
         ends.sort_ascending();
         ends.dedup();
         ends.retain(|end| {

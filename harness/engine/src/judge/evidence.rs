@@ -1,6 +1,7 @@
 //! Judges a finished run by all its evidence.
 
 use tribunal_checkers::Budget;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Cost, Finding, Record, RunState, Trial, Verdict};
 use tribunal_systems::RIGHTS;
 
@@ -50,9 +51,9 @@ pub fn judge_run(
                 .filter(|it| GateKind::of(it) == GateKind::Service)
                 .for_each(|it| it.passed = None);
         }
-        trial.findings = checked.findings.into_iter().chain(observed.findings).collect();
+        trial.findings = checked.findings.into_iter().chain(observed.findings).collect_vec();
         trial.gates.push(obligations.gate(record, evidence.stall, &mut trial.findings, budget));
-        trial.expected = checked.expected.into_iter().chain(observed.expected).collect();
+        trial.expected = checked.expected.into_iter().chain(observed.expected).collect_vec();
         let expected = trial.expected.iter().map(|expected| &expected.finding);
         let defect = checker_defect(trial.findings.iter().chain(expected), evidence.alarm.as_ref());
         trial.findings.extend(defect);
@@ -80,7 +81,7 @@ fn checker_defect<'a>(
     online_violation: Option<&OnlineViolation>,
 ) -> Option<Finding> {
     let OnlineViolation { checker, event, words, time } = online_violation?;
-    let findings: Vec<_> = findings.into_iter().collect();
+    let findings = findings.into_iter().collect_vec();
     let has_run = findings.iter().any(|one| one.checker == *checker);
     let confirms =
         |one: &Finding| (one.checker == *checker || !has_run) && one.verdict != Verdict::Valid;

@@ -1,5 +1,6 @@
 //! Gate of the claim, and the kinds of gates that the verdict treats specially.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Claim, FaultFamily, FaultProfile, Nanos, Record, TestFile, Trial};
 
 /// Name in `run.json` of the gate that checks the faults against the system's claim.
@@ -104,6 +105,6 @@ pub(super) fn stall_gate(stall: Nanos) -> Check {
 fn outside(claim: &Claim, families: &[FaultFamily]) -> Vec<FaultFamily> {
     let widest = claim.rungs.iter().map(|rung| &rung.faults).max_by_key(|all| all.len());
     let is_outside = |family: &FaultFamily| !widest.is_some_and(|all| all.contains(family));
-    let outside: Vec<_> = families.iter().copied().filter(is_outside).collect();
+    let outside = families.iter().copied().filter(is_outside).collect_vec();
     if outside.is_empty() { families.to_vec() } else { outside }
 }

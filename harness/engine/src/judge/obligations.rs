@@ -6,6 +6,7 @@ mod prefix_monitor;
 mod prefix_tests;
 
 use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Check, Claim, ClaimLevel, ExpectedViolation, FaultFamily, FaultProfile, Finding, Nanos, Object,
     Promise, Record, TestFile, Verdict,
@@ -72,7 +73,7 @@ impl Obligations {
         let of_promise = |promise| Some((Some(promise), workload.checker(promise, report_delay)?));
         let [no_crash, one_leader] = Workload::node_checkers();
         let of_nodes = [(None, no_crash), (of_leaders, one_leader)];
-        let checkers = others.filter_map(of_promise).chain(of_nodes).collect();
+        let checkers = others.filter_map(of_promise).chain(of_nodes).collect_vec();
         Obligations { claim, faults, is_planted: false, test: TestFile::default(), checkers }
     }
 
@@ -136,14 +137,14 @@ impl Obligations {
 
     /// The checkers: those of the promises, strongest first, then those of the nodes.
     pub fn into_checkers(self) -> Vec<Box<dyn Checker>> {
-        self.checkers.into_iter().map(|(_, checker)| checker).collect()
+        self.checkers.into_iter().map(|(_, checker)| checker).collect_vec()
     }
 
     /// Monitors of the checkers whose every violation is a bug. An expected violation must not end
     /// the load.
     pub fn monitors(&self) -> Vec<Box<dyn Monitor>> {
         let binding = self.checkers.iter().filter(|(promise, it)| self.is_binding(*promise, &**it));
-        binding.filter_map(|(_, checker)| checker.monitor()).collect()
+        binding.filter_map(|(_, checker)| checker.monitor()).collect_vec()
     }
 
     /// Monitor that runs the checkers on the record so far, at growing intervals. It reports only

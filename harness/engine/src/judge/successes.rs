@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Event, EventKind, Function, History, Value, ValueId, Values};
 
 /// Ways in which an operation uses its object.
@@ -83,7 +84,7 @@ pub fn success_gates(history: &History) -> Vec<Check> {
     // One read without an answer leaves a history of writes, like one in which no read was tried.
     let lacks_reads = !has_read && (tried[1] > 1 || has_failed_read);
     let gates = [(lacks_writes, "writes", tried[0]), (lacks_reads, "reads", tried[1])];
-    gates.into_iter().filter(|it| it.0).map(|(_, what, tried)| gate(what, tried)).collect()
+    gates.into_iter().filter(|it| it.0).map(|(_, what, tried)| gate(what, tried)).collect_vec()
 }
 
 /// Whether a write has an unknown outcome, and a read shows that something was written.

@@ -6,6 +6,7 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tribunal_cluster::DriverEvent;
 use tribunal_cluster::tasks;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Nanos, NodeId, OpId, Operation, ProcessId};
 use tribunal_systems::{ClientSecurity, ClientSetUp, UnauthorizedClient};
 
@@ -28,7 +29,7 @@ impl Driver {
             return;
         };
         let serving = self.run.topology().serving().into_iter();
-        let nodes = serving.map(|node| (node, self.endpoint(node))).collect();
+        let nodes = serving.map(|node| (node, self.endpoint(node))).collect_vec();
         let preparing = callers.prepare(ClientSetUp { nodes, folder: self.folder.clone() });
         tasks::spawn(async move {
             let late = |_| Err("they did not get ready in time".to_owned());
@@ -88,12 +89,13 @@ impl Driver {
         let Access::Client(_, ClientSecurity { unauthorized, .. }) = &self.access else {
             return Vec::new();
         };
-        let nodes = || NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect();
+        let nodes =
+            || NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect_vec();
         let start = |client: &UnauthorizedClient| {
             let mut ended = ended.subscribe();
             tokio::spawn(client.clone().run(nodes(), async move { ended.changed().await }))
         };
-        unauthorized.iter().map(start).collect()
+        unauthorized.iter().map(start).collect_vec()
     }
 
     pub(super) fn endpoint(&self, node: NodeId) -> SocketAddr {

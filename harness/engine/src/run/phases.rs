@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 
 use tribunal_cluster::Command;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     ErrorClass, Function, Nanos, NodeId, NodeState, Object, Operation, Outcome, Phase, PhaseSpan,
@@ -209,7 +210,7 @@ impl Run {
             self.threads.begin(now);
         } else if now >= self.phases.deadline {
             let missing = self.starting_nodes().into_iter().filter(|node| !is_ready(node));
-            let missing: Vec<_> = missing.map(|node| node.to_string()).collect();
+            let missing = missing.map(|node| node.to_string()).collect_vec();
             let names = missing.join(", ");
             self.fail(now, format!("{names} not ready within {}", self.set_up.start_timeout), out);
         }
@@ -233,7 +234,7 @@ impl Run {
     /// Nodes that start in the set-up.
     pub(crate) fn starting_nodes(&self) -> Vec<NodeId> {
         let absent = self.faults.absent_from_start();
-        NodeId::all(self.plan.nodes).filter(|node| !absent.contains(node)).collect()
+        NodeId::all(self.plan.nodes).filter(|node| !absent.contains(node)).collect_vec()
     }
 
     fn load(&mut self, now: Nanos, out: &mut Vec<Command>) {
@@ -302,7 +303,7 @@ impl Run {
     /// Reads from the nodes until a read of each node has ended `ok` and, with
     /// [`super::RunOptions::must_agree`], until their answers agree. Stops at the recovery limit.
     fn recover(&mut self, now: Nanos, out: &mut Vec<Command>) {
-        let mut missing: Vec<NodeId> = self.silent_nodes().collect();
+        let mut missing: Vec<NodeId> = self.silent_nodes().collect_vec();
         // Otherwise one silent node would make the first answers of all others final.
         let rereads_early = self.live.is_some() && !self.generator.limits_final_reads();
         if missing.is_empty() && self.generator.limits_final_reads() {
@@ -311,7 +312,7 @@ impl Run {
             {
                 self.phases.recovered.clear();
                 self.phases.probe_at = at;
-                missing = self.silent_nodes().collect();
+                missing = self.silent_nodes().collect_vec();
             }
         } else if (missing.is_empty() || rereads_early) && !self.last_answers.agree() {
             let departed = self.faults.departed();

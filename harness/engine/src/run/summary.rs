@@ -4,6 +4,7 @@ mod fault_gates;
 mod live_gates;
 
 use tribunal_cluster::launching::Loss;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Check, ExitRecord, FaultProfile, Function, Nanos, NodeId, Outcome, PhaseSpan,
@@ -132,7 +133,7 @@ impl RunSummary {
         let Some(first) = losses.iter().min_by_key(|loss| loss.time) else { return };
         let mut error = format!("{}: {}", first.node, first.text);
         let others = losses.iter().filter(|loss| loss.node != first.node);
-        let others: Vec<String> = others.map(|loss| loss.node.to_string()).collect();
+        let others: Vec<String> = others.map(|loss| loss.node.to_string()).collect_vec();
         if !others.is_empty() {
             error.push_str(&format!("; also lost: {}", others.join(", ")));
         }
@@ -200,12 +201,12 @@ impl Run {
 
     fn functions_gate(&self) -> Check {
         let count = |function: &Function| self.gates.succeeded.get(function).copied().unwrap_or(0);
-        let figures: Vec<_> = self
+        let figures = self
             .gates
             .required
             .iter()
             .map(|function| format!("{function} {}", count(function)))
-            .collect();
+            .collect_vec();
         Check {
             name: "ok of every kind".into(),
             passed: Some(self.gates.lacking().is_none()),
@@ -239,13 +240,13 @@ impl Run {
             && !self.interrupted
             && self.harness_error.is_none()
             && !self.threads.is_scripted();
-        if was_waited_for { self.silent_nodes().collect() } else { Vec::new() }
+        if was_waited_for { self.silent_nodes().collect_vec() } else { Vec::new() }
     }
 
     fn recovery_gate(&self) -> Check {
         let recovered = &self.phases.recovered;
-        let missing: Vec<_> = self.silent_nodes().map(|node| node.to_string()).collect();
-        let victims: Vec<_> = self.faults.disk_victims.iter().map(NodeId::to_string).collect();
+        let missing = self.silent_nodes().map(|node| node.to_string()).collect_vec();
+        let victims = self.faults.disk_victims.iter().map(NodeId::to_string).collect_vec();
         let healed = self.phases.healed_at;
         let slowest = recovered.values().max().zip(healed).map(|(last, healed)| *last - healed);
         let figure = match (missing.is_empty(), slowest) {

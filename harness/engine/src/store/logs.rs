@@ -5,6 +5,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultRecord, LogExcerpt, LogMatch, Nanos, NodeId};
 
 use super::RunFolder;
@@ -33,7 +34,7 @@ impl RunFolder {
     /// Texts that indicate a crash in the logs of this run's nodes.
     pub(crate) fn fatal_texts(&self) -> Vec<String> {
         let named = self.trial().ok().and_then(|trial| trial.fatal_texts);
-        named.unwrap_or_else(|| FATAL_TEXTS.iter().map(|text| (*text).to_owned()).collect())
+        named.unwrap_or_else(|| FATAL_TEXTS.iter().map(|text| (*text).to_owned()).collect_vec())
     }
 
     /// As [`log_matches`], without the lines that a node logged after a fault harmed its disk.

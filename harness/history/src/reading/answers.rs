@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use foldhash::fast::FixedState;
 
 use super::steps::are_steps;
+use crate::collect::CollectVec;
 use crate::history::ByProcess;
 use crate::{Completion, EventKind, Function, History, Value, ValueId, Values};
 
@@ -127,7 +128,7 @@ pub fn fill_in_elements(history: &mut History) {
     };
     let is_chosen =
         |it: &Answer| it.argument.is_nil() && !is_acknowledgement(it.value, history.values());
-    let chosen: Vec<Answer> = answers_of(history, adds).filter(is_chosen).collect();
+    let chosen: Vec<Answer> = answers_of(history, adds).filter(is_chosen).collect_vec();
     replace_arguments(&chosen, history);
 }
 

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::times::TimeField;
+use crate::collect::CollectVec;
 use crate::{
     ClockKind, DiskFault, FaultFamily, LinkHeal, Nanos, NodeId, PacketFault, PartitionShape,
     PlannedFault, PlannedKind,
@@ -145,7 +146,7 @@ fn number(text: &str, name: &str) -> Option<i64> {
 
 /// Nodes that a text names in Tribunal's form (`n1`), without duplicates.
 pub(super) fn nodes(text: &str) -> Vec<NodeId> {
-    let mut nodes: Vec<NodeId> = words(text).filter_map(|word| word.parse().ok()).collect();
+    let mut nodes: Vec<NodeId> = words(text).filter_map(|word| word.parse().ok()).collect_vec();
     nodes.sort_unstable();
     nodes.dedup();
     nodes

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Format, KeysInValues, Packing};
+use crate::collect::CollectVec;
 use crate::with_thousands;
 
 /// Maximum number of process names to list.
@@ -106,7 +107,7 @@ impl Notes {
         let events = events + 2 * self.dropped as usize;
         // The invocations that the reader added are no entries of the file.
         let events = if self.has_only_completions { events / 2 } else { events };
-        let names: Vec<_> = self.other_names.iter().map(String::as_str).collect();
+        let names = self.other_names.iter().map(String::as_str).collect_vec();
         let ignored = format!("of other processes ({}) ignored", names.join(", "));
         let in_part = |count: u64| if count < events as u64 { count } else { 0 };
         let (entry, line) = (("entry", "entries"), ("line", "lines"));
@@ -121,11 +122,11 @@ impl Notes {
             (self.resumed, time, "a process continued after an info"),
         ];
         let counters = counters.into_iter().filter(|(count, ..)| *count > 0);
-        let mut lines: Vec<_> = counters
+        let mut lines = counters
             .map(|(count, (one, many), text)| {
                 format!("{} {} {text}", with_thousands(count), if count == 1 { one } else { many })
             })
-            .collect();
+            .collect_vec();
         if events > 0 && self.times_missing >= events as u64 {
             lines.push("no times in the file: line or event numbers are shown instead".into());
         }

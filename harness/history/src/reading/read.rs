@@ -16,6 +16,7 @@ use super::{
     Answers, Format, KeysInValues, Notes, PartJudge, ReadError, ReadOptions, Written,
     fill_in_elements, split_keys,
 };
+use crate::collect::CollectVec;
 use crate::{FaultRecord, History};
 
 /// A history with the reader's observations.
@@ -184,7 +185,7 @@ fn assemble(
             None if source.zeros() > 0 => return Err(ReadError::Unknown(ZERO_BYTES)),
             None => {
                 return Err(ReadError::Empty {
-                    warnings: unpacking.warning().into_iter().collect(),
+                    warnings: unpacking.warning().into_iter().collect_vec(),
                 });
             }
         },

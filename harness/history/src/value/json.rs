@@ -8,6 +8,7 @@ use std::fmt::{self, Write};
 use serde::de::IgnoredAny;
 
 use super::Value;
+use crate::collect::CollectVec;
 use crate::reading::number::{Number, parse_json};
 use crate::sorted::SortedMap;
 
@@ -42,7 +43,7 @@ impl Value {
     pub fn object(fields: &[(&str, Value)]) -> Value {
         let sorted: SortedMap<&str, &Value> = fields.iter().map(|(name, it)| (*name, it)).collect();
         let members = sorted.into_iter().flat_map(|(name, it)| [Value::text(name), it.clone()]);
-        marked(OBJECT, members.collect())
+        marked(OBJECT, members.collect_vec())
     }
 
     /// JSON array.
@@ -78,7 +79,7 @@ impl Value {
         let (pairs, []) = members.as_chunks() else { return None };
         let names: Vec<String> = pairs.iter().map(name).collect::<Option<_>>()?;
         let fields = names.iter().zip(pairs).map(|(name, [_, value])| (&**name, value.clone()));
-        Some(Value::object(&fields.collect::<Vec<_>>()))
+        Some(Value::object(&fields.collect_vec()))
     }
 
     /// Fields of a JSON object, sorted by name; none for any other value.

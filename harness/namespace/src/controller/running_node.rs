@@ -13,6 +13,7 @@ use tokio::net::UnixStream;
 use tokio::time::{Instant, sleep};
 use tribunal_cluster::launching::{ProcessOutput, end_of, signal_for};
 use tribunal_cluster::{BoxFuture, End, NodeOutage, NodeProcess, quantity};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, NodeId};
 
 use super::InitParent;
@@ -112,7 +113,7 @@ impl NodeProcess for RunningNode {
     }
 
     fn ready(&self) -> BoxFuture<'static, ()> {
-        let all: Vec<_> = self.outputs.iter().map(ProcessOutput::ready).collect();
+        let all = self.outputs.iter().map(ProcessOutput::ready).collect_vec();
         Box::pin(async move {
             join_all(all).await;
         })
@@ -225,7 +226,7 @@ impl NodeProcess for RunningNode {
     }
 
     fn lines_so_far(&self) -> String {
-        let lines: Vec<_> = self.outputs.iter().map(ProcessOutput::either_tail).collect();
+        let lines = self.outputs.iter().map(ProcessOutput::either_tail).collect_vec();
         lines.join("\n").trim().to_owned()
     }
 

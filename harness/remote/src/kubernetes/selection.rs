@@ -5,6 +5,7 @@ use std::net::IpAddr;
 use serde_json::Value;
 use tribunal_cluster::ClusterError;
 use tribunal_history::NodeId;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::kubectl::{Kubectl, plain, refusal};
@@ -85,12 +86,12 @@ impl Selection {
             return refuse(&what, "add a label that only the pods of one StatefulSet have");
         }
         if let Some(nodes) = nodes.filter(|it| usize::from(*it) != pods.len()) {
-            let names = pods.iter().map(Pod::name).collect::<Vec<_>>().join(", ");
+            let names = pods.iter().map(Pod::name).collect_vec().join(", ");
             let what = format!("{} pods, but the run has {nodes} nodes: {names}", pods.len());
             return refuse(&what, "if these are the right pods, give their number with --nodes");
         }
-        let names: Vec<_> =
-            list(&first.0, "/spec/containers").iter().map(|it| text(it, "/name")).collect();
+        let names =
+            list(&first.0, "/spec/containers").iter().map(|it| text(it, "/name")).collect_vec();
         let container = match (self.container.as_deref(), &names[..]) {
             (Some(name), _) if names.contains(&name) => name,
             (None, [only]) => only,

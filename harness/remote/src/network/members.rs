@@ -11,6 +11,7 @@ use tribunal_cluster::private_network::{Dialler, Gateway};
 use tribunal_docker::agent_client::AgentState;
 use tribunal_docker::protocol::{LinkFigures, Path, Wanted};
 use tribunal_docker::shared::{LinkAgent, Scope, add_up};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::line::Line;
@@ -53,7 +54,7 @@ impl Faults {
         let mut sum = SortedMap::new();
         add_up(&mut sum, &self.past);
         add_up(&mut sum, &self.latest);
-        sum.into_values().collect()
+        sum.into_values().collect_vec()
     }
 }
 
@@ -74,12 +75,12 @@ pub(super) fn own_addresses(all: &[Member], member: &Member) -> Vec<IpAddr> {
         .iter()
         .filter(|it| **it == member.current || holders(*it) == 1)
         .copied()
-        .collect()
+        .collect_vec()
 }
 
 pub(super) fn scope(all: &[Member], slot: usize) -> Scope {
     let peers = all.iter().filter(|it| it.first != all[slot].first);
-    let peers = peers.map(|it| (it.first, own_addresses(all, it))).collect();
+    let peers = peers.map(|it| (it.first, own_addresses(all, it))).collect_vec();
     Scope { peers, client_ports: all[slot].client_ports.clone() }
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use futures_util::future::join_all;
 use tokio::sync::Semaphore;
 use tribunal_cluster::{BoxFuture, CleanReport};
+use tribunal_history::collect::CollectVec;
 
 use super::client::Client;
 use super::host::peer_address;
@@ -151,7 +152,7 @@ impl SshHosts {
                 remedy,
             })
         };
-        let problems: Vec<Problem> = lines.iter().filter_map(problem).collect();
+        let problems: Vec<Problem> = lines.iter().filter_map(problem).collect_vec();
         if problems.is_empty() { Ok(lines) } else { Err(problems) }
     }
 }

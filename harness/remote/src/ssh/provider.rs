@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tribunal_cluster::launching::sweep_own;
 use tribunal_cluster::{BoxFuture, ClusterError, ExistingHost, ExistingNodes, Ledger, Unsupported};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Fault, NodeId};
 
 use super::SshHosts;
@@ -29,7 +30,7 @@ pub struct SshProvider {
 
 impl SshProvider {
     fn names(&self, separator: &str) -> String {
-        self.hosts.hosts.iter().map(|host| &*host.text).collect::<Vec<_>>().join(separator)
+        self.hosts.hosts.iter().map(|host| &*host.text).collect_vec().join(separator)
     }
 }
 
@@ -57,7 +58,7 @@ impl Provider for SshProvider {
     }
 
     fn client_ports(&self) -> Vec<u16> {
-        self.existing.iter().map(|(address, _)| address.port()).collect()
+        self.existing.iter().map(|(address, _)| address.port()).collect_vec()
     }
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {

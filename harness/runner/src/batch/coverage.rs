@@ -1,6 +1,7 @@
 //! Judges a batch as a whole: the gates that its runs share, and its own thresholds.
 
 use tribunal_engine::{PassedLine, RunLog};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Status};
 use tribunal_reports::{Batch, Passed};
 
@@ -53,7 +54,7 @@ impl RunningBatch<'_> {
             operations,
             faults,
             took,
-            missed: missed.cloned().collect(),
+            missed: missed.cloned().collect_vec(),
         };
         let log = RunLog::of(&self.context.store);
         // An earlier process may have been killed after it stored this line.

@@ -1,6 +1,8 @@
 //! Flags that only a batch accepts. In a project file they are ignored where they have no effect,
 //! so that one profile serves single runs and batches on every cluster.
 
+use tribunal_history::collect::CollectVec;
+
 use crate::clusters::SIM;
 use crate::failure::{Failure, usage};
 use crate::plan::PreparedTest;
@@ -44,7 +46,7 @@ pub(super) fn require_simulations(
 /// Note that names the thresholds of a batch, since runs that meet them leave no report. Empty
 /// without thresholds.
 pub(super) fn thresholds_note(first: &PreparedTest) -> Vec<String> {
-    let names: Vec<String> = first.thresholds.iter().map(ToString::to_string).collect();
+    let names: Vec<String> = first.thresholds.iter().map(ToString::to_string).collect_vec();
     let note = || format!("thresholds of each run: {}", names.join(", "));
-    (!names.is_empty()).then(note).into_iter().collect()
+    (!names.is_empty()).then(note).into_iter().collect_vec()
 }

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{RunLine, Status};
 use tribunal_reports::{Batch, BatchRun, Gap, batch_junit_for_exit};
 
@@ -96,7 +97,7 @@ impl RunningBatch<'_> {
         let (ran, is_interrupted) = (self.ran(), interrupt_counter.is_interrupted());
         self.batch.gap = self.gap(fatal.as_ref(), is_interrupted);
         self.add_notes();
-        let mut statuses: Vec<Status> = self.status.into_iter().collect();
+        let mut statuses: Vec<Status> = self.status.into_iter().collect_vec();
         statuses.extend(fatal.as_ref().map(|failure| failure.status));
         // An interrupt after the last run has no effect.
         statuses.extend((is_interrupted && ran < self.series.count).then_some(Status::Interrupted));
@@ -115,7 +116,7 @@ impl RunningBatch<'_> {
             failures: fatal
                 .into_iter()
                 .chain(self.unsaved.as_ref().map(Unsaved::failure))
-                .collect(),
+                .collect_vec(),
             page: self.folder.join("index.html"),
             id: self.id,
             asked: self.series.count,

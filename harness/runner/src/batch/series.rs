@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use tribunal_history::Status;
+use tribunal_history::collect::CollectVec;
 
 use crate::context::Context;
 use crate::environment;
@@ -56,7 +57,7 @@ impl Series {
         let (thresholds, of_runs): (Vec<_>, Vec<_>) = Threshold::parse_all(&settings.threshold)?
             .into_iter()
             .partition(Threshold::is_of_batch);
-        settings.threshold = of_runs.iter().map(ToString::to_string).collect();
+        settings.threshold = of_runs.iter().map(ToString::to_string).collect_vec();
         let seeds = match (settings.seed, &settings.plan) {
             (Some(seed), _) => Seeds::From(seed),
             (None, Some(_)) => Seeds::OfPlan,

@@ -1,6 +1,7 @@
 //! Totals over the runs of a batch.
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, CoverageMark, Nanos, PartitionTotals, Seed, Status};
 use tribunal_reports::Passed;
@@ -58,7 +59,7 @@ pub(super) fn counted_gates(gates: &[Check], status: Status) -> Vec<Check> {
         Status::Invalid => gate.passed == Some(true),
         _ => false,
     };
-    gates.iter().filter(|gate| gate.shared).filter(counts).cloned().collect()
+    gates.iter().filter(|gate| gate.shared).filter(counts).cloned().collect_vec()
 }
 
 impl Tallies {
@@ -96,7 +97,7 @@ impl Tallies {
         let gates = counted_gates(&run.shared_gates, run.status);
         self.add_gates(&gates);
         let lacks: Vec<&str> =
-            gates.iter().map(|it| &*it.name).filter(|it| !self.is_met(it)).collect();
+            gates.iter().map(|it| &*it.name).filter(|it| !self.is_met(it)).collect_vec();
         if !lacks.is_empty() {
             *self.lacking.entry(lacks.join("\n")).or_default() += 1;
         }
@@ -173,19 +174,19 @@ impl Tallies {
             row(name, Some(*met > 0), format!("in {met} of {asked} runs"), remedy)
         });
         let missed: Vec<&CoverageMark> =
-            known.iter().filter(|mark| !self.marks.contains_key(mark)).collect();
+            known.iter().filter(|mark| !self.marks.contains_key(mark)).collect_vec();
         let reached = known.len() - missed.len();
         let mut figure = format!("{reached} of {}", known.len());
         if !missed.is_empty() {
             let names: Vec<String> =
-                missed.iter().take(NAMED_MARKS_MAX).map(|mark| mark.to_string()).collect();
+                missed.iter().take(NAMED_MARKS_MAX).map(|mark| mark.to_string()).collect_vec();
             figure.push_str(&format!("; never: {}", names.join(", ")));
         }
         let marks = (self.runs > 0 && !known.is_empty()).then(|| {
             let passed = missed.is_empty().then_some(true);
             row("marks reached", passed, figure, "more runs, or --swarm")
         });
-        gates.chain(marks).collect()
+        gates.chain(marks).collect_vec()
     }
 }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{BugInfo, Digest, FaultFamily, Plan, Status};
 use tribunal_nemesis::SupportedOn;
@@ -50,7 +51,7 @@ type Draft = SortedMap<usize, Vec<String>>;
 impl Combination {
     /// Command that runs the combination, for users to copy.
     pub(super) fn command(&self, context: &Context, campaign_folder: &Path) -> String {
-        let words = self.words.iter().map(|word| quoted(word)).collect::<Vec<_>>();
+        let words = self.words.iter().map(|word| quoted(word)).collect_vec();
         let store = quoted(&campaign_folder.join(&self.id).display().to_string());
         let alone = if context.has_project { " --no-project" } else { "" };
         format!("{} {}{alone} --store {store}", context.command, words.join(" "))
@@ -94,7 +95,7 @@ impl CampaignFile {
                     draft.insert(rank("seed"), vec!["--seed".into(), seed.to_string()]);
                 }
                 if !fail_on.is_empty() {
-                    let names: Vec<&str> = fail_on.iter().map(|it| it.name()).collect();
+                    let names: Vec<&str> = fail_on.iter().map(|it| it.name()).collect_vec();
                     let words = vec!["--fail-on".into(), names.join(",")];
                     draft.insert(rank("fail-on"), words);
                 }
@@ -152,7 +153,7 @@ impl CampaignFile {
             None => of_project.to_vec(),
         };
         let all = overlaid(&of_files, &given.thresholds);
-        all.iter().flat_map(|it| ["--threshold".to_owned(), it.to_string()]).collect()
+        all.iter().flat_map(|it| ["--threshold".to_owned(), it.to_string()]).collect_vec()
     }
 
     /// Line of the setting that an error is about; otherwise that of the matrix.
@@ -184,7 +185,7 @@ impl CampaignFile {
                 .iter()
                 .flat_map(|draft| names.iter().map(move |name| with(draft, name)))
                 .take(COMBINATIONS_MAX + 1)
-                .collect();
+                .collect_vec();
         }
         for draft in &mut drafts {
             draft.extend(settings(entry));
@@ -213,7 +214,7 @@ impl CampaignFile {
         let draft = |system: &System, bug: &BugInfo| {
             let mut draft = Draft::new();
             for flag in bug_flags(system, bug) {
-                let words: Vec<String> = flag.split(' ').map(str::to_owned).collect();
+                let words: Vec<String> = flag.split(' ').map(str::to_owned).collect_vec();
                 let name = words[0].trim_start_matches('-');
                 let position = rank(if name == "option" { "options" } else { name });
                 draft.entry(position).or_default().extend(words);
@@ -224,9 +225,10 @@ impl CampaignFile {
         };
         let of_system = |system: &'static System| {
             let planted = system.bugs().iter().filter(|bug| bugs.iter().any(|it| it == bug.name));
-            planted.map(move |bug| draft(system, bug)).collect::<Vec<_>>()
+            planted.map(move |bug| draft(system, bug)).collect_vec()
         };
-        let drafts: Vec<Draft> = SYSTEMS.iter().filter(is_selected).flat_map(of_system).collect();
+        let drafts: Vec<Draft> =
+            SYSTEMS.iter().filter(is_selected).flat_map(of_system).collect_vec();
         if drafts.is_empty() {
             let message = format!("no selected system has the bug '{}'", bugs.join("', '"));
             let failure = Failure::new(Status::Usage, message, "see `tribunal list bugs`");
@@ -242,14 +244,14 @@ fn settings(entry: &Entry) -> Draft {
 }
 
 fn words(draft: &Draft) -> Vec<String> {
-    std::iter::once("run".to_owned()).chain(draft.values().flatten().cloned()).collect()
+    std::iter::once("run".to_owned()).chain(draft.values().flatten().cloned()).collect_vec()
 }
 
 /// Flags that identify a combination which cannot run.
 fn flags_of(draft: &Draft) -> String {
     let flags = ["cluster", "system", "bug", "workload", "nemesis"];
     let words = flags.iter().filter_map(|flag| draft.get(&rank(flag)));
-    words.flatten().cloned().collect::<Vec<_>>().join(" ")
+    words.flatten().cloned().collect_vec().join(" ")
 }
 
 /// Plan of the first run of a combination.
@@ -299,7 +301,7 @@ fn id(plan: &Plan, words: &[String]) -> String {
     let bugs = plan.bugs.names().join("-");
     let parts = [&plan.system, &plan.workload, &plan.nemesis, &plan.cluster, &bugs];
     let parts: Vec<&str> =
-        parts.into_iter().map(String::as_str).filter(|it| !it.is_empty()).collect();
+        parts.into_iter().map(String::as_str).filter(|it| !it.is_empty()).collect_vec();
     let plain = |c: char| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '-' };
     let slug: String = parts.join("-").chars().map(plain).take(SLUG_MAX).collect();
     // Zero bytes separate the words, which cannot contain any.
@@ -330,12 +332,12 @@ fn distinguish(all: &mut [Combination]) {
             let text = all[*position].words.join(" ");
             text.split(" --").skip(1).map(|flag| format!("--{flag}")).collect()
         };
-        let sets: Vec<SortedSet<String>> = positions.iter().map(pairs).collect();
+        let sets: Vec<SortedSet<String>> = positions.iter().map(pairs).collect_vec();
         let is_common = |flag: &&String| sets.iter().all(|set| set.contains(*flag));
         let own = |set: &SortedSet<String>| {
-            set.iter().filter(|flag| !is_common(flag)).cloned().collect::<Vec<_>>().join(" ")
+            set.iter().filter(|flag| !is_common(flag)).cloned().collect_vec().join(" ")
         };
-        let own: Vec<String> = sets.iter().map(own).collect();
+        let own: Vec<String> = sets.iter().map(own).collect_vec();
         for (position, own) in positions.iter().zip(own).filter(|(_, own)| !own.is_empty()) {
             all[*position].name.push_str(&format!(", {own}"));
         }

@@ -6,6 +6,7 @@ use std::path::Path;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use tribunal_history::Status;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_nemesis::NEMESES;
 use tribunal_nodes::CoreInfo;
@@ -230,7 +231,7 @@ impl Source<'_> {
         let expected = if is_matrix { "[[matrix]]" } else { "[defaults]" };
         let table = value.get_ref().as_table();
         let table = table.ok_or_else(|| self.wrong_kind(value, name, expected))?;
-        let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect();
+        let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect_vec();
         known.extend(is_matrix.then_some(BUGS));
         known.extend(SETTINGS.iter().copied());
         known.push(THRESHOLDS);
@@ -269,7 +270,7 @@ impl Source<'_> {
     /// Names that a key lists. An error gives the line of the unknown name.
     fn names(&self, value: &Value<'_>, key: &str) -> Result<Vec<String>, Failure> {
         if value.get_ref().as_str() == Some(ALL) {
-            return Ok(all(key).into_iter().map(str::to_owned).collect());
+            return Ok(all(key).into_iter().map(str::to_owned).collect_vec());
         }
         let expected =
             || self.wrong_kind(value, key, &format!("{key} = [\"NAME\", …], or \"all\""));
@@ -373,11 +374,11 @@ fn singular(key: &str) -> &str {
 /// Names that a key accepts, without duplicates.
 fn known(key: &str) -> Vec<&'static str> {
     let mut known: Vec<&str> = match key {
-        "systems" => SYSTEMS.iter().map(|system| system.name).collect(),
-        "workloads" => WORKLOADS.iter().map(|workload| workload.name).collect(),
-        "nemeses" => NEMESES.iter().map(|nemesis| nemesis.name).collect(),
+        "systems" => SYSTEMS.iter().map(|system| system.name).collect_vec(),
+        "workloads" => WORKLOADS.iter().map(|workload| workload.name).collect_vec(),
+        "nemeses" => NEMESES.iter().map(|nemesis| nemesis.name).collect_vec(),
         "clusters" => clusters::names(),
-        _ => SYSTEMS.iter().flat_map(|system| system.bugs()).map(|bug| bug.name).collect(),
+        _ => SYSTEMS.iter().flat_map(|system| system.bugs()).map(|bug| bug.name).collect_vec(),
     };
     let mut seen = SortedSet::new();
     known.retain(|name| seen.insert(*name));
@@ -390,7 +391,7 @@ fn all(key: &str) -> Vec<&'static str> {
         let core = tribunal_systems::find(name).and_then(System::core);
         key == "systems" && core.is_some_and(CoreInfo::is_faulty_by_design)
     };
-    known(key).into_iter().filter(|name| !is_faulty(name)).collect()
+    known(key).into_iter().filter(|name| !is_faulty(name)).collect_vec()
 }
 
 /// Position of a flag in the printed command. The flags for planted bugs come first, in the order

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
 use tribunal_reports::{Batch, Gap, Part, batch_junit_for_exit};
@@ -125,7 +126,7 @@ impl Outcome<'_> {
                 result.as_ref().map_or(0, |it| it.passed),
             )
         };
-        let figures: Vec<(String, u64)> = self.rows.iter().map(row).collect();
+        let figures: Vec<(String, u64)> = self.rows.iter().map(row).collect_vec();
         let rows =
             self.rows.iter().zip(figures).map(|((combination, _, result), (command, passed))| {
                 Row {
@@ -150,7 +151,7 @@ impl Outcome<'_> {
             missing: batch.gap.as_ref().map(|gap| gap.words.as_str()),
             notes: &batch.notes,
             left_out: self.left_out,
-            combinations: rows.collect(),
+            combinations: rows.collect_vec(),
         };
         write(&self.output.join("campaign.json"), &document)?;
         let json =

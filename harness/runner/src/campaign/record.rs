@@ -8,6 +8,7 @@ use std::str::FromStr;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::RunLog;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
 use tribunal_reports::{Batch, BatchRun, Gap, Passed};
@@ -132,7 +133,7 @@ impl Record {
         let paths = files
             .map(|file| file.path())
             .filter(|it| it.extension().is_some_and(|it| it == "json"));
-        let mut paths: Vec<PathBuf> = paths.collect();
+        let mut paths: Vec<PathBuf> = paths.collect_vec();
         paths.sort_on_cached(|path| path.metadata().and_then(|it| it.modified()).ok());
         let records = paths.iter().filter_map(|path| read(path).transpose());
         let mut records = records.collect::<Result<Vec<Record>, _>>()?;
@@ -229,14 +230,14 @@ impl StoredResult {
             operations,
             faults,
             took,
-            missed: missed.cloned().collect(),
+            missed: missed.cloned().collect_vec(),
             missing: batch.gap.as_ref().map(|gap| gap.words.clone()),
             is_failure: batch.gap.as_ref().is_some_and(|gap| gap.is_failure),
             expected: batch.expected.clone(),
             partitions: batch.partitions,
             notes: batch.notes.clone(),
             next: ended.next.clone(),
-            runs: batch.runs.iter().map(|run| run.line.clone()).collect(),
+            runs: batch.runs.iter().map(|run| run.line.clone()).collect_vec(),
         }
     }
 
@@ -313,7 +314,7 @@ impl StoredResult {
         };
         let StoredResult { passed: runs, operations, faults, took, is_failure, .. } = *self;
         Ok(Batch {
-            runs: self.runs.iter().map(run).collect(),
+            runs: self.runs.iter().map(run).collect_vec(),
             passed: Passed { runs, operations, faults, took },
             coverage: self.missed.clone(),
             gap: self.missing.clone().map(|words| Gap { words, is_failure }),

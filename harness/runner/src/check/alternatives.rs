@@ -1,6 +1,7 @@
 //! Makes the guesses about a history, and judges the history with each of their alternatives.
 
 use tribunal_checkers::{Budget, Named};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, History, Record, Verdict};
 
 use super::dialect::{Dialect, drop_crashes, rename_broadcasts, rename_transactions};
@@ -38,7 +39,8 @@ impl Judge<'_> {
         let is_stated = self.options.keyed || self.is_unkeyed;
         let keys = if is_stated { None } else { guess_keys(history, lines) };
         let has_labels = rename_transactions(history, self.model);
-        let values = keys.into_iter().chain(self.guess_written(history, subject.hints)).collect();
+        let values =
+            keys.into_iter().chain(self.guess_written(history, subject.hints)).collect_vec();
         Reading { dialect: Dialect { is_broadcast, has_labels, is_no_fork_test: false }, values }
     }
 
@@ -71,7 +73,7 @@ impl Judge<'_> {
                 let written = is_about_keys
                     .then(|| self.guess_written(&mut history, subject.hints))
                     .flatten();
-                let reading = Reading { dialect, values: written.into_iter().collect() };
+                let reading = Reading { dialect, values: written.into_iter().collect_vec() };
                 let record = Record { history, ..Record::default() };
                 let verdict = self.verdict((subject, &record), reading, self.model, budget);
                 guess.alternatives.extend(verdict.map(|verdict| Alternative { verdict, ..other }));
@@ -97,7 +99,7 @@ impl Judge<'_> {
                 other => {
                     let assumed = "it is assumed that objects began empty";
                     let guess = Guess::new(Topic::Initial, assumed, "--initial nil");
-                    guesses.push(Guess { alternatives: other.into_iter().collect(), ..guess });
+                    guesses.push(Guess { alternatives: other.into_iter().collect_vec(), ..guess });
                 }
             }
         }

@@ -1,5 +1,6 @@
 //! Reasons why a check without a violation is not a pass, or why a violation is not proven.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Finding, Verdict};
 
 /// Checkers for which a violation in a prefix of a history is a violation in the whole history. The
@@ -78,7 +79,7 @@ impl Losses {
             .iter()
             .filter(|(count, _)| *count > 0)
             .map(|(count, what)| format!("{count} {what}"))
-            .collect();
+            .collect_vec();
         if !parts.is_empty() {
             let remedy = "correct the lines that the warnings name";
             gates.push(gate("every entry used as it stands", &parts.join(", "), remedy));

@@ -5,6 +5,7 @@
 //! *unknown*.
 
 use serde::Serialize;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Verdict};
 
 /// Question that a file may leave open.
@@ -114,10 +115,10 @@ pub(super) fn doubted(found: Vec<Finding>, guesses: &[Guess]) -> Vec<Finding> {
         Finding {
             verdict: Verdict::Unknown,
             anomaly: String::new(),
-            details: std::iter::once(finding.summary).chain(finding.details).collect(),
+            details: std::iter::once(finding.summary).chain(finding.details).collect_vec(),
             summary: doubt.clone(),
             ..finding
         }
     };
-    found.into_iter().map(doubted).collect()
+    found.into_iter().map(doubted).collect_vec()
 }

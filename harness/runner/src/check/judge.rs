@@ -4,6 +4,7 @@ use std::time::Instant;
 
 use tribunal_checkers::{Budget, Checker, Named, Settings};
 use tribunal_engine::{RunFolder, Sorted};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{ReadOptions, Written};
 use tribunal_history::{
     Check, FaultProfile, Finding, History, Nanos, Plan, Record, Status, Trial, Value, Verdict,
@@ -150,7 +151,7 @@ impl Judge<'_> {
             Some(it) => (it.name, self.against_claim(subject, (&it, &judges), budget, warnings)?),
             None if judges.parts.object || self.programs.are_given() => (
                 "own",
-                judges.all().iter().flat_map(|it| it.check(&subject.record, budget)).collect(),
+                judges.all().iter().flat_map(|it| it.check(&subject.record, budget)).collect_vec(),
             ),
             None => self.against_model(subject, earlier, budget, warnings)?,
         };

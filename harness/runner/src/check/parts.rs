@@ -5,6 +5,7 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use tribunal_checkers::{Budget, Isolation, Named, superseded};
 use tribunal_engine::success_gates;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{AfterPart, Part, PartJudge, Written};
 use tribunal_history::{
     Event, EventKind, Finding, History, Status, Value, ValueId, Verdict, with_thousands,
@@ -175,7 +176,7 @@ impl<'a> Parts<'a> {
             return None;
         }
         let qualify = |it| subject.losses.qualify(it, model.named.name);
-        if worst(&found.into_iter().map(qualify).collect::<Vec<_>>()) == Verdict::Invalid {
+        if worst(&found.into_iter().map(qualify).collect_vec()) == Verdict::Invalid {
             self.cut = Some(Cut::Violation);
         }
         let is_plain = guesses.iter().all(|guess| guess.alternatives.is_empty());
@@ -201,8 +202,7 @@ impl<'a> Parts<'a> {
             let new = Earlier { named, note, meanings: Vec::new(), has_successes };
             let earlier = self.earlier.get_or_insert(new);
             earlier.has_successes |= has_successes;
-            let new: Vec<_> =
-                meanings(&guesses).filter(|it| !earlier.meanings.contains(it)).collect();
+            let new = meanings(&guesses).filter(|it| !earlier.meanings.contains(it)).collect_vec();
             earlier.meanings.extend(new);
         }
         // The lines of a part are the positions that its events had before it was interpreted.
@@ -212,7 +212,7 @@ impl<'a> Parts<'a> {
         }
         Some(Marks {
             is_dropped,
-            opened: opened.iter().map(|it| positions[*it as usize]).collect(),
+            opened: opened.iter().map(|it| positions[*it as usize]).collect_vec(),
         })
     }
 
@@ -277,7 +277,8 @@ impl<'a> Parts<'a> {
     /// Records it if these operations contradict an assumption under which others were dropped.
     fn check_assumptions(&mut self, subject: &Subject, guesses: &[Guess]) {
         let Some(earlier) = &self.earlier else { return };
-        let (history, now): (_, Vec<_>) = (&subject.record.history, meanings(guesses).collect());
+        let (history, now): (_, Vec<_>) =
+            (&subject.record.history, meanings(guesses).collect_vec());
         let keys = |all: &[(Topic, String)]| all.iter().find(|it| it.0 == Topic::Keys).cloned();
         let differs = |(topic, flag): &(Topic, String)| {
             earlier.meanings.iter().any(|it| it.0 == *topic && it.1 != *flag)

@@ -1,6 +1,7 @@
 //! Result of checking one history, for JSON and tables.
 
 use serde::Serialize;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Finding, Nanos, Status, Verdict};
 use tribunal_reports::{Checked, FileJudgement};
 
@@ -120,5 +121,5 @@ impl Row {
 
 fn reasons(gates: &[Check]) -> Vec<String> {
     let failed = gates.iter().filter(|gate| gate.passed == Some(false));
-    failed.map(|gate| format!("{}: {}", gate.name, gate.figure)).collect()
+    failed.map(|gate| format!("{}: {}", gate.name, gate.figure)).collect_vec()
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::de::IgnoredAny;
 use tribunal_checkers::{Inference, IsolationLevels, Named, Settings};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{Format, ReadOptions, read};
 use tribunal_history::{Status, Value};
 
@@ -151,7 +152,7 @@ pub fn flags(named: &Named) -> Vec<(String, String)> {
     let parameters = named.parameters().iter();
     parameters
         .map(|it| (flag(it.name), format!("{} [default: {}]", it.about, it.default)))
-        .collect()
+        .collect_vec()
 }
 
 #[cfg(test)]

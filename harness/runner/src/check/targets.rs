@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use tribunal_history::Status;
+use tribunal_history::collect::CollectVec;
 
 use super::jepsen::{history_in, without_byproducts};
 use crate::context::Context;
@@ -91,7 +92,7 @@ fn files_of(pattern: &str) -> Vec<Target> {
             Ok(path) => Some(Target::File(path)),
             Err(error) => Some(Target::File(error.path().to_path_buf())),
         })
-        .collect();
+        .collect_vec();
     if found.is_empty() { nothing("no file matches".into()) } else { found }
 }
 

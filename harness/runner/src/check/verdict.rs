@@ -1,6 +1,7 @@
 //! Verdict of a check: combines its findings, those of the run, and the failed gates.
 
 use tribunal_engine::{claim_gate_if_failed, doubt_after_loss, give_verdict, success_gates};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, EventKind, Finding, Record, RunState, Status, Verdict};
 
@@ -12,12 +13,13 @@ use super::subject::Subject;
 pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) {
     let had_successes = subject.had_successes;
     let Subject { trial, record, losses, doubts, folder, lines, notes, status, .. } = subject;
-    let mut found: Vec<Finding> = found.into_iter().map(|it| losses.qualify(it, model)).collect();
+    let mut found: Vec<Finding> =
+        found.into_iter().map(|it| losses.qualify(it, model)).collect_vec();
     doubt_after_loss(&mut found, &trial.exits);
     let kept = kept_run_findings(&found, std::mem::take(&mut trial.findings));
     if !kept.is_empty() {
         let checkers: SortedSet<&str> = kept.iter().map(|finding| &*finding.checker).collect();
-        let checkers: Vec<&str> = checkers.into_iter().collect();
+        let checkers: Vec<&str> = checkers.into_iter().collect_vec();
         notes.push(format!("the run itself found: {}", checkers.join(", ")));
     }
     trial.findings = [found, kept].concat();
@@ -53,7 +55,7 @@ fn kept_run_findings(found: &[Finding], of_run: Vec<Finding>) -> Vec<Finding> {
         old.verdict != Verdict::Valid
             && !found.iter().any(|new| new.checker == old.checker && new.verdict >= old.verdict)
     };
-    of_run.into_iter().filter(is_missing).collect()
+    of_run.into_iter().filter(is_missing).collect_vec()
 }
 
 /// Failed gate if no operation ended `ok`, because such a history cannot show a violation.

@@ -1,5 +1,6 @@
 //! Faults of an examination, and the times at which its load prepares for them.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     At, FaultFamily, FaultId, Link, LinkHeal, Nanos, NodeId, PartitionShape, PlannedFault,
     PlannedKind, Schedule, Targets,
@@ -57,13 +58,14 @@ impl Timetable {
         if let Some(existing) = &existing {
             // Others may use this cluster, so it loses one node at a time.
             let last = || servers.iter().copied().rev();
-            paused = last().filter(|it| existing[it.slot()].1.pause.is_some()).take(1).collect();
+            paused =
+                last().filter(|it| existing[it.slot()].1.pause.is_some()).take(1).collect_vec();
             killed = last().find(|it| existing[it.slot()].1.kill.is_some());
         } else if test.sites.selector.is_some() {
-            paused = killed.into_iter().collect();
+            paused = killed.into_iter().collect_vec();
         } else if !servers.is_empty() {
             // All nodes, here and in the pause, because a client may follow the leader.
-            let replies = Targets::Links(servers.iter().copied().map(Link::replies).collect());
+            let replies = Targets::Links(servers.iter().copied().map(Link::replies).collect_vec());
             for _ in 0..CUTS {
                 let kind = PlannedKind::ClientCut { at_heal: LinkHeal::Reset };
                 table.add(FaultFamily::Client, kind, replies.clone(), CUT);
@@ -91,7 +93,7 @@ impl Timetable {
     }
 
     pub(super) fn schedule(&self) -> Schedule {
-        Schedule::new(self.rounds.iter().map(|round| round.fault.clone()).collect())
+        Schedule::new(self.rounds.iter().map(|round| round.fault.clone()).collect_vec())
     }
 
     fn add(&mut self, family: FaultFamily, kind: PlannedKind, targets: Targets, lasts: Nanos) {

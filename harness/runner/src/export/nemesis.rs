@@ -1,5 +1,6 @@
 //! Faults as operations of Jepsen's nemesis.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, Record};
 
@@ -22,7 +23,7 @@ pub(super) fn entries(record: &Record) -> Vec<(Nanos, String)> {
         };
         let nodes = resolved.nodes.iter().map(|node| string(&node.to_string()));
         let links = resolved.links.iter().map(|it| format!(r#"["{}" "{}"]"#, it.from, it.to));
-        let targets = nodes.chain(links).collect::<Vec<_>>().join(" ");
+        let targets = nodes.chain(links).collect_vec().join(" ");
         let times = [fault.begun.or(fault.installed), fault.installed, fault.healed, fault.healed];
         for (time, function) in times.into_iter().zip([&start, &start, &stop, &stop]) {
             let fields =

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tribunal_history::Status;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_reports::hunt::HuntReport;
 
@@ -64,12 +65,12 @@ pub fn merge_hunts(
             }
         }
     }
-    let ids: Vec<String> = parts.iter().map(|(_, part)| part.id.clone()).collect();
+    let ids: Vec<String> = parts.iter().map(|(_, part)| part.id.clone()).collect_vec();
     // The result of an earlier night must not stand in for a shard that did not run this time.
     if ids.iter().any(|id| !state.merged.contains(id)) {
         parts.retain(|(_, part)| !state.merged.contains(&part.id));
     }
-    let shards: Vec<Shard> = parts.iter().map(|(shard, _)| *shard).collect();
+    let shards: Vec<Shard> = parts.iter().map(|(shard, _)| *shard).collect_vec();
     for (shard, part) in parts {
         missing.extend(part.missing.as_ref().map(|why| format!("shard {shard}: {why}")));
         report.absorb(part);
@@ -117,7 +118,7 @@ fn hunts_in(folders: &[PathBuf]) -> Result<(Vec<StateFolder>, Vec<String>), Fail
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
+    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect_vec();
     paths.sort_with(Ord::cmp);
     paths
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use tribunal_engine::PassedLine;
 use tribunal_history::Status;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_reports::hunt::HuntReport;
 use tribunal_reports::{Batch, Passed, batch_junit_for_exit};
@@ -63,7 +64,8 @@ pub(super) fn begun(planned: &PlannedHunt, id: String, state: &State) -> HuntRep
 
 /// Adds the things that the search has reached.
 pub(super) fn add_memory(report: &mut HuntReport, memory: &Memory) {
-    report.reached = memory.reached().into_iter().map(|(sort, n)| (sort.to_owned(), n)).collect();
+    report.reached =
+        memory.reached().into_iter().map(|(sort, n)| (sort.to_owned(), n)).collect_vec();
     (report.kept, report.rarest_events) = (memory.kept(), memory.events());
     report.rarest_events.sort_with(|a, b| a.1.cmp(&b.1));
     report.rarest_events.truncate(EVENTS_MAX);
@@ -140,7 +142,8 @@ impl RunningHunt<'_> {
         (report.nights, report.seconds) = (self.state.nights.clone(), self.night.seconds);
         report.page = self.folder.join(PAGE).display().to_string();
         report.digest = self.planned.is_simulated().then(|| format!("{:016x}", tallies.digest()));
-        report.counted = self.counts.remarks.iter().map(|(what, n)| (what.clone(), *n)).collect();
+        report.counted =
+            self.counts.remarks.iter().map(|(what, n)| (what.clone(), *n)).collect_vec();
         // A violation needs no evidence.
         if !self.statuses.contains(&Status::Invalid) {
             self.required.judge(&mut report, tallies.coverage(&[]));
@@ -180,7 +183,7 @@ impl RunningHunt<'_> {
     fn log_totals(&self, report: &HuntReport) {
         let Passed { runs, operations, faults, took } = report.as_batch().passed;
         let missed =
-            report.coverage.iter().filter(|row| row.passed == Some(false)).cloned().collect();
+            report.coverage.iter().filter(|row| row.passed == Some(false)).cloned().collect_vec();
         let (tribunal_passed, batch) = (PassedLine::VERSION, report.id.clone());
         let line = PassedLine { tribunal_passed, batch, runs, operations, faults, took, missed };
         run_log::append_passed(self.context, &line);

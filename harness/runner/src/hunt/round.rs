@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Record, Status, Trial, Verdict};
 
 use super::evidence::name_workload;
@@ -56,7 +57,7 @@ impl Inspection {
                 .into_iter()
                 .map(|it| it.0)
                 .filter(|it| !it.is_expected)
-                .collect(),
+                .collect_vec(),
             doubt: gate.map(|gate| format!("the gate '{}'", gate.name)).or(checker),
         }
     }
@@ -70,7 +71,7 @@ pub(super) fn perform(
     numbers: Range<u64>,
     stop: &InterruptCounter,
 ) -> Vec<Result<Tried, Failure>> {
-    let results = Mutex::new(numbers.clone().map(|_| None).collect::<Vec<_>>());
+    let results = Mutex::new(numbers.clone().map(|_| None).collect_vec());
     let next = AtomicU64::new(numbers.start);
     let work = || {
         while !stop.is_interrupted() {
@@ -94,7 +95,7 @@ pub(super) fn perform(
         }
         work();
     });
-    results.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().flatten().collect()
+    results.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().flatten().collect_vec()
 }
 
 fn perform_one(

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Nanos, Status};
 use tribunal_reports::hunt::{FindingState, HuntFinding, Night};
@@ -61,7 +62,7 @@ impl State {
     /// Findings that are not known to be gone.
     pub(super) fn open_findings(&self) -> Vec<HuntFinding> {
         let all = self.findings.iter().map(|(_, finding)| finding);
-        all.filter(|it| it.state != FindingState::Gone).cloned().collect()
+        all.filter(|it| it.state != FindingState::Gone).cloned().collect_vec()
     }
 
     pub(super) fn add_night(&mut self, night: &Night) {
@@ -103,7 +104,7 @@ pub(super) fn test_name(finding: &HuntFinding) -> &Path {
 /// The first words of a text, as a part of a file's name.
 pub(super) fn file_name(text: &str) -> String {
     let words = text.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
-    words.collect::<Vec<_>>().join("-").to_lowercase().chars().take(60).collect()
+    words.collect_vec().join("-").to_lowercase().chars().take(60).collect()
 }
 
 /// Folder `hunts/NAME` of a store.

@@ -4,6 +4,7 @@ use std::path::{Component, Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use tribunal_history::Digest;
+use tribunal_history::collect::CollectVec;
 use tribunal_systems::{is_folder, maelstrom_command};
 
 use super::carried::{packed, real, with_neighbours};
@@ -107,7 +108,7 @@ pub fn slurm_script(context: &Context, nightly: &Nightly<'_>) -> Result<String, 
         ("store", word(&context.store)?),
         ("minutes", seconds.div_ceil(60).to_string()),
         ("warning", (seconds / 4).clamp(1, 300).to_string()),
-        ("arguments", words.iter().map(|it| quoted(it)).collect::<Vec<_>>().join(" ")),
+        ("arguments", words.iter().map(|it| quoted(it)).collect_vec().join(" ")),
     ];
     Ok(nightly.fill(include_str!("slurm.sh"), &values))
 }

@@ -1,6 +1,7 @@
 //! Machines of a run, from the settings that name them.
 
 use tribunal_history::Setting;
+use tribunal_history::collect::CollectVec;
 
 use super::SettingSources;
 use crate::failure::{Failure, usage};
@@ -44,7 +45,7 @@ impl SiteSettings {
         }
         let text = read_text(file.as_ref(), HOSTS_FILE_BYTES_MAX)?;
         let lines = text.lines().filter_map(|line| line.split('#').next()).map(str::trim);
-        let hosts: Vec<&str> = lines.filter(|line| !line.is_empty()).collect();
+        let hosts: Vec<&str> = lines.filter(|line| !line.is_empty()).collect_vec();
         if hosts.is_empty() {
             return Err(usage(format!("{file} names no host"), "write one on each line"));
         }

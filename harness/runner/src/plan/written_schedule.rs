@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     At, FaultAim, FaultFamily, FaultId, FaultNames, Nanos, Place, PlannedFault, PlannedKind,
     Schedule, Targets, TestFile, Trigger,
@@ -71,7 +72,7 @@ impl WrittenSchedule {
                 overlaps,
             }
         };
-        let faults = schedule.faults.iter().map(write).collect();
+        let faults = schedule.faults.iter().map(write).collect_vec();
         WrittenSchedule { tribunal_schedule: schedule.tribunal_schedule, faults }
     }
 

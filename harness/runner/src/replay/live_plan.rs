@@ -1,5 +1,6 @@
 //! Plan for repeating a recorded run on a live cluster.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     At, FaultRecord, Injection, Nanos, NodeEvent, NodeId, Note, Phase, Plan, PlannedFault, Setting,
     Status,
@@ -57,11 +58,12 @@ pub(super) fn plan_for_cluster(
 fn without_foreign_options(plan: &mut Plan, cluster: &str) -> Option<String> {
     let others = CLUSTERS.iter().filter(|other| other.name != cluster);
     let foreign = |name: &str| others.clone().any(|other| other.options.contains(&name));
-    let names: Vec<String> = plan.options.keys().filter(|name| foreign(name)).cloned().collect();
+    let names: Vec<String> =
+        plan.options.keys().filter(|name| foreign(name)).cloned().collect_vec();
     let words: Vec<String> = names
         .iter()
         .filter_map(|name| Some(format!("{name}={}", plan.options.remove(name)?)))
-        .collect();
+        .collect_vec();
     let reason = format!("not supported by cluster {cluster}");
     (!words.is_empty()).then(|| format!("options {}: {reason}", words.join(", ")))
 }
@@ -75,7 +77,7 @@ fn use_recorded_faults(
     let (load, record) = (load_began(stored)?, stored.record(context)?);
     let planned = plan.schedule.faults.len();
     plan.schedule.faults =
-        record.faults.iter().filter_map(|fault| recorded_fault(fault, load)).collect();
+        record.faults.iter().filter_map(|fault| recorded_fault(fault, load)).collect_vec();
     let missing = planned.saturating_sub(plan.schedule.faults.len());
     let words = format!("{missing} of {planned} faults: they were not installed in the run");
     Ok((missing > 0).then_some(words))
@@ -96,7 +98,7 @@ fn leaders(stored: &StoredRun, context: &Context) -> Result<Vec<(Nanos, NodeId)>
         }
     }
     let leaders = tracker.intervals().iter();
-    Ok(leaders.map(|interval| (interval.from.since(load), interval.node)).collect())
+    Ok(leaders.map(|interval| (interval.from.since(load), interval.node)).collect_vec())
 }
 
 fn load_began(stored: &StoredRun) -> Result<Nanos, Failure> {

@@ -4,6 +4,7 @@ use std::sync::atomic::AtomicU32;
 
 use serde::Serialize;
 use tribunal_engine::{HISTORY_FILES, record_files};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::jsonl;
 use tribunal_history::{
     Bundle, Digest, Divergence, RunState, Status, StoredTrace, Verdict, with_thousands,
@@ -137,7 +138,7 @@ fn compare(stored: &StoredRun, bundle: &Bundle, trace: &StoredTrace, now: &Repea
         this_is: this.to_string(),
         is_same_program: this.is_surely(&bundle.program),
         verdict: now.trial.verdict,
-        failures: failure_kinds(&now.trial).iter().map(ToString::to_string).collect(),
+        failures: failure_kinds(&now.trial).iter().map(ToString::to_string).collect_vec(),
     }
 }
 

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use tribunal_history::collect::CollectVec;
+
 use crate::failure::Failure;
 use crate::settings::{FailOn, Settings};
 use crate::suggest;
@@ -140,7 +142,7 @@ pub fn named(name: &str) -> Result<&'static Key, Failure> {
 
 /// Names of all keys.
 pub fn names() -> Vec<&'static str> {
-    KEYS.iter().map(|key| key.name).collect()
+    KEYS.iter().map(|key| key.name).collect_vec()
 }
 
 /// Whether the command that repeats a run needs a flag with the value of this setting.
@@ -175,9 +177,9 @@ impl Key {
             Field::Seed(it) => it.is_some(),
             Field::Switch(it) => *it,
             Field::FailOn(it) => !it.is_empty(),
-            Field::Texts(it) => return it.iter().map(|value| self.slot(value)).collect(),
+            Field::Texts(it) => return it.iter().map(|value| self.slot(value)).collect_vec(),
         };
-        is_given.then(|| self.slot("")).into_iter().collect()
+        is_given.then(|| self.slot("")).into_iter().collect_vec()
     }
 
     /// Adds the flags that give the value of this key.

@@ -14,6 +14,7 @@ pub use stored_files::parse_trial;
 use std::path::{Component, Path, PathBuf};
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoredItem, run_remains};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::store_pages::{
@@ -82,11 +83,11 @@ pub fn write_index(
 fn with_logs(store: &Path) -> Vec<PathBuf> {
     let entries = |path: &Path| -> Vec<PathBuf> {
         let names = OpenFolder::open(path, Links::Follow).map(|folder| folder.names());
-        names.unwrap_or_default().into_iter().map(|name| path.join(name)).collect()
+        names.unwrap_or_default().into_iter().map(|name| path.join(name)).collect_vec()
     };
     let combinations = entries(&store.join("campaigns")).into_iter().flat_map(|it| entries(&it));
     let all = std::iter::once(store.to_path_buf()).chain(combinations);
-    all.filter(|store| RunLog::of(store).exists()).collect()
+    all.filter(|store| RunLog::of(store).exists()).collect_vec()
 }
 
 /// Contents of the stores for pages in `folder`, with the title and the gap of their summary.
@@ -97,8 +98,11 @@ fn catalog(summary: &Batch, stores: &[PathBuf], folder: &Path) -> Result<Catalog
         // Joining an empty name adds the slash, unless the path is empty.
         places.push(path.join("").to_string_lossy().into_owned());
     }
-    let stores: Vec<(&Path, &str)> =
-        stores.iter().zip(&places).map(|(path, place)| (path.as_path(), place.as_str())).collect();
+    let stores: Vec<(&Path, &str)> = stores
+        .iter()
+        .zip(&places)
+        .map(|(path, place)| (path.as_path(), place.as_str()))
+        .collect_vec();
     let mut catalog = StoreReader::new(Links::Follow).read(&summary.title, &stores);
     catalog.notes.splice(..0, summary.gap.iter().map(|gap| gap.words.clone()));
     Ok(catalog)
@@ -121,7 +125,7 @@ fn describe(stores: &[PathBuf]) -> String {
 
 /// Reason for missing runs: the stores that could not be read. `None` if all were read.
 fn gap(missing: &[String], of: usize) -> Option<Gap> {
-    let named = missing.iter().take(NAMED_MAX).cloned().collect::<Vec<_>>().join(", ");
+    let named = missing.iter().take(NAMED_MAX).cloned().collect_vec().join(", ");
     let more = missing.len().saturating_sub(NAMED_MAX);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
     let count = missing.len();
@@ -225,7 +229,8 @@ pub(crate) fn relative_path(from: &Path, to: &Path) -> Result<PathBuf, Failure> 
     };
     std::fs::create_dir_all(from).map_err(failed)?;
     let (from, to) = (absolute(from).map_err(failed)?, absolute(to).map_err(failed)?);
-    let (from, to): (Vec<_>, Vec<_>) = (from.components().collect(), to.components().collect());
+    let (from, to): (Vec<_>, Vec<_>) =
+        (from.components().collect_vec(), to.components().collect_vec());
     let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
     let mut relative_path: PathBuf = from[shared..].iter().map(|_| Component::ParentDir).collect();
     relative_path.extend(&to[shared..]);

@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::FutureExt as _;
 use tribunal_cluster::BoxFuture;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 use tribunal_reports::clean;
 use tribunal_systems::{Caller, Callers, Remark};
@@ -96,7 +97,7 @@ impl Callers for OwnCallers {
         let error = first_error.get().filter(|_| !has_outcome.load(Ordering::Relaxed));
         let error = error.map(|it| format!("the clients had only errors, first: {it}"));
         let panic = first_panic.get().map(|it| format!("a client panicked: {it}"));
-        let errors = panic.iter().chain(&error).map(|it| clean(it, ERROR_CHARS_MAX)).collect();
+        let errors = panic.iter().chain(&error).map(|it| clean(it, ERROR_CHARS_MAX)).collect_vec();
         Box::pin(std::future::ready(errors))
     }
 }

@@ -1,6 +1,7 @@
 //! Checker that is a user's program.
 
 use tribunal_checkers::{Budget, Checker, own_finding, own_witness};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, Completion, Finding, History, Record, Value, Verdict};
 use tribunal_reports::clean;
@@ -40,7 +41,7 @@ impl CheckerProgram {
         budget: &Budget,
     ) -> Result<Vec<Finding>, String> {
         let calls = history.calls();
-        let operations = calls.iter().map(|call| self.operation(call, history)).collect();
+        let operations = calls.iter().map(|call| self.operation(call, history)).collect_vec();
         let fields = [("operations", Value::array(operations))];
         program.ask("start", &[], budget.stop)?;
         let mut ask = || {
@@ -113,7 +114,7 @@ fn findings(
         finding.cost.operations = of.1.len() as u64;
         finding
     };
-    Ok(kept.into_iter().map(counted).collect())
+    Ok(kept.into_iter().map(counted).collect_vec())
 }
 
 fn finding(
@@ -138,7 +139,7 @@ fn finding(
     };
     let places: SortedSet<usize> =
         optional_list(json, "operations")?.iter().map(place).collect::<Result<_, _>>()?;
-    let shown: Vec<Call> = places.into_iter().map(|place| calls[place]).collect();
+    let shown: Vec<Call> = places.into_iter().map(|place| calls[place]).collect_vec();
     Ok(Finding {
         at: shown.iter().map(|call| call.completed_at.unwrap_or(call.invoked_at)).max(),
         witness: (!shown.is_empty()).then(|| own_witness(history, &shown, &summary)),

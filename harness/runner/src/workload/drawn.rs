@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, NodeId, Object, Operation, Outcome, Random, Value};
 use tribunal_workloads::{Generator, GeneratorOptions, WORKLOADS};
@@ -55,7 +56,7 @@ impl Drawn {
             };
         Drawn {
             next,
-            clients: (0..options.concurrency).map(random).collect(),
+            clients: (0..options.concurrency).map(random).collect_vec(),
             last_unique: 0,
             has_one_key: options.has_one_key || object.is_eventual(),
             keys: SortedSet::new(),
@@ -83,7 +84,7 @@ impl Generator for Drawn {
         let function = self.probe.function;
         let shows_key = function.is_read() || matches!(function, Function::Drain | Function::Poll);
         let read = |key: &Value| Operation { key: key.clone(), ..self.probe.clone() };
-        self.keys.iter().filter(|_| shows_key).map(read).collect()
+        self.keys.iter().filter(|_| shows_key).map(read).collect_vec()
     }
 
     fn probe(&self) -> Operation {

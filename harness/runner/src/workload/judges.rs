@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use tribunal_checkers::{Checker, own_finding};
 use tribunal_engine::Obligations;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, FaultProfile, Finding, OwnParts, Plan, Verdict};
 use tribunal_systems::{OwnProgram, WorkloadPrograms};
 use tribunal_workloads::Workload;
@@ -46,7 +47,7 @@ impl Judges {
 
     /// The model, then the checkers.
     pub(crate) fn all(&self) -> Vec<Box<dyn Checker>> {
-        self.model.iter().chain(&self.checkers).map(|make| make()).collect()
+        self.model.iter().chain(&self.checkers).map(|make| make()).collect_vec()
     }
 
     /// The workload as [`Obligations`] must see it: a user's model may be weaker than the object's,

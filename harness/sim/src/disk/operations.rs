@@ -3,6 +3,7 @@
 use std::io;
 
 use tribunal_history::Random;
+use tribunal_history::collect::CollectVec;
 use tribunal_nodes::{Disk, DiskError, DiskOperation};
 
 use super::failpoint::InjectedFault;
@@ -170,7 +171,7 @@ impl SimDisk {
 impl Disk for SimDisk {
     fn list(&mut self) -> Result<Vec<String>, DiskError> {
         self.begin_operation(DiskOperation::List, DIRECTORY)?;
-        Ok(self.names.shown().keys().map(ToString::to_string).collect())
+        Ok(self.names.shown().keys().map(ToString::to_string).collect_vec())
     }
 
     fn len(&mut self, file: &str) -> Result<Option<u64>, DiskError> {

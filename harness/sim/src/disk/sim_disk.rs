@@ -1,6 +1,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, Random, Seed};
 use tribunal_nodes::DiskOperation;
 
@@ -296,6 +297,6 @@ impl SimDisk {
                 let dirty = if id == writing { file.dirty_blocks() } else { 0..0 };
                 blocks.filter(move |block| !dirty.contains(block)).map(move |block| (id, block))
             })
-            .collect()
+            .collect_vec()
     }
 }

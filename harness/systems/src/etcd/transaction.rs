@@ -2,6 +2,7 @@
 //! the steps itself, and writes in a second request if none of the keys that it used has changed.
 
 use serde_json::{Value as Json, json};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, Function, Object, Operation, Outcome, Value};
 use tribunal_nodes::machine::State;
@@ -25,7 +26,7 @@ pub(super) async fn perform(
     let keys = keys(operation, |_| true);
     let range =
         |key| json!({ "request_range": { "key": encoded(key), "serializable": serializable } });
-    let body = json!({ "success": keys.iter().map(range).collect::<Vec<_>>() });
+    let body = json!({ "success": keys.iter().map(range).collect_vec() });
     let answer = connection.request("POST", PATH, body.to_string().as_bytes()).await;
     let (status, answer) = answer
         .map_err(|error| remark.explain(Outcome::Fail(ErrorClass::ConnectionLost), &error))?;

@@ -1,6 +1,7 @@
 //! The `[[claim]]` tables of `system.toml`.
 
 use toml::Spanned;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{ClaimLevel, FaultAim, FaultFamily, Promise};
 
 use super::file::{self, SystemFile};
@@ -48,11 +49,11 @@ pub(super) fn levels(
     if file.claims.is_empty() {
         let level = ClaimLevel::new(USUAL_FAULTS.to_vec(), Promise::Linearizable);
         let own = file.faults.iter().filter(|fault| !fault.loses_data());
-        let own = own.map(|fault| fault.name.get_ref().clone()).collect();
+        let own = own.map(|fault| fault.name.get_ref().clone()).collect_vec();
         return Ok(vec![Level { level, own, options: Vec::new(), workloads: Vec::new() }]);
     }
     let own = file.own_workloads.iter().map(|workload| &workload.get_ref().name);
-    let served: Vec<&Spanned<String>> = file.workloads.iter().chain(own).collect();
+    let served: Vec<&Spanned<String>> = file.workloads.iter().chain(own).collect_vec();
     let read = |claim: &Spanned<file::Claim>| {
         let file::Claim { faults, promise, allows, options, workloads } = claim.get_ref();
         let is_known = |name: &String| known_options.iter().any(|(it, _)| it == name);
@@ -62,7 +63,7 @@ pub(super) fn levels(
         }
         if let Some(name) = workloads.iter().find(|name| !served.contains(name)) {
             let message = format!("the system does not serve the workload '{}'", name.get_ref());
-            let names: Vec<&str> = served.iter().map(|name| name.get_ref().as_str()).collect();
+            let names: Vec<&str> = served.iter().map(|name| name.get_ref().as_str()).collect_vec();
             return Err(source.error(
                 name.span(),
                 message,
@@ -70,12 +71,15 @@ pub(super) fn levels(
             ));
         }
         let (families, own) = named_faults(faults, file, source)?;
-        let allows = allows.iter().map(|name| without_item(name)).collect();
+        let allows = allows.iter().map(|name| without_item(name)).collect_vec();
         Ok(Level {
             own,
             level: ClaimLevel { allows, ..ClaimLevel::new(families, *promise) },
-            options: options.iter().map(|(name, value)| (name.clone(), value.to_text())).collect(),
-            workloads: workloads.iter().map(|name| name.get_ref().clone()).collect(),
+            options: options
+                .iter()
+                .map(|(name, value)| (name.clone(), value.to_text()))
+                .collect_vec(),
+            workloads: workloads.iter().map(|name| name.get_ref().clone()).collect_vec(),
         })
     };
     let levels: Vec<Level> = file.claims.iter().map(read).collect::<Result<_, _>>()?;
@@ -111,7 +115,7 @@ fn named_faults(
         } else if let Some(family) = usable.clone().find(|it| it.as_str() == text) {
             families.push(*family);
         } else {
-            let known: Vec<&str> = usable.map(|it| it.as_str()).chain(defined).collect();
+            let known: Vec<&str> = usable.map(|it| it.as_str()).chain(defined).collect_vec();
             let help = format!("write one of: {}", known.join(", "));
             return Err(source.error(name.span(), format!("unknown fault '{text}'"), help));
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use toml::Spanned;
 use tribunal_cluster::commands::{CommandFn, NodeCommand};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Plan};
 
 use super::FolderSystem;
@@ -98,9 +99,9 @@ impl Command {
         command.name.clone_from(&self.name);
         command.program =
             program(&self.program.fill(values), values, matches!(site, Site::Elsewhere));
-        command.args = self.args.iter().map(|text| text.fill(values)).collect();
+        command.args = self.args.iter().map(|text| text.fill(values)).collect_vec();
         command.env =
-            self.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect();
+            self.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect_vec();
         command.save.clone_from(&self.save);
         command.secrets = secrets;
         command.within = self.within.to_duration();

@@ -1,6 +1,7 @@
 //! Commands of a folder as `--dry-run` prints them: with example addresses, and without secrets.
 
 use tribunal_cluster::NodeCommands;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, Plan};
 
 use super::FolderSystem;
@@ -26,9 +27,9 @@ impl FolderSystem {
             };
             let own = self.described.processes.iter().filter(|it| it.group == values.group());
             let lines = own.map(|it| process_line(it, &values));
-            lines.map(|line| format!("{node}  {line}")).collect::<Vec<_>>()
+            lines.map(|line| format!("{node}  {line}")).collect_vec()
         };
-        let mut lines: Vec<String> = NodeId::all(plan.nodes).flat_map(of_node).collect();
+        let mut lines: Vec<String> = NodeId::all(plan.nodes).flat_map(of_node).collect_vec();
         for (node, (address, commands)) in NodeId::all(plan.nodes).zip(&self.described.existing) {
             lines.push(format!("{node}  runs already at {address}"));
             let NodeCommands { kill, start, pause, resume } = commands;
@@ -48,7 +49,7 @@ impl FolderSystem {
 }
 
 fn process_line(process: &Process, values: &Values<'_>) -> String {
-    let args: Vec<String> = process.args.iter().map(|text| text.fill(values)).collect();
+    let args: Vec<String> = process.args.iter().map(|text| text.fill(values)).collect_vec();
     let program = process.program.fill(values);
     let line = command_line(if program.is_empty() { "ENTRYPOINT" } else { &program }, &args);
     match (&*values.groups[process.group].name, process.name.as_deref()) {

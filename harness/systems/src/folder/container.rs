@@ -9,6 +9,7 @@ use tribunal_cluster::container::{
     ContainerSettings, NodeContainer, ParseLimit, is_host_name, parse_cpus, parse_memory,
     parse_pids,
 };
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Plan};
 
@@ -215,7 +216,7 @@ impl FolderSystem {
             made.settings = group.container.as_ref().map(|it| it.settings(&values, plan));
             made
         };
-        NodeId::all(plan.nodes).map(of_node).collect()
+        NodeId::all(plan.nodes).map(of_node).collect_vec()
     }
 }
 
@@ -228,9 +229,9 @@ impl Container {
     fn settings(&self, values: &Values<'_>, plan: &Plan) -> ContainerSettings {
         let mut settings = self.fixed.clone();
         settings.hostname = self.hostname.as_ref().map(|it| it.fill(values));
-        settings.hosts = self.hosts.iter().map(|it| it.fill(values)).collect();
+        settings.hosts = self.hosts.iter().map(|it| it.fill(values)).collect_vec();
         settings.texts =
-            self.texts.iter().map(|(path, it)| (path.clone(), it.fill(values))).collect();
+            self.texts.iter().map(|(path, it)| (path.clone(), it.fill(values))).collect_vec();
         // The user's options come before the folder's limits.
         settings.memory.take_if(|_| plan.options.contains_key("container-memory"));
         settings.nano_cpus.take_if(|_| plan.options.contains_key("container-cpus"));

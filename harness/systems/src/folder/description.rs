@@ -5,6 +5,7 @@ use std::path::Path;
 
 use toml::Spanned;
 use tribunal_cluster::{ExistingNodes, SystemPorts};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, UserMix};
 use tribunal_nodes::NodeCount;
@@ -134,7 +135,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         source.error(at, error.message.as_str(), "see docs/own-system.md")
     })?;
     let options = file.options.iter().map(|(name, value)| (name.clone(), value.to_text()));
-    let options: Vec<(String, String)> = options.collect();
+    let options: Vec<(String, String)> = options.collect_vec();
     if file.workloads.is_empty() && file.own_workloads.is_empty() {
         let help = "add workloads = [\"register\"], or a [[workload]] of your own";
         return Err(source.error(file.name.span(), "the system serves no workload", help));
@@ -143,8 +144,8 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
     let reader = Reader { source, names, group: 0, lists: &SortedMap::new() };
     let existing = reader.existing(&file)?;
     let groups = reader.groups(&file, existing.len() as u16)?;
-    let ports: Vec<_> = groups.iter().flat_map(|group| group.ports.clone()).collect();
-    let lists: Vec<String> = file.lists.keys().cloned().collect();
+    let ports = groups.iter().flat_map(|group| group.ports.clone()).collect_vec();
+    let lists: Vec<String> = file.lists.keys().cloned().collect_vec();
     let names = Names { ports: &ports, lists: &lists, groups: &groups, ..names };
     let lists = Reader { names, ..reader }.lists(&file.lists)?;
     let reader = Reader { names, lists: &lists, ..reader };
@@ -155,7 +156,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         cluster: file.cluster.as_ref().map(|name| cluster(name, source)).transpose()?,
         nodes: groups::total(&groups),
         groups: groups.clone(),
-        workloads: file.workloads.iter().map(|name| name.get_ref().clone()).collect(),
+        workloads: file.workloads.iter().map(|name| name.get_ref().clone()).collect_vec(),
         own_workloads: reader.own_workloads(&file)?,
         workload_commands: reader.workload_commands(&file)?,
         lists: lists.clone(),
@@ -314,7 +315,7 @@ impl Reader<'_> {
     }
 
     pub(super) fn client_port(&self, file: &SystemFile) -> Result<String, FolderError> {
-        let known: Vec<&str> = self.names.ports.iter().map(|(name, _)| &**name).collect();
+        let known: Vec<&str> = self.names.ports.iter().map(|(name, _)| &**name).collect_vec();
         let help = format!("name one of [ports]: {}", known.join(", "));
         let Some(port) = &file.client.port else {
             return Err(self.error(file.name.span(), "[client] has no `port`", help));

@@ -4,6 +4,7 @@ use std::net::SocketAddr;
 
 use tribunal_cluster::{Addresses, NamedPort, NodeContext, PortAddress, SystemPorts};
 use tribunal_history::NodeId;
+use tribunal_history::collect::CollectVec;
 
 /// Context with example addresses, for commands that are only shown, and for client programs, whose
 /// arguments contain no addresses.
@@ -16,7 +17,7 @@ pub(super) fn example_context(ports: &SystemPorts, nodes: u16) -> NodeContext {
                 listen: address(node.0, *number),
                 address: address(128 + node.0, *number),
             })
-            .collect(),
+            .collect_vec(),
     };
     let nowhere = address(1, 0);
     NodeContext {
@@ -29,7 +30,7 @@ pub(super) fn example_context(ports: &SystemPorts, nodes: u16) -> NodeContext {
             client: nowhere,
             admin: nowhere,
             peers: Vec::new(),
-            ports: ports.numbers.iter().map(named).collect(),
+            ports: ports.numbers.iter().map(named).collect_vec(),
         },
         run_id: "RUN".into(),
         token: String::new(),

@@ -5,6 +5,7 @@ mod reading;
 use std::sync::Arc;
 
 use tribunal_cluster::own_faults::{FaultRecipe, NodeFate, SpecWithOptions, SystemFaults};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultNames, Nanos, OwnFault, Plan};
 
 pub(super) use reading::FaultTable;
@@ -39,17 +40,17 @@ impl FolderSystem {
         let (described, mut names) = (&self.described, FaultNames::default());
         let members = groups::members(&described.groups, plan.nodes);
         for (position, group) in described.groups.iter().enumerate().filter(|(_, it)| it.harmed) {
-            let processes = self.process_names(position).into_iter().flatten().collect();
+            let processes = self.process_names(position).into_iter().flatten().collect_vec();
             names.groups.push((group.name.clone(), members[position].len() as u16, processes));
         }
-        names.own = described.faults.iter().map(|fault| fault.own.clone()).collect();
+        names.own = described.faults.iter().map(|fault| fault.own.clone()).collect_vec();
         names.own.extend(self.pod_deletion().map(|(own, _)| own));
         names
     }
 
     fn process_names(&self, group: usize) -> Vec<Option<String>> {
         let own = self.described.processes.iter().filter(|process| process.group == group);
-        own.map(|process| process.name.clone()).collect()
+        own.map(|process| process.name.clone()).collect_vec()
     }
 
     /// Meaning of these names for a cluster.
@@ -59,7 +60,7 @@ impl FolderSystem {
         {
             all.processes.extend(nodes.iter().map(|_| self.process_names(group)));
         }
-        all.recipes = self.described.faults.iter().map(|it| self.recipe(it, plan)).collect();
+        all.recipes = self.described.faults.iter().map(|it| self.recipe(it, plan)).collect_vec();
         all.recipes.extend(self.pod_deletion().map(|(_, recipe)| recipe));
         all
     }
@@ -95,7 +96,7 @@ impl FolderSystem {
             options: &options,
             with_environment: false,
         };
-        fault.options.iter().map(|(name, text)| (name.clone(), text.fill(&values))).collect()
+        fault.options.iter().map(|(name, text)| (name.clone(), text.fill(&values))).collect_vec()
     }
 
     /// Commands and options of the own faults, each for an example target, without secrets.

@@ -1,6 +1,7 @@
 //! The table `[ranges]` of `system.toml`: values that a hunt may give to options.
 
 use serde::Deserialize;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Random, Seed};
 
 use super::FolderSystem;
@@ -54,8 +55,9 @@ impl OptionRange {
                 let (min, max) = (min.trim().parse().ok()?, max.trim().parse().ok()?);
                 (min <= max).then_some(OptionRange::Numbers(min, max))
             }
-            WrittenRange::Values(values) => (!values.is_empty())
-                .then(|| OptionRange::Values(values.iter().map(OptionValue::to_text).collect())),
+            WrittenRange::Values(values) => (!values.is_empty()).then(|| {
+                OptionRange::Values(values.iter().map(OptionValue::to_text).collect_vec())
+            }),
         }
     }
 
@@ -77,7 +79,9 @@ impl FolderSystem {
     #[doc(hidden)]
     pub fn draw_options(&self, seed: Seed) -> Vec<(String, String)> {
         let ranges = self.described.ranges.iter();
-        ranges.map(|(name, it)| (name.clone(), it.draw(&mut seed.child(name).random()))).collect()
+        ranges
+            .map(|(name, it)| (name.clone(), it.draw(&mut seed.child(name).random())))
+            .collect_vec()
     }
 }
 

@@ -9,6 +9,7 @@ use std::ops::RangeInclusive;
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_cluster::commands::Moment;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::command::Command;
@@ -107,7 +108,10 @@ impl Reader<'_> {
         let Some(given) = &table.group else {
             // The first node of the cluster is that of the first group.
             let rest = (1..self.names.groups.len()).filter(|_| on != On::First);
-            return Ok([(0, on)].into_iter().chain(rest.map(|group| (group, On::All))).collect());
+            return Ok([(0, on)]
+                .into_iter()
+                .chain(rest.map(|group| (group, On::All)))
+                .collect_vec());
         };
         let names = match given.get_ref() {
             GroupNames::One(name) => std::slice::from_ref(name),

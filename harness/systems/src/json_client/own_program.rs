@@ -16,6 +16,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tribunal_cluster::{LogCapture, Secrets};
 use tribunal_history::Value;
+use tribunal_history::collect::CollectVec;
 
 use super::child::{ANSWER_BYTES_MAX, SHOWN_CHARS_MAX};
 use crate::program::command_line;
@@ -50,7 +51,7 @@ impl OwnProgram {
     /// Command whose words are separated by blanks; `None` if there are none.
     pub fn parse(kind: &'static str, line: &str) -> Option<OwnProgram> {
         let mut words = line.split_whitespace().map(str::to_owned);
-        let (program, args) = (words.next()?, words.collect());
+        let (program, args) = (words.next()?, words.collect_vec());
         let (folder, within) = (".".into(), OwnProgram::WITHIN);
         Some(OwnProgram { kind, program, args, folder, within, secrets: Vec::new() })
     }
@@ -178,7 +179,7 @@ impl RunningProgram {
         self.read_errors();
         self.log.finish();
         let tail = self.log.tail();
-        let lines: Vec<&str> = tail.lines().collect();
+        let lines: Vec<&str> = tail.lines().collect_vec();
         let lines = lines[lines.len().saturating_sub(LAST_LINES)..].join("\n");
         let lines = if lines.is_empty() { lines } else { format!("; its last lines:\n{lines}") };
         format!("{}: {}{lines}", self.name, self.mask(error))

@@ -2,6 +2,7 @@
 
 use serde_json::{Map, Value as Json, json};
 use tribunal_cluster::Body;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Operation, Value};
 
 use super::request::{from_json, list_from_json, to_json};
@@ -33,7 +34,7 @@ pub(super) fn request(operation: &Operation) -> Json {
         }
         "commit" => json!({ "type": "commit_offsets", "offsets": offsets(operation) }),
         "committed" => {
-            let keys: Vec<_> = keys(operation).map(Value::to_string).collect();
+            let keys = keys(operation).map(Value::to_string).collect_vec();
             json!({ "type": "list_committed_offsets", "keys": keys })
         }
         _ => json!({ "type": "poll", "offsets": offsets(operation) }),

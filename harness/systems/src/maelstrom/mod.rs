@@ -15,6 +15,7 @@ use std::sync::Arc;
 use tribunal_cluster::{
     Control, MessageLatency, MessageNetwork, NodeContext, NodeSpec, PROTOCOL_ERROR, Probe, SpecFn,
 };
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Claim, ClaimLevel, Digest, FaultFamily, Nanos, NodeId, Object, Plan, PlannedFault, Promise,
@@ -60,7 +61,7 @@ pub fn has_maelstrom_rules(plan: &Plan) -> bool {
 
 /// Names of the workloads for programs written for Maelstrom.
 pub fn maelstrom_workloads() -> Vec<&'static str> {
-    WORKLOADS.iter().map(|workload| workload.name).collect()
+    WORKLOADS.iter().map(|workload| workload.name).collect_vec()
 }
 
 /// System whose nodes run this program, for one workload.
@@ -129,7 +130,7 @@ impl Foreign for MaelstromSystem {
         let topology = plan.options.get(topology::OPTION).map_or(Topology::DEFAULT, String::as_str);
         let topology = Topology::find(topology).unwrap_or_default();
         let has_topology = self.workload.name == "broadcast";
-        let next_ids: Vec<_> = (0..plan.nodes).map(|_| Arc::new(1.into())).collect();
+        let next_ids = (0..plan.nodes).map(|_| Arc::new(1.into())).collect_vec();
         Box::new(move |context: &NodeContext| {
             let next_id = next_ids.get(context.node.slot()).cloned().unwrap_or_default();
             let neighbours = has_topology.then(|| topology.message(context.nodes));
@@ -216,7 +217,7 @@ impl Foreign for MaelstromSystem {
         let line = self.command.line();
         NodeId::all(plan.nodes)
             .map(|node| format!("{node}  {line}   ({} in messages)", name_of(node)))
-            .collect()
+            .collect_vec()
     }
 
     fn refuses(&self, fault: &PlannedFault) -> Option<&'static str> {

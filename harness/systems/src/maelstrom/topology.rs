@@ -3,6 +3,7 @@
 use serde_json::json;
 use tribunal_cluster::Body;
 use tribunal_history::NodeId;
+use tribunal_history::collect::CollectVec;
 
 use super::{Neighbours, name_of};
 
@@ -49,19 +50,26 @@ impl Topology {
             Topology::Line => vec![node.checked_sub(1), Some(node + 1)],
             Topology::Tree(width) => {
                 let parent = node.checked_sub(1).map(|before| before / width);
-                [parent].into_iter().chain((1..=width).map(|it| Some(node * width + it))).collect()
+                [parent]
+                    .into_iter()
+                    .chain((1..=width).map(|it| Some(node * width + it)))
+                    .collect_vec()
             }
-            Topology::Total => (0..nodes).map(|other| (other != node).then_some(other)).collect(),
+            Topology::Total => {
+                (0..nodes).map(|other| (other != node).then_some(other)).collect_vec()
+            }
         }
     }
 
     fn neighbours(self, nodes: u16) -> Neighbours {
-        let names: Vec<String> = NodeId::all(nodes).map(name_of).collect();
+        let names: Vec<String> = NodeId::all(nodes).map(name_of).collect_vec();
         let mut neighbours = Neighbours::new();
         for (node, name) in names.iter().enumerate() {
             let others = self.around(node, names.len()).into_iter();
-            neighbours
-                .insert(name.clone(), others.filter_map(|it| names.get(it?).cloned()).collect());
+            neighbours.insert(
+                name.clone(),
+                others.filter_map(|it| names.get(it?).cloned()).collect_vec(),
+            );
         }
         neighbours
     }

@@ -10,6 +10,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_cluster::{BoxFuture, RoleSource};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId, Role, Value,
@@ -86,7 +87,7 @@ impl RedisCallers {
 impl Callers for RedisCallers {
     fn prepare(&self, set_up: ClientSetUp) -> BoxFuture<'static, Result<(), String>> {
         let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        *nodes = Arc::new(Nodes::new(set_up.nodes.into_iter().map(|it| it.1).collect()));
+        *nodes = Arc::new(Nodes::new(set_up.nodes.into_iter().map(|it| it.1).collect_vec()));
         Box::pin(std::future::ready(Ok(())))
     }
 
@@ -148,7 +149,7 @@ impl Caller for RedisCaller {
             let Some(words) = command(self.object, operation) else {
                 return Outcome::Fail(ErrorClass::Rejected);
             };
-            let words: Vec<&str> = words.iter().map(String::as_str).collect();
+            let words: Vec<&str> = words.iter().map(String::as_str).collect_vec();
             match connection.command(&words).await {
                 Ok(reply) => {
                     self.remark = remark(&reply, address, self.endpoint);
@@ -179,7 +180,7 @@ fn command(object: Object, operation: &Operation) -> Option<Vec<String>> {
     let text = |value: &Value| serde_json::to_string(value).unwrap_or_default();
     let script = |script: &str, args: &[&Value]| {
         let fixed = ["EVAL".to_owned(), script.to_owned(), "1".to_owned(), text(key)];
-        fixed.into_iter().chain(args.iter().map(|arg| text(arg))).collect()
+        fixed.into_iter().chain(args.iter().map(|arg| text(arg))).collect_vec()
     };
     let on_key = |name: &str| Some(vec![name.to_owned(), text(key)]);
     let with_value = |name: &str| Some(vec![name.to_owned(), text(key), text(value)]);

@@ -14,6 +14,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, EventKind, History, Nanos, NodeId, Value, ValueId, Values,
@@ -86,12 +87,15 @@ impl Columns {
         values(&|call| (call.key, false));
         values(&|call| (call.argument, false));
         values(&|call| call.result().map_or_else(|| (error(call), true), |it| (it, false)));
-        let mut functions: Vec<_> = functions.into_iter().collect();
+        let mut functions = functions.into_iter().collect_vec();
         functions.sort_on_cached(|(_, position)| *position);
         (texts.bytes <= TEXT_BYTES_MAX).then(|| Columns {
             bytes,
-            functions: functions.iter().map(|it| clean(history.function_name(it.0), 40)).collect(),
-            nodes: nodes.iter().map(ToString::to_string).collect(),
+            functions: functions
+                .iter()
+                .map(|it| clean(history.function_name(it.0), 40))
+                .collect_vec(),
+            nodes: nodes.iter().map(ToString::to_string).collect_vec(),
             texts: texts.all,
         })
     }

@@ -12,6 +12,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::sort_unstable_on;
 
 use super::cover::Cover;
@@ -90,7 +91,7 @@ pub(crate) fn never_empty<E: Copy + Ord>(
     let chain = cover.chain(first, last, NONE).unwrap_or_default();
     let lifetime = |number: &u32| &lifetimes.lifetimes[*number as usize];
     let mut needed: Vec<u32> =
-        chain.iter().flat_map(|number| lifetime(number).presence()).collect();
+        chain.iter().flat_map(|number| lifetime(number).presence()).collect_vec();
     needed.push(operation);
     ElementConflict::of(
         chain.iter().map(|number| lifetimes.elements[*number as usize]).collect(),
@@ -226,7 +227,7 @@ impl<'a> Sorter<'a> {
             self.by_seen.head(),
             self.by_seen.order.get(self.second).copied(),
         ];
-        let mut lifetimes: Vec<u32> = heads.into_iter().flatten().collect();
+        let mut lifetimes: Vec<u32> = heads.into_iter().flatten().collect_vec();
         let pairs = [(0, 1), (0, 2), (1, 2)];
         for (one, other) in pairs {
             let (Some(one), Some(other)) =
@@ -248,7 +249,7 @@ impl<'a> Sorter<'a> {
         let steps = round.into_iter().filter_map(|(one, other)| {
             self.precedes(lifetimes.get(one).copied()?, lifetimes.get(other).copied()?)
         });
-        let needed = steps.flatten().collect();
+        let needed = steps.flatten().collect_vec();
         Cycle { lifetimes, needed }
     }
 

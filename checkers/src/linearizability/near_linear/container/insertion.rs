@@ -4,6 +4,7 @@
 //! first operation that contradicts its presence. If a crashed take had begun by then, it removes
 //! the element just before that operation. An element that contradicts no operation stays.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::crashed_takes::{CrashedTakes, Judge};
@@ -112,7 +113,7 @@ fn complete<E>(
     base.write(order, &loose, &insertions, crashed_takes).ok_or_else(|| {
         let candidates =
             loose.iter().zip(&insertions).filter(|(_, insertion)| insertion.due < order.len());
-        candidates.map(|(value, _)| value.lifetime).collect()
+        candidates.map(|(value, _)| value.lifetime).collect_vec()
     })
 }
 
@@ -162,7 +163,7 @@ impl<'a, E> Base<'a, E> {
             let to = self.earliest.partition_point(|slot| *slot <= of.put_last);
             LooseElement { lifetime, places: (from, to - 1) }
         });
-        leaves.chain(others).collect()
+        leaves.chain(others).collect_vec()
     }
 
     /// Builds the complete order; `None` if there are too few crashed takes. The crashed takes are
@@ -186,7 +187,7 @@ impl<'a, E> Base<'a, E> {
             .iter()
             .map(|insertion| insertion.due)
             .filter(|due| *due < order.len())
-            .collect();
+            .collect_vec();
         due.sort_ascending();
         let mut written = Vec::with_capacity(self.lifetimes.slots.first.len());
         let (mut puts, mut due) = (puts.into_iter().peekable(), due.into_iter().peekable());

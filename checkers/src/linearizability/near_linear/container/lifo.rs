@@ -8,6 +8,7 @@
 //! Two parts are our own: a peek needs a slot in which only its own element was certainly present,
 //! and the algorithm also returns the order. The proofs are in `docs/checkers/stack.md`.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, sort_unstable_on};
 
 use super::cover::{Cover, covered};
@@ -217,8 +218,9 @@ impl<'a, E> Eliminator<'a, E> {
     fn run(mut self) -> Vec<Option<Stay>> {
         self.find_chosen();
         self.register_peeks();
-        let mut open: Vec<u32> =
-            (0..self.windows.len() as u32).filter(|index| !self.found[*index as usize]).collect();
+        let mut open: Vec<u32> = (0..self.windows.len() as u32)
+            .filter(|index| !self.found[*index as usize])
+            .collect_vec();
         sort_unstable_on(&mut open, &|index| self.windows[*index as usize].first.into());
         let mut tree = EndTree::new(open.iter().map(|index| self.windows[*index as usize].last));
         loop {

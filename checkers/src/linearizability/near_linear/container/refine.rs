@@ -8,6 +8,8 @@
 //! there is one. Otherwise one of the conflicting deadlines is moved to an earlier slot, which is a
 //! guess.
 
+use tribunal_history::collect::CollectVec;
+
 use super::crashed_takes::{CrashedTakes, Due, Judge};
 use super::element_conflict::ElementConflict;
 use super::lifetimes::{Lifetimes, NONE};
@@ -152,7 +154,7 @@ impl<E: Copy + Ord> Trials<'_, E> {
             }
             let Some(slot) = self.latest(number) else { continue };
             let others = due.iter().copied().filter(|due| due.lifetime != number);
-            let mut moved: Vec<Due> = others.chain([Due { slot, lifetime: number }]).collect();
+            let mut moved: Vec<Due> = others.chain([Due { slot, lifetime: number }]).collect_vec();
             let is_later = best.as_ref().is_none_or(|(best, _)| slot > *best);
             if is_later && crashed_takes.suffice(&mut moved).is_ok() {
                 best = Some((slot, moved));

@@ -4,6 +4,7 @@
 //! If several operations show the same contradiction, those that give the smallest conflict are
 //! chosen.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use super::Operation;
@@ -279,8 +280,8 @@ impl<'a> BlockConflicts<'a> {
             .iter()
             .flat_map(|position| self.halves(*position))
             .filter(|half| self.chains.place(half.cluster).0 == zone.block)
-            .collect();
-        halves.iter().flat_map(|one| halves.iter().map(move |other| (*one, *other))).collect()
+            .collect_vec();
+        halves.iter().flat_map(|one| halves.iter().map(move |other| (*one, *other))).collect_vec()
     }
 
     /// Builds the conflict of these halves and stores it in `best` if it is better. `chains`

@@ -1,5 +1,6 @@
 //! Builds a conflict. Each operation is reduced to the effects that the contradiction needs.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::Operation;
@@ -133,7 +134,7 @@ impl<'a> ConflictBuilder<'a> {
             .map(|(position, _)| {
                 (self.found_by(*position), self.clusters.written[*position as usize])
             })
-            .collect();
+            .collect_vec();
         let mut open = self.crashed.clone();
         loop {
             let before = open.len();

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use tribunal_disk::{Discarded, Disk};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Nanos};
 use tribunal_tracer::Clock;
 
@@ -29,7 +30,7 @@ impl LocalMachine {
             let text = counts.map(|(count, noun)| quantity(count, noun)).join(", ");
             facts.push((format!("disk of {node}"), text));
         }
-        let gaps: Vec<String> = self.gaps().into_iter().map(|(text, _)| text).collect();
+        let gaps: Vec<String> = self.gaps().into_iter().map(|(text, _)| text).collect_vec();
         if !gaps.is_empty() {
             facts.push((format!("calls of {node} that were not followed"), gaps.join("; ")));
         }
@@ -46,13 +47,13 @@ impl LocalMachine {
             (text(&gap.what, gap.count), matters)
         });
         let of_disk = self.disk.iter().flat_map(Disk::gaps);
-        of_tracer.chain(of_disk.map(|gap| (text(&gap.what, gap.count), gap.is_fatal))).collect()
+        of_tracer.chain(of_disk.map(|gap| (text(&gap.what, gap.count), gap.is_fatal))).collect_vec()
     }
 }
 
 /// Failed check if a call that was not followed could explain a violation.
 pub(in crate::live) fn unfollowed_calls(machines: &[Arc<Machine>]) -> Option<Check> {
-    let calls: Vec<String> = machines.iter().flat_map(|machine| machine.state().gaps).collect();
+    let calls: Vec<String> = machines.iter().flat_map(|machine| machine.state().gaps).collect_vec();
     (!calls.is_empty()).then(|| Check {
         name: Check::CALLS_FOLLOWED.into(),
         passed: Some(false),
@@ -77,7 +78,7 @@ pub(super) fn discarded_text(all: &[Discarded]) -> String {
         );
         format!("{} ({}{change}, {synced})", it.file, quantity(it.bytes, "byte"))
     };
-    let mut lines: Vec<String> = all.iter().take(FILES_MAX).map(line).collect();
+    let mut lines: Vec<String> = all.iter().take(FILES_MAX).map(line).collect_vec();
     lines.extend((all.len() > FILES_MAX).then(|| format!("{} more", all.len() - FILES_MAX)));
     let bytes = quantity(all.iter().map(|it| it.bytes).sum(), "byte");
     format!("{bytes} discarded: {}", lines.join(", "))

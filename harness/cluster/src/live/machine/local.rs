@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::task::spawn_blocking;
 use tribunal_disk::{Damage, Disk};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{CrashPoint, FaultId, NodeId};
 use tribunal_tracer::Control;
 
@@ -90,7 +91,7 @@ impl LocalMachine {
                 let ended = ids.iter().filter(|id| faults.iter().all(|it| it.0 != **id));
                 answer.count = ended.map(|id| disk.delivered(*id)).sum();
                 disk.set_faults(faults);
-                *ids = faults.iter().map(|it| it.0).collect();
+                *ids = faults.iter().map(|it| it.0).collect_vec();
             }
             Order::Settle(is_cut) => answer.lines.push(discarded_text(&disk.settle(*is_cut)?)),
             Order::Flip(bits) => answer.lines = disk.damage(Damage::Flip { bits: *bits })?,
@@ -133,7 +134,7 @@ impl MachinePlace for Arc<LocalMachine> {
             has_failed: self.disk.as_ref().is_some_and(|disk| disk.errors() > 0),
             struck,
             facts: self.facts(),
-            gaps: gaps.map(|(text, _)| format!("{}: {text}", self.node)).collect(),
+            gaps: gaps.map(|(text, _)| format!("{}: {text}", self.node)).collect_vec(),
         }
     }
 }

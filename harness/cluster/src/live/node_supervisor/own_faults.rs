@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultId, NodeState};
 
 use super::{Data, Files, NodeSupervisor};
@@ -89,7 +90,7 @@ impl NodeSupervisor {
         let context = NodeContext { incarnation, ..context.clone() };
         let usual = (self.options.spec)(&context);
         let Some(spec) = &self.own.spec else { return usual };
-        let options: Vec<_> = self.own.options.iter().map(|(_, it)| it.clone()).collect();
+        let options = self.own.options.iter().map(|(_, it)| it.clone()).collect_vec();
         NodeSpec { control: usual.control, ..(spec.0)(&context, &options) }
     }
 

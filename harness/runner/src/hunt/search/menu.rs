@@ -1,5 +1,6 @@
 //! Nemeses from which a hunt draws its faults.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{ClaimLevel, FaultFamily, Random};
 use tribunal_nemesis::{AimedSpec, ChangingMembers, NEMESES, NemesisInfo};
 
@@ -36,7 +37,7 @@ impl Menu {
                 });
                 let own = names.own.iter().map(|fault| fault.name.as_str());
                 let own = own.filter(|name| is_possible(name, given, usual));
-                built_in.map(|it| it.name).chain(own).collect::<Vec<_>>().join(",")
+                built_in.map(|it| it.name).chain(own).collect_vec().join(",")
             }
         };
         let mut items = Vec::new();
@@ -65,7 +66,7 @@ impl Menu {
                 && (item.is_own || has_nodes_for(test, item.info.family))
                 && item.info.missing_option(members).is_none()
         };
-        self.items.iter().filter(fits).collect()
+        self.items.iter().filter(fits).collect_vec()
     }
 }
 
@@ -97,7 +98,7 @@ pub(super) fn level(test: &PreparedTest, random: &mut Random) -> usize {
     let strict = |it: &ClaimLevel| it.allows.is_empty().then_some(1 + 3 * it.faults.len() as u64);
     let levels = test.claim().rungs;
     let weak = (levels.iter().filter_map(strict).sum::<u64>() / 8).max(2);
-    let weights: Vec<u64> = levels.iter().map(|level| strict(level).unwrap_or(weak)).collect();
+    let weights: Vec<u64> = levels.iter().map(|level| strict(level).unwrap_or(weak)).collect_vec();
     weighted(random, &weights).unwrap_or(0)
 }
 

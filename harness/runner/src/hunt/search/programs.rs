@@ -12,6 +12,7 @@ mod times;
 
 pub(super) use times::MeasuredTimes;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultFamily, Nanos, Random, Seed};
 use tribunal_systems::Foreign;
 
@@ -124,7 +125,7 @@ fn nemeses_in_turn(source: &Sequences<'_>, is_given: bool, turn: usize) -> Strin
         let is_fair = source.test.plan.nodes > 2 || !needs_copies;
         is_given || item.is_own || is_fair && stock::stands_for_family(item, &source.items)
     };
-    let mut names: Vec<&str> = source.items.iter().filter(suits).map(|it| &*it.name).collect();
+    let mut names: Vec<&str> = source.items.iter().filter(suits).map(|it| &*it.name).collect_vec();
     let Some(first) = (turn * NEMESES_PER_RUN).checked_rem(names.len()) else {
         return "none".into();
     };

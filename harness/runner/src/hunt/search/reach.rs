@@ -3,6 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{Moment, MomentKind, Timeline, hit_nodes};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial, Verdict,
@@ -101,7 +102,7 @@ impl Reach {
             let group = test.test().group_name(node).unwrap_or_default();
             NodeView { group: Digest::of(group.as_bytes()).0, ..NodeView::default() }
         };
-        let nodes = NodeId::all(test.plan.nodes).map(view).collect();
+        let nodes = NodeId::all(test.plan.nodes).map(view).collect_vec();
         let span = (load.began, load.ended.unwrap_or(Nanos::MAX));
         let times =
             test.system.programs().map(|_| MeasuredTimes::of(span, &record.faults, timeline));
@@ -144,8 +145,8 @@ impl Reach {
             record.faults.iter().filter_map(|it| Some((it.planned.id, it.installed?.since(from))));
         Reach {
             points: pass.points,
-            events: events.collect(),
-            began: began.collect(),
+            events: events.collect_vec(),
+            began: began.collect_vec(),
             cost: timeline.moments.len() as u32,
             ..Reach::default()
         }

@@ -1,5 +1,6 @@
 //! Draws faults, and ties them to events and to each other.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Action, At, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultLimit, Nanos, PacketFault,
     PartitionShape, Place, PlannedKind, Random, Seed, Targets, Trigger,
@@ -156,7 +157,7 @@ impl<'a> Sequences<'a> {
     /// delays and lengths.
     pub(super) fn add_repeated(&mut self, candidate: &mut Candidate, from: Nanos) {
         let length = one_of(self.random, &[1, 1, 1, 2, 2, 3]);
-        let sequence: Vec<_> = (0..length).filter_map(|at| self.tied_fault(at > 0)).collect();
+        let sequence = (0..length).filter_map(|at| self.tied_fault(at > 0)).collect_vec();
         let Some((first, _)) = sequence.first() else { return };
         let rest = match first.aim.on {
             Some(_) if self.random.chance(1, 2) => self.time(-6, 0),
@@ -212,7 +213,7 @@ impl<'a> Sequences<'a> {
 
     /// As [`Sequences::fault`], from some of the nemeses.
     pub(super) fn fault_among(&mut self, is_wanted: &dyn Fn(&Item) -> bool) -> Option<Step> {
-        let items: Vec<&Item> = self.items.iter().copied().filter(|it| is_wanted(it)).collect();
+        let items: Vec<&Item> = self.items.iter().copied().filter(|it| is_wanted(it)).collect_vec();
         let item = *self.random.pick(&items)?;
         self.fault_of(item)
     }
@@ -323,7 +324,7 @@ impl<'a> Sequences<'a> {
             let share = if self.own_families.contains(&family) { share * 12 } else { share };
             share * 1_000 * part(item) / parts[family as usize]
         };
-        let weights: Vec<u64> = self.items.iter().map(weight).collect();
+        let weights: Vec<u64> = self.items.iter().map(weight).collect_vec();
         Some(self.items[weighted(self.random, &weights)?])
     }
 
@@ -354,7 +355,7 @@ impl<'a> Sequences<'a> {
             }
             family == item.info.family || is_claimed && has_nodes_for(self.test, family)
         };
-        schedule.faults.into_iter().zip(aims).map(step).filter(fits).collect()
+        schedule.faults.into_iter().zip(aims).map(step).filter(fits).collect_vec()
     }
 }
 

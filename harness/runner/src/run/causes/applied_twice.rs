@@ -2,6 +2,7 @@
 
 use tribunal_checkers::Checker;
 use tribunal_engine::{KeyEvents, counterexample_key};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, Event, EventKind, Finding, Function, History, ProcessId, Record, Trial,
@@ -47,7 +48,7 @@ fn explanation(finding: &Finding, history: &History, checker: &dyn Checker) -> O
     };
     // Only the first violation of the key is examined, because each later one may need a copy of
     // another operation.
-    let lengths: Vec<usize> = (1..=events.len()).collect();
+    let lengths: Vec<usize> = (1..=events.len()).collect_vec();
     let first = lengths.partition_point(|end| judge(&events[..*end]) != Some(Verdict::Invalid));
     let events = &events[..*lengths.get(first)?];
     let calls = of_key.record_with(events)?.history.calls();
@@ -82,7 +83,8 @@ fn candidates(calls: Vec<Call>) -> impl Iterator<Item = Call> {
             && call.completion != Completion::Fail
     };
     let last = calls.last().map(|call| call.invoked_at).unwrap_or_default();
-    let mut recent: Vec<Call> = calls.into_iter().rev().filter(changes).take(RECENT_MAX).collect();
+    let mut recent: Vec<Call> =
+        calls.into_iter().rev().filter(changes).take(RECENT_MAX).collect_vec();
     recent.sort_on_cached(|it| {
         std::cmp::Reverse(it.completed_at.unwrap_or(last).since(it.invoked_at))
     });

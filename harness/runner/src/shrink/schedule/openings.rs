@@ -1,5 +1,6 @@
 //! First candidates: guesses from the time of the failure, the smallest first.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{At, FaultId, Nanos, Place};
 
 use super::edits::{GAP, end_of};
@@ -51,7 +52,7 @@ fn with_their_causes(
 ) -> Vec<FaultId> {
     let first = failed.faults.get(from).map_or(Nanos::MAX, |(start, _)| *start);
     let in_force = failed.faults[..to].iter().filter(|it| end_of(it) >= first);
-    let mut kept: Vec<FaultId> = in_force.map(|(_, fault)| fault.planned.id).collect();
+    let mut kept: Vec<FaultId> = in_force.map(|(_, fault)| fault.planned.id).collect_vec();
     for fault in original.plan.schedule.faults.iter().rev() {
         if kept.contains(&fault.id) {
             kept.extend(original.test.aim(fault.id).place.and_then(Place::earlier));

@@ -1,5 +1,6 @@
 //! Steps that make a schedule or its load smaller.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultId, Nanos};
 
 use super::edits::{GAP, rounded_up};
@@ -30,11 +31,11 @@ pub(super) enum Step {
 
 /// Steps in order of their expected gain. Some may change nothing.
 pub(super) fn by_gain(candidate: &Candidate, failed: &FailedRun) -> Vec<Step> {
-    let ids: Vec<FaultId> = candidate.plan.schedule.faults.iter().map(|it| it.id).collect();
+    let ids: Vec<FaultId> = candidate.plan.schedule.faults.iter().map(|it| it.id).collect_vec();
     let is_idle = |id: &FaultId| {
         failed.fault(*id).is_none_or(|(start, _)| failed.at.is_some_and(|at| at < *start))
     };
-    let mut steps = vec![Step::Without(ids.iter().copied().filter(is_idle).collect())];
+    let mut steps = vec![Step::Without(ids.iter().copied().filter(is_idle).collect_vec())];
     // A much shorter load makes all later runs cheaper.
     let shorter = Step::EarlierEnd.of(candidate, failed).plan.time_limit;
     if shorter.times(2) <= candidate.plan.time_limit {

@@ -1,5 +1,6 @@
 //! Single steps that simplify a plan beyond removing groups of items.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     At, Link, LinkEnd, Nanos, NodeId, Plan, PlannedFault, PlannedKind, ScriptedOperation, Targets,
@@ -87,7 +88,7 @@ impl Step {
 
 /// Steps that remove one fault, the last fault first.
 pub(super) fn fewer_faults(plan: &Plan) -> Vec<Step> {
-    (0..plan.schedule.faults.len()).rev().map(Step::WithoutFault).collect()
+    (0..plan.schedule.faults.len()).rev().map(Step::WithoutFault).collect_vec()
 }
 
 /// Steps that merge two faults of the same kind. Partitions match regardless of the shape that
@@ -103,13 +104,13 @@ pub(super) fn merged_faults(plan: &Plan) -> Vec<Step> {
         one.kind.installed() == other.kind.installed()
             && (nodes(one) && nodes(other) || links(one) && links(other))
     };
-    pairs.filter(alike).map(|(one, other)| Step::Merged(one, other)).collect()
+    pairs.filter(alike).map(|(one, other)| Step::Merged(one, other)).collect_vec()
 }
 
 /// Steps that remove one operation, the last operation first.
 pub(super) fn fewer_operations(plan: &Plan) -> Vec<Step> {
     let count = plan.script.as_ref().map_or(0, |script| script.operations.len());
-    (0..count).rev().map(Step::WithoutOperation).collect()
+    (0..count).rev().map(Step::WithoutOperation).collect_vec()
 }
 
 /// Steps that remove one target from a fault with several targets.
@@ -123,14 +124,14 @@ pub(super) fn fewer_targets(plan: &Plan) -> Vec<Step> {
         let count = if count > 1 { count } else { 0 };
         (0..count).rev().map(move |target| Step::WithoutTarget(number, target))
     };
-    plan.schedule.faults.iter().enumerate().flat_map(of).collect()
+    plan.schedule.faults.iter().enumerate().flat_map(of).collect_vec()
 }
 
 /// Steps that halve the duration of one fault.
 pub(super) fn shorter_faults(plan: &Plan) -> Vec<Step> {
     let faults = plan.schedule.faults.iter().enumerate();
     let long = faults.filter(|(_, fault)| fault.lasts.is_some_and(|lasts| lasts > DURATION_MIN));
-    long.map(|(number, _)| Step::ShorterFault(number)).collect()
+    long.map(|(number, _)| Step::ShorterFault(number)).collect_vec()
 }
 
 /// Steps that replace one fault of nodes by a simpler kind, such as a kill.
@@ -146,25 +147,25 @@ pub(super) fn simpler_kinds(plan: &Plan) -> Vec<Step> {
         };
         kinds.iter().map(move |kind| Step::SimplerKind(number, *kind))
     };
-    plan.schedule.faults.iter().enumerate().flat_map(of).collect()
+    plan.schedule.faults.iter().enumerate().flat_map(of).collect_vec()
 }
 
 /// Steps that remove one node, the last node first.
 pub(super) fn fewer_nodes(plan: &Plan) -> Vec<Step> {
     let nodes = if plan.nodes > NODES_MIN { plan.nodes } else { 0 };
-    NodeId::all(nodes).collect::<Vec<_>>().into_iter().rev().map(Step::WithoutNode).collect()
+    NodeId::all(nodes).collect_vec().into_iter().rev().map(Step::WithoutNode).collect_vec()
 }
 
 /// Steps that reset all options, then single options. The options for timeouts are reset together.
 pub(super) fn fewer_options(plan: &Plan) -> Vec<Step> {
-    let names: Vec<String> = plan.options.keys().cloned().collect();
+    let names: Vec<String> = plan.options.keys().cloned().collect_vec();
     let is_of_timeouts = |name: &String| TIMEOUTS.contains(&name.as_str());
     let (timeouts, others): (Vec<_>, Vec<_>) = names.iter().cloned().partition(is_of_timeouts);
     let mut groups = vec![names, timeouts];
     groups.extend(others.into_iter().map(|name| vec![name]));
     groups.dedup();
     groups.retain(|names| !names.is_empty());
-    groups.into_iter().map(Step::WithoutOptions).collect()
+    groups.into_iter().map(Step::WithoutOptions).collect_vec()
 }
 
 /// The step [`Step::WithoutRandomDelays`], unless the plan already has no random durations.
@@ -187,9 +188,9 @@ pub(super) fn shorter_gaps(plan: &Plan) -> Vec<Step> {
         .windows(2)
         .filter(|pair| pair[1] - pair[0] > DURATION_MIN.times(2))
         .map(|pair| (Nanos((pair[1] - pair[0]).0 / 2), pair[0]))
-        .collect();
+        .collect_vec();
     found.sort_unstable_by(|one, other| other.cmp(one));
-    found.into_iter().map(|(by, from)| Step::ShorterGap { from, by }).collect()
+    found.into_iter().map(|(by, from)| Step::ShorterGap { from, by }).collect_vec()
 }
 
 fn merge(fault: &mut PlannedFault, other: &PlannedFault) {

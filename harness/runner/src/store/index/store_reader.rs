@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tribunal_engine::{BATCH_LOCK, RUN_LOG};
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{RunLine, RunState};
 use tribunal_reports::Passed;
@@ -248,7 +249,7 @@ impl StoreReader {
             }
         }
         let combinations =
-            record.combinations.iter().map(|it| format!("{path}{}/", it.id)).collect();
+            record.combinations.iter().map(|it| format!("{path}{}/", it.id)).collect_vec();
         let name = name.to_owned();
         self.catalog.campaigns.push(ListedCampaign { name, path, combinations, pages });
     }

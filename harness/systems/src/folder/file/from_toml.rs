@@ -11,6 +11,7 @@ use serde::de::value::StrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Deserializer, Expected, Visitor};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, ValueDeserializer};
+use tribunal_history::collect::CollectVec;
 
 /// Reads a TOML document.
 ///
@@ -76,7 +77,7 @@ struct Items<'a>(std::vec::IntoIter<Item<'a>>);
 impl<'a> Item<'a> {
     fn elements(&self) -> Option<Items<'a>> {
         let Item::Value(value) = self else { return None };
-        let items: Vec<_> = value.get_ref().as_array()?.iter().map(Item::Value).collect();
+        let items = value.get_ref().as_array()?.iter().map(Item::Value).collect_vec();
         Some(Items(items.into_iter()))
     }
 

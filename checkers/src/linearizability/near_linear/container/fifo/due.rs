@@ -2,6 +2,8 @@
 //!
 //! A *loose* element is one that no completed take removed.
 
+use tribunal_history::collect::CollectVec;
+
 use super::super::crashed_takes::{CrashedTakes, Due};
 use super::super::element_conflict::ElementConflict;
 use super::super::emptiness::Emptiness;
@@ -31,7 +33,7 @@ pub(super) fn order_with_crashed_takes<E: Copy + Ord>(
     let released = lifetimes.released();
     let left =
         (0..).zip(&lifetimes.lifetimes).filter(|(_, lifetime)| lifetime.is_peeked_and_loose());
-    let left: Vec<u32> = left.map(|(number, _)| number).collect();
+    let left: Vec<u32> = left.map(|(number, _)| number).collect_vec();
     if left.len() > PEEKED_LOOSE_MAX {
         return Err(None);
     }
@@ -52,7 +54,7 @@ pub(super) fn order_with_crashed_takes<E: Copy + Ord>(
         return Ok(order);
     }
     let loose = (0..).zip(&lifetimes.lifetimes).filter(|(_, lifetime)| lifetime.take == NONE);
-    let candidates: Vec<u32> = loose.map(|(number, _)| number).collect();
+    let candidates: Vec<u32> = loose.map(|(number, _)| number).collect_vec();
     refine(lifetimes, crashed_takes, &candidates, |lifetimes| judge(lifetimes).map_err(Some))
         .map_err(|found| contradiction.or(found))
 }
@@ -107,7 +109,7 @@ impl<'a, E: Copy + Ord> Deadlines<'a, E> {
             slots[lifetime as usize] = slots[lifetime as usize].min(slot);
         }
         let due = (0..).zip(slots).filter(|(_, slot)| *slot != FOREVER);
-        let mut due: Vec<Due> = due.map(|(lifetime, slot)| Due { slot, lifetime }).collect();
+        let mut due: Vec<Due> = due.map(|(lifetime, slot)| Due { slot, lifetime }).collect_vec();
         match crashed_takes.suffice(&mut due) {
             Ok(()) => Ok(due),
             Err(count) => Err(shortage(self.lifetimes, &due[..count], &self.via)),

@@ -1,5 +1,6 @@
 //! Finds a few elements of a stack that contradict each other.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use super::super::cover::Cover;
@@ -27,7 +28,7 @@ pub(super) fn contradiction<E: Copy + Ord>(
     stays: &[Option<Stay>],
 ) -> Option<ElementConflict<E>> {
     let unjudged = |(_, stay): &(u32, &Option<Stay>)| stay.is_none();
-    let stuck: Vec<u32> = (0..).zip(stays).filter(unjudged).map(|(number, _)| number).collect();
+    let stuck: Vec<u32> = (0..).zip(stays).filter(unjudged).map(|(number, _)| number).collect_vec();
     let windows = Windows { lifetimes, peeks: lifetimes.peeks_by_element() };
     let cover = windows.cover(stuck.iter());
     let stride = stuck.len().div_ceil(STARTS_MAX).max(1);
@@ -43,7 +44,7 @@ pub(super) fn contradiction<E: Copy + Ord>(
         // The conflict contains the push and the pop in any case; of the peeks, one is enough.
         let is_stuck =
             |(operation, _, _): &(u32, u32, u32)| *operation == put || *operation == take;
-        let stuck: Vec<_> = windows.covered(&cover, *number).collect();
+        let stuck = windows.covered(&cover, *number).collect_vec();
         if !stuck.iter().any(is_stuck) {
             needed.extend(stuck.first().map(|(operation, _, _)| *operation));
         }

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::Timeline;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Action, FaultFamily, FaultRecord, Nanos, Targets};
 use tribunal_systems::{Failover, SystemTimes};
@@ -56,7 +57,7 @@ impl MeasuredTimes {
             let kind = &timeline.kinds[moment.kind];
             kind.action == Action::Becomes && kind.shape == "leader"
         });
-        let elections: Vec<Nanos> = elections.map(|moment| moment.time).collect();
+        let elections: Vec<Nanos> = elections.map(|moment| moment.time).collect_vec();
         let mut found = MeasuredTimes { set_ups: vec![began], ..MeasuredTimes::default() };
         for FaultRecord { planned, installed, healed, .. } in faults {
             let (Some(installed), Some(healed)) = (*installed, *healed) else { continue };

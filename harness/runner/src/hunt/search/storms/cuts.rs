@@ -1,5 +1,6 @@
 //! Cuts of the links between nodes in a storm.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Action, Direction, Link, LinkHeal, Nanos, NodeId, PartitionShape, Place, PlannedKind, Targets,
     Trigger,
@@ -102,7 +103,7 @@ impl Storm<'_, '_> {
     }
 
     fn shuffled_nodes(&mut self) -> Vec<NodeId> {
-        let mut nodes: Vec<_> = NodeId::all(self.source.test.plan.nodes).collect();
+        let mut nodes = NodeId::all(self.source.test.plan.nodes).collect_vec();
         self.source.random.shuffle(&mut nodes);
         nodes
     }
@@ -133,5 +134,5 @@ impl Storm<'_, '_> {
 }
 
 fn links(from: &[NodeId], to: &[NodeId]) -> Vec<Link> {
-    from.iter().flat_map(|from| to.iter().map(|to| Link::between(*from, *to))).collect()
+    from.iter().flat_map(|from| to.iter().map(|to| Link::between(*from, *to))).collect_vec()
 }
