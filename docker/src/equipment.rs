@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use bollard::models::{ContainerCreateBody, DeviceMapping, Mount, MountType};
 use bytes::Bytes;
 use tribunal_cluster::Equipment;
+use tribunal_cluster::tasks::spawn_blocking;
 
 use crate::disk_keeper::DISK_KEEPER_COMMAND;
 use crate::image::pack_below;
@@ -28,7 +29,7 @@ pub(crate) struct ContainerEquipment {
 impl ContainerEquipment {
     pub(crate) async fn pack(equipment: &Equipment) -> Result<ContainerEquipment, String> {
         let Equipment { program, folder, has_disk, .. } = equipment.clone();
-        let packed = tokio::task::spawn_blocking(move || pack_below(&program, ROOT)).await;
+        let packed = spawn_blocking(move || pack_below(&program, ROOT)).await;
         let packed = packed.unwrap_or_else(|error| Err(error.into()));
         let (command, files) =
             packed.map_err(|error| format!("cannot pack its tracer: {error}"))?;

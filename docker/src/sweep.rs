@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use bollard::query_parameters::{ListContainersOptionsBuilder, ListNetworksOptionsBuilder};
-use futures_util::future::join_all;
 use tokio::time::{Duration, Instant, sleep};
+use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{CleanReport, ClusterError, Liveness, RunOwner};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};

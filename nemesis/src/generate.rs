@@ -1,6 +1,7 @@
 //! Generation of a fault schedule from a seed.
 
 use tribunal_history::collect::CollectVec;
+use tribunal_history::sorted::Sort;
 use tribunal_history::{At, FaultAim, FaultId, Nanos, PlannedFault, Random, Schedule, Seed};
 
 use crate::fault_template::FaultTemplate;
@@ -225,7 +226,7 @@ impl Planner {
 
     fn into_schedule(self) -> (Schedule, Vec<usize>) {
         let mut all = self.planned.into_iter().zip(self.nemeses).collect_vec();
-        all.sort_by_key(|((at, ..), _)| *at);
+        all.sort_on_cached(|((at, ..), _)| *at);
         let nemeses = all.iter().map(|(_, nemesis)| *nemesis).collect_vec();
         let numbered = all.into_iter().zip(1..);
         let faults = numbered.map(|(((at, lasts, drawn), _), number)| PlannedFault {

@@ -1,7 +1,6 @@
 //! Validation of fault schedules from users.
 
-use std::collections::BTreeSet;
-
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     At, ClockKind, DiskFault, FaultFamily, FaultId, Link, LinkEnd, Nanos, NodeId, PPM, PacketFault,
     PartitionShape, PlannedFault, PlannedKind, Schedule, Targets,
@@ -141,8 +140,8 @@ pub fn validate(schedule: &Schedule, nodes: u16) -> Result<(), ScheduleError> {
     if schedule.faults.len() > FAULTS_MAX {
         return Err(ScheduleError::TooMany(schedule.faults.len()));
     }
-    let all: BTreeSet<FaultId> = schedule.faults.iter().map(|fault| fault.id).collect();
-    let mut before = BTreeSet::new();
+    let all: SortedSet<FaultId> = schedule.faults.iter().map(|fault| fault.id).collect();
+    let mut before = SortedSet::new();
     for fault in &schedule.faults {
         check_begin(fault, &all, &before)?;
         check_kind(fault)?;
@@ -156,8 +155,8 @@ pub fn validate(schedule: &Schedule, nodes: u16) -> Result<(), ScheduleError> {
 
 fn check_begin(
     fault: &PlannedFault,
-    all: &BTreeSet<FaultId>,
-    before: &BTreeSet<FaultId>,
+    all: &SortedSet<FaultId>,
+    before: &SortedSet<FaultId>,
 ) -> Result<(), ScheduleError> {
     let At::After { fault: after, .. } = fault.at else { return Ok(()) };
     if !all.contains(&after) {

@@ -7,8 +7,6 @@
 //!
 //! The gate itself does no I/O and uses no time.
 
-use std::collections::VecDeque;
-
 use tribunal_history::NodeId;
 use tribunal_history::sorted::SortedSet;
 
@@ -26,7 +24,7 @@ use crate::{ClientId, Core, Effect, WriteId};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct DurabilityGate<C: Core> {
     durable: WriteId,
-    waiting: VecDeque<Effect<C>>,
+    waiting: Vec<Effect<C>>,
 }
 
 /// Receiver of a waiting effect.
@@ -38,7 +36,7 @@ enum Destination {
 
 impl<C: Core> Default for DurabilityGate<C> {
     fn default() -> Self {
-        DurabilityGate { durable: WriteId::NONE, waiting: VecDeque::new() }
+        DurabilityGate { durable: WriteId::NONE, waiting: Vec::new() }
     }
 }
 
@@ -69,7 +67,7 @@ impl<C: Core> DurabilityGate<C> {
 
     /// Keeps an effect that [must wait](DurabilityGate::must_wait) until its write is durable.
     pub fn hold(&mut self, effect: Effect<C>) {
-        self.waiting.push_back(effect);
+        self.waiting.push(effect);
     }
 
     /// Records that every write up to `id` is durable, and appends the released effects to `ready`
@@ -83,8 +81,12 @@ impl<C: Core> DurabilityGate<C> {
         self.durable = id;
         // Usually the writes of the effects are in order, so that a prefix is released and no more.
         let is_free = |effect: &Effect<C>| wait_of(effect).is_none_or(|(_, after)| after <= id);
-        while self.waiting.front().is_some_and(is_free) {
-            ready.extend(self.waiting.pop_front());
+        let mut free = 0;
+        while self.waiting.get(free).is_some_and(is_free) {
+            free += 1;
+        }
+        for effect in self.waiting.drain(..free) {
+            ready.push(effect);
         }
         if !self.waiting.iter().any(is_free) {
             return;
@@ -97,7 +99,7 @@ impl<C: Core> DurabilityGate<C> {
             // An effect also waits if an earlier one for the same receiver does, to keep the order.
             if after > id || blocked.contains(&destination) {
                 blocked.insert(destination);
-                self.waiting.push_back(effect);
+                self.waiting.push(effect);
             } else {
                 ready.push(effect);
             }

@@ -1,8 +1,7 @@
 //! Workload `discovery`: instances of a service start and die while clients send them requests.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::collect::CollectVec;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -24,7 +23,7 @@ const KEYS: u64 = 1_000;
 #[derive(Clone, Debug)]
 pub struct ServiceClients {
     threads: Vec<Thread>,
-    nodes: BTreeMap<NodeId, Host>,
+    nodes: SortedMap<NodeId, Host>,
     last_id: i64,
     now: Nanos,
 }
@@ -52,7 +51,7 @@ impl ServiceClients {
         let thread =
             |index| Thread { random: options.random_of(index), watched: None, changes: None };
         let threads = (0..options.concurrency).map(thread).collect_vec();
-        ServiceClients { threads, nodes: BTreeMap::new(), last_id: 0, now: Nanos::ZERO }
+        ServiceClients { threads, nodes: SortedMap::new(), last_id: 0, now: Nanos::ZERO }
     }
 }
 

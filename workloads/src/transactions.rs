@@ -1,9 +1,8 @@
 //! Workloads of transactions over several keys: `list-append`, `rw-register`, `write-skew`,
 //! `long-fork` and `monotonic`.
 
-use std::collections::BTreeSet;
-
 use tribunal_history::collect::CollectVec;
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::key_slots::{KeySlots, UNUSED_KEY};
@@ -46,7 +45,7 @@ pub struct Transactions {
     slots: KeySlots,
     /// Weights of the slots, each added to those before it.
     weight_sums: Vec<u64>,
-    written: BTreeSet<u64>,
+    written: SortedSet<u64>,
 }
 
 impl Transactions {
@@ -69,7 +68,7 @@ impl Transactions {
             randoms: (0..options.concurrency).map(random).collect_vec(),
             slots: KeySlots::new(count),
             weight_sums: sums.collect_vec(),
-            written: BTreeSet::new(),
+            written: SortedSet::new(),
         }
     }
 

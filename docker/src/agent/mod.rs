@@ -23,6 +23,7 @@ use tokio::net::TcpListener;
 use tokio::signal::unix::SignalKind;
 use tokio::sync::{Mutex, watch};
 use tokio::time::Instant;
+use tribunal_cluster::tasks::{block_on, spawn_blocking};
 
 use crate::agent_client::{AgentClient, AgentClientError};
 use crate::protocol::{Abilities, Wanted};
@@ -89,7 +90,7 @@ pub async fn run(options: AgentOptions) -> Result<(), AgentError> {
     let listen = |source| AgentError::Listen { address, source };
     let listener = TcpListener::bind(address).await.map_err(listen)?;
     let port = listener.local_addr().map_err(listen)?.port();
-    let namespace = tokio::task::spawn_blocking(move || Namespace::open(port)).await;
+    let namespace = spawn_blocking(move || Namespace::open(port)).await;
     let namespace = namespace.map_err(|error| AgentError::Broken(error.to_string()))?;
     let abilities = namespace.abilities();
     let namespace = Arc::new(Mutex::new(namespace));
@@ -117,7 +118,7 @@ pub async fn run(options: AgentOptions) -> Result<(), AgentError> {
 pub fn run_on_this_thread(options: AgentOptions) -> Result<(), AgentError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| AgentError::Broken(error.to_string()))?;
-    let ended = runtime.block_on(run(options));
+    let ended = block_on(&runtime, run(options));
     // Dropping the runtime would wait for blocked threads, possibly forever.
     runtime.shutdown_background();
     ended
@@ -128,7 +129,7 @@ pub fn run_on_this_thread(options: AgentOptions) -> Result<(), AgentError> {
 /// # Errors
 /// If a thread of the agent fails.
 pub async fn probe() -> Result<Abilities, AgentError> {
-    let asked = tokio::task::spawn_blocking(|| Namespace::probe().abilities()).await;
+    let asked = spawn_blocking(|| Namespace::probe().abilities()).await;
     asked.map_err(|error| AgentError::Broken(error.to_string()))
 }
 
@@ -155,7 +156,7 @@ pub async fn heal(options: AgentOptions) -> Result<(), AgentError> {
 /// Removes the nftables table with the cuts, which outlasts its agent before Linux 5.12. The kernel
 /// removed the agent's devices and routes when the agent ended.
 async fn remove_leftovers() -> Result<(), AgentError> {
-    let removed = tokio::task::spawn_blocking(cuts::remove_leftovers).await;
+    let removed = spawn_blocking(cuts::remove_leftovers).await;
     match removed {
         Ok(removed) => removed.map_err(AgentError::Heal),
         Err(error) => Err(AgentError::Broken(error.to_string())),
@@ -165,7 +166,7 @@ async fn remove_leftovers() -> Result<(), AgentError> {
 async fn close(namespace: Arc<Mutex<Namespace>>) -> Result<(), AgentError> {
     let closed = async {
         let mut namespace = namespace.lock_owned().await;
-        tokio::task::spawn_blocking(move || namespace.close()).await
+        spawn_blocking(move || namespace.close()).await
     };
     match tokio::time::timeout(HEAL_TIMEOUT, closed).await {
         Ok(Ok(closed)) => closed.map_err(AgentError::Heal),

@@ -11,6 +11,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::codec::{Framed, LinesCodec};
 use tracing::warn;
 use tribunal_cluster::tasks;
+use tribunal_cluster::tasks::spawn_blocking;
 
 use super::namespace::Namespace;
 use crate::protocol::{
@@ -180,7 +181,7 @@ impl Server {
             })?;
             Ok(Reply::State { links, broken })
         };
-        let done = tokio::task::spawn_blocking(work).await;
+        let done = spawn_blocking(work).await;
         done.unwrap_or_else(|error| Err(format!("the agent failed: {error}")))
     }
 }

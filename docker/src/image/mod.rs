@@ -19,6 +19,7 @@ use futures_util::TryStreamExt;
 use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 use tribunal_cluster::ClusterError;
+use tribunal_cluster::tasks::spawn_blocking;
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
@@ -62,7 +63,7 @@ impl Image {
     pub async fn ensure(engine: &Engine, program: &Path) -> Result<Image, ClusterError> {
         let began = Instant::now();
         let path = program.to_owned();
-        let packed = tokio::task::spawn_blocking(move || pack(&path)).await;
+        let packed = spawn_blocking(move || pack(&path)).await;
         let (tag, content) = packed.map_err(|error| ClusterError::Environment {
             what: format!("cannot pack the node image: {error}"),
             remedy: "please report this".into(),

@@ -1,7 +1,6 @@
 //! `tribunal chatter`: a node that sends numbers to its peers and prints the numbers it receives.
 //! Tests use it to observe the effect of faults on links.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -10,7 +9,9 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{interval, sleep, timeout};
+use tribunal_cluster::tasks::block_on;
 use tribunal_history::NodeId;
+use tribunal_history::sorted::SortedMap;
 
 use crate::args::NodeArgs;
 use crate::exit::{Exit, Failure};
@@ -33,7 +34,7 @@ struct Options {
 }
 
 /// Latest message from each peer: the number of the connection, and the number in the message.
-type Received = Arc<Mutex<BTreeMap<u16, (u64, u64)>>>;
+type Received = Arc<Mutex<SortedMap<u16, (u64, u64)>>>;
 
 /// Runs `tribunal chatter` until it is killed.
 pub(crate) fn command(args: &NodeArgs) -> Result<Exit, Failure> {
@@ -44,7 +45,7 @@ pub(crate) fn command(args: &NodeArgs) -> Result<Exit, Failure> {
     let options = serde_json::from_slice(&text).map_err(|error| bad(error.to_string()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| bad(error.to_string()))?;
-    runtime.block_on(run_node(options)).map_err(|error| bad(error.to_string()))?;
+    block_on(&runtime, run_node(options)).map_err(|error| bad(error.to_string()))?;
     Ok(Exit::Valid)
 }
 

@@ -4,6 +4,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
+use tribunal_cluster::tasks::block_on;
 use tribunal_runner::Interrupt;
 
 /// Signals within this time of a counted one are the same interrupt. `timeout` signals a program
@@ -62,7 +63,7 @@ pub(crate) fn forward_to(interrupt: Interrupt) -> std::io::Result<()> {
             listen()
         };
         std::thread::Builder::new().name("signals".into()).spawn(move || {
-            while runtime.block_on(signals.recv()).is_some() {
+            while block_on(&runtime, signals.recv()).is_some() {
                 lock().iter().flatten().for_each(Interrupt::send);
             }
         })?;

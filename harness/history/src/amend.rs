@@ -1,7 +1,6 @@
 //! Copies of a history with some operations dropped or left without a known outcome.
 
-use std::collections::{BTreeMap, BTreeSet};
-
+use crate::sorted::{SortedMap, SortedSet};
 use crate::{Event, EventKind, History, ProcessId};
 
 /// Treatment of an operation in an amended copy of a history.
@@ -26,11 +25,11 @@ impl History {
         let mut copy = AmendedCopy {
             history: self.emptied(),
             positions: Vec::with_capacity(self.len()),
-            renamed: BTreeMap::new(),
+            renamed: SortedMap::new(),
             next_process: last.saturating_add(1),
         };
-        let mut fates: BTreeMap<ProcessId, Amendment> = BTreeMap::new();
-        let mut open: BTreeSet<ProcessId> = BTreeSet::new();
+        let mut fates: SortedMap<ProcessId, Amendment> = SortedMap::new();
+        let mut open: SortedSet<ProcessId> = SortedSet::new();
         for (position, event) in self.events().iter().enumerate() {
             let position = position as u32;
             if event.kind == EventKind::Invoke {
@@ -70,7 +69,7 @@ struct AmendedCopy {
     /// For each event of the copy, its position in the original history.
     positions: Vec<u32>,
     /// New numbers of the processes that continue after an operation with [`Amendment::Open`].
-    renamed: BTreeMap<ProcessId, ProcessId>,
+    renamed: SortedMap<ProcessId, ProcessId>,
     next_process: u32,
 }
 

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::sorted::Sort;
+
 /// A planted bug as a system's registry describes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BugInfo {
@@ -50,7 +52,7 @@ impl BugSet {
             }
             set.names.push(name.to_owned());
         }
-        set.names.sort();
+        set.names.sort_with(Ord::cmp);
         set.names.dedup();
         Ok(set)
     }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use tokio::time::Instant;
 use tribunal_cluster::launching::{Loss, Machine, data_folder, make_folder};
+use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{
     BoxFuture, Cause, ClusterError, DriverEvent, DriverEvents, Host, HostSetup, Ledger,
     LiveCluster, LiveOptions, MachineOptions, NodePlacement, SystemPorts, Unsupported, tasks,

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use tribunal_history::collect::CollectVec;
+use tribunal_history::sorted::Sort;
 
 use super::{Disk, DiskError, DiskOperation};
 
@@ -73,7 +74,7 @@ impl RealDisk {
                 names.push(name);
             }
         }
-        names.sort();
+        names.sort_with(Ord::cmp);
         Ok(names)
     }
 }

@@ -1,7 +1,5 @@
 //! A node's copy of the data, and its exchange with other copies.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use tribunal_history::Value;
 use tribunal_history::collect::CollectVec;
@@ -11,7 +9,7 @@ use super::crdt::{Dot, Objects, Update};
 use crate::Config;
 
 /// For each replica, the number up to which a copy has merged all its updates.
-pub(super) type Versions = BTreeMap<u64, u64>;
+pub(super) type Versions = SortedMap<u64, u64>;
 
 /// Updates of one replica with numbers in `(after, until]`, without those that later ones replace.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

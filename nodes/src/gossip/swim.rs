@@ -4,8 +4,6 @@
 //! *alive* with a higher incarnation beats *dead*. So the sides of a partition meet again. A cluster
 //! has at most nine nodes, so every message contains the whole list instead of the latest news.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
@@ -30,7 +28,7 @@ pub enum Health {
 }
 
 /// Incarnation and state of each member. The greater pair is the newer news.
-pub(super) type News = BTreeMap<NodeId, (u64, Health)>;
+pub(super) type News = SortedMap<NodeId, (u64, Health)>;
 
 /// Message about the ping of `target` that `origin` began in this period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

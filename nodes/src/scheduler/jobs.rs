@@ -1,7 +1,5 @@
 //! State machine of the scheduler: jobs, their tasks, and the attempts that workers run.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
@@ -21,7 +19,7 @@ const PARTS_MAX: usize = 100;
 const SLOW_RENEWALS: u32 = 2;
 
 /// Number of occurrences of each word.
-pub(super) type Counts = BTreeMap<String, u64>;
+pub(super) type Counts = SortedMap<String, u64>;
 /// Node of a worker, and a number that differs for each process.
 pub(super) type WorkerId = (NodeId, u64);
 /// Key of a job, and number of one of its tasks. The reduce task follows the map tasks.

@@ -1,5 +1,6 @@
 //! `tribunal run --dry-run`: prints a plan and does not run it.
 
+use tribunal_cluster::tasks::block_on;
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{At, FaultAim, Group, PlannedFault, jsonl};
 use tribunal_runner::unstable::{Settings, prepare_first, prepare_run};
@@ -29,7 +30,7 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
             "warning: {share} be installed here: {reason}; choose another --nemesis or --cluster"
         ));
     }
-    let pods = clean::runtime()?.block_on(prepared.pods())?;
+    let pods = block_on(&clean::runtime()?, prepared.pods())?;
     if cli.format == Format::Json {
         pods.iter().for_each(output::progress);
         output::json(&prepared.plan);

@@ -9,7 +9,9 @@ use std::task::{Context, Poll, ready};
 
 use http_body_util::{Either, Full};
 use hyper::body::{Bytes, Frame};
-use tokio::task::JoinHandle;
+use tokio::task::JoinError;
+use tribunal_cluster::BoxFuture;
+use tribunal_cluster::tasks::spawn_blocking;
 
 /// Number of bytes that are read at a time.
 const CHUNK_BYTES: u64 = 64 << 10;
@@ -21,7 +23,7 @@ pub(super) struct FileBody {
     file: Arc<File>,
     /// Positions that are not read yet.
     rest: std::ops::Range<u64>,
-    reading: Option<JoinHandle<io::Result<Vec<u8>>>>,
+    reading: Option<BoxFuture<'static, Result<io::Result<Vec<u8>>, JoinError>>>,
 }
 
 impl FileBody {
@@ -45,13 +47,13 @@ impl hyper::body::Body for FileBody {
         let (start, length) = (rest.start, CHUNK_BYTES.min(rest.end - rest.start));
         let task = reading.get_or_insert_with(|| {
             let file = Arc::clone(file);
-            tokio::task::spawn_blocking(move || {
+            spawn_blocking(move || {
                 let mut chunk = vec![0; length as usize];
                 // A file that became shorter is an error, so the client notices the missing part.
                 file.read_exact_at(&mut chunk, start).map(|()| chunk)
             })
         });
-        let chunk = ready!(Pin::new(task).poll(context));
+        let chunk = ready!(task.as_mut().poll(context));
         (*reading, rest.start) = (None, start + length);
         let chunk = chunk.unwrap_or_else(|error| Err(io::Error::other(error)));
         Poll::Ready(Some(chunk.map(|chunk| Frame::data(chunk.into()))))

@@ -11,6 +11,7 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
+use tribunal_cluster::tasks::spawn_blocking;
 
 use super::answers::{Answers, Refusal};
 use super::body::Body;
@@ -68,7 +69,7 @@ async fn respond(
 ) -> Result<Response<Body>, Infallible> {
     let (head, _) = request.into_parts();
     let answer = move || guard::check(&head).and_then(|()| answers.answer(&head.uri));
-    let answer = tokio::task::spawn_blocking(answer).await.unwrap_or_else(|_| {
+    let answer = spawn_blocking(answer).await.unwrap_or_else(|_| {
         let sentence = "This is a bug in tribunal; please report it with the server's output";
         Err(Refusal::new(StatusCode::INTERNAL_SERVER_ERROR, sentence))
     });

@@ -3,7 +3,6 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tribunal_history::collect::CollectVec;
@@ -14,6 +13,7 @@ use super::node_request::{NodeOutcome, RequestKind, merge};
 use super::node_supervisor::ProgramFault;
 use super::own_faults::{Conduct, FaultRecipe, NodeFate, Progress, SystemFaults};
 use super::running::{Pending, Running, collect};
+use crate::tasks::join_all;
 use crate::{ActiveFaults, BoxFuture, DriverEvent, NodeOutage, tasks};
 
 /// Results of all targets of a fault.

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use tribunal_history::collect::CollectVec;
+use tribunal_history::sorted::Sort;
 use tribunal_history::{Action, NodeId};
 
 use crate::ClusterError;
@@ -200,7 +201,7 @@ impl BoundedLog {
                 found.push(line);
             }
         }
-        found.sort_unstable_by_key(|line| line.start);
+        found.sort_on_cached(|line| line.start);
         found.dedup();
         found.truncate(count);
         found

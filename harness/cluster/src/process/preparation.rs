@@ -12,6 +12,7 @@ use super::offspring::PROGRAM_VARIABLE;
 use super::trees::NODE_VARIABLE;
 use crate::commands::NodeCommand;
 use crate::ledger::file_error;
+use crate::tasks::spawn_blocking;
 use crate::{
     ClusterError, Ledger, Logs, NodeContext, NodeSpec, Probe, RUN_VARIABLE, program_command,
 };
@@ -56,7 +57,7 @@ pub async fn empty_folder(folder: &Path) -> std::io::Result<()> {
         }
         Ok(())
     };
-    tokio::task::spawn_blocking(delete).await.map_err(std::io::Error::other)?
+    spawn_blocking(delete).await.map_err(std::io::Error::other)?
 }
 
 /// Writes the files of `spec` into the data directory.

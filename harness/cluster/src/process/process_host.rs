@@ -22,6 +22,7 @@ use super::udp::UdpWatch;
 use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, NodePlacement, quantity};
 use crate::message_network::{ClientPort, OpenNetwork, RoutedLinks, Router};
 use crate::observations::Observations;
+use crate::tasks::spawn_blocking;
 use crate::{
     Addresses, BoxFuture, ClusterError, Ledger, MessageLatency, MessageNetwork, NamedPort,
     PortAddress, SystemPorts, Unsupported,
@@ -332,7 +333,7 @@ impl Host for ProcessHost {
         self.network = None;
         let (ledger, trees) = (Arc::clone(&self.ledger), self.trees.clone());
         Box::pin(async move {
-            let swept = tokio::task::spawn_blocking(move || {
+            let swept = spawn_blocking(move || {
                 // Kill all known processes first, because `sweep_own` does not find a process that
                 // has left its parent and changed its environment.
                 if let Some(trees) = trees {

@@ -12,6 +12,7 @@ use tokio::time::sleep;
 use super::LinkGate;
 use super::connection::Connection;
 use crate::tasks;
+use crate::tasks::spawn_blocking;
 
 /// Delay after a failed `accept`, for example when no file descriptors are left.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(10);
@@ -165,5 +166,5 @@ async fn gates_of(near: &TcpStream, route: Route) -> Option<Gates> {
         Route::Caller(callers) => callers,
     };
     let (caller, called) = (near.peer_addr().ok()?, near.local_addr().ok()?);
-    tokio::task::spawn_blocking(move || callers.gates(caller, called)).await.ok().flatten()
+    spawn_blocking(move || callers.gates(caller, called)).await.ok().flatten()
 }

@@ -1,8 +1,7 @@
 //! Gates for a history without a run: enough of its operations succeeded to show a violation.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::collect::CollectVec;
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, Event, EventKind, Function, History, Value, ValueId, Values};
 
 /// Ways in which an operation uses its object.
@@ -98,7 +97,7 @@ fn shows_uncertain_write(history: &History) -> bool {
     }
     // A bank is never empty, so only reads that differ show a transfer.
     let is_bank = events.iter().any(|event| event.function == Function::Transfer);
-    let mut first_reads = BTreeMap::new();
+    let mut first_reads = SortedMap::new();
     events.iter().filter(|event| event.kind == EventKind::Ok).any(|read| {
         match Access::of_steps(read.value, values) {
             Some(_) => values.list(read.value).unwrap_or_default().iter().any(|step| {

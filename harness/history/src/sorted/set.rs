@@ -39,6 +39,10 @@ impl<T> SortedSet<T> {
         self.iter().next()
     }
 
+    pub fn last(&self) -> Option<&T> {
+        self.0.last_key_value().map(|(item, ())| item)
+    }
+
     pub fn pop_first(&mut self) -> Option<T> {
         self.0.pop_first().map(|(item, ())| item)
     }

@@ -20,6 +20,7 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
+use tribunal_cluster::tasks::block_on;
 use tribunal_cluster::{BoxFuture, tasks};
 
 use crate::channel::{Channel, Reader, Stream, Writer};
@@ -51,7 +52,7 @@ fn serve(service: Service, stream: Stream) -> BoxFuture<'static, ()> {
 /// If standard input and output are no pipes or sockets, or a service does not clean up in time.
 pub fn run_agent() -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let ended = runtime.block_on(run());
+    let ended = block_on(&runtime, run());
     // Dropping the runtime would wait for blocked threads, possibly forever.
     runtime.shutdown_background();
     ended

@@ -9,8 +9,8 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, Command};
-use tokio::task::spawn_blocking;
 use tribunal_cluster::launching::data_folder;
+use tribunal_cluster::tasks::spawn_blocking;
 use tribunal_cluster::this_program;
 use tribunal_history::NodeId;
 use tribunal_namespace::NodeUser;
@@ -96,6 +96,6 @@ pub(super) async fn as_user<T: Send + 'static>(
 ) -> io::Result<T> {
     let (done, result) = tokio::sync::oneshot::channel();
     let work = move || drop(done.send(NodeUser::of_agent().with_files(work)));
-    spawn_blocking(Box::new(work) as Box<dyn FnOnce() + Send>);
+    drop(spawn_blocking(work));
     result.await.map_err(io::Error::other)?
 }

@@ -4,10 +4,10 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tribunal_cluster::launching::{Spawner, make_folder};
+use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, ClusterError, Ledger, Unsupported, tasks};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{Fault, FaultKind, NodeId};

@@ -8,6 +8,7 @@ use std::time::Instant;
 
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
+use tribunal_cluster::tasks::block_on;
 use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, Stall, drive_fitted};
 use tribunal_history::{Plan, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
@@ -148,7 +149,7 @@ fn perform(
     let follower =
         runtime.spawn(follow(watching, Arc::clone(observer), prepared.plan.clone(), position));
     let run_output = live(&runtime, folder, token, origin, &prepared, (progress, interrupts));
-    let _ = runtime.block_on(follower);
+    let _ = block_on(&runtime, follower);
     let done = match run_output {
         Ok((mut run_output, stall)) => {
             prepared.fitting.amend(&mut begun.plan, &run_output.record, &run_output.summary.phases);

@@ -1,8 +1,7 @@
 //! Simulated file: cached and durable content.
 
-use std::collections::BTreeMap;
-
 use tribunal_history::Random;
+use tribunal_history::sorted::SortedMap;
 
 use super::device::{BLOCK_BYTES, Block, DeviceFile, extend};
 use super::failpoint::SyncFailure;
@@ -20,7 +19,7 @@ pub(super) struct SimFile {
     pub(super) device: DeviceFile,
     /// Blocks that are marked clean but differ on the device. If the unsynced part begins within
     /// such a block, the next sync writes the whole block.
-    pub(super) mismatches: BTreeMap<usize, Mismatch>,
+    pub(super) mismatches: SortedMap<usize, Mismatch>,
     /// True if the next sync must fail again.
     pub(super) report_again: bool,
     /// Length that a lying sync reported as durable.
@@ -28,7 +27,7 @@ pub(super) struct SimFile {
     /// Length on the device before the last sync that extended the file.
     pub(super) settled: usize,
     /// Offsets of bytes with flipped bits, with their original value, until they are written again.
-    pub(super) flipped: BTreeMap<usize, u8>,
+    pub(super) flipped: SortedMap<usize, u8>,
 }
 
 /// Reason why a block that is marked clean differs on the device.
@@ -95,8 +94,8 @@ impl SimFile {
         self.clean = self.clean.min(len);
         self.claimed = self.claimed.min(len);
         self.settled = self.settled.min(len);
-        self.mismatches.split_off(&DeviceFile::blocks_of(len));
-        self.flipped.split_off(&len);
+        self.mismatches.retain(|at, _| *at < DeviceFile::blocks_of(len));
+        self.flipped.retain(|at, _| *at < len);
     }
 
     /// Writes the unsynced part to the device, except the block to skip. Returns the length of the
@@ -133,7 +132,7 @@ impl SimFile {
         self.clean = len;
         self.claimed = 0;
         if !self.flipped.is_empty() {
-            self.flipped.split_off(&from);
+            self.flipped.retain(|at, _| *at < from);
         }
         len - from
     }

@@ -1,5 +1,6 @@
-use std::collections::BTreeMap;
 use std::sync::Arc;
+
+use tribunal_history::sorted::SortedMap;
 
 use super::device::DeviceFile;
 use super::file::SimFile;
@@ -12,8 +13,8 @@ pub struct DiskImage(Arc<Content>);
 
 #[derive(Debug)]
 struct Content {
-    names: BTreeMap<Name, FileId>,
-    files: BTreeMap<FileId, DeviceFile>,
+    names: SortedMap<Name, FileId>,
+    files: SortedMap<FileId, DeviceFile>,
 }
 
 impl SimDisk {

@@ -112,7 +112,7 @@ fn files_of(folder: &Path) -> Vec<PathBuf> {
     {
         let mut entries = std::fs::read_dir(next).into_iter().flatten().flatten().collect_vec();
         // The same files must be found on every machine, also if there are too many.
-        entries.sort_unstable_by_key(std::fs::DirEntry::file_name);
+        entries.sort_on_cached(std::fs::DirEntry::file_name);
         for entry in entries {
             let is_hidden = entry.file_name().to_string_lossy().starts_with(['.', '_']);
             match entry.file_type() {

@@ -1,10 +1,11 @@
 //! Services that nodes can ask: stores of keys with different consistency, and a source of time
 //! stamps.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use serde_json::{Value as Json, json};
 use tribunal_cluster::{Body, MessageService, json_text};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Random, Seed};
 
 /// Maximum number of states that a client of `seq-kv` may see, including the newest one.
@@ -19,7 +20,7 @@ pub(super) fn all(seed: Seed) -> Vec<Box<dyn MessageService>> {
             store: Store::default(),
             undone: VecDeque::new(),
             newest: 0,
-            seen: BTreeMap::new(),
+            seen: SortedMap::new(),
             random: random("seq-kv"),
         }),
         Box::new(LastWriteWins { replicas: Default::default(), random: random("lww-kv") }),
@@ -28,7 +29,7 @@ pub(super) fn all(seed: Seed) -> Vec<Box<dyn MessageService>> {
 }
 
 /// Values of a store by key. Keys can have any type and are stored as JSON text.
-type Store = BTreeMap<String, Json>;
+type Store = SortedMap<String, Json>;
 
 fn ok_answer(kind: &str) -> Json {
     json!({ "type": format!("{kind}_ok") })
@@ -93,7 +94,7 @@ struct Sequential {
     /// Number of the newest state.
     newest: usize,
     /// Number of the state that each client saw last.
-    seen: BTreeMap<String, usize>,
+    seen: SortedMap<String, usize>,
     random: Random,
 }
 

@@ -189,7 +189,7 @@ pub(super) fn shorter_gaps(plan: &Plan) -> Vec<Step> {
         .filter(|pair| pair[1] - pair[0] > DURATION_MIN.times(2))
         .map(|pair| (Nanos((pair[1] - pair[0]).0 / 2), pair[0]))
         .collect_vec();
-    found.sort_unstable_by(|one, other| other.cmp(one));
+    found.sort_with(|one, other| other.cmp(one));
     found.into_iter().map(|(by, from)| Step::ShorterGap { from, by }).collect_vec()
 }
 
