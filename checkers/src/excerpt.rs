@@ -1,6 +1,6 @@
 //! Text of a long list that keeps the elements which a counterexample is about.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{ValueId, Values};
 
 use crate::count::with_thousands;
@@ -30,7 +30,7 @@ pub(crate) fn excerpt(
 pub(crate) fn set_excerpt(list: &[ValueId], about: &[ValueId], values: &Values) -> String {
     let (mut wanted, mut missing) = (Vec::new(), String::new());
     for element in about.iter().take(WANTED_MAX) {
-        wanted.extend((0..list.len()).filter(|at| list[*at] == *element).take(2));
+        wanted.push_all((0..list.len()).filter(|at| list[*at] == *element).take(2));
         if !list.contains(element) {
             missing += &format!(", {} is missing", show(*element, values));
         }

@@ -4,6 +4,7 @@ mod record;
 
 use std::sync::Arc;
 
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Random, Seed, ValueId};
 
 use crate::linearizability::interval::{Interval, NEVER, moment};
@@ -101,12 +102,12 @@ impl Generator {
                 store.apply(handle);
             }
             let client = random.below(u64::from(self.clients)) as usize;
-            crashed.extend(run.turn(client, &mut random, &mut store));
+            crashed.push_all(run.turn(client, &mut random, &mut store));
         }
         if self.stale_read {
             store.make_one_read_stale(self.operations / 10 * 9);
         }
-        store.keys.into_iter().map(|key| key.operations).collect()
+        store.keys.into_iter().map(|key| key.operations).collect_sized()
     }
 
     fn input(&self, random: &mut Random, number: u32, state: &Datum) -> CellInput {
@@ -223,7 +224,7 @@ impl Store {
             effects: Vec::new(),
             changes: Vec::new(),
         };
-        Store { keys: (0..keys).map(|_| key()).collect() }
+        Store { keys: (0..keys).map(|_| key()).collect_sized() }
     }
 
     fn begin(&mut self, key: usize, input: CellInput, begin: u64, call: usize) -> Handle {

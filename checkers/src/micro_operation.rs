@@ -1,5 +1,6 @@
 //! Micro-operations: the steps of a transaction, as histories write them.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{ValueId, Values};
 
 /// Effect of a micro-operation on its key.
@@ -51,7 +52,7 @@ impl Micro {
 
     /// Reads a list of steps on registers; `None` for any other value.
     pub(crate) fn of_registers(steps: ValueId, values: &Values) -> Option<Vec<Micro>> {
-        values.list(steps)?.iter().map(|step| Micro::of_register(*step, values)).collect()
+        values.list(steps)?.iter().map(|step| Micro::of_register(*step, values)).collect_some()
     }
 
     /// Whether the step changes its key.

@@ -12,7 +12,7 @@ use bollard::query_parameters::{AttachContainerOptionsBuilder, InspectContainerO
 use tokio::time::sleep;
 use tribunal_cluster::commands::{CommandHost, NodeCommand};
 use tribunal_cluster::{BoxFuture, End, Ledger, LogCapture, NodeContext, tasks};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::disk_keeper::DISK_KEEPER_COMMAND;
 use crate::engine::{Engine, error_text};
@@ -31,7 +31,7 @@ const KILL_SCRIPT: &str =
 
 /// Makes volumes of the folders that commands need while the container is stopped.
 pub(crate) fn share_folders(body: &mut ContainerCreateBody, data: &str) {
-    body.volumes.get_or_insert_default().extend([data, "/system", ROOT].map(String::from));
+    body.volumes.get_or_insert_default().push_all([data, "/system", ROOT].map(String::from));
 }
 
 /// Runs the commands of one node.

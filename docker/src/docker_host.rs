@@ -159,7 +159,7 @@ impl DockerHost {
         // Wait for all agents even if one fails, because the sweep cannot remove containers that
         // are still being created.
         let agents: Vec<_> = join_all(agents).await;
-        let agents: Vec<Agent> = agents.into_iter().collect::<Result<_, _>>()?;
+        let agents: Vec<Agent> = agents.into_iter().collect_ok()?;
         self.record_step("start the agents", began);
         self.abilities = supported::common_abilities(agents.iter().map(|agent| &agent.abilities));
         let ports = link_ports(self.options.ports.as_ref());

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, LinkGate, LinkState, Links};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Fault, FaultId, Link, LinkEnd, LinkHeal, NodeId, Seed};
 
@@ -116,7 +116,7 @@ impl AgentLinks {
             let from = self.states.insert(*link, *to).unwrap_or_default();
             // Reset the connections even if another fault still holds the link.
             if from.hold == Some(LinkHeal::Reset) && to.hold != Some(LinkHeal::Reset) {
-                self.breaks.extend(self.path(*link));
+                self.breaks.push_all(self.path(*link));
             }
             self.set_gate(*link, *to);
         }

@@ -1,6 +1,6 @@
 //! Generation of a fault schedule from a seed.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{At, FaultAim, FaultId, Nanos, PlannedFault, Random, Schedule, Seed};
 
@@ -193,7 +193,8 @@ impl Planner {
             if item.template.is_swizzle() {
                 let drawn = item.template.draw(turn, medium, &mut random);
                 let clogs = swizzle(&drawn, begins, step, &mut random);
-                self.planned.extend(clogs.into_iter().map(|(at, lasts, it)| (at, Some(lasts), it)));
+                self.planned
+                    .push_all(clogs.into_iter().map(|(at, lasts, it)| (at, Some(lasts), it)));
                 continue;
             }
             let time = |random: &mut Random| {
@@ -217,7 +218,7 @@ impl Planner {
                         None => vec![template.draw(turn, medium, &mut random)],
                     };
                     let (at, lasts) = time(&mut random);
-                    self.planned.extend(drawn.into_iter().map(|it| (at, Some(lasts), it)));
+                    self.planned.push_all(drawn.into_iter().map(|it| (at, Some(lasts), it)));
                 }
             }
         }

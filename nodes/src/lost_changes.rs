@@ -1,6 +1,6 @@
 //! Levels of claims under which acknowledged changes may be lost.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Claim, ClaimLevel, FaultFamily, Promise};
 
 use crate::Invariant;
@@ -72,10 +72,10 @@ pub(crate) fn linearizable_while_disks_keep_data(faults: Vec<FaultFamily>) -> Cl
 /// Level of a claim for `faults` together with disks that lose synced data.
 pub(crate) fn after_data_loss(faults: &[FaultFamily]) -> ClaimLevel {
     let mut level =
-        nothing_invented(faults.iter().copied().chain([FaultFamily::DiskLoss]).collect());
-    level.allows.extend(FORGOTTEN_ENTRIES.map(|invariant| invariant.as_str().to_owned()));
+        nothing_invented(faults.iter().copied().chain([FaultFamily::DiskLoss]).collect_sized());
+    level.allows.push_all(FORGOTTEN_ENTRIES.map(|invariant| invariant.as_str().to_owned()));
     // The name of *election safety* when a checker sees it in the reported roles.
     level.allows.push("two leaders in one term".to_owned());
-    level.allows.extend(STOPPED_NODES.map(str::to_owned));
+    level.allows.push_all(STOPPED_NODES.map(str::to_owned));
     level
 }

@@ -1,6 +1,6 @@
 //! The checker `bank`: transfers keep the sum of all balances.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, Finding, Function, Record, Value, ValueId, Values};
 
@@ -167,7 +167,7 @@ impl Account for Bank {
             }
         }
         let mut figures = vec![("reads", reads), ("transfers", transfers)];
-        figures.extend(Error::CLASSES.iter().zip(tallies).map(|(name, one)| (*name, one.count)));
+        figures.push_all(Error::CLASSES.iter().zip(tallies).map(|(name, one)| (*name, one.count)));
         let result = match (first, &expected) {
             (Some((position, error)), Some(expected)) => {
                 let all = tallies.iter().map(|tally| tally.count).sum();
@@ -187,7 +187,7 @@ impl Account for Bank {
                 KeyResult::unknown(reason, figures)
             }
             (_, Some(expected)) => {
-                let accounts = expected.accounts.iter().copied().collect();
+                let accounts = expected.accounts.iter().copied().collect_sized();
                 let (total, allows_debts) = (expected.total.unwrap_or_default(), self.negative);
                 Books { accounts, total, allows_debts }
                     .replay(key_calls.calls, key_calls.values())?;

@@ -5,7 +5,7 @@
 //! *disputed*: its client went on to an operation of unknown outcome, so it may have read on under
 //! another number; or a change of unknown outcome or a fault had not ended when it began.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Call, Completion, ErrorClass, EventKind, Function, History, Nanos, NodeId, ProcessId, Record,
@@ -172,7 +172,7 @@ impl<'a> Ending<'a> {
                 FinalReads::Undisputed => (!is_disputed, false),
                 FinalReads::OfRun => (read.invoked_at >= self.healed, false),
             };
-            finals.extend(is_final.then_some(FinalRead { position, is_disputed }));
+            finals.push_all(is_final.then_some(FinalRead { position, is_disputed }));
         }
         finals.sort_on(|read| read.position);
         finals
@@ -217,7 +217,7 @@ impl<'a> Ending<'a> {
                 KeyResult::unknown(reason, result.figures)
             };
         }
-        result.lines.extend(self.guess().map(str::to_owned));
+        result.lines.push_all(self.guess().map(str::to_owned));
         Ok(result.without((reads().count() - finals.len()) as u64, "earlier read"))
     }
 }

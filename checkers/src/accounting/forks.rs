@@ -138,7 +138,7 @@ impl Forks {
         for snapshot in &self.snapshots {
             let next = numbers.len() as u32;
             let keys = snapshot.key_versions.iter().map(|(key, _)| *key);
-            groups.push(*numbers.entry(keys.collect()).or_insert(next));
+            groups.push(*numbers.entry(keys.collect_sized()).or_insert(next));
         }
         groups
     }

@@ -1,5 +1,6 @@
 //! Result of the check of one key.
 
+use tribunal_history::collect::PushAll;
 use tribunal_history::{Nanos, UnsupportedOperation, Verdict, Witness};
 
 /// A violation and its proof.
@@ -71,7 +72,7 @@ impl KeyResult {
 
     /// Notes that the model did not judge `count` of `noun`, such as `earlier read`.
     pub(crate) fn without(mut self, count: u64, noun: &'static str) -> KeyResult {
-        self.unjudged.extend((count > 0).then_some((count, noun)));
+        self.unjudged.push_all((count > 0).then_some((count, noun)));
         self
     }
 

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
@@ -156,8 +156,8 @@ fn with_initial_calls(calls: &[Call], groups: &mut [(ValueId, usize)], start: &S
     let mut all = Vec::with_capacity(calls.len() + groups.len() * start.steps.len());
     let mut from = 0;
     for (key, to) in groups {
-        all.extend(start.calls(*key));
-        all.extend(calls[from..*to].iter().map(|call| start.after_steps(*call)));
+        all.push_all(start.calls(*key));
+        all.push_all(calls[from..*to].iter().map(|call| start.after_steps(*call)));
         from = std::mem::replace(to, all.len());
     }
     all
@@ -275,7 +275,7 @@ impl<'a> KeyTotals<'a> {
         if result.verdict != Verdict::Invalid && self.misfit.is_none() {
             let counted = self.unjudged.iter().map(|(noun, count)| plural(*count, noun));
             let parts = counted.chain(self.rules.not_judged.iter().copied().map(str::to_owned));
-            details.extend(parts.map(|part| format!("{}{part}", Finding::NOT_JUDGED)));
+            details.push_all(parts.map(|part| format!("{}{part}", Finding::NOT_JUDGED)));
         }
         if !self.figures.is_empty() {
             let figures: Vec<String> = self

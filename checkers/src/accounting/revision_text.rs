@@ -19,9 +19,11 @@ pub(crate) fn violation(
         | OrderConflict::Values(one, other)
         | OrderConflict::Missed { cas: one, other, .. } => (one.max(other), vec![one, other]),
         OrderConflict::ImpossibleResult(one) => (one, Vec::new()),
-        OrderConflict::Unmade { witness, later, .. } => (witness, later.into_iter().collect()),
+        OrderConflict::Unmade { witness, later, .. } => {
+            (witness, later.into_iter().collect_sized())
+        }
         OrderConflict::Back { newer, older, replaced } => {
-            (older, [newer].into_iter().chain(replaced).collect())
+            (older, [newer].into_iter().chain(replaced).collect_sized())
         }
     };
     let key = key_calls.calls[culprit].key;

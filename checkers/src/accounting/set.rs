@@ -275,7 +275,7 @@ impl<'a> ElementTable<'a> {
 
     fn evidence(&self, sources: Vec<u32>) -> FinalContents {
         let sightings = self.added.iter().map(|number| self.elements[*number as usize].sighting);
-        FinalContents { read: self.read, sources, sightings: sightings.collect() }
+        FinalContents { read: self.read, sources, sightings: sightings.collect_sized() }
     }
 
     fn count(&self, is: impl Fn(&Element) -> bool) -> u64 {

@@ -1,5 +1,6 @@
 //! Conversion of generated operations into a recorded history.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{
     Function, History, HistoryError, Nanos, Operation, Outcome, ProcessId, Seed, Value, Values,
@@ -35,7 +36,7 @@ impl Generator {
         events.sort_ascending();
         let mut processes = Processes::default();
         let mut process_of: Vec<Vec<ProcessId>> =
-            keys.iter().map(|operations| vec![ProcessId(0); operations.len()]).collect();
+            keys.iter().map(|operations| vec![ProcessId(0); operations.len()]).collect_sized();
         let mut history = History::new();
         for (position, (_, ends, key, index)) in events.into_iter().enumerate() {
             let (time, operation) = (Nanos(position as u64 * STEP.0), &keys[key][index]);

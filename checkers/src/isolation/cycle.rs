@@ -17,7 +17,7 @@ const ROUNDS_MAX: u64 = 4;
 /// positions in `edges`. Each edge is source, target and weight, and must be part of a cycle.
 /// O(edges × log edges).
 pub(super) fn shortest_cycle(vertices: usize, edges: &[(u32, u32, u32)]) -> Vec<u32> {
-    let sources: Vec<(u32, u32)> = edges.iter().map(|edge| edge.0).zip(0..).collect();
+    let sources: Vec<(u32, u32)> = edges.iter().map(|edge| edge.0).zip(0..).collect_sized();
     let mut search = Search {
         edges,
         leaving: Groups::of(vertices, &sources),

@@ -226,7 +226,7 @@ struct Search<'a> {
 
 impl<'a> Search<'a> {
     fn new(dependencies: &'a Dependencies<'a>, class: Class, hops: Vec<Hop>) -> Search<'a> {
-        let sources: Vec<(u32, u32)> = hops.iter().map(|hop| hop.from).zip(0..).collect();
+        let sources: Vec<(u32, u32)> = hops.iter().map(|hop| hop.from).zip(0..).collect_sized();
         let leaving = Groups::of(dependencies.vertices(), &sources);
         let states = vec![0; dependencies.vertices()];
         Search { dependencies, class, hops, leaving, states, reached: Vec::new(), followed: 0 }

@@ -327,7 +327,7 @@ pub(super) fn process_predecessors(analysis: &Analysis<'_>) -> Vec<u32> {
         true => last.insert(analysis.all.call(txn).process, txn).unwrap_or(NONE),
         false => NONE,
     };
-    (0..analysis.all.len()).map(before).collect()
+    (0..analysis.all.len()).map(before).collect_sized()
 }
 
 /// [`Dependencies::moments_of`], and the number of moments.

@@ -3,7 +3,7 @@
 mod cycles;
 mod direct;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, ValueId, Witness, WitnessRole};
 
@@ -130,12 +130,12 @@ impl<'a> Speaker<'a> {
     /// Text such as `keys 3, 4`.
     fn keys(&self, steps: &[u32]) -> String {
         let all = &self.analysis.all;
-        let mut keys: Vec<u32> = steps.iter().map(|step| all.step(*step).key).collect();
+        let mut keys: Vec<u32> = steps.iter().map(|step| all.step(*step).key).collect_sized();
         keys.sort_ascending();
         keys.dedup();
         let mut names =
             keys.iter().take(4).map(|it| self.show(all.keys[*it as usize])).collect_vec();
-        names.extend((keys.len() > 4).then(|| "…".to_owned()));
+        names.push_all((keys.len() > 4).then(|| "…".to_owned()));
         format!("key{} {}", if keys.len() == 1 { "" } else { "s" }, names.join(", "))
     }
 
@@ -270,8 +270,8 @@ impl<'a> Speaker<'a> {
             let role = if txn == *culprit { WitnessRole::Refused } else { WitnessRole::Waiting };
             operations.push(entry(call, label, role));
         }
-        words.extend((!argument.cycle.is_empty()).then(|| Witness::CYCLE.to_owned()));
-        words.extend(argument.cycle.iter().cloned());
+        words.push_all((!argument.cycle.is_empty()).then(|| Witness::CYCLE.to_owned()));
+        words.push_all(argument.cycle.iter().cloned());
         words.push("Then:".to_owned());
         for (number, line) in (1..).zip(&argument.lines) {
             let end = if number == argument.lines.len() { ": a contradiction" } else { ";" };

@@ -1,6 +1,6 @@
 //! Findings of a check: the verdict on the level, each anomaly, and which other levels hold.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
 
 use super::decide::{Analysis, Meter, Obstacle};
@@ -46,7 +46,7 @@ pub(super) fn judged(
         false => Analysis::of(checker, calls, initial, &meter)
             .and_then(|analysis| judge(&analysis, checker, &meter, &mut judged)),
     };
-    judged.findings.extend(result.err().map(|obstacle| undecided(checker, obstacle)));
+    judged.findings.push_all(result.err().map(|obstacle| undecided(checker, obstacle)));
     (judged.cost.states, judged.cost.bytes) = (meter.states.get(), meter.bytes.get());
     judged
 }
@@ -63,7 +63,7 @@ pub(super) fn summarised(checker: &Isolation, judged: Judged) -> Vec<Finding> {
         let mut finding = plain_finding(checker.name(), verdict, summary, cost);
         if verdict == Verdict::Valid {
             finding.details = not_judged(checker.level);
-            finding.details.extend(allows_phantoms.then(|| {
+            finding.details.push_all(allows_phantoms.then(|| {
                 format!("{}phantoms: the keys that a read did not find", Finding::NOT_JUDGED)
             }));
             // Another level of the list may forbid what this one allows.
@@ -182,11 +182,11 @@ pub(super) fn judge(
         }
         if let Violation::Cycle(proof) = violation {
             let name = proof.name_in_elle(&analysis.all, *refuted);
-            finding.details.extend(name.map(|name| format!("name in Elle: {name}")));
+            finding.details.push_all(name.map(|name| format!("name in Elle: {name}")));
         }
         // Terminal and Markdown show only the witness.
         let mut witness = explanation.witness;
-        witness.words.extend(finding.details.iter().cloned());
+        witness.words.push_all(finding.details.iter().cloned());
         finding.witness = Some(witness);
         judged.findings.push(finding);
     }
@@ -206,7 +206,7 @@ fn details(analysis: &Analysis<'_>, level: IsolationLevel, all: &Violations<'_>)
         .map(|(it, count)| format!("{} ({})", it.name(), with_thousands(*count)))
         .collect_vec();
     let cycles = all.found.iter().filter(|(_, it)| matches!(it, Violation::Cycle(_)));
-    anomalies.extend(cycles.map(|(refuted, it)| it.name(analysis, *refuted).to_owned()));
+    anomalies.push_all(cycles.map(|(refuted, it)| it.name(analysis, *refuted).to_owned()));
     // Each level would need its own choice of the versions that predicate reads saw.
     if analysis.all.has_predicates {
         return vec![format!("anomalies: {}", anomalies.join(", "))];

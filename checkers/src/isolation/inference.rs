@@ -1,7 +1,7 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
 use tribunal_history::ProcessId;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::anomaly::Anomaly;
@@ -127,7 +127,7 @@ fn reported(all: &Transactions<'_>, reads: &mut Reads) -> Vec<Fact> {
                 last = Some(write);
                 continue;
             }
-            tied.extend(same.iter().map(|(.., write)| *write));
+            tied.push_all(same.iter().map(|(.., write)| *write));
             for pair in same.windows(2) {
                 reads.anomalies.add(Anomaly::SameVersion { first: pair[0].2, second: pair[1].2 });
             }
@@ -207,7 +207,8 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
     let to_initial: Vec<Fact> =
         facts.iter().copied().filter(|it| it.later == INITIAL).collect_vec();
     facts.retain(|fact| fact.later != INITIAL);
-    let edges: Vec<(u32, u32)> = facts.iter().map(|fact| (fact.earlier, fact.later)).collect();
+    let edges: Vec<(u32, u32)> =
+        facts.iter().map(|fact| (fact.earlier, fact.later)).collect_sized();
     let mut inside: Vec<Fact> = Vec::new();
     if let Err(component) = Graph::new(all.steps.len(), &edges).sorted() {
         inside.extend(facts.iter().filter(|fact| {
@@ -219,9 +220,9 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
         Some(fact) => vec![*fact],
         None if inside.is_empty() => return,
         None => {
-            let weighted: Vec<_> = inside.iter().map(|it| (it.earlier, it.later, 1)).collect();
+            let weighted = inside.iter().map(|it| (it.earlier, it.later, 1)).collect_sized();
             let cycle = shortest_cycle(all.steps.len(), &weighted);
-            cycle.into_iter().map(|place| inside[place as usize]).collect()
+            cycle.into_iter().map(|place| inside[place as usize]).collect_sized()
         }
     };
     reads.anomalies.add(Anomaly::CyclicVersions { facts: shown });

@@ -20,7 +20,7 @@ mod to_proof;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::decide::{Meter, Obstacle, Sorted};
@@ -135,7 +135,7 @@ fn open_chains(dependencies: &Dependencies<'_>) -> Vec<(u32, u32)> {
         let is_read = |it| versions.writes(it).len() > 1 || !versions.last_reads(it).is_empty();
         let matters = dependencies.level.base == Base::Snapshot || chains.clone().any(is_read);
         if chains.len() > 1 && matters {
-            open.extend(chains.map(|it| (dependencies.commit(all.txn(versions.first(it))), it)));
+            open.push_all(chains.map(|it| (dependencies.commit(all.txn(versions.first(it))), it)));
         }
     }
     open
@@ -178,7 +178,7 @@ impl Search<'_> {
             Some(cycle) => Some(cycle),
             None => self.graph.cycle_with(&rw, self.meter)?,
         };
-        Ok(arrows.map(|arrows| arrows.into_iter().map(Part::Arrow).collect()))
+        Ok(arrows.map(|arrows| arrows.into_iter().map(Part::Arrow).collect_sized()))
     }
 
     /// Orders two chains that overlap. Returns a cycle that needs no assumption if that is not

@@ -255,7 +255,7 @@ impl<D: Discipline> Container<D> {
             ContainerInput::Drain if result.is_nil() => Ok(ContainerOutput::All(Vec::new())),
             ContainerInput::Drain => values
                 .list(result)
-                .and_then(|list| list.iter().map(|id| element::<D>(*id, values)).collect())
+                .and_then(|list| list.iter().map(|id| element::<D>(*id, values)).collect_some())
                 .map(ContainerOutput::All)
                 .ok_or_else(|| malformed("a list of elements")),
         }

@@ -209,7 +209,7 @@ pub(super) fn reductions<L: Lock>() -> Reductions<L> {
 fn clients<L: Lock>(operations: &[Interval<L>]) -> Vec<u64> {
     let clients: SortedSet<u64> =
         operations.iter().map(|operation| u64::from(operation.input.holder())).collect();
-    clients.into_iter().collect()
+    clients.into_iter().collect_sized()
 }
 
 /// Removes the clients in `units`, and every refused acquire.

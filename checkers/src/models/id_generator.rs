@@ -122,7 +122,7 @@ impl<V: Data> Model for IdGenerator<V> {
 
     fn reductions(&self) -> Reductions<Self> {
         Reductions {
-            units: |_, operations| operations.iter().map(|o| o.call as u64).collect(),
+            units: |_, operations| operations.iter().map(|o| o.call as u64).collect_sized(),
             without: |_, operations, units| {
                 let stays = |o: &&Interval<Self>| units.binary_search(&(o.call as u64)).is_err();
                 operations.iter().filter(stays).cloned().collect_vec()

@@ -170,7 +170,7 @@ impl Notation for MultiRegister<ValueId, ValueId> {
                 true => MicroOperation::Write(micro.key, not_nil(micro.value)),
                 false => MicroOperation::Read(micro.key),
             })
-            .collect();
+            .collect_sized();
         let Some(result) = answer(call) else { return Ok((input, None)) };
         let wanted = "its steps, with the values that its reads returned";
         let bad = || bad_result(call, values, wanted, result);

@@ -301,13 +301,13 @@ impl Notation for Set<ValueId> {
         // An element that comes into play only after the read is not missing from it.
         let begun = conflict.partition_point(|other| other.begin <= conflict[position].end);
         let about: Vec<ValueId> =
-            kinds::elements(&conflict[..begun]).into_iter().copied().collect();
+            kinds::elements(&conflict[..begun]).into_iter().copied().collect_sized();
         let list = set_excerpt(values.list(result).unwrap_or_default(), &about, values);
         Some(format!("{} → {list}", title(call, values)))
     }
 
     fn describe_state(&self, state: &SetState<ValueId>, values: &Values) -> String {
-        let mut ids: Vec<ValueId> = state.entries().into_iter().map(|(id, ())| *id).collect();
+        let mut ids: Vec<ValueId> = state.entries().into_iter().map(|(id, ())| *id).collect_sized();
         ids.sort_ascending();
         let mut shown: Vec<String> =
             ids.iter().take(SHOWN_MAX).map(|id| show(*id, values)).collect_vec();

@@ -1,6 +1,6 @@
 //! The checker `ends-within`: clients do not wait for a key longer than a time limit.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, Completion, Cost, ErrorClass, Finding, History, Nanos, NodeId, Record, ValueId, Verdict,
@@ -145,7 +145,7 @@ impl Checker for EndsWithin {
                 let summary = "could not be judged: the check was stopped".to_owned();
                 return vec![plain_finding(self.name(), Verdict::Unknown, summary, cost)];
             }
-            blocked.extend(self.blocked(&calls[from..to], history, outages.end, &impaired));
+            blocked.push_all(self.blocked(&calls[from..to], history, outages.end, &impaired));
             from = to;
         }
         blocked.sort_on_cached(|blocked| blocked.at);
@@ -223,7 +223,7 @@ fn waits(
         let impaired = impaired.get(&call.node).map_or(&[][..], Vec::as_slice);
         let disturbed = impaired.iter().filter_map(|it| it.overlap(attempt)).map(|it| it.from);
         let until = disturbed.min().unwrap_or(until);
-        waits.extend((Span { until, ..attempt }).overlap(span));
+        waits.push_all((Span { until, ..attempt }).overlap(span));
     }
     waits.sort_ascending();
     let mut apart: Vec<Span> = Vec::with_capacity(waits.len());

@@ -3,7 +3,7 @@
 
 mod monitoring;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, Verdict};
 
@@ -231,7 +231,7 @@ impl Accuracy {
             let wrong =
                 monitoring.suspicions().filter(|at| spans.iter().any(|it| it.contains(*at)));
             let Monitoring { monitor, server, .. } = *monitoring;
-            accuracy.mistakes.extend(wrong.map(|at| Mistake { monitor, server, at }));
+            accuracy.mistakes.push_all(wrong.map(|at| Mistake { monitor, server, at }));
         }
         accuracy
     }

@@ -1,6 +1,6 @@
 //! Times in which nodes did not run or could not reach each other.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     FaultRecord, Group, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
@@ -165,7 +165,7 @@ impl Outages<'_> {
 
     /// Times in which any fault was in force, each extended by [`RECONNECT_TIME`].
     pub(crate) fn faults(&self) -> Vec<Span> {
-        self.faults.iter().map(|(span, _)| span.with_reconnect_time()).collect()
+        self.faults.iter().map(|(span, _)| span.with_reconnect_time()).collect_sized()
     }
 }
 
@@ -185,7 +185,7 @@ impl OpenSpans {
         (crashes, stops): (&mut SpansOfNodes, &mut SpansOfNodes),
     ) {
         for (from, spans) in [(self.crashed.take(), crashes), (self.stopped.take(), stops)] {
-            spans.entry(node).or_default().extend(from.map(|from| Span { from, until }));
+            spans.entry(node).or_default().push_all(from.map(|from| Span { from, until }));
         }
     }
 }

@@ -55,7 +55,7 @@ impl Visits {
 
     /// All states that are possible at a moment, and some before it.
     fn states_at(&self, moment: u64) -> Arc<[Value]> {
-        let mut lasts: Vec<u64> = self.states.values().copied().collect();
+        let mut lasts: Vec<u64> = self.states.values().copied().collect_sized();
         lasts.sort_ascending();
         let recent = lasts.get(lasts.len().saturating_sub(RECENT_STATES));
         let since = recent.map_or(moment, |recent| moment.min(*recent));
@@ -139,7 +139,7 @@ impl Judge<'_> {
         let open =
             all.iter().filter(|it| !it.is_pending() && (it.begin..=it.end).contains(&blocked));
         let possible = blocked..=open.map(|it| it.end).max()?;
-        let mut ends: Vec<u64> = all.iter().map(|it| it.end).collect();
+        let mut ends: Vec<u64> = all.iter().map(|it| it.end).collect_sized();
         ends.retain(|end| possible.contains(end));
         ends.sort_ascending();
         let first = ends.partition_point(|end| {

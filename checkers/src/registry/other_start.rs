@@ -173,7 +173,7 @@ fn seen_unwritten(calls: &[Call], values: &Values) -> (Vec<Value>, bool) {
         }
     }
     match &certain[..] {
-        [] => (possible.into_iter().map(|seen| values.get(seen)).collect(), false),
+        [] => (possible.into_iter().map(|seen| values.get(seen)).collect_sized(), false),
         [only] => (vec![values.get(*only)], true),
         _ => (Vec::new(), false),
     }
@@ -226,7 +226,7 @@ fn seen_first(calls: &[Call], values: &Values) -> Vec<Value> {
             break;
         }
     }
-    candidates.into_iter().map(|seen| values.get(seen)).collect()
+    candidates.into_iter().map(|seen| values.get(seen)).collect_sized()
 }
 
 /// Messages of a log before the first one that an operation sent; `None` if there are none or too

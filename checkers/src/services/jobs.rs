@@ -4,6 +4,7 @@
 //! `[committed-tasks counts attempts]`: task n counts text n, and one more task ends the job. An
 //! attempt is `[task node]`. `poll` is a read that is rejected while the job is unfinished.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, ErrorClass, Finding, Function, Nanos, NodeId, Record, ValueId};
 
@@ -73,9 +74,9 @@ fn progress<'a>(
                 .list(committed)?
                 .iter()
                 .map(|it| key_calls.int(*it))
-                .collect::<Option<_>>()?,
+                .collect_some()?,
             counts: values.list(counts)?.iter().map(count).collect::<Option<_>>()?,
-            attempts: values.list(attempts)?.iter().map(attempt).collect::<Option<_>>()?,
+            attempts: values.list(attempts)?.iter().map(attempt).collect_some()?,
         })
     };
     Ok(Some(read().ok_or_else(|| key_calls.bad_result(call, "[committed-tasks counts attempts]"))?))

@@ -1,5 +1,6 @@
 //! The checker `non-blocking`: no key stays locked because a transaction's outcome is unknown.
 
+use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, ErrorClass, Finding, Function, Nanos, Record, ValueId};
 
@@ -67,11 +68,11 @@ impl Account for NonBlocking {
                 } else if is_ok(call) && changes {
                     let next = Block { before: Some(position), ..Block::default() };
                     let ended = Block { after: Some(position), ..std::mem::replace(block, next) };
-                    blocks.extend((!ended.failures.is_empty()).then_some((key, ended)));
+                    blocks.push_all((!ended.failures.is_empty()).then_some((key, ended)));
                 }
             }
         }
-        blocks.extend(open.into_iter().filter(|(_, block)| !block.failures.is_empty()));
+        blocks.push_all(open.into_iter().filter(|(_, block)| !block.failures.is_empty()));
         let worst = blocks.iter().max_by_key(|(key, block)| (!key.is_nil(), block.failures.len()));
         let (key, block) = worst.expect("invariant: every call has a key, and one was blocked");
         Ok(KeyResult::invalid(violation(key_calls, *key, block), figures))
@@ -133,17 +134,17 @@ fn violation(key_calls: KeyCalls<'_>, key: ValueId, block: &Block) -> KeyViolati
     };
     let count = plural(block.failures.len() as u64, "operation");
     let mut argument = Vec::new();
-    argument.extend(
+    argument.push_all(
         block
             .before
             .map(|it| format!("{} is the last change of {name} that succeeded", proof.name(it))),
     );
-    argument.extend(
+    argument.push_all(
         holder.map(|it| {
             format!("{} never learned its outcome, and may hold the lock", proof.name(it))
         }),
     );
-    argument.extend(
+    argument.push_all(
         block.after.map(|it| format!("{} is the next change that succeeded", proof.name(it))),
     );
     argument.push(format!(

@@ -68,7 +68,7 @@ fn unplaced<R>(
         }
         done += 1;
     }
-    let is_unplaced = || earlier.iter().map(|count| *count > 0).collect();
+    let is_unplaced = || earlier.iter().map(|count| *count > 0).collect_sized();
     (placed.len() < operations).then(is_unplaced)
 }
 

@@ -1,6 +1,6 @@
 //! Builder of a counterexample: collects the operations and the lines of its argument.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole};
 
@@ -100,9 +100,9 @@ impl<'a> ArgumentBuilder<'a> {
         named.sort_on(|call| self.calls[*call].invoked);
         let mut words = vec!["Let:".to_owned()];
         let names = |call: &usize| named.iter().position(|one| one == call);
-        words.extend(named.iter().enumerate().map(|(place, call)| self.introduce(place, *call)));
+        words.push_all(named.iter().enumerate().map(|(place, call)| self.introduce(place, *call)));
         words.push("Then:".to_owned());
-        words.extend(self.lines.iter().map(|(line, calls)| {
+        words.push_all(self.lines.iter().map(|(line, calls)| {
             let mut calls = calls.iter();
             let mut text = "  ".to_owned();
             for character in line.chars() {

@@ -1,7 +1,7 @@
 //! The checker `convergence`: in the end all processes read the same value, and it is one of the
 //! last written.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
@@ -97,7 +97,7 @@ impl Begins for Convergence {
         let mut outcomes: Vec<(&Trace<'_>, Outcome)> = parts
             .iter()
             .map(|part| (part, outcome(part, &ending, last_heal, self.settle)))
-            .collect();
+            .collect_sized();
         outcomes.sort_on_cached(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
         let mut finding = self.finding(&outcomes, &meter);
         if self.settle > Nanos::ZERO {
@@ -106,7 +106,7 @@ impl Begins for Convergence {
         if let Some(last_heal) = last_heal {
             finding.details.push(format!("the last fault was healed at {}", seconds(last_heal)));
         }
-        finding.details.extend(ending.guess().map(str::to_owned));
+        finding.details.push_all(ending.guess().map(str::to_owned));
         if finding.verdict != Verdict::Invalid {
             let unjudged = "stale reads and the answers of cas before the final reads";
             finding.details.push(format!("{}{unjudged}", Finding::NOT_JUDGED));
@@ -200,7 +200,7 @@ impl<'a> Writes<'a> {
         while let Some(value) = existing.pop() {
             for cas in waiting.remove(&value).unwrap_or_default() {
                 pending.push(cas);
-                existing.extend(part.accesses[cas].writes);
+                existing.push_all(part.accesses[cas].writes);
             }
         }
         pending.sort_ascending();
@@ -279,7 +279,7 @@ fn outcome(
         Some(read.invoked) > last_end && Some(read.invoked_at) >= quiet && ending.admits(read)
     };
     let late = reads.iter().map(|at| (*at, part.call(*at))).filter(is_late).collect_vec();
-    let open: Vec<&Call> = writes.pending.iter().map(|write| part.call(*write)).collect();
+    let open: Vec<&Call> = writes.pending.iter().map(|write| part.call(*write)).collect_sized();
     let finals = ending.select(&late, &open, settle);
     // The last read on a node speaks for all processes that read from it.
     let holder = |read: &Call| read.node.ok_or(read.process);

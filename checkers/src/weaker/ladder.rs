@@ -176,7 +176,9 @@ pub(crate) fn judge_all_models(
 /// Verdict on linearizability for the calls of these accesses, which all belong to one key.
 pub(crate) fn judge_linearizability(trace: &Trace<'_>, budget: &Budget<'_>) -> Verdict {
     let members = trace.accesses.iter().map(|access| trace.calls[access.call as usize]);
-    let Some(history) = history(members.collect(), trace.values) else { return Verdict::Unknown };
+    let Some(history) = history(members.collect_sized(), trace.values) else {
+        return Verdict::Unknown;
+    };
     let record = Record { history, ..Record::default() };
     let first = trace.values.get(trace.first);
     let step = (Function::Write, first.clone(), first.clone());

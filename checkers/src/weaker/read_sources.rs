@@ -163,7 +163,8 @@ fn writers(full_trace: &Trace<'_>) -> Writers {
 /// Marks the accesses that happened: completed ones, and pending ones whose value an access that
 /// happened has read.
 fn mark_happened(full_trace: &Trace<'_>, writers: &Writers) -> Vec<bool> {
-    let mut kept: Vec<bool> = full_trace.accesses.iter().map(|access| !access.pending).collect();
+    let mut kept: Vec<bool> =
+        full_trace.accesses.iter().map(|access| !access.pending).collect_sized();
     let mut todo: Vec<usize> = (0..full_trace.len()).filter(|index| kept[*index]).collect_vec();
     while let Some(index) = todo.pop() {
         let access = full_trace.accesses[index];

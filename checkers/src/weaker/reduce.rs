@@ -64,7 +64,7 @@ fn keys(trace: &Trace<'_>) -> Vec<Atom> {
     for (index, access) in trace.accesses.iter().enumerate() {
         atoms.entry(access.key).or_default().push(index);
     }
-    atoms.into_values().collect()
+    atoms.into_values().collect_sized()
 }
 
 /// Accesses of each value of a key. Two values that a cas connects form one atom.
@@ -91,7 +91,7 @@ fn values(trace: &Trace<'_>) -> Vec<Atom> {
             atoms.entry(root(&mut parents, *place)).or_default().push(access);
         }
     }
-    atoms.into_values().collect()
+    atoms.into_values().collect_sized()
 }
 
 fn root(parents: &mut [usize], mut place: usize) -> usize {

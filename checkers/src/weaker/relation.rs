@@ -88,8 +88,9 @@ impl<'a> Relation<'a> {
     pub(crate) fn order(&self) -> Result<Vec<u32>, Vec<Hop>> {
         let count = self.trace.len();
         let outgoing = self.outgoing();
-        let mut waiting: Vec<u32> =
-            (0..count).map(|access| u32::from(self.trace.previous(access).is_some())).collect();
+        let mut waiting: Vec<u32> = (0..count)
+            .map(|access| u32::from(self.trace.previous(access).is_some()))
+            .collect_sized();
         for pair in &self.pairs {
             waiting[pair.to as usize] += 1;
         }

@@ -127,7 +127,7 @@ fn contradictory(
     if cycle(demands, ALL_BITS).is_none() {
         return Ok(sets);
     }
-    let mut subsets: Vec<u8> = (1..=ALL_BITS).collect();
+    let mut subsets: Vec<u8> = (1..=ALL_BITS).collect_sized();
     subsets.sort_on(|subset| (subset.count_ones(), *subset));
     for subset in subsets {
         if sets.iter().any(|(smaller, _)| smaller & !subset == 0) {

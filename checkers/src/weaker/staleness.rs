@@ -220,7 +220,7 @@ pub(crate) fn versions_behind(read_sources: &ReadSources<'_>) -> Option<u32> {
         _ => blocks.rank[access] / 2 + u32::from(chain != 0),
     };
     writes.sort_on(|write| trace.call(*write).completed);
-    let ends: Vec<u32> = writes.iter().map(|write| trace.call(*write).completed).collect();
+    let ends: Vec<u32> = writes.iter().map(|write| trace.call(*write).completed).collect_sized();
     let mut newest = Vec::with_capacity(writes.len());
     for write in &writes {
         newest.push(version(*write).max(newest.last().copied().unwrap_or_default()));
@@ -376,7 +376,7 @@ impl BoundedStaleness {
         };
         let mut argument = ArgumentBuilder::of(trace);
         let call = |access: &u32| trace.accesses[*access as usize].call as usize;
-        let calls: Vec<usize> = calls.iter().map(call).collect();
+        let calls: Vec<usize> = calls.iter().map(call).collect_sized();
         let last = calls.iter().copied().max_by_key(|call| trace.calls[*call].invoked);
         if let Some(last) = last {
             argument.blame(last);

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Completion, Function, History, ProcessId, TimeBase, ValueId, Values};
 
@@ -96,12 +97,12 @@ impl<'a> Trace<'a> {
             clock: TimeBase::Time,
             accesses: Vec::with_capacity(calls.len()),
             starts: vec![0],
-            sessions: sessions.keys().copied().collect(),
+            sessions: sessions.keys().copied().collect_sized(),
             keys,
         };
         for (session, accesses) in sessions.into_values().enumerate() {
             let session = session as u32;
-            trace.accesses.extend(accesses.into_iter().map(|one| Access { session, ..one }));
+            trace.accesses.push_all(accesses.into_iter().map(|one| Access { session, ..one }));
             trace.starts.push(trace.accesses.len() as u32);
         }
         Ok(trace)
@@ -127,7 +128,7 @@ impl<'a> Trace<'a> {
         let mut starts = vec![0];
         for session in 0..self.sessions.len() {
             let members = self.session(session).filter(|index| keep(*index));
-            accesses.extend(members.map(|index| self.accesses[index]));
+            accesses.push_all(members.map(|index| self.accesses[index]));
             starts.push(accesses.len() as u32);
         }
         let (sessions, keys) = (self.sessions.clone(), self.keys.clone());

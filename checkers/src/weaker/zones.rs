@@ -44,7 +44,7 @@ struct Zone {
 impl<'a> Zones<'a> {
     /// Sorts the accesses. O(n log n).
     pub(crate) fn of(read_sources: &'a ReadSources<'a>, blocks: &'a Blocks) -> Zones<'a> {
-        let mut order: Vec<u32> = (0..read_sources.trace.len() as u32).collect();
+        let mut order: Vec<u32> = (0..read_sources.trace.len() as u32).collect_sized();
         order.sort_on(|access| (blocks.block[*access as usize], blocks.rank[*access as usize]));
         Zones { read_sources, blocks, order }
     }

@@ -20,7 +20,7 @@ use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 use tribunal_cluster::ClusterError;
 use tribunal_cluster::tasks::spawn_blocking;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 
 use crate::engine::{Engine, cannot, error_text, status};
@@ -144,7 +144,8 @@ async fn import(engine: &Engine, tag: &str, content: Vec<u8>) -> Result<(), Clus
     // The library joins changes with line breaks, and Podman takes them for one instruction. So
     // containers do not rely on the other two.
     if !engine.is_podman {
-        changes.extend([format!("ENTRYPOINT [\"{PROGRAM}\"]"), format!("ENV {}", library_path())]);
+        changes
+            .push_all([format!("ENTRYPOINT [\"{PROGRAM}\"]"), format!("ENV {}", library_path())]);
     }
     let options = CreateImageOptionsBuilder::default()
         .from_src("-")

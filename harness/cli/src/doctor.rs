@@ -15,7 +15,7 @@ use std::path::Path;
 use nix::sys::resource::{Resource, getrlimit};
 use serde::Serialize;
 use tribunal_cluster::tasks::block_on;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_nemesis::{NEMESES, SupportedOn};
 use tribunal_runner::unstable::{Context, Settings, environment, prepare};
 
@@ -74,7 +74,7 @@ pub(crate) fn command(cli: &Cli, args: &DoctorArgs) -> Result<Exit, Failure> {
     let is_unusable = findings.iter().any(|finding| finding.required && !finding.ok);
     let (of_docker, docker) = docker::findings();
     let (of_unmodified, unmodified) = unmodified::findings();
-    findings.extend(of_unmodified.into_iter().chain(of_docker));
+    findings.push_all(of_unmodified.into_iter().chain(of_docker));
     if cli.format == Format::Json {
         output::json(&findings);
     } else {

@@ -10,7 +10,7 @@ mod terminal;
 pub(crate) use man_pages::{ManArgs, man};
 
 use clap::CommandFactory;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_runner::unstable::suggest;
 
 use self::block::Block;
@@ -59,7 +59,7 @@ pub(crate) fn help(args: &HelpArgs) -> Result<Exit, Failure> {
 pub(crate) fn topics() -> Vec<(String, String)> {
     let mut topics = pages().collect_vec();
     let commands = command_groups(&<Cli>::command()).into_iter().flat_map(|(_, group)| group);
-    topics.extend(commands.filter(|(name, _)| Page::find(name).is_none()));
+    topics.push_all(commands.filter(|(name, _)| Page::find(name).is_none()));
     topics
 }
 
@@ -78,7 +78,7 @@ fn contents(width: usize) -> String {
                  the flags of a command. Begin with `tribunal help first-steps`.";
     let groups = command_groups(&<Cli>::command());
     let mut blocks = Vec::from(groups.map(|(title, commands)| table(title, "Effect", commands)));
-    blocks.extend([
+    blocks.push_all([
         table("Topic", "Page", [general, of_checkers].concat()),
         Block::Paragraph(usage.to_owned()),
     ]);

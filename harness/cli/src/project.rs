@@ -78,7 +78,7 @@ fn applied(
     (what, is_selected): Selection<'_>,
 ) -> Result<Settings, Failure> {
     let ProjectArgs { profile, unset, .. } = project;
-    let unset = unset.iter().map(|name| keys::named(name)).collect::<Result<Vec<_>, _>>()?;
+    let unset = unset.iter().map(|name| keys::named(name)).collect_ok()?;
     let Some(path) = location::chosen(project)? else {
         let Some(profile) = profile else { return Ok(settings.clone()) };
         return Err(usage(

@@ -178,7 +178,7 @@ impl Ledger {
                 serde_json::from_str(line)
                     .map_err(|error| damaged(format!("line {}: {error}", index + 2)))
             })
-            .collect::<Result<_, _>>()?;
+            .collect_ok()?;
         Ok(LedgerContent { mark: header.mark, entries, is_cut })
     }
 

@@ -60,7 +60,7 @@ pub struct Topology {
 impl Topology {
     /// Cluster of equal nodes: one group without a name.
     pub fn uniform(nodes: u16) -> Topology {
-        Topology { groups: vec![Group::new("", NodeId::all(nodes).collect())] }
+        Topology { groups: vec![Group::new("", NodeId::all(nodes).collect_sized())] }
     }
 
     /// Cluster of these groups. `None` unless their nodes are n1, n2, … in order, none is empty and

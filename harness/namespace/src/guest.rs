@@ -5,7 +5,7 @@ use std::process::Command;
 
 use nix::unistd::{Gid, Uid, geteuid, setfsgid, setfsuid};
 use tribunal_cluster::RUN_VARIABLE;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::unsafe_calls::restrict_before_exec;
 
@@ -48,7 +48,7 @@ impl NodeUser {
             let groups = name.iter().flat_map(|name| rows("/etc/group", 3, name));
             let groups =
                 groups.filter_map(|row| row[2].parse().ok()).map(Gid::from_raw).collect_vec();
-            usual.extend([("USER", name.clone()), ("LOGNAME", name), ("HOME", home)]);
+            usual.push_all([("USER", name.clone()), ("LOGNAME", name), ("HOME", home)]);
             (uid, gid, groups)
         });
         for (name, value) in usual {

@@ -13,7 +13,7 @@ use tribunal_cluster::{
 };
 use tribunal_docker::protocol::Abilities;
 use tribunal_docker::shared::check_agents;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Fault, Nanos, NodeId, NodeState, Seed};
 use tribunal_namespace::InitLauncher;
 
@@ -173,8 +173,8 @@ impl Host for RemoteHost {
 
     fn facts(&self) -> Vec<(String, String)> {
         let mut facts = self.provider.facts();
-        facts.extend(self.network.iter().flat_map(Network::facts));
-        facts.extend(self.visits.iter().filter_map(|visit| visit.clock.clone()));
+        facts.push_all(self.network.iter().flat_map(Network::facts));
+        facts.push_all(self.visits.iter().filter_map(|visit| visit.clock.clone()));
         facts
     }
 

@@ -23,6 +23,7 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tribunal_history::Status;
+use tribunal_history::collect::PushAll;
 use tribunal_reports::hunt::{HuntReport, Night};
 
 use crate::batch::folder;
@@ -97,7 +98,7 @@ pub fn hunt(
     clock.run(&mut || {
         hunt.retest_findings(&timed);
         let searched = hunt.search(&timed);
-        hunt.failures.extend(searched.err());
+        hunt.failures.push_all(searched.err());
     });
     Ok(hunt.conclude())
 }

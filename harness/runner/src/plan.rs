@@ -30,7 +30,7 @@ pub(crate) use system::{load, workload_names};
 pub(crate) use written_schedule::{Aims, WrittenSchedule};
 
 use tribunal_engine::Fitting;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{BugSet, Plan, Seed, Setting};
 use tribunal_systems::Foreign;
 use tribunal_workloads::GeneratorOptions;
@@ -169,7 +169,7 @@ pub(crate) fn prepare_aimed(
     add_faults(&mut sources, &mut prepared)?;
     prepared.check_triggers()?;
     prepared.settings = sources.decided;
-    prepared.settings.extend(prepared.thresholds.iter().map(Threshold::setting));
+    prepared.settings.push_all(prepared.thresholds.iter().map(Threshold::setting));
     settings.origins.restate(&mut prepared.settings);
     let is_used = |cluster| cluster == prepared.cluster.name;
     prepared.settings.retain(|it| SiteSettings::cluster_of(&it.name).is_none_or(is_used));

@@ -119,8 +119,8 @@ impl World<'_> {
         for node in nodes {
             self.stop_for_disk_fault(node.slot());
         }
-        let mut disks: Vec<_> =
-            nodes.iter().map(|node| self.nodes[node.slot()].disk.take()).collect();
+        let mut disks =
+            nodes.iter().map(|node| self.nodes[node.slot()].disk.take()).collect_sized();
         if back {
             disks.rotate_right(1);
         } else {

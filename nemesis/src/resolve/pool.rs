@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     FaultFamily, Group, NodeId, PartitionShape, PlannedFault, PlannedKind, Random, Roles, Targets,
     Topology,
@@ -75,7 +75,7 @@ pub(super) fn companions(group: &Group, topology: &Topology, random: &mut Random
     for other in topology.groups().iter().filter(|it| !group.serves && it.serves && it.harmed) {
         let mut nodes = other.nodes.clone();
         random.shuffle(&mut nodes);
-        all.extend(nodes.into_iter().take(minority(other)));
+        all.push_all(nodes.into_iter().take(minority(other)));
     }
     all
 }

@@ -65,7 +65,7 @@ impl Storage {
                 Record::Group(record) => Ok(record),
                 Record::Incarnation(_) | Record::Command(_) => Err(other_kind()),
             };
-            let records = records.into_iter().map(of_group).collect::<Result<_, _>>()?;
+            let records = records.into_iter().map(of_group).collect_ok()?;
             let mut config = config.clone();
             config.commit.shard = Some(0);
             let disk = Recovered { snapshot, records, repaired };

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Nanos, NodeId, Operation, Value};
 
@@ -112,7 +112,7 @@ impl Agent {
             }
         }
         self.fail_silent_instances(now, (catalog, leads), outbox);
-        outbox.requests.extend(self.watch.request(now));
+        outbox.requests.push_all(self.watch.request(now));
     }
 
     fn fail_silent_instances(
@@ -190,7 +190,7 @@ impl Agent {
             return Err(Refusal::Overloaded);
         }
         let (now, policy) = (at.monotonic, Policy::named(&operation.value));
-        self.balancer.list(self.watch.listed.values().copied().collect());
+        self.balancer.list(self.watch.listed.values().copied().collect_sized());
         let chosen = policy.and_then(|policy| self.balancer.choose(policy, &operation.key, now));
         let Instance { id, node, .. } = chosen.ok_or(Refusal::Rejected)?;
         let (was_list_current, listed) = (self.watch.is_current(now), self.watch.listed.len());

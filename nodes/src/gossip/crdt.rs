@@ -56,7 +56,7 @@ impl Objects {
     /// Merges an update. Returns the updates that nobody needs any more, perhaps this one.
     pub(super) fn merge(&mut self, dot: Dot, key: &Value, update: &Update) -> Vec<Dot> {
         match update {
-            Update::Count(sum) => self.merge_count(dot, key, *sum).into_iter().collect(),
+            Update::Count(sum) => self.merge_count(dot, key, *sum).into_iter().collect_sized(),
             Update::Add(_) if self.tombstones.contains(&dot) => vec![dot],
             Update::Add(element) => {
                 let set = self.sets.entry(key.clone()).or_default();
@@ -75,7 +75,7 @@ impl Objects {
                 additions.clone()
             }
             Update::Write(time, value) => {
-                self.merge_write(dot, key, (*time, value)).into_iter().collect()
+                self.merge_write(dot, key, (*time, value)).into_iter().collect_sized()
             }
         }
     }

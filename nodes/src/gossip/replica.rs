@@ -71,7 +71,8 @@ impl Replica {
                 Some(other.get(&replica).copied().unwrap_or(0)).filter(|it| *it < version)?;
             let mut missing = self.updates.range((replica, after + 1)..=(replica, version));
             let sent = missing.by_ref().take(most);
-            let updates = sent.map(|(dot, (key, it))| (dot.1, key.clone(), it.clone())).collect();
+            let updates =
+                sent.map(|(dot, (key, it))| (dot.1, key.clone(), it.clone())).collect_sized();
             let until = missing.next().map_or(version, |(dot, _)| dot.1 - 1);
             Some(Delta { replica, after, until, updates })
         };

@@ -5,7 +5,7 @@
 //! has at most nine nodes, so every message contains the whole list instead of the latest news.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{NodeId, Note, Random, Suspicion};
 
@@ -83,7 +83,7 @@ impl Swim {
     /// Reports the first opinion about each other member.
     pub(super) fn start(&self, out: &mut Output) {
         let trust = |node| Suspicion { node, is_suspected: false }.note();
-        out.notes.extend(self.others(false).into_iter().map(trust));
+        out.notes.push_all(self.others(false).into_iter().map(trust));
     }
 
     /// Members that are not dead, including this one.
@@ -111,7 +111,7 @@ impl Swim {
             out.notes.push(Note::Mark(DECLARED_DEAD));
         }
         if self.period.is_multiple_of(REVIVAL_PERIODS) && !self.no_revival {
-            out.probes.extend(random.pick(&self.others(true)).map(|it| (*it, self.ping(*it))));
+            out.probes.push_all(random.pick(&self.others(true)).map(|it| (*it, self.ping(*it))));
         }
         self.round.retain(|node| self.news[node].1 != Health::Dead);
         if self.round.is_empty() {
@@ -119,7 +119,7 @@ impl Swim {
             random.shuffle(&mut self.round);
         }
         self.awaited = self.round.pop();
-        out.probes.extend(self.awaited.map(|target| (target, self.ping(target))));
+        out.probes.push_all(self.awaited.map(|target| (target, self.ping(target))));
         self.awaited
     }
 
@@ -129,7 +129,7 @@ impl Swim {
         let mut helpers = self.others(false);
         helpers.retain(|node| *node != target);
         random.shuffle(&mut helpers);
-        out.probes.extend(helpers.into_iter().take(HELPERS).map(|it| (it, self.ping(target))));
+        out.probes.push_all(helpers.into_iter().take(HELPERS).map(|it| (it, self.ping(target))));
     }
 
     const fn ping(&self, target: NodeId) -> Probe {
@@ -163,14 +163,14 @@ impl Swim {
         if node == self.me {
             if !self.incarnation_reset || incarnation == known.0 {
                 known.0 = incarnation.saturating_add((health != Health::Alive).into());
-                out.notes.extend((health != Health::Alive).then_some(Note::Mark(REFUTED)));
+                out.notes.push_all((health != Health::Alive).then_some(Note::Mark(REFUTED)));
             }
             return;
         }
         let is_suspected = health != Health::Alive;
         if is_suspected != (known.1 != Health::Alive) {
             out.notes.push(Suspicion { node, is_suspected }.note());
-            out.notes.extend(is_suspected.then_some(Note::Mark(SERVER_SUSPECTED)));
+            out.notes.push_all(is_suspected.then_some(Note::Mark(SERVER_SUSPECTED)));
         }
         *known = (incarnation, health);
         match health {

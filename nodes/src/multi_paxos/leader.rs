@@ -29,7 +29,7 @@ impl MultiPaxos {
             last.origin = origin;
         }
         let last = applied + leadership.proposals.len() as u64;
-        let values: Vec<(u64, SlotValue)> = (first..).zip(values).collect();
+        let values: Vec<(u64, SlotValue)> = (first..).zip(values).collect_sized();
         let write = self.vote(ballot, values.clone(), out);
         if let RoleState::Leader(leadership) = &mut self.role {
             leadership.durability.issued(write, last);

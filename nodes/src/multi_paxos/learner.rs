@@ -1,6 +1,6 @@
 //! Learner: transfer and application of chosen values.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{CoverageMark, NodeId, Note};
 
 use super::core::RoleState;
@@ -41,7 +41,7 @@ impl MultiPaxos {
             return None;
         };
         let applied = self.machine.apply(slot, input);
-        out.notes.extend(applied.mark.map(Note::Mark));
+        out.notes.push_all(applied.mark.map(Note::Mark));
         Some(applied.response)
     }
 
@@ -92,7 +92,7 @@ impl MultiPaxos {
         let message = if first > self.compacted {
             let values = self.votes.range(first..=applied).map(|(_slot, vote)| &vote.value);
             let count = self.batch_len(values.clone());
-            Message::Chosen { ballot, first, values: values.take(count).cloned().collect() }
+            Message::Chosen { ballot, first, values: values.take(count).cloned().collect_sized() }
         } else {
             let Some(Snapshot { index: slot, bytes }) = &self.saved else { return };
             let offset = received.filter(|(of, _bytes)| of == slot).map_or(0, |(_of, bytes)| bytes);
@@ -121,7 +121,7 @@ impl MultiPaxos {
             return;
         }
         let last = first + (values.len() as u64 - 1);
-        self.vote(ballot, (first..).zip(values).collect(), out);
+        self.vote(ballot, (first..).zip(values).collect_sized(), out);
         self.learn(ballot, last, out);
         if self.machine.applied() > applied {
             out.note(Note::Mark(CAUGHT_UP));

@@ -85,10 +85,10 @@ impl<F: super::Form> PrimaryBackup<F> {
         if is_first {
             let mut servers = self.servers();
             let Some(primary) = servers.next() else { return };
-            let backups = servers.collect();
+            let backups = servers.collect_sized();
             self.form_view(primary, backups, out);
         }
-        let servers: Vec<NodeId> = self.servers().collect();
+        let servers: Vec<NodeId> = self.servers().collect_sized();
         let RoleState::Manager(manager) = &mut self.role else { return };
         // A needless failover loses changes if only the primary has them.
         if manager.reviewed.is_none() && !is_first && F::COPIES == Copies::Primary {

@@ -9,6 +9,7 @@
 
 use std::collections::VecDeque;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Claim, ClaimLevel, FaultLimit, Nanos, Promise};
 
@@ -111,7 +112,7 @@ impl Raft {
         match &self.role_state {
             RoleState::Leader(leadership) if self.planted.lease_counts_learners => {
                 let mut reached: Vec<u64> =
-                    leadership.peers.values().map(of).chain([own]).collect();
+                    leadership.peers.values().map(of).chain([own]).collect_sized();
                 reached.sort_on(|it| std::cmp::Reverse(*it));
                 reached.get(self.members.current().voters.len() / 2).copied().unwrap_or(0)
             }

@@ -109,7 +109,7 @@ impl Jobs {
         }
         let text =
             |part: &Value| if let Value::Text(it) = part { Some(it.to_string()) } else { None };
-        let parts: Option<Vec<String>> = parts.iter().map(text).collect();
+        let parts: Option<Vec<String>> = parts.iter().map(text).collect_some();
         let is_new = !self.jobs.contains_key(&operation.key);
         let parts = parts.filter(|it| is_new && it.len() <= PARTS_MAX).ok_or(Refusal::Rejected)?;
         let job = Job { parts, committed: SortedSet::new(), outputs: Vec::new() };

@@ -1,6 +1,6 @@
 //! Many runs as Markdown, for step summaries and mails.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 
 use crate::batches::batch::{Batch, Tally, cell, length};
@@ -98,7 +98,7 @@ fn push_group(out: &mut String, group: &Group<'_>) {
     if !lines.is_empty() {
         lines.push(String::new());
     }
-    lines.extend(group.commands().into_iter().map(|(_, command)| command));
+    lines.push_all(group.commands().into_iter().map(|(_, command)| command));
     let body = fenced(&lines.join("\n"));
     let example = match group.shrunk {
         Some(_) => format!("Shrunk to {}", group.size()),

@@ -1,6 +1,6 @@
 //! Combinations of a campaign as a matrix, and the details that a cell of it opens.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
@@ -102,7 +102,7 @@ fn entry((number, part): (usize, &Part)) -> Entry {
 /// Columns and rows for the first axis that has several values and fills the matrix well. Without
 /// such an axis there is one column.
 fn arranged(names: &[&str]) -> (Vec<String>, Vec<MatrixRow>) {
-    let along = |axis| names.iter().map(|name| place(name, axis)).collect::<Option<Vec<_>>>();
+    let along = |axis| names.iter().map(|name| place(name, axis)).collect_some();
     let axes = [Axis::Nemesis, Axis::Workload, Axis::Cluster];
     let is_readable = |(columns, rows): &(Vec<String>, Vec<MatrixRow>)| {
         columns.len() > 1 && columns.len() * rows.len() <= names.len() * CELLS_PER_PART_MAX
@@ -122,7 +122,7 @@ fn grid(places: Vec<(String, String)>) -> Option<(Vec<String>, Vec<MatrixRow>)> 
         if at == COLUMNS_MAX {
             return None;
         }
-        columns.extend((at == columns.len()).then_some(column));
+        columns.push_all((at == columns.len()).then_some(column));
         let row = *row_of.entry(row).or_insert_with_key(|name: &String| {
             rows.push(MatrixRow { name: name.clone(), cells: vec![Vec::new(); COLUMNS_MAX] });
             rows.len() - 1

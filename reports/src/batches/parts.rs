@@ -1,7 +1,7 @@
 //! Parts of a batch, such as the combinations of a campaign, each as a row of a table.
 
 use tribunal_history::PartitionTotals;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::batches::batch::{Batch, Tally, length};
@@ -168,16 +168,16 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
         let verdict = format!("{} {}", part.shown_status.mark(), part.shown_status.word());
         let what = shortened(&part.what, WHAT_MAX);
         let mut cells = vec![verdict, part.name.clone()];
-        cells.extend(part.figures());
+        cells.push_all(part.figures());
         cells.push(what);
         cells
     };
     let mut head = vec!["verdict".to_owned(), "combination".to_owned()];
-    head.extend(TITLES.map(str::to_lowercase));
+    head.push_all(TITLES.map(str::to_lowercase));
     head.push("what".to_owned());
     let (all, parts) = (parts.len(), worst_in_order(parts, PARTS_MAX));
     let mut rows = vec![head];
-    rows.extend(parts.iter().copied().map(cells));
+    rows.push_all(parts.iter().copied().map(cells));
     align(&mut rows, 2..2 + TITLES.len());
     push_row(out, &rows[0]);
     for (row, part) in rows[1..].iter_mut().zip(&parts) {

@@ -1,6 +1,6 @@
 //! Many runs as a table for a terminal.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::Style;
 use crate::batches::batch::{Batch, BatchRun, length, operations};
@@ -118,7 +118,7 @@ fn push_table(out: &mut String, runs: &[Row<'_>], style: Style) {
     let titles = FIGURES.iter().map(|figure| figure.title.to_lowercase());
     let head = whole_row(["seed", "verdict"].map(str::to_owned), titles, "what".to_owned());
     let mut rows = vec![head];
-    rows.extend(runs.iter().map(row));
+    rows.push_all(runs.iter().map(row));
     align(&mut rows, 2..2 + FIGURES.len());
     push_row(out, &rows[0]);
     for (cells, row) in rows[1..].iter_mut().zip(runs) {

@@ -1,7 +1,7 @@
 //! Annotations for GitHub Actions: workflow commands, one for each kind of failure.
 
 use tribunal_history::RunLine;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::batches::batch::Batch;
 use crate::batches::shown_status::ShownStatus;
@@ -45,7 +45,7 @@ pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<Stri
         let text = format!("{}\n{}\nrepeat: {repeat}", group.sentence(), group.rate(SEEDS_MAX));
         error(&title, &text)
     });
-    lines.extend(kinds);
+    lines.push_all(kinds);
     let more = groups.len().saturating_sub(most);
     let mut rest = Vec::new();
     if more > 0 {

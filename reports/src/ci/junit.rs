@@ -6,7 +6,7 @@
 //! test that proved nothing still does not look green.
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Check, ExpectedViolation, Finding, Nanos, Point, Record, RunLine, Seed, Status, Trial, Verdict,
@@ -76,9 +76,11 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
             case(&class, &finding(it), &explanation(trial, it, is_worst))
         })
         .collect_vec();
-    cases.extend(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
-    cases.extend(trial.health.iter().filter(|it| !is_grade(it)).map(|check| health(&class, check)));
-    cases.extend(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
+    cases.push_all(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
+    cases.push_all(
+        trial.health.iter().filter(|it| !is_grade(it)).map(|check| health(&class, check)),
+    );
+    cases.push_all(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
     if !cases.iter().any(is_unsuccessful) && RunStatus::of(trial) != RunStatus::Valid {
         let summary = Summary::new(trial, record, &fault_views(trial, record));
         cases.push(undecided(&class, &summary.sentence, &repeat(trial)));
@@ -123,7 +125,7 @@ fn batch_suites(
     let counted = |suite, counts: bool| if counts { suite } else { accepted(suite) };
     let mut suites: Vec<TestSuite> =
         batch.gap.iter().map(|gap| gap_suite(batch, gap)).collect_vec();
-    suites.extend(together_suite(batch).map(|suite| counted(suite, coverage_counts)));
+    suites.push_all(together_suite(batch).map(|suite| counted(suite, coverage_counts)));
     for run in runs.iter().take(SUITES_MAX) {
         suites.push(counted(line_suite(&run.line), counts(&run.line)));
     }
@@ -220,7 +222,7 @@ fn line_suite(line: &RunLine) -> TestSuite {
     }
     let repeat = &lines[line.words.len()..];
     let missed = missed(line).map(|(name, figure)| threshold(name, figure, false));
-    cases.extend(missed.map(|point| case(&class, &point, repeat)));
+    cases.push_all(missed.map(|point| case(&class, &point, repeat)));
     if cases.is_empty() {
         cases.push(case(&class, &passed_point("verdict"), &[]));
     }

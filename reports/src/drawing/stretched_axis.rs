@@ -2,7 +2,7 @@
 //! touch. Apart from that, the axis keeps the real proportions as far as possible. Greedy, after
 //! Porcupine's visualisation: one pass from left to right, O(n log n).
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::percentile::jepsen_percentile;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, Witness};
@@ -117,7 +117,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
     let mut edges = Vec::new();
     for (position, operation) in witness.operations.iter().enumerate() {
         edges.push((operation.invoked, Edge::Begin(position)));
-        edges.extend(operation.completed.map(|end| (end, Edge::End(position))));
+        edges.push_all(operation.completed.map(|end| (end, Edge::End(position))));
     }
     let refused = witness.refused.first().map(|(operation, _)| *operation);
     let order = witness.order.iter().map(|step| step.operation).chain(refused);

@@ -78,7 +78,7 @@ fn links_of_nodes(links: &[Link], nodes: u16) -> Option<String> {
             (LinkEnd::Node(from), LinkEnd::Node(to)) if from != to => Some((from, to)),
             _ => None,
         })
-        .collect::<Option<_>>()?;
+        .collect_some()?;
     let links = distinct(links);
     let others = usize::from(nodes).saturating_sub(1);
     if others < 2 {

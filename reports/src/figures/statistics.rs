@@ -1,7 +1,7 @@
 //! Counts and latencies of a history, by function and by error.
 
 use hdrhistogram::Histogram;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Completion, Dropped, EventKind, Function, History, Nanos, Value, ValueId};
 
@@ -117,7 +117,7 @@ fn functions(history: &History) -> Vec<FunctionRow> {
         .iter()
         .map(|(function, tally)| tally.row(clean(history.function_name(*function), 40)))
         .collect_vec();
-    rows.extend(others.map(|tally| tally.row(OTHERS.into())));
+    rows.push_all(others.map(|tally| tally.row(OTHERS.into())));
     rows
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A [`Trial`] can get no further field, so grades are among its health rows, each with one number.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Check, Trial};
 
 use super::{Grade, Grades};
@@ -78,7 +78,7 @@ pub(super) fn stored(grades: &Grades) -> Vec<Check> {
         let (name, figure) = (BLAMED_VALUE.to_owned(), value.to_string());
         rows.push(Check { name, passed: None, figure, remedy, shared: false });
     }
-    rows.extend((traffic.overflowed > 0).then(|| Check {
+    rows.push_all((traffic.overflowed > 0).then(|| Check {
         name: "messages lost to full queues".into(),
         passed: Some(false),
         figure: thousands(traffic.overflowed),

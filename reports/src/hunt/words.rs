@@ -1,7 +1,7 @@
 //! A hunt as text: for a terminal, as Markdown, and as annotations.
 
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::{HuntFinding, HuntReport, Night, time};
 use crate::Style;
@@ -34,7 +34,7 @@ impl HuntReport {
                 &format!("  {}\n", style.paint(finding.run_status().class(), &finding.heading()));
             let mut facts = finding.facts(self.runs.made);
             let report = finding.example.as_ref().and_then(|line| line.report.as_deref());
-            facts.extend(report.map(|path| ("report", link(path))));
+            facts.push_all(report.map(|path| ("report", link(path))));
             facts.push(("test", finding.test()));
             out.extend(
                 facts.iter().map(|(label, text)| format!("    {:9} {text}\n", format!("{label}:"))),
@@ -156,13 +156,13 @@ impl HuntReport {
     pub(super) fn remarks(&self) -> Vec<String> {
         let mut all: Vec<String> = self.missing.iter().chain(&self.notes).cloned().collect_vec();
         let hidden = self.findings.len().saturating_sub(ITEMS_MAX);
-        all.extend((hidden > 0).then(|| format!("{hidden} more findings are in hunt.json")));
-        all.extend(
+        all.push_all((hidden > 0).then(|| format!("{hidden} more findings are in hunt.json")));
+        all.push_all(
             self.counted.iter().map(|it| format!("{}: {}", it.0, counted(it.1, "run", "runs"))),
         );
         all.truncate(ITEMS_MAX);
         let digest = self.digest.as_ref().filter(|_| self.runs.made > 0);
-        all.extend(digest.map(|digest| format!("digest of all traces {digest}")));
+        all.push_all(digest.map(|digest| format!("digest of all traces {digest}")));
         all.iter().map(|remark| clean(remark, 600)).collect_vec()
     }
 }

@@ -1,6 +1,6 @@
 //! Texts that describe one run. The page, the terminal output and the Markdown all contain them.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::distinct;
 use tribunal_history::{
     Check, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial, Verdict,
@@ -118,7 +118,7 @@ impl Summary {
         summary.add_not_judged(trial);
         summary.add_expected_violations(trial);
         if trial.state != RunState::Running {
-            summary.paragraph.extend(summary.partitions.sentence());
+            summary.paragraph.push_all(summary.partitions.sentence());
         }
         summary.add_missed_thresholds(trial);
         summary.add_conditions(trial);

@@ -1,7 +1,7 @@
 //! Page with the campaigns and the batches, newest first.
 
 use askama::Template;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, distinct};
 
 use super::catalog::{
@@ -100,8 +100,8 @@ pub(super) fn batch_row(batch: &ListedBatch, runs: &[&ListedRun], site: Site) ->
     let mut remarks: Vec<String> =
         anomalies.into_iter().take(ANOMALIES_MAX).map(|kind| clean(kind, 100)).collect_vec();
     let missed = runs.iter().filter(|run| !run.line.missed_thresholds.is_empty()).count() as u64;
-    remarks.extend((missed > 0).then(|| counted(missed, "run", "runs") + " missed a threshold"));
-    remarks.extend((has_ended && !batch.missing.is_empty()).then(|| clean(&batch.missing, 200)));
+    remarks.push_all((missed > 0).then(|| counted(missed, "run", "runs") + " missed a threshold"));
+    remarks.push_all((has_ended && !batch.missing.is_empty()).then(|| clean(&batch.missing, 200)));
     let took = match batch.passed.runs {
         0 => runs.iter().fold(batch.passed.took, |sum, run| sum + run.line.duration),
         _ => batch.passed.took,

@@ -1,6 +1,6 @@
 //! Form with which a reader changes the filter. It offers the names that occur in the store.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{SortedSet, distinct};
 
 use super::catalog::Catalog;
@@ -61,7 +61,7 @@ impl FilterForm {
         }
         // Links set these conditions. They get a field so that the reader sees and can remove them.
         for (name, value) in [("night", &filter.night), ("batch", &filter.batch)] {
-            fields.extend((!value.is_empty()).then(|| field(name, value, [])));
+            fields.push_all((!value.is_empty()).then(|| field(name, value, [])));
         }
         let action = site.page(page);
         let unfiltered = Query { runs: query.runs.clone(), ..Query::default() };

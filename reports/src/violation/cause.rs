@@ -1,6 +1,6 @@
 //! The first facts about a violation: the broken rule, the nodes, and the faults that matter.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness, leaderships,
 };
@@ -68,10 +68,10 @@ impl Cause {
         if trial.plan.cluster != "none" || !faults.is_empty() {
             lines.push(("fault", fault_text(&relevant, (finding, at), faults)));
         }
-        lines.extend(message_text(trial, record).map(|text| ("message", text)));
-        lines.extend(LostMessage::of(trial, record).map(|lost| ("message", lost.text)));
+        lines.push_all(message_text(trial, record).map(|text| ("message", text)));
+        lines.push_all(LostMessage::of(trial, record).map(|lost| ("message", lost.text)));
         let repetition = finding.details.iter().find_map(|line| line.strip_prefix(APPLIED_TWICE));
-        lines.extend(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
+        lines.push_all(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
         Cause {
             lines,
             faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect_vec(),
@@ -98,7 +98,7 @@ fn nodes((trial, record): (&Trial, &Record), finding: &Finding) -> Vec<(NodeId, 
         if known == nodes.len() {
             nodes.push((node, Vec::new()));
         }
-        nodes[known].1.extend(name);
+        nodes[known].1.push_all(name);
     };
     let words = finding.subject.split(|c: char| !c.is_alphanumeric());
     let words = words.chain(finding.summary.split(|c: char| !c.is_alphanumeric())).take(200);

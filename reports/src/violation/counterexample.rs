@@ -1,6 +1,6 @@
 //! Counterexamples on the page: the drawing, the steps as a table, and the explanation.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, History, Record, Trial, Witness, WitnessOperation, WitnessRole};
 
@@ -65,7 +65,7 @@ pub(crate) fn counterexamples(
         trial.findings.iter().filter_map(|it| Some((it, it.witness.as_ref()?))).collect_vec();
     found.sort_on_cached(|(finding, _)| std::cmp::Reverse(finding.verdict));
     let expected = trial.expected.iter().map(|it| &it.finding);
-    found.extend(expected.filter_map(|it| Some((it, it.witness.as_ref()?))));
+    found.push_all(expected.filter_map(|it| Some((it, it.witness.as_ref()?))));
     let mut operations = 0;
     let fits = |(_, witness): &&(&Finding, &Witness)| {
         operations += witness.operations.len().min(OPERATIONS_MAX);

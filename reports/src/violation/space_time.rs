@@ -4,7 +4,7 @@
 
 mod drawing;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
@@ -219,7 +219,7 @@ fn describe(recorded: &Messages, clock: AxisUnit, lost: Option<&LostMessage>) ->
         clock.describe(recorded.until)
     )];
     let left = recorded.left_out + (recorded.messages.len() - messages.len()) as u64;
-    words.extend(lost.map(|lost| format!("In red: {}.", lost.text)));
+    words.push_all(lost.map(|lost| format!("In red: {}.", lost.text)));
     // A selection around a lost message fills the diagram exactly. Any other record has no gaps.
     if left > 0 && lost.is_some() && recorded.messages.len() == MESSAGES_MAX {
         let others = counted(left, "message", "messages");
@@ -276,14 +276,14 @@ fn timeline(
     let mut timeline: Vec<(Nanos, TimelinePoint)> = Vec::new();
     for (number, message) in messages.iter().enumerate() {
         timeline.push((message.sent, TimelinePoint::Sent(number)));
-        timeline.extend(message.ended.map(|ended| (ended, TimelinePoint::Ended(number))));
+        timeline.push_all(message.ended.map(|ended| (ended, TimelinePoint::Ended(number))));
     }
     timeline
-        .extend((0..).zip(changes).map(|(number, it)| (it.time, TimelinePoint::Change(number))));
+        .push_all((0..).zip(changes).map(|(number, it)| (it.time, TimelinePoint::Change(number))));
     for (number, (_, operation)) in operations.iter().enumerate() {
         let began = Some(operation.invoked).filter(|at| *at >= from);
-        timeline.extend(began.map(|at| (at, TimelinePoint::Began(number))));
-        timeline.extend(operation.completed.map(|at| (at, TimelinePoint::Finished(number))));
+        timeline.push_all(began.map(|at| (at, TimelinePoint::Began(number))));
+        timeline.push_all(operation.completed.map(|at| (at, TimelinePoint::Finished(number))));
     }
     timeline.sort_with(Ord::cmp);
     timeline

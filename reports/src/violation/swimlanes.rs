@@ -1,7 +1,7 @@
 //! Drawing of a counterexample: a lane for each client, bars on a stretched time axis, the legal
 //! order as numbered dots, and the operation that fits into no order.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     EventKindName, Nanos, NodeId, ProcessId, TimeBase, Witness, WitnessOperation,
@@ -102,7 +102,7 @@ fn lanes(witness: &Witness) -> (Vec<Swimlane>, Vec<usize>) {
     let mut nodes: SortedMap<ProcessId, Vec<NodeId>> = SortedMap::new();
     for operation in &witness.operations {
         let of = nodes.entry(operation.process).or_default();
-        of.extend(operation.node.filter(|node| !of.contains(node)));
+        of.push_all(operation.node.filter(|node| !of.contains(node)));
     }
     let lanes: Vec<Swimlane> =
         nodes.into_iter().map(|(process, nodes)| Swimlane { process, nodes }).collect_vec();

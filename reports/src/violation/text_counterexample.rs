@@ -1,6 +1,6 @@
 //! A counterexample as lines of text: its operations and the argument.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{History, Trial, Witness};
 
 use crate::faults::view::FaultView;
@@ -43,7 +43,7 @@ impl TextCounterexample {
                 .push(format!("({} of the argument not shown)", counted(rest, "line", "lines")));
         }
         if argument.is_empty() {
-            argument.extend(decisive_pair.map(|decisive_pair| decisive_pair.explanation.clone()));
+            argument.push_all(decisive_pair.map(|decisive_pair| decisive_pair.explanation.clone()));
         }
         TextCounterexample {
             witness_rows: shown

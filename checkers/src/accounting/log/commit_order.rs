@@ -40,7 +40,8 @@ struct Search<'a> {
 pub(super) fn commit_order(facts: Facts<'_>, senders: &[u32], tallies: &mut Tallies) -> Vec<u32> {
     let steps = facts.steps;
     let visit = |earliest| Visit { next: NONE, earliest, because: NONE, state: State::New };
-    let mut visits: Vec<Visit> = steps.key_calls.calls.iter().map(|it| visit(it.invoked)).collect();
+    let mut visits: Vec<Visit> =
+        steps.key_calls.calls.iter().map(|it| visit(it.invoked)).collect_sized();
     for (at, message) in steps.polled.iter().enumerate().rev() {
         visits[message.call as usize].next = at as u32;
     }

@@ -1,6 +1,7 @@
 //! Offsets that consumers commit, and that the log lists as committed.
 
 use tribunal_history::Call;
+use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 
 use super::class::{Case, Class, Tallies};
@@ -48,7 +49,7 @@ pub(super) fn judge_committed(steps: &Steps<'_>, slots: &Slots, tallies: &mut Ta
     for it in &steps.committed {
         let call = steps.call(it.call);
         events.push((call.invoked, false, it));
-        events.extend(is_ok(call).then_some((call.completed, true, it)));
+        events.push_all(is_ok(call).then_some((call.completed, true, it)));
     }
     events.sort_on(|event| event.0);
     // For each partition, the highest commit that has begun and the highest acknowledged offset.

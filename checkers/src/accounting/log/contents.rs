@@ -1,7 +1,7 @@
 //! Contents of the log under one choice of sends: the calls that committed, the offsets of their
 //! messages, and the messages that no poll returned.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::class::{Case, Class, Sighting, Tallies};
@@ -38,7 +38,7 @@ impl Contents {
     /// so each anomaly also holds under every choice for the slots without a send. O(n log n).
     pub(super) fn of(facts: Facts<'_>, senders: &Senders, mut tallies: Tallies) -> Contents {
         let steps = facts.steps;
-        let mut is_committed: Vec<bool> = steps.key_calls.calls.iter().map(is_ok).collect();
+        let mut is_committed: Vec<bool> = steps.key_calls.calls.iter().map(is_ok).collect_sized();
         let mut offsets: Vec<Option<i64>> = vec![None; steps.sends.len()];
         let mut is_polled = vec![false; steps.sends.len()];
         for (slot, send) in facts.slots.all.iter().zip(&senders.of_slot) {
@@ -151,7 +151,8 @@ impl Contents {
         for send in self.unseen.iter().copied() {
             let partition = sends[send as usize].partition;
             let Some(offset) = self.offset(send) else {
-                bounded.extend(self.offset(neighbours[send as usize][1]).map(|high| (high, send)));
+                bounded
+                    .push_all(self.offset(neighbours[send as usize][1]).map(|high| (high, send)));
                 continue;
             };
             if let Some(span) = facts.walk.span_at(partition, offset) {

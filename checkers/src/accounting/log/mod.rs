@@ -181,7 +181,7 @@ fn judge_steps(steps: &Steps<'_>) -> Result<KeyResult, UnknownReason> {
 
 fn evidence(slots: &Slots, contents: &Contents) -> Evidence {
     let offsets = slots.all.iter().map(|slot| slot.offset);
-    let log = offsets.zip(contents.senders.iter().copied()).collect();
+    let log = offsets.zip(contents.senders.iter().copied()).collect_sized();
     Evidence { log, seen: slots.of_polled.clone(), order: contents.order.clone() }
 }
 

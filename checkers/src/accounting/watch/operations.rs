@@ -60,7 +60,7 @@ impl<'a> Operations<'a> {
             key_calls.calls.iter().flat_map(|it| keys_of(key_calls, it)).collect_vec();
         ids.sort_ascending();
         ids.dedup();
-        let mut keys: Vec<Value> = ids.into_iter().map(|key| values.get(key)).collect();
+        let mut keys: Vec<Value> = ids.into_iter().map(|key| values.get(key)).collect_sized();
         keys.sort_on_cached(Value::clone);
         let (all, puts, floors) = (Vec::new(), SortedMap::new(), Vec::new());
         let mut operations = Operations { key_calls, all, keys, puts, floors };
@@ -184,7 +184,7 @@ impl<'a> Operations<'a> {
         if list.is_nil() {
             Some(Vec::new())
         } else {
-            values.list(list)?.iter().map(change).collect()
+            values.list(list)?.iter().map(change).collect_some()
         }
     }
 

@@ -1,6 +1,6 @@
 //! Arguments for cycles of dependencies.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{CycleEdge, Nanos};
 
 use super::{Argument, Speaker};
@@ -23,7 +23,7 @@ pub(super) fn argument(say: &Speaker<'_>, verifier: &Verifier<'_>) -> Argument {
     let drawn = shown.iter().map(|edge| drawn(say, edge).to_string()).collect_vec();
     let last = &verifier.proof.cycle;
     let mut lines = choices(say, verifier, EDGES_MAX.saturating_sub(last.len()));
-    lines.extend(last.iter().take(EDGES_MAX).map(|edge| sentence(say, verifier, edge)));
+    lines.push_all(last.iter().take(EDGES_MAX).map(|edge| sentence(say, verifier, edge)));
     if let Some(rest) = last.get(EDGES_MAX..).filter(|rest| !rest.is_empty()) {
         let (from, to) = (say.txn(rest[0].from), say.txn(last[0].from));
         lines.push(format!("{from} < {to}, through {} more dependencies", rest.len()));
@@ -96,7 +96,7 @@ fn choices(say: &Speaker<'_>, verifier: &Verifier<'_>, room: usize) -> Vec<Strin
             lines.push(format!("suppose ({number}): {order}"));
             continue;
         };
-        lines.extend(cycle.iter().map(|edge| format!("  {}", sentence(say, verifier, edge))));
+        lines.push_all(cycle.iter().map(|edge| format!("  {}", sentence(say, verifier, edge))));
         lines.push(format!("this cycle refutes ({}), so ({number}): {order}", opposite + 1));
     }
     lines

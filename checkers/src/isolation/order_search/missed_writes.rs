@@ -11,7 +11,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::isolation::decide::{Analysis, Meter, Obstacle};
 use crate::isolation::dependencies::{Dependencies, Hop, Link, process_predecessors};
@@ -218,7 +218,8 @@ impl<'a> Logs<'a> {
     /// Cycle through a missed write on whose transaction the reader depends.
     fn cycle(&mut self, txn: u32, stale: &[u32]) -> Result<Option<Vec<Tie>>, Obstacle> {
         let Analysis { all, reads, .. } = self.dependencies.analysis;
-        let writers: Vec<u32> = stale.iter().map(|read| all.txn(self.missed(*read)[0])).collect();
+        let writers: Vec<u32> =
+            stale.iter().map(|read| all.txn(self.missed(*read)[0])).collect_sized();
         let since = writers.iter().map(|it| self.position[*it as usize]).min().unwrap_or(NONE);
         let (mut waiting, mut reached, mut causes) = (VecDeque::from([txn]), vec![], vec![]);
         while let Some(to) = waiting.pop_front() {
@@ -234,7 +235,7 @@ impl<'a> Logs<'a> {
                     causes.push((all.txn(earlier), Reason::Ww { earlier, later, basis }));
                 }
             }
-            causes.extend(self.before.get(to as usize).map(|from| (*from, Reason::Process)));
+            causes.push_all(self.before.get(to as usize).map(|from| (*from, Reason::Process)));
             self.meter.visit(1 + causes.len() as u64 / 8)?;
             for (from, reason) in causes.drain(..).filter(|(from, _)| ![NONE, to].contains(from)) {
                 let at = from as usize;

@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
@@ -70,13 +70,14 @@ impl<'a> Derived<'a> {
     ) -> Result<Derived<'a>, Obstacle> {
         meter.reserve(calls.len() as u64 * TRANSACTION_BYTES + history.values().bytes() as u64)?;
         let mut values = history.values().clone();
-        let given: Result<Vec<_>, _> = calls.iter().map(|call| steps_of(call, &values)).collect();
+        let given: Result<Vec<_>, _> =
+            calls.iter().map(|call| steps_of(call, &values)).collect_ok();
         let given = given.map_err(Obstacle::Malformed)?;
         let mut keys: Vec<ValueId> = given.iter().flatten().flat_map(Given::keys).collect_vec();
         keys.sort_ascending();
         keys.dedup();
         keys.sort_on_cached(|key| values.get(*key));
-        let sorted: Vec<Value> = keys.iter().map(|key| values.get(*key)).collect();
+        let sorted: Vec<Value> = keys.iter().map(|key| values.get(*key)).collect_sized();
         let numbers: HashMap<ValueId, u32, FixedState> = keys.iter().copied().zip(0..).collect();
 
         let (mut steps, mut conditions, every_row) = (Vec::new(), Vec::new(), Predicate::default());
@@ -200,14 +201,14 @@ impl<'a> Derived<'a> {
         };
         let hiding = hiding.iter().filter(|version| version.txn != txn);
         let mut ranked = vec![(rank(ValueId::NIL, None), ValueId::NIL)];
-        ranked.extend(hiding.map(|it| (rank(it.value, Some(call(it))), it.value)));
+        ranked.push_all(hiding.map(|it| (rank(it.value, Some(call(it))), it.value)));
         ranked.sort_on_cached(|(rank, _)| *rank);
-        ranked.into_iter().map(|(_, value)| value).collect()
+        ranked.into_iter().map(|(_, value)| value).collect_sized()
     }
 
     /// Plain transactions in which each absence saw the candidate with this number, or is left out.
     pub(super) fn transactions(&self, choices: &[Option<usize>]) -> Transactions<'_> {
-        let mut steps: Vec<Option<Step>> = self.steps.iter().copied().map(Some).collect();
+        let mut steps: Vec<Option<Step>> = self.steps.iter().copied().map(Some).collect_sized();
         let mut seen = HashSet::with_hasher(FixedState::default());
         for (absence, choice) in self.absences.iter().zip(choices) {
             let value = choice.and_then(|choice| absence.candidates.get(choice).copied());
@@ -229,7 +230,7 @@ impl Given {
     fn keys(&self) -> Vec<ValueId> {
         match self {
             Given::Read(key, _) | Given::Write(key, _) | Given::Delete(key, _) => vec![*key],
-            Given::Select(_, rows) => rows.iter().map(|(key, _)| *key).collect(),
+            Given::Select(_, rows) => rows.iter().map(|(key, _)| *key).collect_sized(),
         }
     }
 }
@@ -276,11 +277,11 @@ fn steps_of(call: &Call, values: &Values) -> Result<Vec<Given>, Malformed> {
                 let rows =
                     found.filter(|it| !it.is_nil()).map_or(Some(&[][..]), |it| values.list(it));
                 let row = |row: &ValueId| values.pair(*row).filter(|(_, value)| !value.is_nil());
-                let rows = rows.and_then(|rows| rows.iter().map(row).collect());
+                let rows = rows.and_then(|rows| rows.iter().map(row).collect_some());
                 Given::Select(predicate, rows.ok_or_else(bad_result)?)
             }
             _ => return Err(bad_steps()),
         })
     };
-    asked.iter().zip(answered).map(step).collect()
+    asked.iter().zip(answered).map(step).collect_ok()
 }

@@ -49,7 +49,7 @@ impl Replay<'_> {
         if self.base == Base::NothingInvented {
             return Ok(());
         }
-        let mut places: Vec<u32> = writes.iter().map(|(_, place)| *place).collect();
+        let mut places: Vec<u32> = writes.iter().map(|(_, place)| *place).collect_sized();
         let mut last = 0;
         for listed in agreed.iter().filter_map(find) {
             let place = std::mem::replace(&mut places[listed], NONE);

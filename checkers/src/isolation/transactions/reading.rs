@@ -77,14 +77,14 @@ impl<'a> Transactions<'a> {
             let (keys, reported) = (Keys::new(), Vec::new());
             (Share { values, datatype, names, first, steps, filled: 0, keys, reported }, txns)
         };
-        let shares = ranges(calls.len(), count).into_iter().map(share).collect();
+        let shares = ranges(calls.len(), count).into_iter().map(share).collect_sized();
         let shares = in_parallel(shares, &|(mut share, txns): (Share<'_>, Range<usize>)| {
             for txn in txns {
                 share.add(txn as u32, &calls[txn])?;
             }
             Ok(share)
         });
-        let mut shares = shares.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let mut shares = shares.into_iter().collect_ok()?;
         let reported =
             shares.iter_mut().flat_map(|it| std::mem::take(&mut it.reported)).collect_vec();
         let (keys, by_key) = join(shares, by_key);

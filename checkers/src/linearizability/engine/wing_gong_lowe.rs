@@ -22,6 +22,7 @@
 
 use std::cmp::Reverse;
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::order_by;
 
 use super::event_list::EventList;
@@ -124,12 +125,14 @@ impl<'a> Search<'a> {
         let (definite, crashed): (Vec<usize>, Vec<usize>) =
             order.into_iter().partition(|index| !spans[*index].is_pending());
         let intervals: Vec<(u64, u64)> =
-            definite.iter().map(|index| (spans[*index].begin, spans[*index].end)).collect();
-        let pure =
-            definite.iter().map(|index| rules.pure_first && operations.is_pure(*index)).collect();
+            definite.iter().map(|index| (spans[*index].begin, spans[*index].end)).collect_sized();
+        let pure = definite
+            .iter()
+            .map(|index| rules.pure_first && operations.is_pure(*index))
+            .collect_sized();
         let classes = match rules.classes {
             true => classes(operations, &crashed),
-            false => crashed.iter().map(|index| vec![*index]).collect(),
+            false => crashed.iter().map(|index| vec![*index]).collect_sized(),
         };
         Search {
             budget,
@@ -388,7 +391,7 @@ impl<'a> Search<'a> {
                     self.classes[class][used[class] - 1]
                 }
             })
-            .collect()
+            .collect_sized()
     }
 }
 

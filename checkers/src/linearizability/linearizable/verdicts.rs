@@ -2,7 +2,7 @@
 //!
 //! Nothing here depends on the model, so this code is compiled once and not for each model.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, UnsupportedOperation, ValueId, Values, Verdict};
 
@@ -235,10 +235,10 @@ impl<'a> Verdicts<'a> {
             self.keys.iter().filter_map(|key| Some((key, of(key)?))).collect_vec()
         };
         self.list(each(&|key| self.doubt(key)), &mut details);
-        details.extend(self.decided_by());
+        details.push_all(self.decided_by());
         self.list(each(&|key| self.obstacle(key)), &mut details);
         self.list(each(&|key| self.kept(key)), &mut details);
-        details.extend(self.normal_form());
+        details.push_all(self.normal_form());
         details
     }
 

@@ -5,7 +5,7 @@
 //! It generalises the zones of Gibbons and Korach (1997, §4.2), whose blocks are one write and its
 //! reads. See `docs/checkers/blocks.md`.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::{Interval, Model};
@@ -217,7 +217,7 @@ fn order_by_zones(blocks: &[Block]) -> Result<Vec<usize>, BlockConflict> {
         }
     }
     let mut keys: Vec<(u64, bool, usize)> = Vec::with_capacity(blocks.len());
-    keys.extend(forward.iter().map(|index| (blocks[*index].zone.f(), true, *index)));
+    keys.push_all(forward.iter().map(|index| (blocks[*index].zone.f(), true, *index)));
     for index in backward {
         let zone = &blocks[index].zone;
         let after = forward.partition_point(|other| blocks[*other].zone.f() < zone.s());
@@ -237,7 +237,7 @@ fn order_by_zones(blocks: &[Block]) -> Result<Vec<usize>, BlockConflict> {
         return Err(BlockConflict::Between(blocks[one].zone, blocks[other].zone));
     }
     keys.sort_ascending();
-    Ok(keys.into_iter().map(|(.., index)| index).collect())
+    Ok(keys.into_iter().map(|(.., index)| index).collect_sized())
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 //! all decrements that began before the read ended. Values that are too high are found in the same
 //! way, with the signs exchanged. These bounds are necessary for a legal order, not sufficient.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::Interval;
@@ -94,8 +94,8 @@ impl Sums {
                 sum += delta;
                 sum
             })
-            .collect();
-        Sums { moments: deltas.into_iter().map(|(moment, _)| moment).collect(), sums }
+            .collect_sized();
+        Sums { moments: deltas.into_iter().map(|(moment, _)| moment).collect_sized(), sums }
     }
 
     fn before(&self, moment: u64) -> i128 {
@@ -125,8 +125,8 @@ fn conflict_outside_bounds(
     let downs: Vec<&Operation> = adds(false).filter(|add| add.begin < read.end).collect_vec();
     let many = downs.len() > 1;
     let mut conflict = vec![reduced_to_bound(read, sign)?];
-    conflict.extend(sum_of(&ups, increments * i128::from(sign))?);
-    conflict.extend(sum_of(&downs, decrements * i128::from(sign))?.map(|mut sum| {
+    conflict.push_all(sum_of(&ups, increments * i128::from(sign))?);
+    conflict.push_all(sum_of(&downs, decrements * i128::from(sign))?.map(|mut sum| {
         if many || sum.end > read.end {
             sum.weaken();
         }
@@ -212,9 +212,9 @@ fn fewest_additions(operations: &[Operation], reader: usize, sign: i64) -> Optio
     }
     if adds.len() > SHOWN_MAX {
         let sum = step * needed as i128 * i128::from(sign);
-        conflict.extend(sum_of(adds, sum)?);
+        conflict.push_all(sum_of(adds, sum)?);
     } else {
-        conflict.extend(adds.iter().map(|add| (*add).clone()));
+        conflict.push_all(adds.iter().map(|add| (*add).clone()));
     }
     conflict.sort_on_cached(|operation| operation.begin);
     Some(conflict)
@@ -273,7 +273,7 @@ fn conflict_with_previous_read(
     conflict.push(Interval { input: CounterInput::Reach(reached), ..start.clone() });
     // An addition that ends after the read gets an unknown end, because its end proves nothing
     // about the read.
-    conflict.extend(adds.into_iter().map(|add| {
+    conflict.push_all(adds.into_iter().map(|add| {
         let mut add = add.clone();
         if add.end > read.end {
             add.weaken();

@@ -48,7 +48,7 @@ pub(crate) fn fill(gaps: &[Gap], crashed: &[Crashed]) -> Result<Vec<(u32, usize)
     let mut made: Vec<Option<usize>> = vec![None; gaps.len()];
     let mut by_value: HashMap<ValueId, Fitting, FixedState> =
         HashMap::with_hasher(FixedState::with_seed(0x6761_7073));
-    let mut crashed: Vec<&Crashed> = crashed.iter().collect();
+    let mut crashed: Vec<&Crashed> = crashed.iter().collect_sized();
     crashed.sort_on(|write| write.begin);
     for (number, write) in crashed.iter().enumerate() {
         let Some(version) = write.only else {

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::Interval;
@@ -188,7 +188,7 @@ fn diverging<V: Data>(
     let pair = (shown(&operations[one as usize]), shown(&operations[other as usize]));
     let (Some(left), Some(right)) = pair else { return Vec::new() };
     let only: Vec<&V> =
-        left.difference(right).take(1).chain(right.difference(left).take(1)).collect();
+        left.difference(right).take(1).chain(right.difference(left).take(1)).collect_sized();
     conflict(operations, elements, &only, &[one, other])
 }
 
@@ -208,7 +208,7 @@ fn conflict<V: Data>(
     positions
         .into_iter()
         .map(|at| projected(&operations[at as usize], |element| only.contains(&element)))
-        .collect()
+        .collect_sized()
 }
 
 /// Earliest moment at which an operation can take effect, and the operation that began at that
@@ -279,7 +279,7 @@ impl<'a, V: Data> Schedule<'a, V> {
             Some((late, cause)) => Attempt::Impossible(self.contradiction(late, cause)),
             None => {
                 self.points.sort_ascending();
-                Attempt::Legal(self.points.iter().map(|(.., at)| *at as usize).collect())
+                Attempt::Legal(self.points.iter().map(|(.., at)| *at as usize).collect_sized())
             }
         }
     }
@@ -367,7 +367,7 @@ impl<'a, V: Data> Schedule<'a, V> {
                 only.extend([newer, older]);
                 let class = self.elements.find(older).map(|at| self.chain.first[at as usize]);
                 let read = class.filter(|class| *class != NONE);
-                members.extend(read.map(|class| self.chain.class(class as usize)[0]));
+                members.push_all(read.map(|class| self.chain.class(class as usize)[0]));
             }
         }
         conflict(self.operations, self.elements, &only, &members)

@@ -132,7 +132,7 @@ impl Lists<'_> {
         operations: impl IntoIterator<Item = usize>,
         kept: impl IntoIterator<Item = ValueId>,
     ) -> Vec<Operation> {
-        let kept: Vec<ValueId> = kept.into_iter().collect();
+        let kept: Vec<ValueId> = kept.into_iter().collect_sized();
         let owners = kept.iter().filter_map(|element| self.owners.get(element).copied());
         let positions: SortedSet<usize> = operations.into_iter().chain(owners).collect();
         let form = |position: usize| {
@@ -146,7 +146,7 @@ impl Lists<'_> {
             }
             operation
         };
-        let mut conflict: Vec<Operation> = positions.into_iter().map(form).collect();
+        let mut conflict: Vec<Operation> = positions.into_iter().map(form).collect_sized();
         conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         conflict
     }

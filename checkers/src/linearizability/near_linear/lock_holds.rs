@@ -192,7 +192,7 @@ fn clients<L: Lock>(operations: &[Interval<L>]) -> Result<(Vec<u32>, usize), Obs
 impl Scan {
     fn of<L: Lock>(lock: &L, operations: &[Interval<L>]) -> Result<Scan, Attempt<L>> {
         let (client_of, count) = clients(operations).map_err(Attempt::Inapplicable)?;
-        let mut clients: Vec<Client> = (0..count).map(|_| Client::default()).collect();
+        let mut clients: Vec<Client> = (0..count).map(|_| Client::default()).collect_sized();
         let mut scan =
             Scan { holds: Vec::new(), block_of: vec![NONE; operations.len()], refused: None };
         for (position, client) in client_of.iter().enumerate() {
@@ -201,7 +201,8 @@ impl Scan {
                 if culprits.len() > NESTED_MAX as usize {
                     return Err(Attempt::Undecided);
                 }
-                let conflict = culprits.into_iter().map(|at| operations[at].clone()).collect();
+                let conflict =
+                    culprits.into_iter().map(|at| operations[at].clone()).collect_sized();
                 return Err(Attempt::Impossible(conflict));
             }
         }
@@ -222,13 +223,13 @@ impl Scan {
         if L::is_refused(operation.output.as_ref()) {
             self.refused.get_or_insert(position);
             let is_contradiction = !operation.input.is_acquire() && client.depth > 0;
-            return is_contradiction.then(|| stacked().chain([position]).collect());
+            return is_contradiction.then(|| stacked().chain([position]).collect_sized());
         }
         match (operation.input.is_acquire(), operation.is_pending()) {
             // No release can end a hold that this acquire may have begun.
             (true, true) => return None,
             (true, false) if client.depth == limit => {
-                return Some(stacked().chain([position]).collect());
+                return Some(stacked().chain([position]).collect_sized());
             }
             (true, false) => {
                 if client.depth == 0 {
@@ -281,7 +282,7 @@ impl Scan {
         positions.sort_ascending();
         positions.dedup();
         let mut conflict: Vec<Interval<L>> =
-            positions.into_iter().map(|position| operations[position].clone()).collect();
+            positions.into_iter().map(|position| operations[position].clone()).collect_sized();
         // A release that began after all other operations ended adds nothing to the conflict:
         // without it, the hold never ends.
         while let Some(last) = conflict.pop() {

@@ -11,7 +11,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::forced_order::{Ranked, forced_order};
 use super::gaps::{Crashed, Gap, fill};
@@ -161,7 +161,7 @@ impl<'a, M: Numbered> Changes<'a, M> {
         let mut ranked: Vec<Ranked> = Vec::with_capacity(self.operations.len());
         for (position, operation) in self.operations.iter().enumerate() {
             let groups = self.groups(operation);
-            ranked.extend(groups.map(|groups| Ranked::between(operation, position, groups)));
+            ranked.push_all(groups.map(|groups| Ranked::between(operation, position, groups)));
         }
         let order = forced_order(&mut ranked).map_err(|inversion| M::inversion(self, inversion))?;
         if self.makers.len() as u64 == self.length {

@@ -1,6 +1,6 @@
 //! Witness of a finding: the readable form of a conflict.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole, WitnessStep,
@@ -181,7 +181,7 @@ fn blocked_order(
     let mut refused: Vec<(usize, String)> = Vec::new();
     if let Some(wall) = stuck.blocked.filter(|_| !is_recorded(normal.len())) {
         let why = "has no place in any legal order".to_owned();
-        refused.extend(position(wall).map(|position| (position, why)));
+        refused.push_all(position(wall).map(|position| (position, why)));
     } else if let Some(wall) = stuck.blocked {
         let next = (0..normal.len()).filter(|index| {
             *index != wall
@@ -192,7 +192,7 @@ fn blocked_order(
             if refused.len() < REFUSED_MAX
                 && let Some(why) = replay.refusal(index)
             {
-                refused.extend(position(index).map(|position| (position, why)));
+                refused.push_all(position(index).map(|position| (position, why)));
             }
         }
     }
@@ -204,9 +204,9 @@ fn blocked_order(
 /// as much of the end of the order as fits.
 fn shown(conflict: usize, order: &[usize], refused: &[(usize, String)]) -> Vec<usize> {
     if conflict <= SHOWN_MAX {
-        return (0..conflict).collect();
+        return (0..conflict).collect_sized();
     }
-    let mut shown: Vec<usize> = refused.iter().map(|(position, _)| *position).collect();
+    let mut shown: Vec<usize> = refused.iter().map(|(position, _)| *position).collect_sized();
     let later = order.iter().rev().copied().chain((0..conflict).rev());
     for position in later {
         if shown.len() < SHOWN_MAX && !shown.contains(&position) {

@@ -1,6 +1,6 @@
 //! Explanation of a conflict in the form *Let … Then … a contradiction*, as Elle prints it.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Call, Nanos, TimeBase, Values, Witness};
 
 use super::evidence::{BlockedOrder, Evidence, Scene};
@@ -97,7 +97,7 @@ fn lines(introduced: Vec<String>, hidden: usize, argument: Vec<String>) -> Vec<S
         lines.push(format!("  {hidden} more operations are not shown"));
     }
     lines.push("Then:".to_owned());
-    lines.extend(argument.into_iter().map(|line| format!("  {line}")));
+    lines.push_all(argument.into_iter().map(|line| format!("  {line}")));
     lines
 }
 
@@ -147,7 +147,7 @@ fn furthest(
         }
     }];
     for (position, why) in refused {
-        lines.extend(name(*position, shown).map(|name| format!("{name} {why};")));
+        lines.push_all(name(*position, shown).map(|name| format!("{name} {why};")));
     }
     lines.push("so no order of these operations is legal: a contradiction".to_owned());
     lines

@@ -94,7 +94,7 @@ fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Vec<&'a Operat
         .filter_map(|operation| Some((places.remove(&operation.call)?, operation)))
         .collect_vec();
     found.sort_on(|(place, _)| *place);
-    found.into_iter().map(|(_, operation)| operation).collect()
+    found.into_iter().map(|(_, operation)| operation).collect_sized()
 }
 
 /// Text that a completed operation saw; `None` if the operation saw no text.

@@ -39,7 +39,7 @@ fn units(_: &Cell, operations: &[Operation]) -> Vec<u64> {
     // The units are in the order of the values, so that the reduced conflict does not depend on
     // hashes.
     let values: SortedSet<&Datum> = operations.iter().flat_map(touched).collect();
-    values.into_iter().map(unit).collect()
+    values.into_iter().map(unit).collect_sized()
 }
 
 /// Returns the operations on two contradictory values, which usually are a conflict by themselves.

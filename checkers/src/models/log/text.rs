@@ -1,5 +1,7 @@
 //! Anomaly classes of conflicts on a log.
 
+use tribunal_history::collect::CollectVec;
+
 use super::Log;
 use crate::Interval;
 use crate::models::text::Class;
@@ -46,8 +48,8 @@ pub(super) fn classify(conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Cla
     }
     let lacks = |earlier: &Interval<Log>, later: &Interval<Log>| {
         let there: Vec<u64> = match earlier.entries() {
-            Some(seen) => seen.iter().map(|(offset, _)| *offset).collect(),
-            None => earlier.offset().into_iter().collect(),
+            Some(seen) => seen.iter().map(|(offset, _)| *offset).collect_sized(),
+            None => earlier.offset().into_iter().collect_sized(),
         };
         let seen = later.entries();
         earlier.precedes(later)

@@ -18,7 +18,7 @@ type Operation<K, V> = Interval<MultiRegister<K, V>>;
 /// Connected components of transactions that share keys. A transaction without steps is a component
 /// by itself. O(n α(n)).
 pub(super) fn parts<K: Data, V: Data>(operations: &[Operation<K, V>]) -> Vec<Vec<usize>> {
-    let mut parents: Vec<usize> = (0..operations.len()).collect();
+    let mut parents: Vec<usize> = (0..operations.len()).collect_sized();
     let mut keys: HashMap<&K, usize, FixedState> =
         HashMap::with_hasher(FixedState::with_seed(0x6a6f_696e));
     for (position, operation) in operations.iter().enumerate() {
@@ -83,7 +83,7 @@ pub(super) fn normalise<K: Data, V: Data>(
                     .into_iter()
                     .any(|left| last_seen.get(&left).is_some_and(|end| *end > operation.begin))
         })
-        .collect();
+        .collect_sized();
     let before = operations.len();
     let mut keep = is_kept.iter();
     operations.retain(|_| *keep.next().expect("invariant: one flag for each operation"));
@@ -109,7 +109,7 @@ pub(super) fn reductions<K: Data, V: Data>() -> Reductions<MultiRegister<K, V>> 
         units: |_, operations| {
             let keys = operations.iter().flat_map(|operation| operation.input.iter());
             let units: SortedSet<u64> = keys.map(|micro| unit(micro.key())).collect();
-            units.into_iter().collect()
+            units.into_iter().collect_sized()
         },
         without: |_, operations, units| {
             let stays = |key: &K| units.binary_search(&unit(key)).is_err();

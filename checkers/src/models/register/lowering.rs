@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
+use tribunal_history::collect::CollectVec;
 
 use super::{Kv, KvOp, RegisterOp, RegisterRet};
 use crate::linearizability::algorithm::{Attempt, Obstacle};
@@ -158,7 +159,7 @@ pub(super) fn attempt<K: Data, V: Data>(
             Attempt::Legal(order) => return Attempt::Legal(order),
             Attempt::Impossible(conflict) => {
                 let lift = |operation| numbers.lift_operation(&first.input.key, operation);
-                return match conflict.iter().map(lift).collect() {
+                return match conflict.iter().map(lift).collect_some() {
                     Some(conflict) => Attempt::Impossible(conflict),
                     None => Attempt::Undecided,
                 };
@@ -181,7 +182,7 @@ pub(super) fn normalise<K: Data, V: Data>(
     };
     let applied = Cell::register().normalise(&mut cells);
     let lifted: Option<Vec<_>> = operations.first().map_or(Some(Vec::new()), |first| {
-        cells.iter().map(|cell| numbers.lift_operation(&first.input.key, cell)).collect()
+        cells.iter().map(|cell| numbers.lift_operation(&first.input.key, cell)).collect_some()
     });
     match lifted {
         Some(lifted) => {

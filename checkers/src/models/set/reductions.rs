@@ -23,7 +23,7 @@ pub(super) fn parts<V: Data>(operations: &[Operation<V>]) -> Vec<Vec<usize>> {
         HashMap::with_hasher(FixedState::with_seed(0x7061_7274));
     for (position, operation) in operations.iter().enumerate() {
         let Some(element) = operation.input.element() else {
-            return vec![(0..operations.len()).collect()];
+            return vec![(0..operations.len()).collect_sized()];
         };
         let part = *known.entry(element).or_insert_with(|| {
             parts.push(Vec::new());

@@ -21,7 +21,7 @@ fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Option<Vec<&'a
         .collect_vec();
     found.sort_on(|(place, _)| *place);
     (found.len() == conflict.len())
-        .then(|| found.into_iter().map(|(_, original)| original).collect())
+        .then(|| found.into_iter().map(|(_, original)| original).collect_sized())
 }
 
 /// The operation of a conflict that contains only one, unchanged or weakened; `None` for other

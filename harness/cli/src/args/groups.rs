@@ -1,7 +1,7 @@
 //! Groups of commands in `--help` and in `tribunal help`.
 
 use clap::Command;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 /// Titles of the groups, with their commands. The last group also has all other commands.
 const GROUPS: [(&str, &[&str]); 4] = [
@@ -25,7 +25,7 @@ pub(crate) fn command_groups(program: &Command) -> [(&'static str, Vec<(String, 
     let others =
         program.get_subcommands().filter(|it| !it.is_hide_set() && !is_listed(it.get_name()));
     let [.., (_, last)] = &mut groups;
-    last.extend(others.map(described));
+    last.push_all(others.map(described));
     groups
 }
 

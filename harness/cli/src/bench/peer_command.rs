@@ -4,7 +4,7 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::Command;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 /// Place of the file in a command.
 const PLACE: &str = "{}";
@@ -78,13 +78,13 @@ fn words(text: &str) -> Result<Vec<String>, String> {
                 quote = Some(character);
                 word.get_or_insert_default();
             }
-            (None, _) if character.is_whitespace() => words.extend(word.take()),
+            (None, _) if character.is_whitespace() => words.push_all(word.take()),
             _ => word.get_or_insert_default().push(character),
         }
     }
     if let Some(open) = quote {
         return Err(format!("the quote {open} is not closed; close it"));
     }
-    words.extend(word);
+    words.push_all(word);
     Ok(words)
 }

@@ -1,7 +1,7 @@
 //! Layout of blocks in a terminal of a given width.
 
 use anstyle::Style;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::block::Block;
 use super::inline::{References, Styled, ansi, plain, styled};
@@ -42,7 +42,7 @@ pub(super) fn render(blocks: &[Block], width: usize, references: References<'_>)
 fn heading(level: usize, text: &Styled, width: usize) -> Vec<String> {
     let mut lines = hanging("", text, width);
     let rule = ["═", "─", "╌"].get(level.saturating_sub(1));
-    lines.extend(rule.map(|rule| rule.repeat(text.len().min(width))));
+    lines.push_all(rule.map(|rule| rule.repeat(text.len().min(width))));
     lines
 }
 
@@ -90,7 +90,7 @@ fn table(rows: &[Vec<Styled>], right: &[bool], width: usize) -> Vec<String> {
     let Some(widths) = column_widths(header, body, width) else { return list(header, body, width) };
     let mut lines = table_row(header, &widths, right);
     lines.push(widths.iter().map(|width| "─".repeat(*width)).collect_vec().join(GAP));
-    lines.extend(body.iter().flat_map(|row| table_row(row, &widths, right)));
+    lines.push_all(body.iter().flat_map(|row| table_row(row, &widths, right)));
     lines
 }
 

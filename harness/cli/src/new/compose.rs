@@ -17,7 +17,7 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::Value;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::language::{Language, PYTHON_PROGRAM};
 use crate::exit::{Exit, Failure};
@@ -113,8 +113,8 @@ impl Translation {
         let (client_file, _) = language.files()[0];
         let mut lines = Vec::new();
         let mut section = |title: &str, entries: Vec<String>| {
-            lines.extend((!entries.is_empty()).then(|| format!("{title}:")));
-            lines.extend(entries.iter().map(|it| format!("  {it}")));
+            lines.push_all((!entries.is_empty()).then(|| format!("{title}:")));
+            lines.push_all(entries.iter().map(|it| format!("  {it}")));
         };
         let Found { variables, notes, .. } = &self.found;
         let group = |it: &Group| {

@@ -217,10 +217,10 @@ impl Source<'_> {
                     let text = text_or_number(value.get_ref()).ok_or_else(wrong)?;
                     Ok(entry(format!("{name}={text}"), value))
                 };
-                table.iter().map(option).collect()
+                table.iter().map(option).collect_ok()
             }
             (Kind::Names | Kind::Thresholds, DeValue::Array(list)) => {
-                list.iter().map(checked).collect()
+                list.iter().map(checked).collect_ok()
             }
             _ => checked(value).map(|entry| vec![entry]),
         };

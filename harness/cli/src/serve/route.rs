@@ -42,7 +42,7 @@ impl Route {
     /// Route of the path of an address; `None` if the server has no such address.
     pub(super) fn of(path: &str) -> Option<Route> {
         let names: Vec<String> =
-            path.strip_prefix('/')?.split('/').map(percent_decoded).collect::<Option<_>>()?;
+            path.strip_prefix('/')?.split('/').map(percent_decoded).collect_some()?;
         let names: Vec<&str> = names.iter().map(String::as_str).collect_vec();
         let (last, folders) = names.split_last()?;
         let is_name = |name: &&str| !name.starts_with('.') && !name.contains(['/', '\0']);

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Action, NodeId};
 
@@ -82,11 +82,11 @@ impl ArrivalTimes {
             .collect_vec();
         let up_to = |position: usize| old.partition_point(|it| it.0 <= position);
         let mut new = old.iter().copied().filter(|it| it.0 < removed.start).collect_vec();
-        new.extend(
+        new.push_all(
             moved.iter().filter_map(|(from, to)| Some((*to, old[..up_to(*from)].last()?.1))),
         );
         let end = moved.last().map_or(removed.start, |(_, to)| *to);
-        new.extend(old[up_to(removed.end)..].iter().map(|it| (it.0 - removed.end + end, it.1)));
+        new.push_all(old[up_to(removed.end)..].iter().map(|it| (it.0 - removed.end + end, it.1)));
         self.lines = new.len();
         let lines = new.iter().map(|(position, time)| format!("{position} {time}\n")).collect_vec();
         self.file = File::create(&self.path)?;

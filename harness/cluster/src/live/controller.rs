@@ -7,7 +7,7 @@ use tokio::join;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
 
@@ -95,10 +95,10 @@ impl Controller {
             && !host.equip(options)
         {
             let open = |node| Machine::open(options, &self.options.folder, node).map(Arc::new);
-            self.machines = NodeId::all(nodes).map(open).collect::<Result<_, _>>()?;
+            self.machines = NodeId::all(nodes).map(open).collect_ok()?;
         }
         let setup = host.open(nodes).await?;
-        self.machines.extend(host.take_machines().into_iter().map(Arc::new));
+        self.machines.push_all(host.take_machines().into_iter().map(Arc::new));
         host.report_losses(&driver_events);
         for (node, place) in &setup.places {
             let Some(logs) = place.launcher.logs() else { continue };
@@ -290,9 +290,9 @@ impl Controller {
 
     pub(super) fn facts(&self, host: &dyn Host) -> Vec<(String, String)> {
         let mut facts = host.facts();
-        facts.extend(self.machines.iter().flat_map(|machine| machine.state().facts));
+        facts.push_all(self.machines.iter().flat_map(|machine| machine.state().facts));
         for (node, logs) in &self.logs {
-            facts.extend(logs.cuts().map(|(file, bytes)| {
+            facts.push_all(logs.cuts().map(|(file, bytes)| {
                 let cut = format!("cut: {} MiB of its middle are left out", bytes >> 20);
                 (format!("nodes/{node}/{file}"), cut)
             }));

@@ -38,7 +38,7 @@ pub struct LiveOptions {
 }
 
 /// A cluster whose nodes run on a [`Host`]. It turns commands into requests to one supervisor per
-/// node and one for all links, and turns their answers into [`DriverEvent`]s.
+/// node and one for all links, and turns their answers into [`crate::DriverEvent`]s.
 pub struct LiveCluster<H> {
     host: H,
     controller: Controller,

@@ -124,7 +124,7 @@ impl NodeProcess for NodeProcesses {
             let sent = self.signal(signal).await?;
             let watched = self.watched();
             let states = watched.iter().map(|process| process.wait_for_state(stopped, by));
-            let seen: Option<Vec<String>> = join_all(states).await.into_iter().collect();
+            let seen: Option<Vec<String>> = join_all(states).await.into_iter().collect_some();
             Ok(seen.map(|seen| format!("{sent}; {}", seen.join(", "))))
         })
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
+use tribunal_history::collect::PushAll;
 use tribunal_history::{Random, Seed};
 
 use super::data::{Edit, Undo};
@@ -83,7 +84,7 @@ impl Volume {
         let candidates = kept.partition_point(|undo| undo.stamp <= horizon);
         let mut lost = kept.split_off(random.between(0, candidates as u64) as usize);
         if kept.len() < candidates {
-            kept.extend(tear(&mut lost[0], self.options.model, random));
+            kept.push_all(tear(&mut lost[0], self.options.model, random));
         }
         let mut loss = Loss::default();
         let mut size = self.inode(ino)?.size;

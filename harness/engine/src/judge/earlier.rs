@@ -4,7 +4,7 @@
 //! the checker also judges the record up to each fault that ends a level of the claim.
 
 use tribunal_checkers::{Budget, Checker};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Claim, EventKind, Finding, Function, History, Nanos, Promise, Record, ValueId, Verdict,
@@ -59,7 +59,7 @@ impl EarlierSearch<'_> {
                 }
             }
         }
-        sorted.expected[0].finding.details.extend(unproven.map(|end| {
+        sorted.expected[0].finding.details.push_all(unproven.map(|end| {
             let start = Finding::NOT_JUDGED;
             format!("{start}whether the stronger claim held until the fault at {end}")
         }));

@@ -1,7 +1,7 @@
 //! Judges a finished run by all its evidence.
 
 use tribunal_checkers::Budget;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Cost, Finding, Record, RunState, Trial, Verdict};
 use tribunal_systems::RIGHTS;
 
@@ -56,7 +56,7 @@ pub fn judge_run(
         trial.expected = checked.expected.into_iter().chain(observed.expected).collect_vec();
         let expected = trial.expected.iter().map(|expected| &expected.finding);
         let defect = checker_defect(trial.findings.iter().chain(expected), evidence.alarm.as_ref());
-        trial.findings.extend(defect);
+        trial.findings.push_all(defect);
     }
     for broken in trial.findings.extract_if(.., |finding| finding.anomaly == Finding::BROKEN) {
         let earlier = trial.harness_error.take().map(|it| it + "; ").unwrap_or_default();
@@ -67,7 +67,7 @@ pub fn judge_run(
     // Such a call can cause a violation, but it hides none from the clients.
     if trial.findings.iter().any(|finding| finding.verdict == Verdict::Invalid) {
         let rows = trial.health.extract_if(.., |row| GateKind::of(row) == GateKind::Followed);
-        trial.gates.extend(rows);
+        trial.gates.push_all(rows);
     }
     trial.findings.extend(of_rights);
     give_verdict(trial, Verdict::Valid);

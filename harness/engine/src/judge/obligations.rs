@@ -6,7 +6,7 @@ mod prefix_monitor;
 mod prefix_tests;
 
 use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     Check, Claim, ClaimLevel, ExpectedViolation, FaultFamily, FaultProfile, Finding, Nanos, Object,
     Promise, Record, TestFile, Verdict,
@@ -94,7 +94,7 @@ impl Obligations {
     /// Adds checkers of the nodes, which belong to no promise.
     #[must_use]
     pub fn with_checkers(mut self, more: impl IntoIterator<Item = Box<dyn Checker>>) -> Self {
-        self.checkers.extend(more.into_iter().map(|checker| (None, checker)));
+        self.checkers.push_all(more.into_iter().map(|checker| (None, checker)));
         self
     }
 
@@ -182,7 +182,7 @@ impl Obligations {
                 expected
                     .finding
                     .details
-                    .extend(self.hidden_anomalies(*promise, &**checker, record));
+                    .push_all(self.hidden_anomalies(*promise, &**checker, record));
             }
             all.findings.append(&mut sorted.findings);
             all.expected.append(&mut sorted.expected);

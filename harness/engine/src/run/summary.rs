@@ -4,7 +4,7 @@ mod fault_gates;
 mod live_gates;
 
 use tribunal_cluster::launching::Loss;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Check, ExitRecord, FaultProfile, Function, Nanos, NodeId, Outcome, PhaseSpan,
@@ -174,14 +174,14 @@ impl Run {
         for name in self.faults.names() {
             gates.extend(self.family_gates(self.live.as_deref(), name));
         }
-        gates.extend(self.live.as_ref().and_then(|live| self.failover_gate(live)));
+        gates.push_all(self.live.as_ref().and_then(|live| self.failover_gate(live)));
         let mut health = self.health();
-        health.extend(self.live.iter().flat_map(|live| self.exercise_rows(live)));
+        health.push_all(self.live.iter().flat_map(|live| self.exercise_rows(live)));
         if self.threads.is_scripted() {
             let of_load = gates.iter_mut().filter(|it| LOAD_REMEDIES.contains(&it.remedy.as_str()));
             of_load.for_each(|gate| gate.remedy.clear());
         }
-        gates.extend(healing_gate(entries));
+        gates.push_all(healing_gate(entries));
         if !self.threads.is_scripted() {
             gates.push(self.recovery_gate());
             gates.push(self.final_reads_gate());

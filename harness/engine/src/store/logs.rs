@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{FaultRecord, LogExcerpt, LogMatch, Nanos, NodeId};
 
 use super::RunFolder;
@@ -147,7 +147,7 @@ fn each_timed_line(path: &Path, take: &mut dyn FnMut(&str, Option<Nanos>)) {
     let mut times: Vec<(u64, Nanos)> = Vec::new();
     each_line(&path.with_extension("times"), |line, _| {
         let Some((position, time)) = line.split_once(' ') else { return };
-        times.extend(position.parse().ok().zip(time.parse().ok().map(Nanos)));
+        times.push_all(position.parse().ok().zip(time.parse().ok().map(Nanos)));
     });
     let mut position = 0;
     each_line(path, |line, bytes| {

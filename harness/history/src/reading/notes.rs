@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Format, KeysInValues, Packing};
-use crate::collect::CollectVec;
+use crate::collect::{CollectVec, PushAll};
 use crate::with_thousands;
 
 /// Maximum number of process names to list.
@@ -143,7 +143,7 @@ impl Notes {
                     .into(),
             );
         }
-        lines.extend(self.misnamed_key.map(|name| {
+        lines.push_all(self.misnamed_key.map(|name| {
             format!(
                 "the field '{name}' is ignored; if it names an operation's key, rename it 'key'"
             )

@@ -140,16 +140,18 @@ impl<K: Ord, V> SortedMap<K, V> {
             if key < self.leaves[middle][0].0.borrow() { end = middle } else { leaf = middle }
         }
         let Some(entries) = self.leaves.get(leaf) else { return Err((0, 0)) };
-        // Logs are mostly read and extended at their end.
-        match entries.last().map(|last| last.0.borrow().cmp(key)) {
-            Some(Ordering::Equal) => return Ok((leaf, entries.len() - 1)),
-            Some(Ordering::Less) => return Err((leaf, entries.len())),
-            _ => {}
+        let (mut from, mut to) = (0, entries.len());
+        // Logs are mostly read and extended at their end, so the search begins there.
+        let mut at = to.wrapping_sub(1);
+        while from < to {
+            match entries[at].0.borrow().cmp(key) {
+                Ordering::Less => from = at + 1,
+                Ordering::Equal => return Ok((leaf, at)),
+                Ordering::Greater => to = at,
+            }
+            at = (from + to) / 2;
         }
-        match entries.binary_search_by(|entry| entry.0.borrow().cmp(key)) {
-            Ok(at) => Ok((leaf, at)),
-            Err(at) => Err((leaf, at)),
-        }
+        Err((leaf, from))
     }
 
     pub fn contains_key<Q: Ord + ?Sized>(&self, key: &Q) -> bool

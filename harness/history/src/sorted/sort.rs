@@ -6,6 +6,8 @@
 
 use std::cmp::Ordering;
 
+use crate::collect::CollectVec;
+
 /// Largest number of items that are sorted by insertion.
 const INSERTION_MAX: usize = 12;
 
@@ -55,7 +57,7 @@ impl<T> Sort<T> for [T] {
 }
 
 fn order_with(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
-    let mut order: Vec<usize> = (0..count).collect();
+    let mut order: Vec<usize> = (0..count).collect_sized();
     merge_sort(&mut order, &mut Vec::new(), &|one, other| compare(*one, *other).is_lt());
     order
 }
@@ -69,8 +71,8 @@ pub fn distinct<T: Ord>(mut items: Vec<T>) -> Vec<T> {
 
 /// Positions below `count`, sorted by their keys; equal keys keep their order.
 pub fn order_by<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
-    let keys: Vec<K> = (0..count).map(key).collect();
-    let mut order: Vec<usize> = (0..count).collect();
+    let keys: Vec<K> = (0..count).map(key).collect_sized();
+    let mut order: Vec<usize> = (0..count).collect_sized();
     if !keys.is_sorted() {
         order.sort_on(|at| &keys[*at]);
     }

@@ -77,7 +77,7 @@ impl Value {
             other => other.as_text().map(str::to_owned),
         };
         let (pairs, []) = members.as_chunks() else { return None };
-        let names: Vec<String> = pairs.iter().map(name).collect::<Option<_>>()?;
+        let names: Vec<String> = pairs.iter().map(name).collect_some()?;
         let fields = names.iter().zip(pairs).map(|(name, [_, value])| (&**name, value.clone()));
         Some(Value::object(&fields.collect_vec()))
     }

@@ -2,6 +2,7 @@
 
 use super::store::Borrowed;
 use super::{ValueId, Values, hash};
+use crate::collect::PushAll;
 
 /// Number of values whose slots are fetched from memory together.
 const BATCH_LENGTH: usize = 128;
@@ -60,7 +61,7 @@ impl Values {
                     }
                     Borrowed::List(list) => {
                         members.clear();
-                        members.extend(list.iter().map(|member| ids.of(*member)));
+                        members.push_all(list.iter().map(|member| ids.of(*member)));
                         self.add_steps(&members)
                     }
                     Borrowed::Text(text) => self.intern_text(text),

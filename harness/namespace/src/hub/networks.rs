@@ -8,6 +8,7 @@ use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use tribunal_docker::shared::Subnet;
 use tribunal_history::NodeId;
+use tribunal_history::collect::CollectVec;
 
 use super::devices::{Devices, ETHERNET, LOOPBACK};
 use crate::protocol::{HubPlan, Side, controller_address};
@@ -59,7 +60,7 @@ impl Networks {
         };
         setns(network, CloneFlags::CLONE_NEWNET)?;
         let new = |_| socket(AddressFamily::Inet, SockType::Stream, SockFlag::SOCK_NONBLOCK, None);
-        Ok((0..FILES_MAX).map(new).collect::<Result<_, _>>()?)
+        Ok((0..FILES_MAX).map(new).collect_ok()?)
     }
 }
 

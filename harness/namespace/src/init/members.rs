@@ -3,7 +3,7 @@
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tribunal_cluster::launching::{Stat, every_pid};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::unsafe_calls::reap;
 
@@ -32,7 +32,7 @@ pub(super) fn members() -> Vec<u32> {
     let mut others = every_process().collect_vec();
     let (mut found, mut next) = (vec![std::process::id()], 0);
     while let Some(&parent) = found.get(next) {
-        found.extend(others.extract_if(.., |(_, stat)| stat.parent == parent).map(|it| it.0));
+        found.push_all(others.extract_if(.., |(_, stat)| stat.parent == parent).map(|it| it.0));
         next += 1;
     }
     found.split_off(1)

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use serde_json::Value;
 use tribunal_cluster::ClusterError;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::kubectl::{Kubectl, plain, refusal};
@@ -51,8 +51,8 @@ impl Selection {
             lines.push(plain(&format!(
                 "{node}  {name} at {address} on {machine}, container {container}"
             )));
-            lines.extend(pod.refuses_signals().map(|why| format!("    no kill or pause: {why}")));
-            lines.extend(
+            lines.push_all(pod.refuses_signals().map(|why| format!("    no kill or pause: {why}")));
+            lines.push_all(
                 pod.refuses_deletion(&container).map(|why| format!("    no delete-pod: {why}")),
             );
         }
@@ -155,7 +155,7 @@ pub(super) fn own_services(services: &Value, pods: &[Pod]) -> Vec<Vec<IpAddr>> {
             && selector.iter().any(|(label, it)| label == INDEX_LABEL || it == pods[only].name())
         {
             let own = list(service, "/spec/clusterIPs").iter();
-            addresses[only].extend(own.filter_map(|it| it.as_str()?.parse::<IpAddr>().ok()));
+            addresses[only].push_all(own.filter_map(|it| it.as_str()?.parse::<IpAddr>().ok()));
         }
     }
     addresses

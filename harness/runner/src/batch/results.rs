@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{RunLine, Status};
 use tribunal_reports::{Batch, BatchRun, Gap, batch_junit_for_exit};
 
@@ -98,9 +98,10 @@ impl RunningBatch<'_> {
         self.batch.gap = self.gap(fatal.as_ref(), is_interrupted);
         self.add_notes();
         let mut statuses: Vec<Status> = self.status.into_iter().collect_vec();
-        statuses.extend(fatal.as_ref().map(|failure| failure.status));
+        statuses.push_all(fatal.as_ref().map(|failure| failure.status));
         // An interrupt after the last run has no effect.
-        statuses.extend((is_interrupted && ran < self.series.count).then_some(Status::Interrupted));
+        statuses
+            .push_all((is_interrupted && ran < self.series.count).then_some(Status::Interrupted));
         let status = statuses.into_iter().reduce(Status::merge).unwrap_or(Status::NothingRan);
         self.status = Some(status);
         self.write();

@@ -178,7 +178,7 @@ impl CampaignFile {
         let entries =
             entries.ok_or_else(|| source.failure(&span, "the matrix is missing", help))?;
         let entries = entries.iter().map(|value| source.entry(value, "matrix", true));
-        let matrix = entries.collect::<Result<Vec<_>, _>>()?;
+        let matrix = entries.collect_ok()?;
         if matrix.is_empty() {
             return Err(source.failure(&span, "the matrix is empty", help));
         }
@@ -264,7 +264,7 @@ impl Source<'_> {
             let parsed = Threshold::parse(it.get_ref().as_str().ok_or_else(expected)?);
             parsed.map_err(|failure| self.with_position(&it.span(), &failure))
         };
-        value.get_ref().as_array().ok_or_else(expected)?.iter().map(threshold).collect()
+        value.get_ref().as_array().ok_or_else(expected)?.iter().map(threshold).collect_ok()
     }
 
     /// Names that a key lists. An error gives the line of the unknown name.
@@ -318,12 +318,12 @@ impl Source<'_> {
                         format!("{name}={}", text_or_number(value.get_ref())?),
                     ])
                 };
-                let options: Option<Vec<_>> = table.iter().map(option).collect();
+                let options: Option<Vec<_>> = table.iter().map(option).collect_some();
                 options.map(|options| options.concat())
             }),
             Kind::Names if !it.is_str() => it.as_array().and_then(|list| {
                 let names: Option<Vec<_>> =
-                    list.iter().map(|name| name.get_ref().as_str()).collect();
+                    list.iter().map(|name| name.get_ref().as_str()).collect_some();
                 names.map(|names| vec![flag, names.join(",")])
             }),
             _ => text_or_number(it).map(|text| vec![flag, text]),

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Status, Verdict};
 use tribunal_reports::Gap;
@@ -29,7 +29,7 @@ pub fn merge(
     for folder in folders {
         match campaign_folder_in(folder)? {
             Some(campaign_folder) => {
-                records.extend(
+                records.push_all(
                     Record::read_all(&campaign_folder)?
                         .into_iter()
                         .map(|record| (campaign_folder.clone(), record)),

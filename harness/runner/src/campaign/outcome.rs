@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
 use tribunal_reports::{Batch, Gap, Part, batch_junit_for_exit};
@@ -222,9 +222,9 @@ impl Outcome<'_> {
             all.passed.operations = all.passed.operations.saturating_add(batch.passed.operations);
             all.passed.faults = all.passed.faults.saturating_add(batch.passed.faults);
             let row = |row: Check| Check { name: format!("{} in {name}", row.name), ..row };
-            all.coverage.extend(batch.coverage.into_iter().map(row));
+            all.coverage.push_all(batch.coverage.into_iter().map(row));
             all.runs.extend(batch.runs);
-            gaps.extend(batch.gap.filter(|_| result.is_some()).map(|gap| (name, gap)));
+            gaps.push_all(batch.gap.filter(|_| result.is_some()).map(|gap| (name, gap)));
         }
         all.passed.took = took;
         if let (None, Some((name, gap))) = (&all.gap, gaps.first()) {

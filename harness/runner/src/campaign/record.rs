@@ -136,7 +136,7 @@ impl Record {
         let mut paths: Vec<PathBuf> = paths.collect_vec();
         paths.sort_on_cached(|path| path.metadata().and_then(|it| it.modified()).ok());
         let records = paths.iter().filter_map(|path| read(path).transpose());
-        let mut records = records.collect::<Result<Vec<Record>, _>>()?;
+        let mut records: Vec<Record> = records.collect_ok()?;
         if let Some(newest) = records.last().cloned() {
             // Shards of one division that disagree are an error, which the caller reports.
             records.retain(|it| {

@@ -1,7 +1,7 @@
 //! Makes the guesses about a history, and judges the history with each of their alternatives.
 
 use tribunal_checkers::{Budget, Named};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Finding, History, Record, Verdict};
 
 use super::dialect::{Dialect, drop_crashes, rename_broadcasts, rename_transactions};
@@ -76,7 +76,9 @@ impl Judge<'_> {
                 let reading = Reading { dialect, values: written.into_iter().collect_vec() };
                 let record = Record { history, ..Record::default() };
                 let verdict = self.verdict((subject, &record), reading, self.model, budget);
-                guess.alternatives.extend(verdict.map(|verdict| Alternative { verdict, ..other }));
+                guess
+                    .alternatives
+                    .push_all(verdict.map(|verdict| Alternative { verdict, ..other }));
             }
             guesses.push(guess);
         }
@@ -111,7 +113,7 @@ impl Judge<'_> {
                 let reading = Reading { dialect, values: Vec::new() };
                 let verdict = self.verdict((subject, record), reading, Some(other), budget);
                 let flag = format!("--model {}", other.name);
-                guess.alternatives.extend(verdict.map(|it| Alternative::new(assumed, flag, it)));
+                guess.alternatives.push_all(verdict.map(|it| Alternative::new(assumed, flag, it)));
             }
             guesses.push(guess);
         }

@@ -1,6 +1,6 @@
 //! Reasons why a check without a violation is not a pass, or why a violation is not proven.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Check, Finding, Verdict};
 
 /// Checkers for which a violation in a prefix of a history is a violation in the whole history. The
@@ -73,7 +73,7 @@ impl Losses {
                 ("the run was killed or is still running", "wait for its end, or repeat it")
             }
         });
-        gates.extend(cut.map(|(figure, remedy)| gate("the whole history", figure, remedy)));
+        gates.push_all(cut.map(|(figure, remedy)| gate("the whole history", figure, remedy)));
         let parts = [(self.left_out, "left out"), (self.opened, "with an unusable answer")];
         let parts: Vec<String> = parts
             .iter()

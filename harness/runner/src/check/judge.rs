@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use tribunal_checkers::{Budget, Checker, Named, Settings};
 use tribunal_engine::{RunFolder, Sorted};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::reading::{ReadOptions, Written};
 use tribunal_history::{
     Check, FaultProfile, Finding, History, Nanos, Plan, Record, Status, Trial, Value, Verdict,
@@ -145,7 +145,7 @@ impl Judge<'_> {
         let (judges, absent) = self.programs.judges(subject, warnings)?;
         // The result of an invalid run shows only its violation.
         if subject.trial.verdict == Verdict::Invalid {
-            subject.notes.extend(absent.iter().map(|finding| finding.summary.clone()));
+            subject.notes.push_all(absent.iter().map(|finding| finding.summary.clone()));
         }
         let (name, found) = match self.workload(&subject.trial.plan)? {
             Some(it) => (it.name, self.against_claim(subject, (&it, &judges), budget, warnings)?),
@@ -320,7 +320,7 @@ impl Judge<'_> {
         };
         let (found, guesses) =
             self.weigh((subject, &subject.record), (reading, &model), found, budget);
-        subject.notes.extend(guesses.iter().filter_map(Guess::note));
+        subject.notes.push_all(guesses.iter().filter_map(Guess::note));
         subject.guesses = guesses;
         Ok((model.named.name, found))
     }

@@ -1,7 +1,7 @@
 //! Verdict of a check: combines its findings, those of the run, and the failed gates.
 
 use tribunal_engine::{claim_gate_if_failed, doubt_after_loss, give_verdict, success_gates};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, EventKind, Finding, Record, RunState, Status, Verdict};
 
@@ -38,7 +38,7 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
         Some(_) => trial.verdict,
     };
     if folder.is_some() {
-        trial.gates.extend(claim_gate_if_failed(trial, record));
+        trial.gates.push_all(claim_gate_if_failed(trial, record));
     }
     give_verdict(trial, of_run);
     // In state `Running`, the pages would show the run as not checked. A failed gate already

@@ -1,6 +1,6 @@
 //! Faults as operations of Jepsen's nemesis.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, Record};
 
@@ -28,7 +28,7 @@ pub(super) fn entries(record: &Record) -> Vec<(Nanos, String)> {
         for (time, function) in times.into_iter().zip([&start, &start, &stop, &stop]) {
             let fields =
                 format!(":type :info, :process :nemesis, :f {function}, :value [{targets}]");
-            entries.extend(time.map(|time| (time, fields)));
+            entries.push_all(time.map(|time| (time, fields)));
         }
     }
     entries.sort_on_cached(|(time, _)| *time);

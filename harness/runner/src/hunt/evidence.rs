@@ -4,6 +4,7 @@
 //! faults, and some that cannot affect the system, so it requires only those that the user named.
 
 use tribunal_history::Check;
+use tribunal_history::collect::PushAll;
 use tribunal_reports::Batch;
 use tribunal_reports::hunt::{FindingState, HuntReport};
 
@@ -41,7 +42,7 @@ impl RequiredFaults {
             let sample = prepare(&Settings { seed: Some(0), ..fixed.clone() }, context)?;
             for fault in &sample.plan.schedule.faults {
                 let name = sample.test().aim(fault.id).name(fault).to_owned();
-                names.extend((!names.contains(&name)).then_some(name));
+                names.push_all((!names.contains(&name)).then_some(name));
             }
         } else if first.claim().rungs.iter().any(|level| !level.faults.is_empty()) {
             return Ok(RequiredFaults::Any);
@@ -76,7 +77,7 @@ impl RequiredFaults {
             RequiredFaults::Any => {
                 lacking.push(("operations under a fault".into(), "give --nemesis none".into()));
             }
-            RequiredFaults::Each(faults) => lacking.extend(faults.iter().filter_map(|fault| {
+            RequiredFaults::Each(faults) => lacking.push_all(faults.iter().filter_map(|fault| {
                 let gate = format!("{}{fault}", Check::OPERATIONS_UNDER);
                 let remedy = format!("leave {fault} out of --nemesis");
                 (!had_operations(fault)).then_some((gate, remedy))
@@ -85,7 +86,7 @@ impl RequiredFaults {
         shared.retain(|row| lacking.iter().all(|(name, _)| *name != row.name));
         let mut rows = vec![conclusive(report)];
         if report.runs.valid > 0 {
-            rows.extend(lacking.into_iter().map(|(name, remedy): (String, String)| {
+            rows.push_all(lacking.into_iter().map(|(name, remedy): (String, String)| {
                 gate(name, false, "in no run".into(), &format!("{MORE}, or {remedy}"))
             }));
         }
@@ -96,12 +97,12 @@ impl RequiredFaults {
         }
         let mut missed = Vec::new();
         for mut row in shared {
-            missed.extend(row.passed.take_if(|passed| !*passed).map(|_| row.name.clone()));
+            missed.push_all(row.passed.take_if(|passed| !*passed).map(|_| row.name.clone()));
             rows.push(Check { remedy: String::new(), ..row });
         }
         report
             .notes
-            .extend((!missed.is_empty()).then(|| format!("in no run: {}", missed.join("; "))));
+            .push_all((!missed.is_empty()).then(|| format!("in no run: {}", missed.join("; "))));
         report.coverage = rows;
     }
 }

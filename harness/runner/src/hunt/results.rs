@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use tribunal_engine::PassedLine;
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_reports::hunt::HuntReport;
 use tribunal_reports::{Batch, Passed, batch_junit_for_exit};
@@ -58,7 +58,7 @@ pub(super) fn begun(planned: &PlannedHunt, id: String, state: &State) -> HuntRep
     let runs = state.nights.iter().map(|night| night.runs).fold(0, u64::saturating_add);
     report
         .notes
-        .extend((runs > 0).then(|| format!("continues after {runs} runs of earlier hunts")));
+        .push_all((runs > 0).then(|| format!("continues after {runs} runs of earlier hunts")));
     report
 }
 

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Nanos, Status};
 use tribunal_reports::hunt::{FindingState, HuntFinding, Night};
@@ -89,7 +89,7 @@ impl State {
         let is_gone = |finding: &HuntFinding| finding.state == FindingState::Gone;
         self.findings.sort_with(|a, b| is_gone(&a.1).cmp(&is_gone(&b.1)).then(b.0.cmp(&a.0)));
         self.findings.truncate(FINDINGS_MAX);
-        self.merged.extend(other.merged.iter().cloned());
+        self.merged.push_all(other.merged.iter().cloned());
         self.merged.sort_with(|a, b| b.cmp(a));
         self.merged.dedup();
         self.merged.truncate(MERGED_MAX);

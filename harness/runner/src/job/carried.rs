@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 
 use super::{archive, failed};
@@ -24,7 +25,7 @@ pub(super) fn with_neighbours(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure
                     break;
                 }
             }
-            all.extend(neighbour.exists().then_some(neighbour));
+            all.push_all(neighbour.exists().then_some(neighbour));
         }
         all.push(path);
     }

@@ -4,7 +4,7 @@ use std::path::{Component, Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use tribunal_history::Digest;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_systems::{is_folder, maelstrom_command};
 
 use super::carried::{packed, real, with_neighbours};
@@ -78,7 +78,7 @@ impl Nightly<'_> {
             format!("--shards={}", self.shards),
             format!("--keep-nights={}", self.keep_nights),
         ];
-        words.extend(self.campaign.of_project.iter().map(|it| format!("--threshold={it}")));
+        words.push_all(self.campaign.of_project.iter().map(|it| format!("--threshold={it}")));
         words
     }
 }

@@ -1,7 +1,7 @@
 //! Machines of a run, from the settings that name them.
 
 use tribunal_history::Setting;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::SettingSources;
 use crate::failure::{Failure, usage};
@@ -26,7 +26,7 @@ pub(super) fn sites(
     sites.read_hosts_file()?;
     for (key, _, value) in sites.entries() {
         let setting = |value| Setting { name: key.into(), value, origin: "flag".into() };
-        sources.decided.extend(value.clone().map(setting));
+        sources.decided.push_all(value.clone().map(setting));
     }
     Ok(sites)
 }

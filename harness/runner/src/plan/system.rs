@@ -242,7 +242,7 @@ fn own_workloads(system: &dyn SystemUnderTest) -> Result<Vec<&'static Workload>,
             false => Err(failed("no checker decides whether it keeps the claim".into())),
         }
     };
-    mixes.iter().map(workload).collect()
+    mixes.iter().map(workload).collect_ok()
 }
 
 /// Definition of the workload with this name; `None` for a built-in one.

@@ -1,6 +1,6 @@
 //! Plan for repeating a recorded run on a live cluster.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     At, FaultRecord, Injection, Nanos, NodeEvent, NodeId, Note, Phase, Plan, PlannedFault, Setting,
     Status,
@@ -33,9 +33,9 @@ pub(super) fn plan_for_cluster(
     let mut aims = stored.aims(bundle.as_ref())?;
     let mut left_out = Vec::new();
     cluster.clone_into(&mut plan.cluster);
-    left_out.extend(without_foreign_options(&mut plan, cluster));
+    left_out.push_all(without_foreign_options(&mut plan, cluster));
     if settings.keeps_targets == Some(true) {
-        left_out.extend(use_recorded_faults(&mut plan, stored, context)?);
+        left_out.push_all(use_recorded_faults(&mut plan, stored, context)?);
         record_aims(&mut aims);
     }
     let names_leaders = plan.script.is_some() && settings.keeps_targets != Some(true);

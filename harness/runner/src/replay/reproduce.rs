@@ -4,7 +4,7 @@ use std::sync::atomic::AtomicU32;
 
 use serde::Serialize;
 use tribunal_engine::{HISTORY_FILES, record_files};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::jsonl;
 use tribunal_history::{
     Bundle, Digest, Divergence, RunState, Status, StoredTrace, Verdict, with_thousands,
@@ -121,7 +121,7 @@ fn compare(stored: &StoredRun, bundle: &Bundle, trace: &StoredTrace, now: &Repea
             let history = jsonl::read(&recorded[..]).map(|it| it.history).unwrap_or_default();
             recorded = jsonl::to_bytes(&history);
         }
-        differences.extend(difference(&recorded, &content).map(|it| it.describe(name)));
+        differences.push_all(difference(&recorded, &content).map(|it| it.describe(name)));
     }
     let traced = now.details.stored();
     let divergence = trace.diverges_from(&traced);

@@ -10,6 +10,7 @@ use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
 use tribunal_cluster::tasks::block_on;
 use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, Stall, drive_fitted};
+use tribunal_history::collect::PushAll;
 use tribunal_history::{Plan, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
 
@@ -70,7 +71,7 @@ pub(crate) fn attempt_with(
     let origin = Instant::now();
     let mut begun = trial::begun(folder.id(), &started, &prepared);
     begun.environment = environment::describe(&prepared.plan);
-    begun.environment.facts.extend(prepared.test().groups_line().map(|it| ("groups".into(), it)));
+    begun.environment.facts.push_all(prepared.test().groups_line().map(|it| ("groups".into(), it)));
     write_inputs(&folder, &begun, prepared.test())?;
     if position.is_none() {
         announce(&context, &begun);
@@ -156,7 +157,7 @@ fn perform(
             // The run may have added faults.
             prepared.fitting.test.faults.clone_from(&run_output.record.test().faults);
             if begun.plan != prepared.plan {
-                run_output.harness_errors.extend(
+                run_output.harness_errors.push_all(
                     write_inputs(folder, &begun, prepared.test()).err().map(|it| it.message),
                 );
             }

@@ -14,7 +14,7 @@ use std::time::Instant;
 use tribunal_checkers::Monitor;
 use tribunal_cluster::{DriverEvent, Entry};
 use tribunal_engine::{OnlineMonitors, Run, RunFolder, RunOptions, RunOutput, RunSummary};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     CoverageMark, Digest, History, Message, Messages, Nanos, NodeId, Plan, Record, RunState,
     StoredTrace, TraceStep, Trial,
@@ -72,7 +72,7 @@ pub(crate) fn drive(
 ) -> (RunOutput, SimDetails) {
     let (mut run_output, details) = simulate_in_memory(prepared, options, None, interrupts);
     let unsaved = folder.write_record(&run_output.record).err();
-    run_output.harness_errors.extend(unsaved.map(|error| error.to_string()));
+    run_output.harness_errors.push_all(unsaved.map(|error| error.to_string()));
     (run_output, details)
 }
 

@@ -1,5 +1,6 @@
 //! `--fail-on`: the results that count as failures.
 
+use tribunal_history::collect::CollectVec;
 use tribunal_history::{RunLine, Status};
 
 use crate::failure::Failure;
@@ -43,7 +44,7 @@ impl FailOn {
     /// # Errors
     /// If a name is unknown.
     pub fn list(names: &str) -> Result<Vec<FailOn>, Failure> {
-        names.split(',').map(FailOn::named).collect()
+        names.split(',').map(FailOn::named).collect_ok()
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::failure::Failure;
 use crate::settings::{FailOn, Settings};
@@ -220,7 +220,7 @@ impl Key {
             Field::Seed(it) => *it = value.parse().ok(),
             Field::Switch(it) => return std::mem::replace(it, value == "true") != *it,
             Field::Texts(it) if self.kind == Kind::Names => {
-                it.extend(value.split(',').map(str::to_owned));
+                it.push_all(value.split(',').map(str::to_owned));
             }
             Field::Texts(it) => it.push(value.to_owned()),
             Field::FailOn(it) => it.extend(FailOn::list(value).unwrap_or_default()),

@@ -1,7 +1,7 @@
 //! Size of a failing plan.
 
 use tribunal_history::Plan;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 
 /// Describes the change from one plan to a smaller one. Both have a script, or neither.
@@ -10,7 +10,7 @@ pub(super) fn change(before: &Plan, after: &Plan) -> String {
     let mut parts: Vec<String> = pairs
         .map(|((name, before), (_, after))| format!("{name} {before} → {after}"))
         .collect_vec();
-    parts.extend(after.script.as_ref().map(|script| match script.weather.as_deref() {
+    parts.push_all(after.script.as_ref().map(|script| match script.weather.as_deref() {
         None => "random delays kept".to_owned(),
         Some([]) => "no random delays".to_owned(),
         Some(spans) => format!("random delays in {} spans", spans.len()),

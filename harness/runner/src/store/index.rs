@@ -14,7 +14,7 @@ pub use stored_files::parse_trial;
 use std::path::{Component, Path, PathBuf};
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoredItem, run_remains};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::store_pages::{
@@ -60,8 +60,9 @@ pub fn write_index(
             reason = reason.or(add_store(&mut batch, &part, folder)?);
         }
         let is_empty = before == (batch.runs.len(), batch.passed.runs);
-        missing
-            .extend(reason.or_else(|| is_empty.then(|| format!("{} has no run", store.display()))));
+        missing.push_all(
+            reason.or_else(|| is_empty.then(|| format!("{} has no run", store.display()))),
+        );
     }
     omit_oldest(&mut batch);
     batch.gap = gap(&missing, stores.len());
@@ -153,9 +154,9 @@ fn add_store(batch: &mut Batch, store: &Path, folder: &Path) -> Result<Option<St
         Ok((lines, warnings)) => {
             batch.notes.extend(warnings);
             add_passed(batch, &RunLog::of(store).read_passed().unwrap_or_default(), &lines);
-            batch.notes.extend(unlogged_runs(store, &lines));
+            batch.notes.push_all(unlogged_runs(store, &lines));
             let relative_path = relative_path(folder, store)?;
-            batch.runs.extend(lines.into_iter().map(|line| {
+            batch.runs.push_all(lines.into_iter().map(|line| {
                 // Link only to a report that exists in the store: the run's folder may have been
                 // removed, and an untrusted log may contain any path.
                 let path = line.report.as_deref().map(Path::new).filter(|path| is_within(path));
@@ -182,7 +183,7 @@ fn add_passed(batch: &mut Batch, passed: &[PassedLine], runs: &[RunLine]) {
         *of_batch = of_batch.saturating_add(line.runs);
         let name = |row: &Check| format!("{} in batch {}", row.name, line.batch);
         let missed = line.missed.iter().map(|row| Check { name: name(row), ..row.clone() });
-        batch.coverage.extend(missed);
+        batch.coverage.push_all(missed);
     }
     // The time of a batch already includes all of its runs, so add only the time of other runs.
     let counted: SortedSet<&str> = passed.iter().map(|line| line.batch.as_str()).collect();

@@ -1,7 +1,7 @@
 //! Checker that is a user's program.
 
 use tribunal_checkers::{Budget, Checker, own_finding, own_witness};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, Completion, Finding, History, Record, Value, Verdict};
 use tribunal_reports::clean;
@@ -110,7 +110,7 @@ fn findings(
         kept.push((own_finding(CHECKER, Verdict::Valid, "", summary), 0));
     }
     let counted = |(mut finding, more): (Finding, usize)| {
-        finding.details.extend((more > 0).then(|| format!("and {more} more of this kind")));
+        finding.details.push_all((more > 0).then(|| format!("and {more} more of this kind")));
         finding.cost.operations = of.1.len() as u64;
         finding
     };

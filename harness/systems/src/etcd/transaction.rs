@@ -2,7 +2,7 @@
 //! the steps itself, and writes in a second request if none of the keys that it used has changed.
 
 use serde_json::{Value as Json, json};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, Function, Object, Operation, Outcome, Value};
 use tribunal_nodes::machine::State;
@@ -85,7 +85,7 @@ fn prepare(
         state.apply(0, &Operation::new(Function::Put, key.clone(), found_value(range)?)).ok()?;
         // A missing key has the revision 0.
         let revision = range["kvs"][0]["mod_revision"].as_str().unwrap_or("0");
-        compare.extend(depended_on.contains(key).then(|| {
+        compare.push_all(depended_on.contains(key).then(|| {
             json!({ "key": encoded(key), "target": "MOD", "result": "EQUAL", "mod_revision": revision })
         }));
     }
@@ -95,7 +95,7 @@ fn prepare(
         Some(json!({ "request_put": { "key": encoded(&key), "value": encoded(&value) } }))
     };
     let puts = keys(operation, |name| name != "r").into_iter().map(put);
-    let puts: Vec<Json> = puts.collect::<Option<_>>()?;
+    let puts: Vec<Json> = puts.collect_some()?;
     let commit = (!puts.is_empty()).then(|| json!({ "compare": compare, "success": puts }));
     Some((steps.to_vec(), commit))
 }

@@ -82,7 +82,7 @@ pub(super) fn levels(
             workloads: workloads.iter().map(|name| name.get_ref().clone()).collect_vec(),
         })
     };
-    let levels: Vec<Level> = file.claims.iter().map(read).collect::<Result<_, _>>()?;
+    let levels: Vec<Level> = file.claims.iter().map(read).collect_ok()?;
     match served.iter().find(|name| !levels.iter().any(|level| level.is_about(name.get_ref()))) {
         Some(name) => {
             let message = format!("no [[claim]] is about the workload '{}'", name.get_ref());

@@ -1,7 +1,7 @@
 //! Commands of a folder as `--dry-run` prints them: with example addresses, and without secrets.
 
 use tribunal_cluster::NodeCommands;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{NodeId, Plan};
 
 use super::FolderSystem;
@@ -34,7 +34,7 @@ impl FolderSystem {
             lines.push(format!("{node}  runs already at {address}"));
             let NodeCommands { kill, start, pause, resume } = commands;
             let commands = [kill, start, pause, resume].into_iter().flatten();
-            lines.extend(commands.map(|command| format!("{node}  fault: {}", command.join(" "))));
+            lines.push_all(commands.map(|command| format!("{node}  fault: {}", command.join(" "))));
         }
         lines.extend(self.step_lines(plan));
         if let Some(ClientProgram { program, args, .. }) = self.client_program(plan, false) {
@@ -43,7 +43,7 @@ impl FolderSystem {
         lines.extend(self.fault_lines(plan));
         let own = self.workload_programs(plan).unwrap_or_default();
         let own = [own.generator, own.model, own.checker].into_iter().flatten();
-        lines.extend(own.map(|program| format!("{}  {}", program.kind, program.line())));
+        lines.push_all(own.map(|program| format!("{}  {}", program.kind, program.line())));
         lines
     }
 }

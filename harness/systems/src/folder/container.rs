@@ -82,8 +82,8 @@ impl Reader<'_> {
         let path = |text: &Text| self.inner_path(text.get_ref(), text, &[]);
         fixed.user.clone_from(&table.user);
         fixed.workdir = table.workdir.as_ref().map(path).transpose()?;
-        fixed.volumes = table.volumes.iter().map(path).collect::<Result<_, _>>()?;
-        fixed.tmpfs = table.tmpfs.iter().map(path).collect::<Result<_, _>>()?;
+        fixed.volumes = table.volumes.iter().map(path).collect_ok()?;
+        fixed.tmpfs = table.tmpfs.iter().map(path).collect_ok()?;
         for (target, source) in table.copy.iter().chain(&table.secrets) {
             fixed
                 .copies
@@ -96,9 +96,9 @@ impl Reader<'_> {
         Ok(Container {
             fixed,
             hostname: table.hostname.as_ref().map(|it| self.host(it)).transpose()?,
-            hosts: table.hosts.iter().map(|it| self.host(it)).collect::<Result<_, _>>()?,
+            hosts: table.hosts.iter().map(|it| self.host(it)).collect_ok()?,
             texts,
-            secrets: table.secrets.values().map(|it| self.secret(it)).collect::<Result<_, _>>()?,
+            secrets: table.secrets.values().map(|it| self.secret(it)).collect_ok()?,
         })
     }
 

@@ -355,7 +355,7 @@ impl Reader<'_> {
             let text = self.template(&file.text, Place::StoredFile)?;
             Ok(File { group: self.group, path, text, once: file.once, on: file.on })
         };
-        files.iter().map(read).collect()
+        files.iter().map(read).collect_ok()
     }
 
     pub(super) fn templates(
@@ -363,7 +363,7 @@ impl Reader<'_> {
         texts: &[file::Text],
         place: Place,
     ) -> Result<Vec<Template>, FolderError> {
-        texts.iter().map(|text| self.template(text, place)).collect()
+        texts.iter().map(|text| self.template(text, place)).collect_ok()
     }
 
     pub(super) fn environment(
@@ -373,7 +373,7 @@ impl Reader<'_> {
     ) -> Result<Vec<(String, Template)>, FolderError> {
         let read =
             |(name, text): (&String, &file::Text)| Ok((name.clone(), self.template(text, place)?));
-        texts.iter().map(read).collect()
+        texts.iter().map(read).collect_ok()
     }
 
     fn client(&self, file: &SystemFile) -> Result<Client, FolderError> {

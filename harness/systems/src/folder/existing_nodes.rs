@@ -3,6 +3,7 @@
 use std::net::{SocketAddr, ToSocketAddrs};
 
 use tribunal_cluster::{ExistingNodes, NodeCommands};
+use tribunal_history::collect::CollectVec;
 
 use super::description::{NODES_MAX, Reader};
 use super::file::{self, SystemFile};
@@ -27,7 +28,7 @@ impl Reader<'_> {
                 "[[node]] names nodes that run already; the others describe how to start one";
             return Err(self.error(first.span(), message, help));
         }
-        file.existing.iter().map(|node| self.existing_node(node.get_ref())).collect()
+        file.existing.iter().map(|node| self.existing_node(node.get_ref())).collect_ok()
     }
 
     fn existing_node(

@@ -5,7 +5,7 @@ mod reading;
 use std::sync::Arc;
 
 use tribunal_cluster::own_faults::{FaultRecipe, NodeFate, SpecWithOptions, SystemFaults};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{FaultNames, Nanos, OwnFault, Plan};
 
 pub(super) use reading::FaultTable;
@@ -44,7 +44,7 @@ impl FolderSystem {
             names.groups.push((group.name.clone(), members[position].len() as u16, processes));
         }
         names.own = described.faults.iter().map(|fault| fault.own.clone()).collect_vec();
-        names.own.extend(self.pod_deletion().map(|(own, _)| own));
+        names.own.push_all(self.pod_deletion().map(|(own, _)| own));
         names
     }
 
@@ -58,10 +58,10 @@ impl FolderSystem {
         let mut all = SystemFaults::default();
         for (group, nodes) in groups::members(&self.described.groups, plan.nodes).iter().enumerate()
         {
-            all.processes.extend(nodes.iter().map(|_| self.process_names(group)));
+            all.processes.push_all(nodes.iter().map(|_| self.process_names(group)));
         }
         all.recipes = self.described.faults.iter().map(|it| self.recipe(it, plan)).collect_vec();
-        all.recipes.extend(self.pod_deletion().map(|(_, recipe)| recipe));
+        all.recipes.push_all(self.pod_deletion().map(|(_, recipe)| recipe));
         all
     }
 

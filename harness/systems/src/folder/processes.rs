@@ -2,6 +2,7 @@
 
 use toml::Spanned;
 use tribunal_history::Nanos;
+use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use super::description::{Place, Process, Reader, Ready};
@@ -54,7 +55,7 @@ impl Reader<'_> {
                 },
             })
         };
-        processes.get_ref().iter().map(read).collect()
+        processes.get_ref().iter().map(read).collect_ok()
     }
 
     /// Sign for a process without `ready`: the port of the clients, or the only port of its group.

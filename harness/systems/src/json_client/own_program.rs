@@ -16,7 +16,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tribunal_cluster::{LogCapture, Secrets};
 use tribunal_history::Value;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::child::{ANSWER_BYTES_MAX, SHOWN_CHARS_MAX};
 use crate::program::command_line;
@@ -204,7 +204,7 @@ impl RunningProgram {
                 Err(_) => {}
             }
             let mut pipes = vec![PollFd::new(self.output.as_fd(), PollFlags::POLLIN)];
-            pipes.extend(self.errors.iter().map(|it| PollFd::new(it.as_fd(), PollFlags::POLLIN)));
+            pipes.push_all(self.errors.iter().map(|it| PollFd::new(it.as_fd(), PollFlags::POLLIN)));
             if !unsent.is_empty() {
                 pipes.push(PollFd::new(self.input.as_fd(), PollFlags::POLLOUT));
             }

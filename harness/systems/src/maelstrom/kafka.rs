@@ -49,7 +49,7 @@ pub(super) fn result(operation: &Operation, answer: &Body) -> Option<Value> {
         let found = keys(operation).map(|key| (key, &map[key.to_string()]));
         let found = found.filter(|(_, value)| !value.is_null());
         let pairs = found.map(|(key, value)| Some(Value::pair(key.clone(), read(value)?)));
-        Some(Value::List(pairs.collect::<Option<Vec<_>>>()?.into()))
+        Some(Value::List(pairs.collect_some()?.into()))
     };
     match operation.function.as_str() {
         "send" => Some(Value::pair(from_json(answer.get("offset")?), operation.value.clone())),

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use tribunal_cluster::{
     Control, MessageLatency, MessageNetwork, NodeContext, NodeSpec, PROTOCOL_ERROR, Probe, SpecFn,
 };
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Claim, ClaimLevel, Digest, FaultFamily, Nanos, NodeId, Object, Plan, PlannedFault, Promise,
@@ -80,7 +80,7 @@ pub fn load_maelstrom(command: &str, workload: &str) -> Result<&'static System, 
         help: format!("choose one of: {}", maelstrom_workloads().join(", ")),
     })?;
     let mut options = vec![(topology::OPTION.to_owned(), Topology::DEFAULT.to_owned())];
-    options.extend(MessageLatency::OPTIONS.map(|(name, value)| (name.into(), value.into())));
+    options.push_all(MessageLatency::OPTIONS.map(|(name, value)| (name.into(), value.into())));
     options.push((RULES_OPTION.to_owned(), "tribunal".to_owned()));
     let system = MaelstromSystem {
         command,

@@ -229,7 +229,7 @@ fn outcome(object: Object, operation: &Operation, reply: Reply) -> Outcome {
     }
     let result = match (object, operation.function, reply) {
         (Object::Set, Function::Read, Reply::List(elements)) => {
-            let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect();
+            let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect_some();
             elements.map(|mut elements| {
                 elements.sort_with(Ord::cmp);
                 Value::List(elements.into())
@@ -258,7 +258,7 @@ fn value(reply: Reply) -> Option<Value> {
         Reply::Int(number) => Some(Value::Int(number)),
         Reply::Text(text) => Some(stored_value(text.as_bytes())),
         Reply::List(elements) => {
-            let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect();
+            let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect_some();
             elements.map(|elements| Value::List(elements.into()))
         }
         Reply::Error(_) => None,

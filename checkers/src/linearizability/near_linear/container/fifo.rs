@@ -12,7 +12,7 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::sort_unstable_on;
 
 use super::cover::Cover;
@@ -48,7 +48,7 @@ fn judge<E: Copy + Ord>(lifetimes: &Lifetimes<E>) -> Result<Vec<usize>, ElementC
     let values = Sorter::new(&lifetimes.lifetimes).sort().map_err(|cycle| {
         let elements =
             cycle.lifetimes.iter().map(|lifetime| lifetimes.elements[*lifetime as usize]);
-        ElementConflict::of(elements.collect(), cycle.needed)
+        ElementConflict::of(elements.collect_sized(), cycle.needed)
     })?;
     Ok(Writer::new(lifetimes, &values, &empties).write())
 }
@@ -94,7 +94,7 @@ pub(crate) fn never_empty<E: Copy + Ord>(
         chain.iter().flat_map(|number| lifetime(number).presence()).collect_vec();
     needed.push(operation);
     ElementConflict::of(
-        chain.iter().map(|number| lifetimes.elements[*number as usize]).collect(),
+        chain.iter().map(|number| lifetimes.elements[*number as usize]).collect_sized(),
         needed,
     )
 }
@@ -365,6 +365,7 @@ impl<'a, E: Copy> Writer<'a, E> {
     }
 
     fn write_empties(&mut self, from: usize, to: usize) {
-        self.order.extend(self.empties[from..to].iter().map(|(_, operation)| *operation as usize));
+        self.order
+            .push_all(self.empties[from..to].iter().map(|(_, operation)| *operation as usize));
     }
 }

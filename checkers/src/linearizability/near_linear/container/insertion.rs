@@ -4,7 +4,7 @@
 //! first operation that contradicts its presence. If a crashed take had begun by then, it removes
 //! the element just before that operation. An element that contradicts no operation stays.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::crashed_takes::{CrashedTakes, Judge};
@@ -131,10 +131,10 @@ impl<'a, E> Base<'a, E> {
             kinds[*operation as usize] = Step::Peek(*lifetime);
         }
         // Artificial takes are numbered in the order of their elements.
-        kinds.extend((0..).zip(&lifetimes.lifetimes).filter_map(|(number, lifetime)| {
+        kinds.push_all((0..).zip(&lifetimes.lifetimes).filter_map(|(number, lifetime)| {
             lifetime.is_peeked_and_loose().then_some(Step::Leave(number))
         }));
-        let steps = order.iter().map(|operation| kinds[*operation]).collect();
+        let steps = order.iter().map(|operation| kinds[*operation]).collect_sized();
         let first = |operation: &usize| slots.first.get(*operation).copied().unwrap_or(0);
         let last = |operation: &usize| slots.last.get(*operation).copied().unwrap_or(FOREVER);
         let mut earliest = vec![0; order.len() + 1];
@@ -225,7 +225,7 @@ pub(super) fn by_empty<E>(base: &Base<'_, E>, loose: &[LooseElement]) -> Vec<Ins
     loose
         .iter()
         .map(|value| Insertion { place: value.places.1, due: next[value.places.1] })
-        .collect()
+        .collect_sized()
 }
 
 /// Insertions for a priority queue: an element must be gone at the next answer with a lower
@@ -243,7 +243,7 @@ pub(super) fn by_lower<E: Copy + Ord>(
         }
     }
     answers.sort_ascending();
-    let mut order: Vec<usize> = (0..loose.len()).collect();
+    let mut order: Vec<usize> = (0..loose.len()).collect_sized();
     order.sort_on(|value| element(loose[*value].lifetime));
     let (mut answers, mut lower) = (answers.into_iter().peekable(), SortedSet::new());
     for value in order {
@@ -292,7 +292,7 @@ pub(super) fn by_element_below<E>(base: &Base<'_, E>, loose: &[LooseElement]) ->
             let place = latest.between(value.places.0, value.places.1);
             Insertion { place, due: latest.due[place] }
         })
-        .collect()
+        .collect_sized()
 }
 
 /// Finds, for any range of places, the first one with the latest `due` (a sparse table).
@@ -305,13 +305,13 @@ struct Latest {
 
 impl Latest {
     fn new(due: Vec<usize>) -> Latest {
-        let mut latest = Latest { levels: vec![(0..due.len() as u32).collect()], due };
+        let mut latest = Latest { levels: vec![(0..due.len() as u32).collect_sized()], due };
         let mut width = 1;
         while 2 * width <= latest.due.len() {
             let below = &latest.levels[latest.levels.len() - 1];
             let level = (0..=latest.due.len() - 2 * width)
                 .map(|from| latest.later(below[from], below[from + width]))
-                .collect();
+                .collect_sized();
             latest.levels.push(level);
             width *= 2;
         }

@@ -8,7 +8,7 @@
 //! Two parts are our own: a peek needs a slot in which only its own element was certainly present,
 //! and the algorithm also returns the order. The proofs are in `docs/checkers/stack.md`.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, sort_unstable_on};
 
 use super::cover::{Cover, covered};
@@ -179,13 +179,13 @@ impl<'a, E> Eliminator<'a, E> {
         }
         let mut windows = Vec::with_capacity(2 * lifetimes.lifetimes.len() + lifetimes.peeks.len());
         for (lifetime, of) in (0..).zip(&lifetimes.lifetimes) {
-            windows.extend(push_and_pop_windows(of, count).map(|(first, last)| Window {
+            windows.push_all(push_and_pop_windows(of, count).map(|(first, last)| Window {
                 first,
                 last,
                 lifetime,
             }));
         }
-        windows.extend(lifetimes.peeks.iter().map(|peek| {
+        windows.push_all(lifetimes.peeks.iter().map(|peek| {
             let (first, last) = peek_window(lifetimes, peek);
             Window { first, last, lifetime: peek.lifetime }
         }));

@@ -8,7 +8,7 @@
 //! there is one. Otherwise one of the conflicting deadlines is moved to an earlier slot, which is a
 //! guess.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::crashed_takes::{CrashedTakes, Due, Judge};
 use super::element_conflict::ElementConflict;
@@ -38,7 +38,7 @@ pub(super) fn refine<E: Copy + Ord>(
     let mut due = Vec::new();
     for lifetime in candidates.iter().copied() {
         let slot = trials.latest(lifetime).ok_or(None)?;
-        due.extend((slot != FOREVER).then_some(Due { slot, lifetime }));
+        due.push_all((slot != FOREVER).then_some(Due { slot, lifetime }));
     }
     if let Err(count) = crashed_takes.suffice(&mut due) {
         return Err(trials.contradiction(&due[..count]));

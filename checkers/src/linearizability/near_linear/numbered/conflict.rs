@@ -80,7 +80,7 @@ impl<M: Numbered> Changes<'_, M> {
         let form = |position: &usize| {
             M::reduced_form(&self.operations[*position], &kept, crashed.get(position).copied())
         };
-        let mut conflict: Vec<Interval<M>> = all.iter().map(form).collect();
+        let mut conflict: Vec<Interval<M>> = all.iter().map(form).collect_sized();
         conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         (conflict, !crashed.is_empty())
     }

@@ -116,8 +116,11 @@ impl<'a> ConflictBuilder<'a> {
         }
         let needed = |halves: &Halves| usize::from(halves.found) + usize::from(halves.wrote);
         let effects = self.halves.values().map(needed).sum();
-        let mut conflict: Vec<Operation> =
-            self.halves.iter().map(|(position, halves)| self.form(*position, *halves)).collect();
+        let mut conflict: Vec<Operation> = self
+            .halves
+            .iter()
+            .map(|(position, halves)| self.form(*position, *halves))
+            .collect_sized();
         conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         Some((effects, conflict))
     }

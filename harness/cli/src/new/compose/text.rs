@@ -1,6 +1,6 @@
 //! Texts of a Compose file, with variables such as `${PORT:-80}`.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::passwords::{find_passwords, is_secret_name};
 
@@ -63,7 +63,7 @@ impl Text {
                     if let (Some(default), None) = (&variable.default, quote)
                         && (default.contains([' ', '"', '\'']) || default.is_empty() && !is_in_word)
                     {
-                        rest.extend(default.chars().rev());
+                        rest.push_all(default.chars().rev());
                         continue;
                     }
                     words.variables.push(variable);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use tribunal_disk::{Discarded, Disk};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Check, Nanos};
 use tribunal_tracer::Clock;
 
@@ -79,7 +79,7 @@ pub(super) fn discarded_text(all: &[Discarded]) -> String {
         format!("{} ({}{change}, {synced})", it.file, quantity(it.bytes, "byte"))
     };
     let mut lines: Vec<String> = all.iter().take(FILES_MAX).map(line).collect_vec();
-    lines.extend((all.len() > FILES_MAX).then(|| format!("{} more", all.len() - FILES_MAX)));
+    lines.push_all((all.len() > FILES_MAX).then(|| format!("{} more", all.len() - FILES_MAX)));
     let bytes = quantity(all.iter().map(|it| it.bytes).sum(), "byte");
     format!("{bytes} discarded: {}", lines.join(", "))
 }

@@ -8,7 +8,7 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_disk::{Damage, Disk};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{CrashPoint, FaultId, NodeId};
 use tribunal_tracer::Control;
 
@@ -80,7 +80,7 @@ impl LocalMachine {
             Order::HoldAt(CrashPoint::Send, _) => {}
             Order::HoldAt(point, count) => disk.hold_at(*point, *count),
             Order::HoldSyncs => {
-                answer.lines.extend(self.held());
+                answer.lines.push_all(self.held());
                 disk.hold_syncs();
             }
             Order::Disarm => disk.disarm(),

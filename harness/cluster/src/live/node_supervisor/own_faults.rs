@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{FaultId, NodeState};
 
 use super::{Data, Files, NodeSupervisor};
@@ -124,7 +124,7 @@ impl NodeSupervisor {
             }
             OwnStep::Options(id, options, spec) => {
                 self.own.options.retain(|(other, _)| *other != id);
-                self.own.options.extend(options.into_iter().map(|option| (id, option)));
+                self.own.options.push_all(options.into_iter().map(|option| (id, option)));
                 self.own.spec = Some(spec);
             }
             OwnStep::Start => return self.start_for_own_fault(by).await,

@@ -1,6 +1,6 @@
 //! Nemeses from which a hunt draws its faults.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{ClaimLevel, FaultFamily, Random};
 use tribunal_nemesis::{AimedSpec, ChangingMembers, NEMESES, NemesisInfo};
 
@@ -44,7 +44,7 @@ impl Menu {
         for name in list.split(',') {
             let (spec, is_own) = (aimed_spec(name, &names)?, names.own(name).is_some());
             let info = spec.nemeses().next();
-            items.extend(info.map(|info| Item { name: name.to_owned(), spec, info, is_own }));
+            items.push_all(info.map(|info| Item { name: name.to_owned(), spec, info, is_own }));
         }
         Ok(Menu { items, is_given: given.nemesis.is_some() })
     }

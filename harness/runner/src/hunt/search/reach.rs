@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{Moment, MomentKind, Timeline, hit_nodes};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial, Verdict,
@@ -160,7 +160,7 @@ fn changes(record: &Record, nodes: u16) -> Vec<Change> {
         let family = fault.planned.family;
         for node in fault.resolved.iter().flat_map(|it| hit_nodes(it, nodes)) {
             for (time, is_heal) in [(fault.installed, false), (fault.healed, true)] {
-                changes.extend(time.map(|time| Change { time, node, family, is_heal }));
+                changes.push_all(time.map(|time| Change { time, node, family, is_heal }));
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Draws faults, and ties them to events and to each other.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     Action, At, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultLimit, Nanos, PacketFault,
     PartitionShape, Place, PlannedKind, Random, Seed, Targets, Trigger,
@@ -190,15 +190,15 @@ impl<'a> Sequences<'a> {
         }
         let mut places = vec![None];
         if let Some(on) = &step.aim.on {
-            places.extend([Some(Place::Node); 3]);
+            places.push_all([Some(Place::Node); 3]);
             if matches!(on.event, Action::Sends | Action::Receives) {
-                places.extend([Some(Place::Peer); 2]);
+                places.push_all([Some(Place::Peer); 2]);
             }
-            places.extend(step.is_of_links().then_some(Some(Place::Link)));
+            places.push_all(step.is_of_links().then_some(Some(Place::Link)));
         }
         if follows {
             // `follow` sets the id.
-            places.extend([Place::SameAs(FaultId(0)), Place::OtherThan(FaultId(0))].map(Some));
+            places.push_all([Place::SameAs(FaultId(0)), Place::OtherThan(FaultId(0))].map(Some));
         }
         step.aim.place = one_of(self.random, &places).filter(|_| step.has_centre());
         let delay = if step.aim.on.is_some() { Nanos::ZERO } else { self.time(-4, 2) };

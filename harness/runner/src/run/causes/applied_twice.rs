@@ -2,7 +2,7 @@
 
 use tribunal_checkers::Checker;
 use tribunal_engine::{KeyEvents, counterexample_key};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, Event, EventKind, Finding, Function, History, ProcessId, Record, Trial,
@@ -104,7 +104,7 @@ fn with_copies(events: &[Event], call: &Call, is_count: bool) -> Vec<Event> {
     for (position, event) in (0..).zip(events) {
         let ends = position == call.completed && event.kind == EventKind::Ok && !stays_open;
         if position == call.invoked || ends {
-            all.extend(copies.clone().map(|id| Event { process: ProcessId(id), ..*event }));
+            all.push_all(copies.clone().map(|id| Event { process: ProcessId(id), ..*event }));
         }
         all.push(*event);
     }

@@ -1,6 +1,6 @@
 //! First candidates: guesses from the time of the failure, the smallest first.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{At, FaultId, Nanos, Place};
 
 use super::edits::{GAP, end_of};
@@ -55,7 +55,7 @@ fn with_their_causes(
     let mut kept: Vec<FaultId> = in_force.map(|(_, fault)| fault.planned.id).collect_vec();
     for fault in original.plan.schedule.faults.iter().rev() {
         if kept.contains(&fault.id) {
-            kept.extend(original.test.aim(fault.id).place.and_then(Place::earlier));
+            kept.push_all(original.test.aim(fault.id).place.and_then(Place::earlier));
             if let At::After { fault: earlier, .. } = fault.at {
                 kept.push(earlier);
             }

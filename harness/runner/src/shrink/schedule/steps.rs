@@ -1,6 +1,6 @@
 //! Steps that make a schedule or its load smaller.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{FaultId, Nanos};
 
 use super::edits::{GAP, rounded_up};
@@ -45,14 +45,14 @@ pub(super) fn by_gain(candidate: &Candidate, failed: &FailedRun) -> Vec<Step> {
     let mut size = ids.len().max(2);
     while size > 1 {
         size = size.div_ceil(2);
-        steps.extend(ids.chunks(size).map(|some| Step::Without(some.to_vec())));
+        steps.push_all(ids.chunks(size).map(|some| Step::Without(some.to_vec())));
     }
-    steps.extend([Step::ClosedGaps, Step::EarlierEnd]);
+    steps.push_all([Step::ClosedGaps, Step::EarlierEnd]);
     for step in [Step::WithoutOn, Step::WithoutUntil, Step::HalvedFault] {
-        steps.extend(ids.iter().copied().map(step));
+        steps.push_all(ids.iter().copied().map(step));
     }
     if candidate.plan.script.is_none() {
-        steps.extend([Step::FewerClients, Step::FewerKeys, Step::HalvedGaps]);
+        steps.push_all([Step::FewerClients, Step::FewerKeys, Step::HalvedGaps]);
     }
     steps
 }

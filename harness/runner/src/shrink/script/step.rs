@@ -1,6 +1,6 @@
 //! Single steps that simplify a plan beyond removing groups of items.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     At, Link, LinkEnd, Nanos, NodeId, Plan, PlannedFault, PlannedKind, ScriptedOperation, Targets,
@@ -162,7 +162,7 @@ pub(super) fn fewer_options(plan: &Plan) -> Vec<Step> {
     let is_of_timeouts = |name: &String| TIMEOUTS.contains(&name.as_str());
     let (timeouts, others): (Vec<_>, Vec<_>) = names.iter().cloned().partition(is_of_timeouts);
     let mut groups = vec![names, timeouts];
-    groups.extend(others.into_iter().map(|name| vec![name]));
+    groups.push_all(others.into_iter().map(|name| vec![name]));
     groups.dedup();
     groups.retain(|names| !names.is_empty());
     groups.into_iter().map(Step::WithoutOptions).collect_vec()
@@ -177,10 +177,10 @@ pub(super) fn without_random_delays(plan: &Plan) -> Vec<Step> {
 /// Steps that halve one gap between events, the longest gap first.
 pub(super) fn shorter_gaps(plan: &Plan) -> Vec<Step> {
     let mut times: Vec<Nanos> = vec![Nanos::ZERO];
-    times.extend(plan.script.iter().flat_map(|it| &it.operations).map(|operation| operation.at));
+    times.push_all(plan.script.iter().flat_map(|it| &it.operations).map(|operation| operation.at));
     for fault in &plan.schedule.faults {
         if let At::Time(at) = fault.at {
-            times.extend([at, at + fault.lasts.unwrap_or_default()]);
+            times.push_all([at, at + fault.lasts.unwrap_or_default()]);
         }
     }
     times.sort_with(Ord::cmp);

@@ -11,7 +11,7 @@ use serde::de::value::StrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Deserializer, Expected, Visitor};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, ValueDeserializer};
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 /// Reads a TOML document.
 ///
@@ -88,11 +88,11 @@ impl<'a> Item<'a> {
         if serde_spanned::de::is_spanned(name) {
             let parts = [Item::Offset(span.start), Item::Offset(span.end), self.clone()];
             for (field, part) in fields.iter().zip(parts) {
-                items.extend([Item::Key(field, span.clone()), part]);
+                items.push_all([Item::Key(field, span.clone()), part]);
             }
         } else {
             for (key, value) in value.get_ref().as_table()? {
-                items.extend([Item::Key(key.get_ref(), key.span()), Item::Value(value)]);
+                items.push_all([Item::Key(key.get_ref(), key.span()), Item::Value(value)]);
             }
         }
         Some(Items(items.into_iter()))

@@ -3,7 +3,7 @@
 use toml::Spanned;
 use tribunal_cluster::SystemPorts;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_nodes::NodeCount;
 
@@ -235,7 +235,7 @@ impl Reader<'_> {
             if !file.starts_no_nodes() {
                 described.processes.extend(reader.processes(processes, container.is_some())?);
             }
-            described.fatal.extend(processes.get_ref().iter().flat_map(|it| it.fatal.clone()));
+            described.fatal.push_all(processes.get_ref().iter().flat_map(|it| it.fatal.clone()));
             described.start_timeout = described.start_timeout.max(reader.start_timeout(processes)?);
         }
         Ok(())

@@ -2,7 +2,7 @@
 //!
 //! A *loose* element is one that no completed take removed.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::super::crashed_takes::{CrashedTakes, Due};
 use super::super::element_conflict::ElementConflict;
@@ -143,7 +143,7 @@ impl<'a, E: Copy + Ord> Deadlines<'a, E> {
                     if self.limits[*lifetime as usize] == FOREVER {
                         self.limits[*lifetime as usize] = limit;
                         self.via[*lifetime as usize] = next;
-                        open.extend(
+                        open.push_all(
                             (lifetimes[*lifetime as usize].first_observer != NONE)
                                 .then_some(*lifetime),
                         );
@@ -175,8 +175,9 @@ fn shortage<E: Copy + Ord>(
 ) -> ElementConflict<E> {
     let lifetime = |number: u32| &lifetimes.lifetimes[number as usize];
     let limit = due.iter().map(|due| due.slot).max().unwrap_or(0);
-    let mut members: Vec<u32> = due.iter().map(|due| due.lifetime).collect();
-    let mut needed: Vec<u32> = members.iter().map(|number| lifetime(*number).put_proof).collect();
+    let mut members: Vec<u32> = due.iter().map(|due| due.lifetime).collect_sized();
+    let mut needed: Vec<u32> =
+        members.iter().map(|number| lifetime(*number).put_proof).collect_sized();
     let last = members.iter().copied().max_by_key(|number| lifetime(*number).put_last);
     let mut next = last.map_or(NONE, |last| via[last as usize]);
     while next != NONE {
@@ -189,7 +190,7 @@ fn shortage<E: Copy + Ord>(
         *operation != NONE && lifetimes.slots.last[*operation as usize] <= limit
     });
     ElementConflict::of(
-        members.iter().map(|number| lifetimes.elements[*number as usize]).collect(),
+        members.iter().map(|number| lifetimes.elements[*number as usize]).collect_sized(),
         needed,
     )
 }

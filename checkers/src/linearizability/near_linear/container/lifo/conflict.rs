@@ -1,6 +1,6 @@
 //! Finds a few elements of a stack that contradict each other.
 
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 
 use super::super::cover::Cover;
@@ -46,11 +46,11 @@ pub(super) fn contradiction<E: Copy + Ord>(
             |(operation, _, _): &(u32, u32, u32)| *operation == put || *operation == take;
         let stuck = windows.covered(&cover, *number).collect_vec();
         if !stuck.iter().any(is_stuck) {
-            needed.extend(stuck.first().map(|(operation, _, _)| *operation));
+            needed.push_all(stuck.first().map(|(operation, _, _)| *operation));
         }
     }
     let elements = set.iter().map(|number| lifetimes.elements[*number as usize]);
-    Some(ElementConflict::of(elements.collect(), needed))
+    Some(ElementConflict::of(elements.collect_sized(), needed))
 }
 
 /// Windows of the operations of each element.

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::Timeline;
-use tribunal_history::collect::CollectVec;
+use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Action, FaultFamily, FaultRecord, Nanos, Targets};
 use tribunal_systems::{Failover, SystemTimes};
@@ -71,7 +71,7 @@ impl MeasuredTimes {
             );
             if is_outage && planned.targets == Targets::Leader {
                 let elected = elections.iter().find(|time| (installed..healed).contains(time));
-                found.failovers.extend(elected.map(|time| time.since(installed)));
+                found.failovers.push_all(elected.map(|time| time.since(installed)));
             }
         }
         found
