@@ -34,8 +34,21 @@ fn a_release_optimises_loops_only_in_hot_crates() {
 }
 
 #[test]
+fn only_the_simulator_gets_more_inlining() {
+    assert!(of_release("tribunal_sim", "2").contains("-inline-threshold"));
+    assert!(!of_release("tribunal_nodes", "2").contains("-inline-threshold"));
+}
+
+#[test]
+fn programs_keep_full_relro() {
+    let flags = |kind| added(&["echo"], &format!("x.rs --crate-type {kind} -C opt-level=z -C x"));
+    assert!(flags("lib").contains("-Crelro-level=partial"));
+    assert!(!flags("bin").contains("relro"));
+}
+
+#[test]
 fn other_crates_keep_the_standard_passes() {
-    for (name, level) in [("tribunal_sim", "2"), ("serde_json", "2"), ("tribunal_nodes", "3")] {
+    for (name, level) in [("serde_json", "0"), ("tribunal_sim", "3"), ("tribunal_nodes", "3")] {
         assert_eq!(of_release(name, level), "", "{name}");
     }
     for missing in ["-C opt-level=1 ", "-C overflow-checks=on "] {
