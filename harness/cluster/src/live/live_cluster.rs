@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{Action, Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 
-use super::controller::Controller;
+use super::dispatcher::Dispatcher;
 use super::host::{Host, Loss};
 use super::machine::{MachineOptions, Order, unfollowed_calls};
 use super::own_faults::SystemFaults;
@@ -41,13 +41,13 @@ pub struct LiveOptions {
 /// node and one for all links, and turns their answers into [`crate::DriverEvent`]s.
 pub struct LiveCluster<H> {
     host: H,
-    controller: Controller,
+    dispatcher: Dispatcher,
 }
 
 impl<H: Host> LiveCluster<H> {
     /// Creates a cluster that is not set up yet.
     pub fn on(host: H, options: LiveOptions) -> LiveCluster<H> {
-        LiveCluster { host, controller: Controller::new(options) }
+        LiveCluster { host, dispatcher: Dispatcher::new(options) }
     }
 
     /// Host of the nodes.
@@ -58,21 +58,21 @@ impl<H: Host> LiveCluster<H> {
 
 impl<H: Host> Cluster for LiveCluster<H> {
     fn keep_log_lines_with(&mut self, texts: Vec<String>) {
-        self.controller.kept_texts = texts;
+        self.dispatcher.kept_texts = texts;
     }
 
     fn equip(&mut self, options: MachineOptions) {
         // Only Tribunal's own nodes can keep their unsynced data in memory.
-        self.controller.options.lossy = false;
-        self.controller.machine_options = Some(options);
+        self.dispatcher.options.lossy = false;
+        self.dispatcher.machine_options = Some(options);
     }
 
     fn define_faults(&mut self, faults: SystemFaults) {
-        self.controller.aimed.system = faults;
+        self.dispatcher.aimed.system = faults;
     }
 
     fn aim(&mut self, id: FaultId, aim: &FaultAim) {
-        self.controller.aimed.aims.insert(id, aim.clone());
+        self.dispatcher.aimed.aims.insert(id, aim.clone());
     }
 
     fn set_up<'a>(
@@ -83,20 +83,20 @@ impl<H: Host> Cluster for LiveCluster<H> {
     ) -> BoxFuture<'a, Result<(), ClusterError>> {
         Box::pin(async move {
             let running = self
-                .controller
+                .dispatcher
                 .start_supervisors(&mut self.host, nodes, Arc::from(spec), driver_events)
                 .await?;
-            self.controller.running = Some(running);
+            self.dispatcher.running = Some(running);
             Ok(())
         })
     }
 
     fn report_actions(&self, to: &Observations) {
         if to.wants(Action::Prints) {
-            self.controller.logs.iter().for_each(|(node, logs)| logs.report_lines(*node, to));
+            self.dispatcher.logs.iter().for_each(|(node, logs)| logs.report_lines(*node, to));
         }
         if to.wants(Action::Syncs) || to.wants(Action::Renames) {
-            self.controller.machines.iter().for_each(|machine| machine.report_files(to));
+            self.dispatcher.machines.iter().for_each(|machine| machine.report_files(to));
         }
         if to.wants(Action::Sends) {
             self.host.report_sends(to);
@@ -104,27 +104,27 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn set_steps(&mut self, steps: Steps) {
-        self.controller.steps = Some(Arc::new(steps));
+        self.dispatcher.steps = Some(Arc::new(steps));
     }
 
     fn step_runner(&self) -> Option<StepRunner> {
-        Some(StepRunner::new(self.controller.steps.clone()?, self.controller.running.as_ref()?))
+        Some(StepRunner::new(self.dispatcher.steps.clone()?, self.dispatcher.running.as_ref()?))
     }
 
     fn sync_disks(&self) {
-        self.controller.machines.iter().for_each(|machine| machine.tell(Order::SyncAll));
+        self.dispatcher.machines.iter().for_each(|machine| machine.tell(Order::SyncAll));
     }
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
-        self.controller.supports(&self.host, fault)
+        self.dispatcher.supports(&self.host, fault)
     }
 
     fn start(&mut self, command: Command) {
         match command {
-            Command::Install { fault, by } => self.controller.install(&self.host, fault, by),
-            Command::Heal { id, by } => self.controller.heal(id, by),
-            Command::StartNode { node, by } => self.controller.start_node(node, by),
-            Command::Observe { by } => self.controller.observe(by),
+            Command::Install { fault, by } => self.dispatcher.install(&self.host, fault, by),
+            Command::Heal { id, by } => self.dispatcher.heal(id, by),
+            Command::StartNode { node, by } => self.dispatcher.start_node(node, by),
+            Command::Observe { by } => self.dispatcher.observe(by),
             Command::Invoke { .. }
             | Command::PrepareClients { .. }
             | Command::Abandon(_)
@@ -135,7 +135,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn endpoint(&self, node: NodeId) -> SocketAddr {
-        self.controller
+        self.dispatcher
             .running
             .as_ref()
             .and_then(|running| running.endpoints.get(&node).copied())
@@ -145,12 +145,12 @@ impl<H: Host> Cluster for LiveCluster<H> {
 
     fn has_role_source(&self) -> bool {
         let mut all =
-            self.controller.running.iter().flat_map(|running| running.supervisors.values());
+            self.dispatcher.running.iter().flat_map(|running| running.supervisors.values());
         all.any(|it| it.status.lock().unwrap_or_else(PoisonError::into_inner).roles.is_some())
     }
 
     fn losses(&self) -> BoxFuture<'_, Vec<Loss>> {
-        let looks = self.controller.machines.iter().map(|it| it.order(Order::Look)).collect_vec();
+        let looks = self.dispatcher.machines.iter().map(|it| it.order(Order::Look)).collect_vec();
         let losses = self.host.losses();
         Box::pin(async {
             for look in looks {
@@ -162,14 +162,14 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn facts(&self) -> Vec<(String, String)> {
-        self.controller.facts(&self.host)
+        self.dispatcher.facts(&self.host)
     }
 
     fn obstacles(&self) -> Vec<Check> {
         self.host
             .obstacles()
             .into_iter()
-            .chain(unfollowed_calls(&self.controller.machines))
+            .chain(unfollowed_calls(&self.dispatcher.machines))
             .collect_vec()
     }
 
@@ -182,11 +182,11 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn heal_all(&mut self) -> BoxFuture<'_, Result<HostState, ClusterError>> {
-        Box::pin(async move { Ok(self.controller.release_all().await) })
+        Box::pin(async move { Ok(self.dispatcher.release_all().await) })
     }
 
     fn collect<'a>(&'a mut self, into: &'a Path) -> BoxFuture<'a, Result<(), ClusterError>> {
-        let from = self.controller.options.folder.join("nodes");
+        let from = self.dispatcher.options.folder.join("nodes");
         let into = into.join("nodes");
         Box::pin(
             async move { spawn_blocking(move || copy_logs(&from, &into)).await.unwrap_or(Ok(())) },
@@ -194,7 +194,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn tear_down(&mut self) -> BoxFuture<'_, Result<(), ClusterError>> {
-        Box::pin(self.controller.end(&mut self.host))
+        Box::pin(self.dispatcher.end(&mut self.host))
     }
 }
 

@@ -10,7 +10,7 @@ mod aimed_faults;
 mod awaited_text;
 mod bounded_log;
 mod clocks;
-mod controller;
+mod dispatcher;
 mod equipment;
 mod full_disk;
 mod host;

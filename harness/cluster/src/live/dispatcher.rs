@@ -43,7 +43,7 @@ const TEAR_DOWN_TIMEOUT: Duration = Duration::from_secs(10);
 const ABORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// State of a [`super::LiveCluster`] without its host, so that this code is compiled only once.
-pub(super) struct Controller {
+pub(super) struct Dispatcher {
     pub(super) options: LiveOptions,
     active_faults: Arc<Mutex<ActiveFaults>>,
     pub(super) aimed: AimedFaults,
@@ -57,10 +57,10 @@ pub(super) struct Controller {
     pub(super) machines: Vec<Arc<Machine>>,
 }
 
-impl Controller {
-    pub(super) fn new(options: LiveOptions) -> Controller {
+impl Dispatcher {
+    pub(super) fn new(options: LiveOptions) -> Dispatcher {
         let active_faults = Arc::new(Mutex::new(ActiveFaults::new()));
-        Controller {
+        Dispatcher {
             options,
             aimed: AimedFaults::new(&active_faults),
             active_faults,
