@@ -27,7 +27,7 @@ pub(super) fn in_parallel<S: Send, T: Send>(
     }
     let later = shares.split_off(shares.len() / 2);
     let (mut first, mut second) =
-        rayon::join(|| in_parallel(shares, work), || in_parallel(later, work));
+        rayon_core::join(|| in_parallel(shares, work), || in_parallel(later, work));
     first.append(&mut second);
     first
 }
@@ -38,7 +38,7 @@ pub(super) fn both(steps: usize, one: &mut (dyn FnMut() + Send), other: &mut (dy
         one();
         other();
     } else {
-        rayon::join(one, other);
+        rayon_core::join(one, other);
     }
 }
 

@@ -7,7 +7,6 @@ use std::collections::HashMap;
 use std::sync::OnceLock;
 
 use foldhash::fast::FixedState;
-use rayon::prelude::*;
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Finding, Record, TimeBase, ValueId, Values, Verdict};
@@ -99,14 +98,26 @@ impl<N: Notation> Linearizable<N> {
 fn in_parallel(sizes: Vec<usize>, act: &(dyn Fn(usize) + Sync)) {
     let mut places: Vec<usize> = (0..sizes.len()).collect_sized();
     places.sort_on(|place| std::cmp::Reverse(sizes[*place]));
-    let each = || places.par_iter().with_max_len(1).for_each(|place| act(*place));
-    if rayon::current_num_threads() <= SHARES_MAX {
+    let each = || share_out(&places, act);
+    if rayon_core::current_num_threads() <= SHARES_MAX {
         return each();
     }
-    match rayon::ThreadPoolBuilder::new().num_threads(SHARES_MAX).build() {
+    match rayon_core::ThreadPoolBuilder::new().num_threads(SHARES_MAX).build() {
         Ok(pool) => pool.install(each),
         // If no thread pool can be created, use the existing one.
         Err(_) => each(),
+    }
+}
+
+/// Halves `places` until single ones are left. Idle threads of the current pool take halves.
+fn share_out(places: &[usize], act: &(dyn Fn(usize) + Sync)) {
+    match places {
+        [] => {}
+        [place] => act(*place),
+        _ => {
+            let (first, second) = places.split_at(places.len() / 2);
+            rayon_core::join(|| share_out(first, act), || share_out(second, act));
+        }
     }
 }
 

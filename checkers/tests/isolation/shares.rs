@@ -33,7 +33,7 @@ fn findings_are_right_with_any_number_of_threads() {
         }
         let record = record(&txns, has_lists);
         let [alone, together] = [1, 4].map(|threads| {
-            let pool = rayon::ThreadPoolBuilder::new().num_threads(threads).build().unwrap();
+            let pool = rayon_core::ThreadPoolBuilder::new().num_threads(threads).build().unwrap();
             pool.install(|| findings(checker, &record))
         });
         assert_eq!(alone, together, "{name}");

@@ -5,13 +5,15 @@
 //! A problem that `--fail-on` accepts is `skipped`: the file then agrees with the exit code, and a
 //! test that proved nothing still does not look green.
 
-use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+mod document;
+
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Check, ExpectedViolation, Finding, Nanos, Point, Record, RunLine, Seed, Status, Trial, Verdict,
 };
 
+use self::document::{Problem, Severity, TestCase, TestSuite, XmlText};
 use crate::batches::batch::{Batch, Gap, cell, cell_of};
 use crate::batches::shown_status::{ShownStatus, missed};
 use crate::faults::view::fault_views;
@@ -48,10 +50,10 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
     let plan = &trial.plan;
     let names = [&plan.workload, &plan.nemesis, &plan.cluster, &plan.system].map(String::as_str);
     let name = suite_name(&cell_of(names, plan.bugs.names()), plan.seed, &trial.run_id);
-    let mut suite = TestSuite::new(name.as_str());
+    let mut suite = TestSuite::new(&name);
     let class = class_name(&trial.plan.workload, &trial.plan.nemesis);
     let ended = trial.phases.iter().filter_map(|span| span.ended).max();
-    set_times(&mut suite, &trial.started, ended);
+    (suite.started, suite.time) = (trial.started.clone(), ended.map(Nanos::to_duration));
     let seed = trial.plan.seed.to_string();
     let version = trial.environment.facts.iter().find(|(name, _)| name == "tribunal");
     for (name, value) in [
@@ -81,7 +83,7 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
         trial.health.iter().filter(|it| !is_grade(it)).map(|check| health(&class, check)),
     );
     cases.push_all(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
-    if !cases.iter().any(is_unsuccessful) && RunStatus::of(trial) != RunStatus::Valid {
+    if !cases.iter().any(TestCase::fails) && RunStatus::of(trial) != RunStatus::Valid {
         let summary = Summary::new(trial, record, &fault_views(trial, record));
         cases.push(undecided(&class, &summary.sentence, &repeat(trial)));
     }
@@ -107,10 +109,11 @@ pub fn batch_junit_for_exit(
     counts: &dyn Fn(&RunLine) -> bool,
 ) -> String {
     let mut suites = batch_suites(batch, RunStatus::from(exit) != RunStatus::Valid, counts);
-    if exit != Status::Valid && suites.iter().all(|suite| suite.failures + suite.errors == 0) {
-        let mut suite = TestSuite::new(batch_suite_name("batch", batch));
+    if exit != Status::Valid && !suites.iter().any(|suite| suite.cases.iter().any(TestCase::fails))
+    {
+        let mut suite = TestSuite::new(&batch_suite_name("batch", batch));
         let words = format!("the command ended with exit code {}; see its output", exit.code());
-        suite.add_test_case(undecided("batch", &words, &[]));
+        suite.cases.push(undecided("batch", &words, &[]));
         suites.insert(0, suite);
     }
     file(&batch.title, suites)
@@ -132,23 +135,20 @@ fn batch_suites(
     make_names_unique(&mut suites);
     let rest = runs.len().saturating_sub(SUITES_MAX);
     if let (Some(last), true) = (suites.last_mut(), rest > 0) {
-        last.set_system_out(format!("{rest} more runs are left out of this file"));
+        last.output = Some(XmlText::new(&format!("{rest} more runs are left out of this file")));
     }
     suites
 }
 
 /// Marks the problems in a suite as skipped, except missed thresholds, which always count.
 fn accepted(mut suite: TestSuite) -> TestSuite {
-    (suite.tests, suite.failures, suite.errors) = (0, 0, 0);
-    for mut case in std::mem::take(&mut suite.test_cases) {
-        if let TestCaseStatus::NonSuccess { ty, message, description, .. } = &case.status
-            && ty.as_deref() != Some(THRESHOLD_KIND)
+    for case in &mut suite.cases {
+        if let Some(problem) = &mut case.problem
+            && problem.kind.as_str() != THRESHOLD_KIND
         {
-            let why = format!("accepted by --fail-on: {}", message.as_deref().unwrap_or_default());
-            let (ty, description) = (ty.clone(), description.clone());
-            case.status = TestCaseStatus::Skipped { message: Some(why.into()), ty, description };
+            problem.severity = Severity::Skipped;
+            problem.message = XmlText::new(&format!("accepted by --fail-on: {}", problem.message));
         }
-        suite.add_test_case(case);
     }
     suite
 }
@@ -159,17 +159,17 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
     if batch.passed.runs == 0 && batch.coverage.is_empty() && batch.parts.is_empty() {
         return None;
     }
-    let mut suite = TestSuite::new(batch_suite_name("together", batch));
+    let mut suite = TestSuite::new(&batch_suite_name("together", batch));
     // Any other combination of a campaign appears as failed test cases of its runs, coverage or
     // gap.
     let valid = batch.parts.iter().filter(|part| part.shown_status() == ShownStatus::PASSED);
     for part in valid.take(SUITES_MAX) {
         let name = format!("{}: {} runs", part.name(), part.runs());
-        suite.add_test_case(case("together", &passed_point(&name), &[]));
+        suite.cases.push(case("together", &passed_point(&name), &[]));
     }
     if batch.passed.runs > 0 && batch.parts.is_empty() {
         let name = format!("{} runs that are only counted", batch.passed.runs);
-        suite.add_test_case(case("together", &passed_point(&name), &[]));
+        suite.cases.push(case("together", &passed_point(&name), &[]));
     }
     for row in batch.coverage.iter().take(SUITES_MAX) {
         let mut point = passed_point(&row.name);
@@ -181,27 +181,27 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
             let words = [row.figure.as_str(), &row.remedy].into_iter().filter(|it| !it.is_empty());
             point.words = clean(&words.collect_vec().join(": "), 300);
         }
-        suite.add_test_case(case("together", &point, &[]));
+        suite.cases.push(case("together", &point, &[]));
     }
-    (!suite.test_cases.is_empty()).then_some(suite)
+    (!suite.cases.is_empty()).then_some(suite)
 }
 
 fn gap_suite(batch: &Batch, gap: &Gap) -> TestSuite {
-    let mut suite = TestSuite::new(batch_suite_name("batch", batch));
+    let mut suite = TestSuite::new(&batch_suite_name("batch", batch));
     let point = Point {
         name: "every run was made".into(),
         verdict: Verdict::Unknown,
         kind: if gap.is_failure { "harness-error" } else { "unknown" }.into(),
         words: gap.describe(),
     };
-    suite.add_test_case(case("batch", &point, &[]));
+    suite.cases.push(case("batch", &point, &[]));
     suite
 }
 
 fn line_suite(line: &RunLine) -> TestSuite {
-    let mut suite = TestSuite::new(suite_name(&cell(line), line.seed, &line.run_id));
+    let mut suite = TestSuite::new(&suite_name(&cell(line), line.seed, &line.run_id));
     let class = class_name(&line.workload, &line.nemesis);
-    set_times(&mut suite, &line.started, Some(line.duration));
+    (suite.started, suite.time) = (line.started.clone(), Some(line.duration.to_duration()));
     let seed = line.seed.to_string();
     for (name, value) in [
         ("run", line.run_id.as_str()),
@@ -217,7 +217,7 @@ fn line_suite(line: &RunLine) -> TestSuite {
     lines.push(format!("repeat: {}", line.repeat));
     let mut cases: Vec<TestCase> =
         line.points.iter().map(|point| case(&class, point, &lines)).collect_vec();
-    if !cases.iter().any(is_unsuccessful) && RunStatus::of_line(line) != RunStatus::Valid {
+    if !cases.iter().any(TestCase::fails) && RunStatus::of_line(line) != RunStatus::Valid {
         cases.push(undecided(&class, &line.sentence, &lines));
     }
     let repeat = &lines[line.words.len()..];
@@ -233,14 +233,14 @@ fn line_suite(line: &RunLine) -> TestSuite {
 /// Name of a run's suite. The name must be unique: GitLab identifies a test case by its suite,
 /// class and name among all files of a job, so it would hide the second of two equal suites.
 fn suite_name(cell: &str, seed: Seed, run_id: &str) -> String {
-    safe(&format!("{cell} seed {seed}, run {}", clean(run_id, 100)))
+    format!("{cell} seed {seed}, run {}", clean(run_id, 100))
 }
 
 /// Name of a suite about the whole batch. Title and id of the batch make the name unique.
 fn batch_suite_name(what: &str, batch: &Batch) -> String {
     let id = batch.runs.iter().find_map(|run| run.line.batch.as_deref()).unwrap_or("");
     let id = if id.is_empty() { String::new() } else { format!(" ({})", clean(id, 100)) };
-    safe(&format!("{what}: {}{id}", clean(&batch.title, 200)))
+    format!("{what}: {}{id}", clean(&batch.title, 200))
 }
 
 /// Numbers suites that still have equal names, for example because a store was given twice.
@@ -250,7 +250,7 @@ fn make_names_unique(suites: &mut [TestSuite]) {
         let count = seen.entry(suite.name.as_str().to_owned()).or_default();
         *count += 1;
         if *count > 1 {
-            suite.name = format!("{} ({count})", suite.name.as_str()).into();
+            suite.name = XmlText::new(&format!("{} ({count})", suite.name));
         }
     }
 }
@@ -258,44 +258,36 @@ fn make_names_unique(suites: &mut [TestSuite]) {
 /// Class name such as `register.partition_kill`.
 fn class_name(workload: &str, nemesis: &str) -> String {
     let nemesis = slug(&clean(nemesis, 100)).replace('-', "_");
-    safe(&format!("{}.{nemesis}", slug(&clean(workload, 60)).replace('-', "_")))
+    format!("{}.{nemesis}", slug(&clean(workload, 60)).replace('-', "_"))
 }
 
-fn set_times(suite: &mut TestSuite, started: &str, took: Option<Nanos>) {
-    if let Ok(started) = chrono::DateTime::parse_from_rfc3339(started) {
-        suite.set_timestamp(started);
-    }
-    if let Some(took) = took {
-        suite.set_time(took.to_duration());
-    }
-}
-
-fn property(suite: &mut TestSuite, name: &str, value: &str) {
+fn property(suite: &mut TestSuite, name: &'static str, value: &str) {
     if !value.is_empty() {
-        suite.add_property((name, safe(&clean(value, LINE_MAX)).as_str()));
+        suite.properties.push((name, XmlText::new(&clean(value, LINE_MAX))));
     }
 }
 
 fn case(class: &str, point: &Point, lines: &[String]) -> TestCase {
-    let kind = match point.verdict {
-        Verdict::Valid => None,
-        Verdict::Unknown => Some(NonSuccessKind::Error),
-        Verdict::Invalid => Some(NonSuccessKind::Failure),
+    let (name, class) = (XmlText::new(&point.name), XmlText::new(class));
+    TestCase { name, class, problem: problem(point, lines), output: None }
+}
+
+fn problem(point: &Point, lines: &[String]) -> Option<Problem> {
+    let severity = match point.verdict {
+        Verdict::Valid => return None,
+        Verdict::Unknown => Severity::Error,
+        Verdict::Invalid => Severity::Failure,
     };
-    let mut status = kind.map_or_else(TestCaseStatus::success, TestCaseStatus::non_success);
-    if kind.is_some() {
-        let mut text: Vec<String> =
-            lines.iter().take(LINES_MAX).map(|line| clean(line, LINE_MAX * 4)).collect_vec();
-        if lines.len() > LINES_MAX {
-            text.push(format!("({} more lines are left out)", lines.len() - LINES_MAX));
-        }
-        status.set_type(safe(&point.kind));
-        status.set_message(safe(&point.words));
-        status.set_description(safe(&text.join("\n")));
+    let mut text = lines.iter().take(LINES_MAX).map(|line| clean(line, LINE_MAX * 4)).collect_vec();
+    if lines.len() > LINES_MAX {
+        text.push(format!("({} more lines are left out)", lines.len() - LINES_MAX));
     }
-    let mut case = TestCase::new(safe(&point.name), status);
-    case.set_classname(class);
-    case
+    Some(Problem {
+        severity,
+        kind: XmlText::new(&point.kind),
+        message: XmlText::new(&point.words),
+        description: XmlText::new(&text.join("\n")),
+    })
 }
 
 fn passed_point(name: &str) -> Point {
@@ -319,7 +311,7 @@ fn health(class: &str, check: &Check) -> TestCase {
     let mut case = case(class, &passed_point(&format!("health: {}", clean(&check.name, 100))), &[]);
     if check.passed == Some(false) {
         let words = format!("warning: {}; {}", check.figure, check.remedy);
-        case.set_system_out(safe(&clean(&words, LINE_MAX)));
+        case.output = Some(XmlText::new(&clean(&words, LINE_MAX)));
     }
     case
 }
@@ -345,32 +337,17 @@ fn repeat(trial: &Trial) -> Vec<String> {
     trial.commands.iter().take(1).map(|(_, command)| format!("repeat: {command}")).collect_vec()
 }
 
-fn is_unsuccessful(case: &TestCase) -> bool {
-    matches!(case.status, TestCaseStatus::NonSuccess { .. })
-}
-
 fn add_bounded(suite: &mut TestSuite, mut cases: Vec<TestCase>) {
     let rest = cases.len().saturating_sub(CASES_MAX);
     if rest > 0 {
         // Failed cases come first, so that they are kept.
-        cases.sort_on_cached(|case| !is_unsuccessful(case));
+        cases.sort_on_cached(|case| !case.fails());
         cases.truncate(CASES_MAX);
-        suite.set_system_out(format!("{rest} more test cases are left out"));
+        suite.output = Some(XmlText::new(&format!("{rest} more test cases are left out")));
     }
-    suite.add_test_cases(cases);
+    suite.cases = cases;
 }
 
 fn file(name: &str, suites: Vec<TestSuite>) -> String {
-    let mut report = Report::new(safe(&clean(name, 200)));
-    report.add_test_suites(suites);
-    let took = report.test_suites.iter().filter_map(|suite| suite.time).sum();
-    report.set_time(took);
-    let xml = report.to_string().expect("invariant: a report is written to memory");
-    // The schema of Jenkins' xUnit plugin refuses this attribute on the root element.
-    xml.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1)
-}
-
-/// Removes the characters that XML 1.0 forbids and the writer does not strip itself.
-fn safe(text: &str) -> String {
-    text.chars().filter(|c| !matches!(c, '\u{fffe}' | '\u{ffff}')).collect()
+    document::render(&clean(name, 200), &suites)
 }

@@ -149,7 +149,7 @@ pub(crate) fn run_row(spec: &str, file: Option<&Path>) -> Result<Exit, Failure> 
     }
     let history_bytes = history.bytes() as u64;
     let record = Record { history, ..Record::default() };
-    let pool = rayon::ThreadPoolBuilder::new().num_threads(row.threads.max(1)).build();
+    let pool = rayon_core::ThreadPoolBuilder::new().num_threads(row.threads.max(1)).build();
     let pool = pool.map_err(|error| unusable(error.to_string()))?;
     reset_peak_memory();
     let began = Instant::now();
