@@ -24,7 +24,8 @@ mod run;
 pub mod store_pages;
 mod style;
 mod text;
-mod text_table;
+#[doc(hidden)]
+pub mod text_table;
 mod timeline;
 mod url;
 mod violation;

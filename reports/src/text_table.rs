@@ -8,11 +8,13 @@ use crate::style::Style;
 const GAP: &str = "  ";
 
 /// Pads each cell to the width of its column. The columns `figures` are aligned at the right.
-///
-/// # Panics
-/// If a row has fewer cells than the first.
-pub(crate) fn align(rows: &mut [Vec<String>], figures: Range<usize>) {
-    for column in 0..rows.first().map_or(0, Vec::len) {
+/// A row that has fewer cells than the first gets empty ones.
+pub fn align(rows: &mut [Vec<String>], figures: Range<usize>) {
+    let columns = rows.first().map_or(0, Vec::len);
+    for row in rows.iter_mut() {
+        row.resize(row.len().max(columns), String::new());
+    }
+    for column in 0..columns {
         let width = rows.iter().map(|row| row[column].chars().count()).max().unwrap_or(0);
         for row in rows.iter_mut() {
             let cell = &mut row[column];
@@ -28,7 +30,7 @@ pub(crate) fn joined(row: &[String]) -> String {
 }
 
 /// Appends an aligned row as an indented line.
-pub(crate) fn push_row(out: &mut String, row: &[String]) {
+pub fn push_row(out: &mut String, row: &[String]) {
     out.push_str(&format!("  {}\n", joined(row)));
 }
 
@@ -43,6 +45,14 @@ pub(crate) fn paint_verdict(cell: &mut String, class: &str, style: Style) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn rows_may_be_shorter_or_longer_than_the_first() {
+        let row = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
+        let mut rows = ["a b", "ccc", "d e f"].map(row);
+        align(&mut rows, 0..0);
+        assert_eq!(rows.map(|row| joined(&row)), ["a    b", "ccc", "d    e  f"]);
+    }
 
     #[test]
     fn colours_and_long_encodings_take_no_width() {

@@ -3,6 +3,7 @@
 use tribunal_explore::{NodeView, Search, Setup, Stop, Trail, Walked};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::with_thousands;
+use tribunal_reports::text_table::{align, push_row};
 
 /// Cost of an exploration.
 #[derive(Clone, Copy, Debug)]
@@ -116,23 +117,21 @@ pub(super) fn violation(trail: &Trail) -> String {
 /// leader, the terms of its committed entries, `|`, the terms of its other entries, and `*` for
 /// each unsynced record.
 pub(super) fn table(trail: &Trail) -> String {
-    let cells = |nodes: &[NodeView]| nodes.iter().map(cell).collect_vec();
-    let rows: Vec<Vec<String>> = std::iter::once(cells(&trail.start))
-        .chain(trail.steps.iter().map(|entry| cells(&entry.nodes)))
-        .collect_vec();
-    let width = rows.iter().flatten().map(|cell| cell.chars().count()).max().unwrap_or(0).max(3);
-    let line = |number: &str, cells: &[String], words: &str| {
-        let cells: Vec<String> = cells.iter().map(|cell| format!("{cell:width$}")).collect_vec();
-        format!("  {number:>4}  {}  {words}", cells.join("  ")).trim_end().to_owned()
+    let row = |number: &str, cells: Vec<String>, words: &str| {
+        [vec![format!("{number:>4}")], cells, vec![words.to_owned()]].concat()
     };
-    let heads: Vec<String> = trail.start.iter().map(|view| view.node.to_string()).collect_vec();
-    let mut lines = vec![line("", &heads, ""), line("0", &rows[0], "")];
-    for (number, (entry, row)) in (1..).zip(trail.steps.iter().zip(&rows[1..])) {
-        lines.push(line(&format!("{number}"), row, &entry.words));
+    let cells = |nodes: &[NodeView]| nodes.iter().map(cell).collect_vec();
+    let heads = trail.start.iter().map(|view| view.node.to_string()).collect_vec();
+    let mut rows = vec![row("", heads, ""), row("0", cells(&trail.start), "")];
+    for (number, entry) in (1..).zip(&trail.steps) {
+        rows.push(row(&format!("{number}"), cells(&entry.nodes), &entry.words));
     }
-    lines
-        .push("  cells: term, L for leader, [terms of committed entries | of others], * for each unsynced record".into());
-    lines.join("\n")
+    align(&mut rows, 0..1);
+    let mut text = String::new();
+    for row in &rows {
+        push_row(&mut text, row);
+    }
+    text + "  cells: term, L for leader, [terms of committed entries | of others], * for each unsynced record"
 }
 
 fn cell(view: &NodeView) -> String {
