@@ -27,11 +27,13 @@ impl<K: Ord, V> VecMap<K, V> {
     }
 
     /// Value of a key.
+    #[inline]
     pub fn get(&self, key: &K) -> Option<&V> {
         Some(&self.0[self.find(key).ok()?].1)
     }
 
     /// Value of a key, for a change.
+    #[inline]
     pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
         let place = self.find(key).ok()?;
         Some(&mut self.0[place].1)

@@ -83,7 +83,8 @@ impl<C: Explored> ExploredNode<C> {
         disk: Disk<C>,
         output: &mut NodeOutput,
     ) -> Result<ExploredNode<C>, String> {
-        let core = catch_panic(|| C::recover(&rules.config, me, disk.recovered()))?;
+        let core =
+            catch_panic(|| (rules.core.of::<C>().recover)(&rules.config, me, disk.recovered()))?;
         let core = core.map_err(|refused| refused.to_string())?;
         let mut node_state = ExploredNode {
             core,
@@ -167,7 +168,7 @@ impl<C: Explored> ExploredNode<C> {
         };
         let at = EventContext { monotonic: now, wall: now, entropy: 0 };
         let ExploredNode { core, out, .. } = self;
-        catch_panic(|| core.handle(at, event, out))?;
+        catch_panic(|| (rules.core.of::<C>().handle)(core, at, event, out))?;
         output.notes.append(&mut self.out.notes);
         output.ended.append(&mut self.out.ended);
         let mut ready = Vec::new();

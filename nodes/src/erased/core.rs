@@ -166,6 +166,7 @@ fn boxed<R: AnyRecord + 'static>(ops: Vec<WriteOp<R>>) -> Vec<WriteOp<Box<dyn An
 }
 
 /// Appends the items of `from` to `to`, without a copy if one of them is empty.
+#[inline(always)]
 fn move_all<T>(from: &mut Vec<T>, to: &mut Vec<T>) {
     match (from.is_empty(), to.is_empty()) {
         (true, _) => {}

@@ -119,7 +119,7 @@ impl Stored {
     pub(crate) fn repair(&mut self) -> io::Result<bool> {
         let root = File::open(&self.path)?;
         let mut repaired = 0;
-        for (path, stored) in &mut self.files {
+        for (path, stored) in self.files.iter_mut() {
             while let Some(repair) = stored.metadata.repairs.pop() {
                 if let Ok(file) = open_below(&root, path, OFlag::O_RDWR) {
                     repaired += usize::from(stored.is(&file.metadata()?) && repair.apply(&file)?);

@@ -1,7 +1,9 @@
 //! State of one file or directory.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::ffi::OsString;
+
+use tribunal_history::sorted::SortedMap;
 
 use super::damage::Repair;
 use super::data::Undo;
@@ -60,7 +62,7 @@ pub(crate) struct Inode {
     pub(crate) size: u64,
     /// Name that the inode got last.
     pub(crate) entry: Entry,
-    pub(crate) children: BTreeMap<OsString, Ino>,
+    pub(crate) children: SortedMap<OsString, Ino>,
     pub(super) subdirectories: u32,
     pub(super) links: u32,
     /// Number of references of the kernel and of the journal.

@@ -96,6 +96,11 @@ impl<K, V> SortedMap<K, V> {
             leaf.retain_mut(|(key, value)| is_kept(key, value));
             self.len += leaf.len();
         }
+        self.remove_empty_leaves();
+    }
+
+    // Apart from `retain`, which is compiled for each closure.
+    fn remove_empty_leaves(&mut self) {
         self.leaves.retain(|leaf| !leaf.is_empty());
     }
 

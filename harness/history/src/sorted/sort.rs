@@ -46,7 +46,7 @@ impl<T> Sort<T> for [T] {
     }
 
     fn sort_on_cached<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
-        let order = order_by(self.len(), &|at| key(&self[at]));
+        let order = order_by_indirectly(self.len(), &|at| key(&self[at]));
         arrange(order, &mut |one, other| self.swap(one, other));
     }
 
@@ -60,6 +60,15 @@ fn order_with(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<u
     let mut order: Vec<usize> = (0..count).collect_sized();
     merge_sort(&mut order, &mut Vec::new(), &|one, other| compare(*one, *other).is_lt());
     order
+}
+
+/// As [`order_by`], without a sort of its own for each type of key.
+fn order_by_indirectly<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
+    let mut keys = Vec::with_capacity(count);
+    for at in 0..count {
+        keys.push(key(at));
+    }
+    order_with(count, &|one, other| keys[one].cmp(&keys[other]))
 }
 
 /// The items in ascending order, without duplicates.
