@@ -35,8 +35,15 @@ fn a_release_optimises_loops_only_in_hot_crates() {
 
 #[test]
 fn only_the_simulator_gets_more_inlining() {
-    assert!(of_release("tribunal_sim", "2").contains("-inline-threshold"));
-    assert!(!of_release("tribunal_nodes", "2").contains("-inline-threshold"));
+    assert!(of_release("tribunal_sim", "2").contains("-inline-threshold=600 "));
+    assert!(of_release("tribunal_nodes", "2").contains("-inline-threshold=75 "));
+}
+
+#[test]
+fn hot_crates_keep_the_placement_of_blocks() {
+    for (level, is_cold) in [("z", true), ("s", false), ("2", false)] {
+        assert_eq!(of_release("any", level).contains("-disable-block-placement"), is_cold);
+    }
 }
 
 #[test]
