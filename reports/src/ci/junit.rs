@@ -147,7 +147,8 @@ fn accepted(mut suite: TestSuite) -> TestSuite {
             && problem.kind.as_str() != THRESHOLD_KIND
         {
             problem.severity = Severity::Skipped;
-            problem.message = XmlText::new(&format!("accepted by --fail-on: {}", problem.message));
+            let why = format!("accepted by --fail-on: {}", problem.message.as_str());
+            problem.message = XmlText::new(&why);
         }
     }
     suite
@@ -250,7 +251,7 @@ fn make_names_unique(suites: &mut [TestSuite]) {
         let count = seen.entry(suite.name.as_str().to_owned()).or_default();
         *count += 1;
         if *count > 1 {
-            suite.name = XmlText::new(&format!("{} ({count})", suite.name));
+            suite.name = XmlText::new(&format!("{} ({count})", suite.name.as_str()));
         }
     }
 }

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use askama::Template;
 
+use crate::drawing::svg::escaped;
+
 /// Text without colour codes, and without the characters that XML 1.0 forbids even if escaped.
 #[derive(Default)]
 pub(super) struct XmlText(String);
@@ -21,9 +23,10 @@ impl XmlText {
     }
 }
 
+/// Writes the text escaped, with named entities. Those of the templates' own escaper are numeric.
 impl fmt::Display for XmlText {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        out.write_str(&self.0)
+        out.write_str(&escaped(&self.0).replace("&#39;", "&apos;"))
     }
 }
 
@@ -116,8 +119,9 @@ impl Counts {
     }
 }
 
+/// All text from outside must reach the template as [`XmlText`].
 #[derive(Template)]
-#[template(path = "junit.xml")]
+#[template(path = "junit.xml", escape = "none")]
 struct Document<'a> {
     name: XmlText,
     total: Counts,
@@ -174,11 +178,11 @@ mod tests {
         let TestCaseStatus::Skipped { message, ty, description } = &case.status else {
             panic!("{case:?}");
         };
-        for field in [&report.name, &suite.name, &suite.properties[0].value, &case.name] {
+        for field in [&suite.name, &suite.properties[0].value, &case.name] {
             assert_eq!(field.as_str(), text);
         }
-        let outputs = [&case.system_out, &suite.system_out];
-        for field in [message, ty, description, &case.classname].into_iter().chain(outputs) {
+        let others = [&report.name, &case.system_out, &suite.system_out];
+        for field in [message, ty, description, &case.classname].into_iter().chain(others) {
             assert_eq!(field.as_deref(), Some(text));
         }
     }
