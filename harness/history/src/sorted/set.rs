@@ -143,3 +143,28 @@ impl<T: fmt::Debug> fmt::Debug for SortedSet<T> {
         f.debug_set().entries(self.iter()).finish()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::Seed;
+
+    #[test]
+    fn random_changes_give_the_results_of_a_btree_set() {
+        let mut random = Seed(1).random();
+        let (mut set, mut plain) = (SortedSet::new(), BTreeSet::new());
+        for _ in 0..2_000 {
+            let item = random.below(12);
+            assert_eq!((set.first(), set.last()), (plain.first(), plain.last()));
+            assert_eq!(set.contains(&item), plain.contains(&item));
+            assert!(set.range(item..).eq(plain.range(item..)));
+            match random.below(4) {
+                0 => assert_eq!(set.pop_first(), plain.pop_first()),
+                1 => assert_eq!(set.remove(&item), plain.remove(&item)),
+                _ => assert_eq!(set.insert(item), plain.insert(item)),
+            }
+        }
+    }
+}

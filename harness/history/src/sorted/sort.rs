@@ -46,7 +46,7 @@ impl<T> Sort<T> for [T] {
     }
 
     fn sort_on_cached<K: Ord>(&mut self, key: impl Fn(&T) -> K) {
-        let order = order_by_indirectly(self.len(), &|at| key(&self[at]));
+        let order = order_by(self.len(), &|at| key(&self[at]));
         arrange(order, &mut |one, other| self.swap(one, other));
     }
 
@@ -62,8 +62,8 @@ fn order_with(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<u
     order
 }
 
-/// As [`order_by`], without a sort of its own for each type of key.
-fn order_by_indirectly<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
+/// Positions below `count`, sorted by their keys; equal keys keep their order.
+pub fn order_by<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
     let mut keys = Vec::with_capacity(count);
     for at in 0..count {
         keys.push(key(at));
@@ -76,16 +76,6 @@ pub fn distinct<T: Ord>(mut items: Vec<T>) -> Vec<T> {
     items.sort_with(T::cmp);
     items.dedup();
     items
-}
-
-/// Positions below `count`, sorted by their keys; equal keys keep their order.
-pub fn order_by<K: Ord>(count: usize, key: &dyn Fn(usize) -> K) -> Vec<usize> {
-    let keys: Vec<K> = (0..count).map(key).collect_sized();
-    let mut order: Vec<usize> = (0..count).collect_sized();
-    if !keys.is_sorted() {
-        order.sort_on(|at| &keys[*at]);
-    }
-    order
 }
 
 /// The standard unstable sort, for callers whose counterexamples depend on its order of equal keys.
