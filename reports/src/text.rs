@@ -1,8 +1,7 @@
 //! Formats texts and numbers for all outputs. This is also the only place that removes dangerous
 //! characters from strings of the system under test.
 //!
-//! Escaping is done elsewhere: for HTML in the templates and in [`crate::drawing::svg`], for
-//! Markdown in [`crate::run::markdown`].
+//! The templates of pages escape by themselves. Markdown is escaped in [`crate::run::markdown`].
 
 use tribunal_history::Nanos;
 use tribunal_history::collect::CollectVec;
@@ -48,6 +47,23 @@ fn is_hidden(character: char) -> bool {
                 | '\u{feff}'
                 | '\u{fff9}'..='\u{fffb}'
         )
+}
+
+/// Escapes every character that has a meaning in HTML or XML.
+pub(crate) fn escaped(text: &str) -> String {
+    let mut out = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character {
+            '&' => out.push_str("&amp;"),
+            '<' => out.push_str("&lt;"),
+            '>' => out.push_str("&gt;"),
+            '"' => out.push_str("&quot;"),
+            '\'' => out.push_str("&#39;"),
+            '\0' => out.push('\u{fffd}'),
+            plain => out.push(plain),
+        }
+    }
+    out
 }
 
 /// Cuts a text that [`clean`] has returned to at most `most` characters, with `…` at its end.

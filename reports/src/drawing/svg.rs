@@ -5,6 +5,8 @@
 
 use std::fmt::Write as _;
 
+use crate::text::escaped;
+
 /// An unfinished drawing.
 pub(crate) struct Svg {
     out: String,
@@ -127,23 +129,6 @@ pub(crate) fn number(value: f64) -> String {
     } else {
         format!("{:.1}", tenths as f64 / 10.0)
     }
-}
-
-/// Escapes every character that has a meaning in HTML or SVG.
-pub(crate) fn escaped(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for character in text.chars() {
-        match character {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            '\'' => out.push_str("&#39;"),
-            '\0' => out.push('\u{fffd}'),
-            plain => out.push(plain),
-        }
-    }
-    out
 }
 
 #[cfg(test)]

@@ -2,7 +2,8 @@
 
 use tribunal_history::collect::CollectVec;
 
-use crate::drawing::svg::{Anchor, Svg, escaped, line_to, move_to, number};
+use crate::drawing::svg::{Anchor, Svg, line_to, move_to, number};
+use crate::text::escaped;
 
 /// Size in pixels. The chart fits the screen of a phone.
 const SIZE: (f64, f64) = (356.0, 132.0);

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use askama::Template;
 
-use crate::drawing::svg::escaped;
+use crate::text::escaped;
 
 /// Text without colour codes, and without the characters that XML 1.0 forbids even if escaped.
 #[derive(Default)]
