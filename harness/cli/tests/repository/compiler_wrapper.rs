@@ -68,3 +68,25 @@ fn a_compiler_that_refuses_the_passes_gets_none() {
     // The probe starts only the first word, and the shell refuses its flags.
     assert_eq!(added(&["sh", "-c", r#"echo "$@""#, "sh"], OF_TESTS), "");
 }
+
+/// The script hides a refusal, so a misspelt flag would only make every build slower.
+#[test]
+fn rust_1_95_accepts_every_list_of_passes() {
+    let version = Command::new("rustc").arg("--version").output();
+    if !version.is_ok_and(|it| it.stdout.starts_with(b"rustc 1.95.")) {
+        eprintln!("skipped: other versions of Rust may refuse the passes");
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let releases = [("any", "z"), ("any", "s"), ("any", "2"), ("tribunal_sim", "2")];
+    let releases = releases.map(|(name, level)| of_release(name, level));
+    for flags in releases.into_iter().chain([added(&["echo"], OF_TESTS)]) {
+        let output = Command::new("rustc")
+            .args(["-", "--crate-type=lib", "--emit=obj", "--out-dir"])
+            .arg(folder.path())
+            .args(flags.split("-C").skip(1).map(|flag| format!("-C{}", flag.trim())))
+            .output()
+            .unwrap();
+        assert!(output.status.success(), "{flags}: {output:?}");
+    }
+}
