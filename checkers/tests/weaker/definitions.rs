@@ -3,6 +3,8 @@
 //! The code enumerates orders, causal pasts and visibilities, and shares nothing with the checkers.
 //! Values may repeat.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::{Completion, Function, History, Value};
 
 /// Operation as a read, a write, or both.
@@ -168,14 +170,27 @@ pub(crate) enum CausalModel {
 /// every linear order that keeps session order, and for each operation every causal past among the
 /// earlier ones.
 pub(crate) fn causal(all: &[Op], model: CausalModel) -> bool {
-    some_choice(all, |operations| extend(operations, model, &mut Vec::new()))
+    some_choice(all, |operations| extend(operations, model, &mut Vec::new(), &mut BTreeSet::new()))
 }
 
 /// Extends the order by one operation. `placed` contains the operations so far, each with its
 /// causal past as bits.
-fn extend(operations: &[Op], model: CausalModel, placed: &mut Vec<(usize, u32)>) -> bool {
+fn extend(
+    operations: &[Op],
+    model: CausalModel,
+    placed: &mut Vec<(usize, u32)>,
+    tried: &mut BTreeSet<Vec<(usize, u32)>>,
+) -> bool {
     if placed.len() == operations.len() {
         return true;
+    }
+    // CC has no arbitration, so the same causal pasts in another order would fail again.
+    if matches!(model, CausalModel::Weak) {
+        let mut pasts = placed.clone();
+        pasts.sort_unstable();
+        if !tried.insert(pasts) {
+            return false;
+        }
     }
     let done = placed.iter().fold(0_u32, |bits, (index, _)| bits | 1 << index);
     for next in 0..operations.len() {
@@ -195,7 +210,7 @@ fn extend(operations: &[Op], model: CausalModel, placed: &mut Vec<(usize, u32)>)
                 continue;
             }
             placed.push((next, past));
-            if extend(operations, model, placed) {
+            if extend(operations, model, placed, tried) {
                 return true;
             }
             placed.pop();
