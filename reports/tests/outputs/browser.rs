@@ -1,9 +1,12 @@
 //! Opens every kind of page in a real browser, at three widths, in light and dark colours.
+//! The sample of these is a light phone and a dark laptop; `TRIBUNAL_FULL_TESTS=1` opens all six.
 //!
 //! Without a browser the test prints SKIPPED, or fails if `TRIBUNAL_REQUIRE_BROWSER=1`.
 //! `TRIBUNAL_PICTURES=FOLDER` saves a picture of each page.
 
 use std::path::PathBuf;
+
+use tribunal_sampling::sample_of;
 
 use crate::chromium::Browser;
 use crate::examples;
@@ -22,8 +25,8 @@ fn every_page_is_readable_and_loads_nothing_else() {
     for (name, page) in examples::pages() {
         let file = browser.folder().join(format!("{name}.html"));
         std::fs::write(&file, page).expect("a page");
-        for (width, scheme) in WIDTHS.into_iter().flat_map(|it| SCHEMES.map(|scheme| (it, scheme)))
-        {
+        let screens = SCHEMES.into_iter().flat_map(|scheme| WIDTHS.map(|width| (width, scheme)));
+        for (width, scheme) in sample_of(screens) {
             browser.open(&file, width, scheme);
             browser.evaluate("typeof timelineReady === 'undefined' || timelineReady");
             if let Some(folder) = &pictures {

@@ -66,7 +66,7 @@ const SEEDS: &[(&str, u32)] = &[
 ];
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn listed_commands_find_their_bugs_and_spare_correct_nodes() {
     try_listed_commands(5);
 }

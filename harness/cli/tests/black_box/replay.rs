@@ -197,7 +197,7 @@ fn a_live_run_is_repeated_and_its_failures_counted() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_simulated_failure_is_repeated_with_real_processes() {
     let tribunal = simulated(&[WITH_BUG, &["--option", "transport=stream"]].concat(), 1);
     let id = file(&tribunal, "").file_name().unwrap().to_string_lossy().into_owned();

@@ -11,7 +11,7 @@ fn simulate(tribunal: &Tribunal, flags: &str) -> Ended {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn classic_violations_are_expected_unless_the_claim_is_strict() {
     for (flags, anomaly) in [
         ("--system two-phase-commit --nemesis kill --runs 20", "blocked"),
@@ -29,7 +29,7 @@ fn classic_violations_are_expected_unless_the_claim_is_strict() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn losses_that_a_claim_allows_are_expected() {
     for (flags, anomaly) in [
         ("--system paxos --nemesis disk:lying-sync --seed 1001", "progress"),

@@ -51,7 +51,7 @@ fn a_repeated_append_is_an_error_with_its_line() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn reads_outside_the_snapshot_are_found_and_shrunk() {
     let tribunal = Tribunal::new();
     let run = "run --cluster sim --seed 1 --time-limit 5s --nemesis none --workload";

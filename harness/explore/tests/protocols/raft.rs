@@ -68,7 +68,7 @@ fn a_single_node_is_exhausted() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn an_election_of_three_nodes_is_exhausted_repeatably() {
     let search = || explored(setup("terms=1,crashes=1,timeouts=2"), UNLIMITED);
     let (one, other) = (search(), search());
@@ -78,7 +78,7 @@ fn an_election_of_three_nodes_is_exhausted_repeatably() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn an_unsaved_vote_leads_to_two_leaders() {
     let bounds = "terms=1,crashes=1,timeouts=2";
     let search = explored(planted("vote.no_persist", bounds), UNLIMITED);
@@ -95,7 +95,7 @@ fn an_unsaved_vote_leads_to_two_leaders() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn messages_before_the_sync_lead_to_two_leaders() {
     let trail =
         found(explored(planted("wal.ack_before_fsync", "terms=1,crashes=1,timeouts=2"), UNLIMITED));
@@ -234,7 +234,7 @@ fn invalid_setups_are_refused() {
 
 /// Two leaders are each asked to remove a server, in a cluster of four that starts healthy.
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn an_early_change_of_members_loses_a_committed_entry() {
     let start = Start::Elected;
     let bounds = start.bounds().with("terms=3,timeouts=2,removals=2,prompt=1").unwrap();

@@ -201,7 +201,7 @@ fn assert_no_violation(trial: &Trial, outcome: &Outcome) -> u64 {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn correct_nodes_survive_a_storm_and_reach_every_mark() {
     for system in SYSTEMS {
         let (mut marks, mut undecided) = (BTreeSet::new(), 0);
@@ -225,7 +225,7 @@ fn correct_nodes_survive_a_storm_and_reach_every_mark() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn correct_nodes_are_clean_under_all_conditions() {
     for system in SYSTEMS {
         for conditions in ALL {

@@ -95,7 +95,7 @@ fn a_node_stopped_by_its_disk_restarts_after_the_heal() {
 
 /// Under these faults, Raft promises only that no value is invented.
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn disk_loss_weakens_the_claim_of_raft() {
     let claim = tribunal_systems::find("raft").unwrap().claim();
     for nemesis in OUTSIDE_CLAIM {
@@ -116,7 +116,7 @@ fn disk_loss_weakens_the_claim_of_raft() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn equal_seeds_give_equal_disks() {
     for nemesis in SURVIVABLE.iter().chain(OUTSIDE_CLAIM) {
         let trace = |seed| run(&Trial { secs: 20, ..trial_under(nemesis, seed) }).simulated.trace;

@@ -63,7 +63,7 @@ fn assert_in_order(trial: &Trial, messages: &[Message]) {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn streams_keep_their_order_under_every_fault() {
     for nemesis in ["partition", "pause", "clog", "packet:delay", "packet:bandwidth", "packet:loss"]
     {
@@ -79,7 +79,7 @@ fn streams_keep_their_order_under_every_fault() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_healed_bandwidth_limit_has_no_later_effect() {
     let narrow = PacketFault { bandwidth: 1_000, ..PacketFault::CLEAR };
     for transport in [Transport::Stream, Transport::Datagram] {

@@ -31,7 +31,7 @@ fn healed(fault: &FaultRecord) -> &str {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn runs_are_clean_under_each_packet_fault() {
     for (nemesis, family) in NEMESES {
         let mut texts = String::new();

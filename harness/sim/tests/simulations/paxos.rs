@@ -38,7 +38,7 @@ fn compacting(config: &mut Config) {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn correct_nodes_agree_under_every_claimed_fault() {
     let mut marks = BTreeSet::new();
     let networks = [
@@ -106,7 +106,7 @@ fn the_listed_options_find_every_bug() {
 
 /// A wiped node forgets its vote, and a partition hides the votes of others.
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn lost_disks_cause_expected_violations_only() {
     let (mut anomalies, nemesis) = (BTreeSet::new(), "partition,wipe");
     let options =

@@ -82,7 +82,7 @@ fn a_view_manager_promotes_only_complete_copies() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn an_elected_primary_takes_the_newest_log() {
     assert_loses_nothing("primary-backup-elected");
 }

@@ -54,7 +54,7 @@ fn crashes_at_syncs_reveal_early_acknowledgements() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn failed_syncs_reveal_early_acknowledgements() {
     let planned = |number: u32| PlannedFault {
         id: FaultId(number),
@@ -84,7 +84,7 @@ fn failed_syncs_reveal_early_acknowledgements() {
 /// After a warm restart, the page cache contains data that the device does not have. The node
 /// acknowledges this data, and a later power cut loses it.
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_warm_restart_after_a_failed_sync_is_found() {
     let found = (0..12).filter(|seed| {
         let bug = Some("wal.warm_restart");

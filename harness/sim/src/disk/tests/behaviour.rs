@@ -164,7 +164,7 @@ proptest! {
     /// Compares the simulated disk with the memory disk: the same steps succeed, return the same
     /// data and lose the same unsynced data.
     #[test]
-    #[ignore = "slow; .ci/slow-tests runs it"]
+    #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
     fn the_simulated_disk_agrees_with_the_memory_disk(steps in steps()) {
         let mut memory = MemoryDisk::new();
         let mut disk = SimDisk::new();

@@ -205,7 +205,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2_000))]
 
     #[test]
-    #[ignore = "slow; .ci/slow-tests runs it"]
+    #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
     fn crashes_leave_a_state_that_the_model_allows(steps in steps()) {
         let mut disk = SimDisk::new();
         let mut model = Model { files: Vec::new(), names: vec![BTreeMap::new()] };

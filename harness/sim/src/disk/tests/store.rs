@@ -194,7 +194,7 @@ pub(super) fn plan_crash(disk: &mut SimDisk, random: &mut Random) {
 /// 200 nodes crash 100 times each: at a random write or sync, during recovery or normal work, or
 /// between operations.
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn crashes_lose_no_durable_data() {
     let (mut in_call, mut torn, mut recovering) = (0, 0, 0);
     for seed in 0..sample(200) {

@@ -38,7 +38,7 @@ fn arm_survivable(node: &mut Node, random: &mut Random) {
 /// After a failed sync the whole machine restarts, not only the process; otherwise data would be
 /// lost.
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn disk_errors_stop_the_store_without_data_loss() {
     let (mut refused, mut triggered) = (0, 0);
     for seed in 0..sample(150) {
@@ -71,7 +71,7 @@ fn disk_errors_stop_the_store_without_data_loss() {
 /// After bits flip before the last write, the store refuses to open, unless the damaged data was
 /// obsolete.
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_store_refuses_flipped_bits() {
     let (mut refused, mut harmless) = (0, 0);
     for seed in 0..sample(3_000) {
@@ -107,7 +107,7 @@ fn a_store_refuses_flipped_bits() {
 /// The store may return to an earlier state or refuse to open, but never shows a state that it did
 /// not have before.
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn faults_outside_the_claim_only_restore_earlier_states() {
     let kinds = [
         InjectedFault::LyingSync,
