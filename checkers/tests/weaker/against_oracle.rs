@@ -183,7 +183,6 @@ fn models_agree_with_their_definitions() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
 fn causal_consistency_agrees_with_its_definition() {
     compare_causal_model(sample(COUNT), CausalModel::Weak);
 }
