@@ -55,7 +55,8 @@ conforms! {
     ],
     process: Some(ClusterKind::Process), ignored = (false, "");
     namespace: ClusterKind::namespace(), ignored = (false, "");
-    docker: ClusterKind::docker().await, ignored = (true, "slow; .ci/slow-tests runs it");
+    docker: ClusterKind::docker().await,
+        ignored = (true, "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it");
     ssh: Some(ClusterKind::Ssh), ignored = (true, "needs .ci/machines/conformance");
     kubernetes: Some(ClusterKind::Kubernetes), ignored = (true, "needs .ci/machines/conformance");
 }
