@@ -105,7 +105,7 @@ fn a_single_run_keeps_its_folder_with_junit_and_summary() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_batch_stops_at_its_first_failure() {
     let tribunal = Tribunal::new();
     // On a busy machine a run may be inconclusive, which this test accepts.

@@ -152,7 +152,7 @@ fn interrupt(tribunal: &Tribunal, text: &str, signal: Signal, is_due: impl FnMut
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_killed_simulation_continues_with_the_same_result() {
     let text = "name = \"long\"\n[[matrix]]\nsystems = [\"raft\"]\nclusters = [\"sim\"]\nseed = 1\n\
                 runs = 30\ntime-limit = \"5s\"\nkeep-going = true\nbugs = [\"read.local_leader\"]\n";

@@ -11,7 +11,7 @@ fn simulate(tribunal: &Tribunal, flags: &str) -> Ended {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_stale_read_names_its_rule_its_node_and_its_fault() {
     let tribunal = Tribunal::new();
     let ended = simulate(

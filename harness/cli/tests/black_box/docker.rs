@@ -26,7 +26,7 @@ fn remaining(tribunal: &Tribunal) -> Vec<String> {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_run_in_containers_is_valid_and_removes_them() {
     if !has_engine() {
         return;
@@ -84,7 +84,7 @@ fn clean_removes_only_the_containers_of_killed_runs() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_demo_finds_its_bug_in_containers() {
     if !has_engine() {
         return;

@@ -121,7 +121,7 @@ fn a_plan_and_a_schedule_repeat_a_run() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_power_cut_reveals_an_answer_before_the_sync() {
     let tribunal = Tribunal::new();
     let run = |bug: &[&str]| {
@@ -160,7 +160,7 @@ fn an_interrupt_still_heals_checks_and_reports() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn parallel_runs_do_not_disturb_each_other() {
     let tribunal = Tribunal::new();
     let (a, b) = (start(&tribunal, SHORT_RAFT), start(&tribunal, SHORT_RAFT));
@@ -218,7 +218,7 @@ fn stop_on_violation_ends_the_load_early() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_demo_finds_its_bug() {
     let tribunal = Tribunal::new();
     let ended = tribunal.call(&["demo"]).exits(1).prints("INVALID").prints("planted");
@@ -226,7 +226,7 @@ fn the_demo_finds_its_bug() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn repeated_commands_without_sessions_are_found() {
     let tribunal = Tribunal::new();
     let run = |bug: &[&str]| {
@@ -250,7 +250,7 @@ fn a_history_is_checked_without_its_run_json() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn processes_support_packet_delay_but_not_loss() {
     let tribunal = Tribunal::new();
     let run = |nemesis| {
@@ -268,7 +268,7 @@ fn processes_support_packet_delay_but_not_loss() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_load_begins_when_the_cluster_serves() {
     let tribunal = Tribunal::new();
     for system in ["raft", "multi-raft"] {
@@ -283,7 +283,7 @@ fn the_load_begins_when_the_cluster_serves() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_run_says_early_what_it_knows() {
     let tribunal = Tribunal::new();
     let ended = tribunal.call(&["run", "--system", "memory", "--time-limit", "3s"]).exits(0);

@@ -18,7 +18,7 @@ fn run(tribunal: &Tribunal, arguments: &str, workload: &str, flags: &[&str]) -> 
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_example_keeps_the_promise_of_every_workload() {
     if !has_program("python3") {
         return;

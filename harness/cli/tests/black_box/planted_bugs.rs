@@ -102,7 +102,7 @@ fn random_walks_find_the_promise_that_paxos_does_not_write() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn correct_nodes_pass_the_plans_that_hunts_found() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures/regressions");
     let files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|it| it.unwrap().path()).collect();

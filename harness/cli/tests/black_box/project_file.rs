@@ -114,7 +114,7 @@ fn the_repeat_command_does_not_depend_on_the_file() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn stored_plans_replay_shrink_and_demo_ignore_the_file() {
     let project = Project::new("[profile.default]\nnodse = 3");
     project.call("demo --cluster sim").exits(1);

@@ -229,7 +229,7 @@ fn a_simulated_failure_is_repeated_with_real_processes() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_shrunk_run_is_repeated_with_its_exact_operations() {
     let tribunal = simulated(WITH_BUG, 1);
     tribunal.call(&["shrink", "--time-limit", "20s"]).exits(1);

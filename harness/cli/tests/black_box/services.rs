@@ -78,7 +78,7 @@ fn gossip_reports_its_traffic_and_the_time_to_converge() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn seeds_that_once_found_bugs_of_correct_nodes_are_valid() {
     for (system, seed) in [
         // Two leaders outbid each other forever.

@@ -279,7 +279,7 @@ fn a_modified_run_is_not_shrunk() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_run_stopped_by_its_violation_is_shrunk() {
     let tribunal = Tribunal::new();
     let run = ["run", "--cluster", "sim", "--seed", "1", "--stop-on-violation"];
@@ -293,7 +293,7 @@ fn a_run_stopped_by_its_violation_is_shrunk() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn recorded_faults_do_not_depend_on_the_seed() {
     let tribunal = small();
     let file = changed(&tribunal, |_| {});

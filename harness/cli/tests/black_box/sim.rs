@@ -69,7 +69,7 @@ fn is_verifying(tribunal: &Tribunal) -> bool {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn an_interrupted_verify_still_prints_the_result() {
     let tribunal = Tribunal::new();
     let long = ["run", "--cluster", "sim", "--seed", "7", "--time-limit", "3m", "--verify"];
@@ -157,7 +157,7 @@ fn a_cluster_that_does_not_recover_violates_progress() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn raft_survives_machine_faults_reproducibly() {
     let tribunal = Tribunal::new();
     let faults = "disk,crash-at-sync,clock:suspend,clock:strobe,packet:corrupt,swizzle-clog";
@@ -221,7 +221,7 @@ fn no_client_gets_the_answer_of_another() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_timeout_below_the_round_trip_is_no_violation() {
     let command = "run --cluster sim --seed 7000 --system three-phase-commit --workload bank \
                    --nemesis none --time-limit 2s --option termination=quorum \

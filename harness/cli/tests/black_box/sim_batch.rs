@@ -128,7 +128,7 @@ fn invalid_options_are_refused() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_shrunk_failure_is_a_run_that_can_be_repeated() {
     let tribunal = Tribunal::new();
     let planted = ["--bug", "session.none", "--nemesis", "lose-reply", "--workload", "kv-append"];
@@ -160,7 +160,7 @@ fn a_shrunk_failure_is_a_run_that_can_be_repeated() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_batch_with_shrink_shows_a_shrunk_example() {
     let tribunal = Tribunal::new();
     let run = "run --cluster sim --system single --bug session.none --workload kv-append \

@@ -64,7 +64,7 @@ fn reads_outside_the_snapshot_are_found_and_shrunk() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn reads_outside_the_snapshot_are_found_on_processes() {
     let run = "run --nodes 3 --seed 1 --time-limit 3s --nemesis none --workload list-append";
     let planted = format!("{run} --bug txn.outside_snapshot");

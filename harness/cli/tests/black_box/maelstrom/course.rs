@@ -54,7 +54,7 @@ fn every_challenge_tells_solutions_from_mistakes() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn typed_solutions_pass() {
     if has_program("python3") {
         for challenge in ["1", "2", "3c", "4", "5b", "6c"] {

@@ -19,7 +19,7 @@ fn load_time(tribunal: &Tribunal, flags: &str, code: i32) -> Nanos {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_violation_ends_the_load_at_the_same_event_each_time() {
     for flags in [
         TRANSACTIONS,
