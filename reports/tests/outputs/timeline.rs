@@ -49,7 +49,7 @@ fn sees(browser: &mut Browser, action: &str, wanted: &str) {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn filters_links_keys_and_the_pointer_work() {
     let Some(mut browser) = Browser::start_or_skip() else { return };
     let (mut trial, record) = synthetic::invalid(20, 200);
@@ -150,7 +150,7 @@ fn speed_with_a_million_operations() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_page_shows_remarks_and_opens_at_a_lost_message() {
     let Some(mut browser) = Browser::start_or_skip() else { return };
     let (trial, mut record) = synthetic::invalid(20, 200);

@@ -232,7 +232,7 @@ fn functions_occur_in_their_shares() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn workloads_use_exactly_the_functions_that_they_name() {
     for workload in WORKLOADS {
         let mut load = Load::new(workload, 10, 2);

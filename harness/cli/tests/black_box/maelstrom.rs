@@ -34,7 +34,7 @@ fn the_example_keeps_the_promise_of_every_workload() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
     if !has_program("python3") {
         return;
@@ -68,7 +68,7 @@ fn under(fault: &str, (arguments, workload): (&str, &str), flags: &[&str]) -> En
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn messages_behind_a_bandwidth_limit_arrive_at_the_heal() {
     if has_program("python3") {
         let fault = r#""family":"packet","kind":{"packet":{"fault":{"bandwidth":1000}}}"#;
@@ -86,7 +86,7 @@ fn requests_of_clients_are_never_duplicated() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn transactions_are_judged_at_the_chosen_level() {
     if !has_program("python3") {
         return;
@@ -100,7 +100,7 @@ fn transactions_are_judged_at_the_chosen_level() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_report_shows_the_messages() {
     if !has_program("python3") {
         return;
@@ -135,7 +135,7 @@ fn errors_teach_the_protocol() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_stored_plan_needs_the_program_again() {
     if !has_program("python3") {
         return;

@@ -78,7 +78,7 @@ fn systems_without_a_network_of_ours_are_refused() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn faults_of_clients_reach_a_client_program() {
     if !has_namespaces() || !has_program("python3") {
         return;

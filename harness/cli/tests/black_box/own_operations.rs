@@ -64,7 +64,7 @@ fn check(history: &str, kind: &str, (text, argument): (&str, &str)) -> Ended {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn correct_seats_are_valid_but_only_with_their_model() {
     if !has_program("python3") {
         return;
@@ -82,7 +82,7 @@ fn correct_seats_are_valid_but_only_with_their_model() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_planted_bug_ends_the_load_and_is_found_again() {
     if !has_program("python3") {
         return;
@@ -97,7 +97,7 @@ fn the_planted_bug_ends_the_load_and_is_found_again() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_model_judges_files_in_json_and_edn() {
     if !has_program("python3") {
         return;
@@ -126,7 +126,7 @@ fn the_checker_of_the_manual_shows_its_operations() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_built_in_object_takes_a_generator_or_a_model_alone() {
     if !has_program("python3") {
         return;

@@ -132,7 +132,7 @@ def perform(body):
 "#;
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn lagging_nodes_are_valid_and_diverging_ones_are_not() {
     if !has_program("python3") {
         return;
@@ -192,7 +192,7 @@ fn wrong_paths_of_a_system_are_explained() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_killed_server_restarts_with_its_data() {
     if !has_program("python3") {
         return;
@@ -205,7 +205,7 @@ fn a_killed_server_restarts_with_its_data() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_client_in_python_needs_no_copy_of_the_module_and_may_print() {
     if !has_program("python3") {
         return;
@@ -222,7 +222,7 @@ fn a_client_in_python_needs_no_copy_of_the_module_and_may_print() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
@@ -246,7 +246,7 @@ fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
@@ -267,7 +267,7 @@ fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn servers_that_do_not_start_are_reported_with_their_last_lines() {
     if !has_program("python3") {
         return;
@@ -336,7 +336,7 @@ fn a_secret_reaches_the_programs_but_no_file() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_node_is_down_when_one_of_its_processes_ends() {
     if !has_program("python3") {
         return;
@@ -353,7 +353,7 @@ fn a_node_is_down_when_one_of_its_processes_ends() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_workload_of_the_folder_is_run_and_checked_again() {
     if !has_program("python3") {
         return;
@@ -373,7 +373,7 @@ fn a_workload_of_the_folder_is_run_and_checked_again() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn existing_nodes_are_tested_and_keep_running() {
     if !has_program("python3") {
         return;

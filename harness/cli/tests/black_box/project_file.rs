@@ -197,7 +197,7 @@ fn a_missed_threshold_is_exit_5_and_the_verdict_stays() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn more_severe_codes_win_unless_fail_on_accepts_them() {
     let project = Project::new("");
     for (flags, code) in [

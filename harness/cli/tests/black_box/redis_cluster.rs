@@ -11,7 +11,7 @@ fn run(tribunal: &Tribunal, flags: &[&str]) -> Ended {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn every_workload_is_valid_without_faults() {
     if !has_program("redis-server") {
         return;
@@ -23,7 +23,7 @@ fn every_workload_is_valid_without_faults() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_killed_master_causes_no_unexpected_violation() {
     if !has_program("redis-server") {
         return;

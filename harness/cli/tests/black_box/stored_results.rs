@@ -19,7 +19,7 @@ fn index(tribunal: &Tribunal, stores: &[&Path]) -> String {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn an_index_omits_valid_runs_before_a_violation() {
     let (bad, good) = (Tribunal::new(), Tribunal::new());
     call(&bad, INVALID).exits(1);

@@ -15,7 +15,7 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_run_with_tls_is_valid_and_stores_no_key() {
     let tribunal = Tribunal::new();
     let args = [RUN, &["--time-limit", "15s", "--nemesis", "kill"]].concat();
@@ -35,7 +35,7 @@ fn a_run_with_tls_is_valid_and_stores_no_key() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn unauthorized_clients_find_planted_bugs() {
     for (bug, words) in [
         ("tls.any_authority", "opened a session for a client of another authority"),

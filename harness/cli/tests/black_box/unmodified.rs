@@ -166,7 +166,7 @@ fn a_clock_jump_ends_a_long_timeout() {
 }
 
 #[tokio::test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 async fn containers_get_clocks_and_disks() {
     let device = std::fs::metadata("/dev/fuse").map_err(|error| format!("/dev/fuse: {error}"));
     if !has_docker().await || !has_tracer() || !is_met("TRIBUNAL_REQUIRE_FUSE", device) {

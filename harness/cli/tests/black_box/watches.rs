@@ -11,7 +11,7 @@ fn run(tribunal: &Tribunal, flags: &str) -> Ended {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_watches_of_etcd_are_valid() {
     if has_program("etcd") {
         let tribunal = Tribunal::new();
@@ -21,7 +21,7 @@ fn the_watches_of_etcd_are_valid() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_client_that_drops_an_event_at_a_reconnect_is_found() {
     if !has_program("etcd") {
         return;

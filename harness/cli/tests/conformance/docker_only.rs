@@ -12,7 +12,7 @@ use tribunal_history::{NodeId, NodeState};
 use crate::rig::{ClusterKind, Rig};
 
 #[tokio::test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 async fn a_node_that_ends_with_its_agent_is_a_harness_error() {
     let Some(cluster_kind) = ClusterKind::docker().await else { return };
     let mut rig = Rig::chatting(cluster_kind).await;

@@ -74,7 +74,7 @@ fn a_foreign_system_runs_in_namespaces() {
 }
 
 #[tokio::test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 async fn a_foreign_system_runs_in_containers() {
     if prerequisites::has_docker().await {
         foreign::a_foreign_system_is_judged("docker");

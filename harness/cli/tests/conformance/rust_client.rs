@@ -60,7 +60,7 @@ impl Client for LocalReads {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_isolated_leader_of_etcd_serves_stale_reads() {
     let version = Command::new("etcd").arg("--version").output();
     if !crate::prerequisites::is_met("TRIBUNAL_REQUIRE_PROGRAMS", version) {

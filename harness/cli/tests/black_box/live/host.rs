@@ -24,7 +24,7 @@ fn call(command: &mut Command) -> Ended {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_low_file_limit_is_reported_with_flags_that_fit() {
     let tribunal = Tribunal::new();
     let none = call(&mut script(&tribunal, "ulimit -n 64; exec \"$1\" run --store \"$2\""));
@@ -155,7 +155,7 @@ fn only_a_closed_pipe_may_drop_the_result() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn signals_ignored_at_the_start_stay_ignored() {
     let tribunal = Tribunal::new();
     let run = "trap '' HUP INT; exec \"$1\" run --system single --nemesis pause --time-limit 3s \
@@ -168,7 +168,7 @@ fn signals_ignored_at_the_start_stay_ignored() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn nodes_restart_after_the_program_file_was_replaced() {
     let tribunal = Tribunal::new();
     // Use a folder next to the program, because the folder for temporary files may forbid

@@ -96,7 +96,7 @@ fn an_early_read_of_a_node_that_falls_silent_proves_no_loss() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn nodes_are_read_again_while_another_is_silent() {
     if has_program("python3") {
         let more = "--node-count 2 --time-limit 0.5 --rate 200 --recovery-limit 4";

@@ -79,7 +79,7 @@ fn locks_that_are_held_in_the_end_leave_a_run_valid() {
 }
 
 #[test]
-#[ignore = "slow; .ci/slow-tests runs it"]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_wrong_total_or_a_crash_ends_a_live_load() {
     if has_program("python3") {
         let flags =
