@@ -113,7 +113,7 @@ impl<C: Core> AnyCore for Gated<C> {
         for effect in self.out.effects.drain(..) {
             match self.gate.must_wait(&effect) {
                 true => self.gate.hold(effect),
-                false => output.effects.push(ready(effect, &mut self.boxes)),
+                false => push_ready(effect, &mut self.boxes, &mut output.effects),
             }
         }
     }
@@ -121,7 +121,7 @@ impl<C: Core> AnyCore for Gated<C> {
     fn release(&mut self, durable: WriteId, output: &mut CoreOutput) {
         self.gate.durable(durable, &mut self.released);
         for effect in self.released.drain(..) {
-            output.effects.push(ready(effect, &mut self.boxes));
+            push_ready(effect, &mut self.boxes, &mut output.effects);
         }
     }
 
@@ -139,15 +139,25 @@ impl<C: Core> AnyCore for Gated<C> {
 }
 
 #[inline(always)]
-fn ready<C: Core>(effect: Effect<C>, boxes: &mut SpareBoxes<C>) -> ReadyEffect {
+fn push_ready<C: Core>(effect: Effect<C>, boxes: &mut SpareBoxes<C>, to: &mut Vec<ReadyEffect>) {
     match effect {
-        Effect::Write { id, ops } => ReadyEffect::Write(id, boxed(ops)),
-        Effect::Send { to, message, .. } => ReadyEffect::Send(to, boxes.pack(message)),
-        Effect::Reply { client, request, response, .. } => {
-            ReadyEffect::Reply(client, request, response)
+        Effect::Write { id, ops } => to.push(ReadyEffect::Write(id, boxed(ops))),
+        Effect::Send { to: node, message, .. } => {
+            let message = boxes.pack(message);
+            push_with(to, || ReadyEffect::Send(node, message));
         }
-        Effect::Timer { id, at } => ReadyEffect::Timer(id, at),
+        Effect::Reply { client, request, response, .. } => {
+            to.push(ReadyEffect::Reply(client, request, response));
+        }
+        Effect::Timer { id, at } => push_with(to, || ReadyEffect::Timer(id, at)),
     }
+}
+
+/// Makes the item in its place. `push` copies it from the stack, where the processor first waits
+/// for the writes of its fields.
+#[inline(always)]
+fn push_with<T>(items: &mut Vec<T>, make: impl FnOnce() -> T) {
+    items.extend(std::iter::once_with(make));
 }
 
 #[inline(never)]

@@ -34,9 +34,10 @@ fn a_release_optimises_loops_only_in_hot_crates() {
 }
 
 #[test]
-fn only_the_simulator_gets_more_inlining() {
+fn only_the_simulator_and_the_nodes_get_more_inlining() {
     assert!(of_release("tribunal_sim", "2").contains("-inline-threshold=600 "));
-    assert!(of_release("tribunal_nodes", "2").contains("-inline-threshold=75 "));
+    assert!(of_release("tribunal_nodes", "2").contains("-inline-threshold=175 "));
+    assert!(of_release("tribunal_history", "2").contains("-inline-threshold=75 "));
 }
 
 #[test]
@@ -78,7 +79,8 @@ fn rust_1_95_accepts_every_list_of_passes() {
         return;
     }
     let folder = tempfile::tempdir().unwrap();
-    let releases = [("any", "z"), ("any", "s"), ("any", "2"), ("tribunal_sim", "2")];
+    let releases =
+        [("any", "z"), ("any", "s"), ("any", "2"), ("tribunal_sim", "2"), ("tribunal_nodes", "2")];
     let releases = releases.map(|(name, level)| of_release(name, level));
     for flags in releases.into_iter().chain([added(&["echo"], OF_TESTS)]) {
         let output = Command::new("rustc")
