@@ -8,6 +8,8 @@ use crate::sim_link::SimLink;
 
 /// Event of a node, a client or the run.
 #[derive(Debug)]
+// After a shorter tag, moves copy overlapping pieces, for which the processor waits.
+#[repr(u64)]
 pub(crate) enum SimEvent<M> {
     /// A packet reaches the end of its link.
     Arrive {

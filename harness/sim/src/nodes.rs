@@ -254,11 +254,13 @@ impl World<'_> {
     }
 
     /// Passes an event to a node.
+    #[inline(always)]
     pub(crate) fn event(&mut self, slot: usize, event: Event<AnyMessage>) {
         self.act(slot, |running, now, entropy, output| running.handle(now, entropy, event, output));
     }
 
-    /// Lets a node handle an event, checks the invariants and performs the node's effects.
+    /// Lets a node handle an event. Inlined, so that the event is not copied on its way.
+    #[inline(always)]
     fn act(
         &mut self,
         slot: usize,
@@ -271,14 +273,19 @@ impl World<'_> {
         let entropy = sim_node.entropy.at(now, ordinal).0;
         let mut output = self.output.take().unwrap_or_default();
         match guarded(|| act(running, now, entropy, &mut output)) {
-            Ok(Ok(())) => {}
-            Ok(Err(reason)) => return self.handle_stop(slot, reason),
+            Ok(Ok(())) => self.after_event(slot, ordinal, output),
+            Ok(Err(reason)) => self.handle_stop(slot, reason),
             Err(panic) => {
                 let reason = format!("it panicked: {}", words_of(&*panic));
                 self.end(slot, false);
-                return self.report_state(slot, NodeState::Down, Cause::Unasked, reason);
+                self.report_state(slot, NodeState::Down, Cause::Unasked, reason);
             }
         }
+    }
+
+    /// Checks the invariants and performs the node's effects.
+    #[inline(never)]
+    fn after_event(&mut self, slot: usize, ordinal: u64, mut output: Box<NodeOutput>) {
         self.check_invariants(slot, &output);
         if !output.of_core.notes.is_empty() {
             self.apply_notes(slot, &output.of_core.notes);

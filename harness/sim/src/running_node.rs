@@ -98,6 +98,7 @@ impl RunningNode {
     ///
     /// # Errors
     /// If the disk fails; the node must then stop.
+    #[inline(always)]
     pub(crate) fn handle(
         &mut self,
         now: Nanos,
@@ -109,7 +110,9 @@ impl RunningNode {
         let (monotonic, wall) = (self.clock.monotonic(uptime), self.clock.wall(uptime));
         let first = output.of_core.effects.len();
         self.core.handle(EventContext { monotonic, wall, entropy }, event, &mut output.of_core);
-        self.execute(first, output)?;
+        if output.of_core.effects.len() > first {
+            self.execute(first, output)?;
+        }
         if self.is_lazy && self.core.durable_up_to() < self.core.last_write() {
             return self.durable(now, entropy, self.core.last_write(), output);
         }

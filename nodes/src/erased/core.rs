@@ -50,6 +50,8 @@ impl<R: Serialize + Debug + Send> AnyRecord for R {
 
 /// An [`Effect`] that a driver must execute now.
 #[derive(Debug)]
+// A tag of its own is faster to read than one in the spare values of a field.
+#[repr(u64)]
 pub enum ReadyEffect {
     /// See [`Effect::Write`].
     Write(WriteId, Vec<WriteOp<Box<dyn AnyRecord>>>),

@@ -24,13 +24,21 @@ fn test_programs_get_level_0_and_libraries_keep_theirs() {
 
 #[test]
 fn a_release_optimises_loops_only_in_hot_crates() {
-    for (name, level) in [("tribunal_checkers", "s"), ("tribunal_nodes", "2"), ("tokio", "2")] {
+    for (name, level) in [("tribunal_checkers", "s"), ("tribunal_history", "2"), ("tokio", "2")] {
         assert!(of_release(name, level).contains("licm<"), "{name}");
     }
     for name in ["tribunal_runner", "hyper"] {
         let flags = of_release(name, "z");
         assert!(flags.starts_with("-Cno-prepopulate-passes ") && !flags.contains("licm<"));
     }
+}
+
+#[test]
+fn the_hottest_crates_of_a_simulation_keep_the_standard_passes() {
+    for name in ["tribunal_sim", "tribunal_nodes"] {
+        assert!(of_release(name, "2").contains("-Cpasses=default<O2> "), "{name}");
+    }
+    assert_eq!(of_release("crc32fast", "2"), "");
 }
 
 #[test]
