@@ -8,7 +8,7 @@ use crate::sim_link::SimLink;
 
 /// Event of a node, a client or the run.
 #[derive(Debug)]
-// After a shorter tag, moves copy overlapping pieces, for which the processor waits.
+// A tag of 8 bytes aligns the fields, so an event is copied faster.
 #[repr(u64)]
 pub(crate) enum SimEvent<M> {
     /// A packet reaches the end of its link.
