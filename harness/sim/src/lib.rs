@@ -29,6 +29,7 @@ mod faults;
 mod membership;
 mod message_log;
 mod network;
+mod node_events;
 mod nodes;
 mod observations;
 mod packet_faults;
