@@ -23,6 +23,16 @@ fn test_programs_get_level_0_and_libraries_keep_theirs() {
 }
 
 #[test]
+fn only_the_test_programs_of_the_checkers_are_optimised() {
+    let flags = |file| added(&["echo"], &OF_TESTS.replace("src/lib.rs", file));
+    assert!(flags("checkers/src/lib.rs -C x --test").contains("-Cpasses="));
+    assert!(flags("checkers/tests/starts.rs -C x --test").starts_with("-Cno-prepopulate-passes "));
+    for other in ["nodes/src/lib.rs --test", "reports/examples/synthetic.rs --crate-type bin"] {
+        assert_eq!(flags(other), "-Copt-level=0 -Cdebug-assertions=off");
+    }
+}
+
+#[test]
 fn a_release_optimises_loops_only_in_hot_crates() {
     for (name, level) in [("tribunal_checkers", "s"), ("tribunal_history", "2"), ("tokio", "2")] {
         assert!(of_release(name, level).contains("licm<"), "{name}");
@@ -34,9 +44,10 @@ fn a_release_optimises_loops_only_in_hot_crates() {
 }
 
 #[test]
-fn the_hottest_crates_of_a_simulation_keep_the_standard_passes() {
+fn the_hottest_crates_of_a_simulation_keep_most_of_the_code_generator() {
     for name in ["tribunal_sim", "tribunal_nodes"] {
-        assert!(of_release(name, "2").contains("-Cpasses=default<O2> "), "{name}");
+        let flags = of_release(name, "2");
+        assert!(flags.contains("licm<") && !flags.contains("-disable-"), "{name}");
     }
     assert_eq!(of_release("crc32fast", "2"), "");
 }
@@ -52,6 +63,13 @@ fn only_the_simulator_and_the_nodes_get_more_inlining() {
 fn hot_crates_keep_the_placement_of_blocks() {
     for (level, is_cold) in [("z", true), ("s", false), ("2", false)] {
         assert_eq!(of_release("any", level).contains("-disable-block-placement"), is_cold);
+    }
+}
+
+#[test]
+fn no_pass_follows_the_merging_of_functions() {
+    for flags in [of_release("any", "z"), of_release("any", "2"), added(&["echo"], OF_TESTS)] {
+        assert!(flags.contains("-Cpasses=") && !flags.contains("mergefunc,"), "{flags}");
     }
 }
 
