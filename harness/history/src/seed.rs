@@ -43,7 +43,9 @@ impl Seed {
     #[inline]
     pub fn random(self) -> Random {
         let mut state = self.0;
-        Random { state: std::array::from_fn(|_| split_mix(&mut state)) }
+        // Without a loop, the compiler can leave out the words that a caller never needs.
+        let mut next = || split_mix(&mut state);
+        Random { state: [next(), next(), next(), next()] }
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod json;
 
+use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
@@ -11,7 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// A value that is written, read or compared. In JSON it is `null`, a number, a string or an array.
 ///
 /// A [`crate::History`] stores values as interned [`crate::ValueId`]s.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Value {
     /// No value: a missing key, or an operation without argument.
     #[default]
@@ -52,6 +53,30 @@ impl Value {
     }
 }
 
+/// Values are ordered by variant, and then by content.
+impl Ord for Value {
+    // Most keys are integers. A derived comparison is recursive, so it would never be inlined.
+    #[inline]
+    fn cmp(&self, other: &Value) -> Ordering {
+        match (self, other) {
+            (Value::Int(one), Value::Int(other)) => one.cmp(other),
+            _ => compare(self, other),
+        }
+    }
+}
+
+impl PartialOrd for Value {
+    #[inline]
+    fn partial_cmp(&self, other: &Value) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+#[inline(never)]
+fn compare(one: &Value, other: &Value) -> Ordering {
+    Tagged::of(one).cmp(&Tagged::of(other))
+}
+
 impl From<i64> for Value {
     fn from(number: i64) -> Value {
         Value::Int(number)
@@ -80,8 +105,8 @@ impl fmt::Display for Value {
     }
 }
 
-/// Serialized form for binary formats, which need an explicit type tag.
-#[derive(Serialize)]
+/// Borrowed value, for comparisons and for binary formats, which need an explicit type tag.
+#[derive(PartialEq, Eq, PartialOrd, Ord, Serialize)]
 enum Tagged<'a> {
     Nil,
     Int(i64),
@@ -89,16 +114,22 @@ enum Tagged<'a> {
     List(&'a [Value]),
 }
 
+impl Tagged<'_> {
+    #[inline]
+    fn of(value: &Value) -> Tagged<'_> {
+        match value {
+            Value::Nil => Tagged::Nil,
+            Value::Int(number) => Tagged::Int(*number),
+            Value::Text(text) => Tagged::Text(text),
+            Value::List(items) => Tagged::List(items),
+        }
+    }
+}
+
 impl Serialize for Value {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if !serializer.is_human_readable() {
-            let tagged = match self {
-                Value::Nil => Tagged::Nil,
-                Value::Int(number) => Tagged::Int(*number),
-                Value::Text(text) => Tagged::Text(text),
-                Value::List(items) => Tagged::List(items),
-            };
-            return tagged.serialize(serializer);
+            return Tagged::of(self).serialize(serializer);
         }
         match self {
             Value::Nil => serializer.serialize_unit(),
@@ -239,6 +270,17 @@ impl<'de> Visitor<'de> for ValueVisitor {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn values_are_ordered_by_variant_and_then_by_content() {
+        let json = r#"[null, -1, 2, "", "10", "2", [], [null], [1], [1, 0], [2], ["a"], [[]]]"#;
+        let values: Vec<Value> = serde_json::from_str(json).unwrap();
+        for (at, one) in values.iter().enumerate() {
+            for (other_at, other) in values.iter().enumerate() {
+                assert_eq!(one.partial_cmp(other), Some(at.cmp(&other_at)), "{one} {other}");
+            }
+        }
+    }
 
     #[test]
     fn values_use_native_json_types() {

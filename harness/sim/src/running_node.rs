@@ -148,6 +148,8 @@ impl RunningNode {
         Ok(())
     }
 
+    // `handle` and this call each other, so only one of them can be inlined.
+    #[inline(never)]
     fn durable(
         &mut self,
         now: Nanos,

@@ -154,11 +154,27 @@ impl<M> SimLink<M> {
         conditions: &Conditions,
         random: &mut Random,
     ) -> Fate {
-        let fate = self.draw_fate(now, conditions, random);
+        let fate = match self.is_undisturbed(conditions) {
+            true => {
+                let wait = Some(conditions.delay.draw(random));
+                Fate { wait, duplicate_wait: None, is_affected: false }
+            }
+            false => self.draw_fate(now, conditions, random),
+        };
         self.traffic.affected += u64::from(fate.is_affected || self.is_throttled());
         fate
     }
 
+    /// Whether a packet gets only the delay of the conditions, as most packets do.
+    fn is_undisturbed(&self, conditions: &Conditions) -> bool {
+        let fault = &self.state.packet;
+        let of_fault = fault.loss_ppm | fault.duplicate_ppm | fault.reorder_ppm;
+        (of_fault | conditions.loss_ppm | conditions.duplicate_ppm) == 0
+            && (fault.delay.0 | fault.jitter.0) == 0
+            && self.bursts.is_none()
+    }
+
+    #[inline(never)]
     fn draw_fate(&mut self, now: Nanos, conditions: &Conditions, random: &mut Random) -> Fate {
         let fault = &self.state.packet;
         let natural = conditions.delay.draw(random);
@@ -259,6 +275,31 @@ mod tests {
     fn fates(link: &mut SimLink<()>, conditions: &Conditions) -> Vec<Fate> {
         let mut random = Seed(5).random();
         (0..2_000).map(|number| link.fate(Nanos(number * 1_000), conditions, &mut random)).collect()
+    }
+
+    #[test]
+    fn the_shortcut_for_undisturbed_links_changes_no_fate() {
+        let changes: [fn(&mut PacketFault, &mut Conditions); 8] = [
+            |_, _| {},
+            |fault, _| fault.loss_ppm = PPM / 2,
+            |fault, _| fault.duplicate_ppm = PPM / 2,
+            |fault, _| fault.reorder_ppm = PPM / 2,
+            |fault, _| fault.delay = Nanos(50),
+            |fault, _| fault.jitter = Nanos(50),
+            |_, conditions| conditions.loss_ppm = PPM / 2,
+            |_, conditions| conditions.duplicate_ppm = PPM / 2,
+        ];
+        for transport in [Transport::Stream, Transport::Datagram] {
+            for change in changes {
+                let mut conditions = Conditions::LOCAL.with_transport(transport);
+                let mut link = under(PacketFault::CLEAR);
+                change(&mut link.state.packet, &mut conditions);
+                for seed in (0..50).map(Seed) {
+                    let expected = link.draw_fate(Nanos(1), &conditions, &mut seed.random());
+                    assert_eq!(link.fate(Nanos(1), &conditions, &mut seed.random()), expected);
+                }
+            }
+        }
     }
 
     #[test]
