@@ -1,5 +1,7 @@
 //! Conversion of generated operations into a recorded history.
 
+use std::sync::LazyLock;
+
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{
@@ -83,8 +85,9 @@ impl Generator {
 /// Converts a generated value. An empty value table is enough, because the id of a small integer
 /// contains the integer.
 fn to_value(value: &Datum) -> Value {
+    static EMPTY: LazyLock<Values> = LazyLock::new(Values::new);
     match value {
-        Datum::Value(id) => Values::new().get(*id),
+        Datum::Value(id) => EMPTY.get(*id),
         Datum::Text(text) => Value::Text(text.clone()),
     }
 }

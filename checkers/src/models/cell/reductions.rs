@@ -67,15 +67,18 @@ pub(crate) fn from_write(
     let first = operations.iter().find(|operation| operation.call == call)?;
     let blind = |operation: &Operation| operation.observes().is_none();
     let text = |value: &Datum| matches!(value, Datum::Text(_)) || *value == Datum::NIL;
-    let appends = operations.iter().any(|o| matches!(o.input, CellInput::Append(_)));
     let allowed = matches!(first.input, CellInput::Write(_))
-        && (!appends || operations.iter().filter_map(Interval::value_written).all(text))
         && operations.iter().all(|other| {
-            other.is_pending() || blind(other) || other.precedes(first) || first.precedes(other)
-        });
+            other.precedes(first) || first.precedes(other) || other.is_pending() || blind(other)
+        })
+        && (!operations.iter().any(|o| matches!(o.input, CellInput::Append(_)))
+            || operations.iter().filter_map(Interval::value_written).all(text));
+    if !allowed {
+        return None;
+    }
     let kept: Vec<Operation> =
         operations.iter().filter(|other| !other.precedes(first)).cloned().collect_vec();
-    let kept = (allowed && kept.len() < operations.len()).then_some(kept);
+    let kept = (kept.len() < operations.len()).then_some(kept);
     // A conflict in which no operation writes a value that was seen would be correct, but
     // misleading.
     kept.filter(|kept| first_from_nowhere(kept).is_none())
