@@ -76,11 +76,15 @@ impl Cli {
     /// If it is not valid, or asks for help or the version.
     pub(crate) fn of_process() -> Result<Cli, clap::Error> {
         // Describing all commands to the parser takes longer than checking a small history.
-        if std::env::args_os().nth(1).is_some_and(|first| first == "check")
-            && let Ok(cli) = Cli::<OnlyCheck>::try_parse()
+        if std::env::args_os().nth(1).is_some_and(|first| first == "check" || first == "bench")
+            && let Ok(cli) = Cli::<CheckCommand>::try_parse()
         {
-            let Cli { command: OnlyCheck::Check(args), store, format, verbose } = cli;
-            return Ok(Cli { command: Command::Check(args), store, format, verbose });
+            let Cli { command, store, format, verbose } = cli;
+            let command = match command {
+                CheckCommand::Check(args) => Command::Check(args),
+                CheckCommand::Bench(args) => Command::Bench(args),
+            };
+            return Ok(Cli { command, store, format, verbose });
         }
         let words = with_maelstrom_words(std::env::args_os().collect_vec())?;
         let matches = groups::with_groups(<Cli>::command()).try_get_matches_from(words);
@@ -88,9 +92,11 @@ impl Cli {
     }
 }
 
+/// Subcommands that run in a new process for each history.
 #[derive(Debug, Subcommand)]
-enum OnlyCheck {
+enum CheckCommand {
     Check(CheckArgs),
+    Bench(BenchArgs),
 }
 
 /// Format of a result.
