@@ -44,7 +44,7 @@ fn a_release_optimises_loops_only_in_hot_crates() {
 }
 
 #[test]
-fn the_hottest_crates_of_a_simulation_keep_most_of_the_code_generator() {
+fn simulations_keep_most_of_the_code_generator() {
     for name in ["tribunal_sim", "tribunal_nodes"] {
         let flags = of_release(name, "2");
         assert!(flags.contains("licm<") && !flags.contains("-disable-"), "{name}");
