@@ -47,7 +47,7 @@ fn a_release_optimises_loops_only_in_hot_crates() {
 fn simulations_keep_most_of_the_code_generator() {
     for name in ["tribunal_sim", "tribunal_nodes"] {
         let flags = of_release(name, "2");
-        assert!(flags.contains("licm<") && !flags.contains("-disable-"), "{name}");
+        assert!(flags.contains("loop-unroll-full") && !flags.contains("-disable-"), "{name}");
     }
     assert_eq!(of_release("crc32fast", "2"), "");
 }
@@ -68,7 +68,9 @@ fn hot_crates_keep_the_placement_of_blocks() {
 
 #[test]
 fn no_pass_follows_the_merging_of_functions() {
-    for flags in [of_release("any", "z"), of_release("any", "2"), added(&["echo"], OF_TESTS)] {
+    let releases = [("any", "z"), ("any", "2"), ("tribunal_sim", "2")];
+    let releases = releases.map(|(name, level)| of_release(name, level));
+    for flags in releases.into_iter().chain([added(&["echo"], OF_TESTS)]) {
         assert!(flags.contains("-Cpasses=") && !flags.contains("mergefunc,"), "{flags}");
     }
 }
