@@ -98,6 +98,30 @@ fn a_compiler_that_refuses_the_passes_gets_none() {
     assert_eq!(added(&["sh", "-c", r#"echo "$@""#, "sh"], OF_TESTS), "");
 }
 
+#[test]
+fn flags_are_tried_again_only_if_they_or_the_compiler_change() {
+    let folder = tempfile::tempdir().unwrap();
+    let (out, toolchains) = (folder.path().display(), folder.path().join("toolchains"));
+    let compiler = toolchains.join("rustc");
+    std::fs::create_dir(toolchains).unwrap();
+    // A file that this process wrote could still be open in a child of another test, and not start.
+    let install = |end: &str| {
+        let script =
+            format!("#!/bin/sh\necho \"$@\"; [ $1 != - ] || {{ echo >>{out}/trials; {end}; }}");
+        let write = ["-c", r#"echo "$0" >"$1" && chmod +x "$1""#, &script];
+        assert!(Command::new("sh").args(write).arg(&compiler).status().unwrap().success());
+    };
+    let build = |level: &str| {
+        let flags = format!("x.rs -C opt-level={level} --out-dir {out}");
+        let has_passes = added(&[compiler.to_str().unwrap()], &flags).contains("-Cpasses=");
+        (has_passes, std::fs::read(folder.path().join("trials")).unwrap().len())
+    };
+    install("true");
+    assert_eq!(["z", "z", "s", "z"].map(build), [(true, 1), (true, 1), (true, 2), (true, 2)]);
+    install("false");
+    assert_eq!(["z", "z"].map(build), [(false, 3), (false, 4)]);
+}
+
 /// The script hides a refusal, so a misspelt flag would only make every build slower.
 #[test]
 fn rust_1_95_accepts_every_list_of_passes() {
