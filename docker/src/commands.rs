@@ -7,14 +7,15 @@ use std::time::Duration;
 use bollard::container::AttachContainerResults;
 use bollard::errors::Error;
 use bollard::exec::StartExecResults;
-use bollard::models::{ContainerCreateBody, ContainerInspectResponse, ExecConfig, HostConfig};
-use bollard::query_parameters::{AttachContainerOptionsBuilder, InspectContainerOptions};
+use bollard::models::{ContainerCreateBody, ExecConfig, HostConfig};
+use bollard::query_parameters::AttachContainerOptionsBuilder;
 use tokio::time::sleep;
 use tribunal_cluster::commands::{CommandHost, NodeCommand};
 use tribunal_cluster::{BoxFuture, End, Ledger, LogCapture, NodeContext, tasks};
 use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::disk_keeper::DISK_KEEPER_COMMAND;
+use crate::engine::queries::Container;
 use crate::engine::{Engine, error_text};
 use crate::equipment::{ROOT, SHARED_FOLDER};
 use crate::image::{DATA, NOBODY};
@@ -64,11 +65,7 @@ struct Job {
 }
 
 impl ContainerCommands {
-    async fn run_inside(
-        &self,
-        node: ContainerInspectResponse,
-        mut job: Job,
-    ) -> Result<i64, String> {
+    async fn run_inside(&self, node: Container, mut job: Job) -> Result<i64, String> {
         let entry = node.config.and_then(|it| it.entrypoint).unwrap_or_default();
         // A container with a disk begins as root, outside its data directory.
         let has_keeper = entry.iter().any(|it| it == DISK_KEEPER_COMMAND);
@@ -96,7 +93,7 @@ impl ContainerCommands {
         code.map_err(|it| error_text(&it))
     }
 
-    async fn run_beside(&self, node: ContainerInspectResponse, job: Job) -> Result<i64, String> {
+    async fn run_beside(&self, node: Container, job: Job) -> Result<i64, String> {
         let config = node.config.unwrap_or_default();
         // Keep the words that mount the disk and attach the tracer. They end with `FOLDER --`.
         let mut entry = config.entrypoint.unwrap_or_default();
@@ -170,9 +167,7 @@ impl CommandHost for ContainerCommands {
     ) -> BoxFuture<'a, Result<End, String>> {
         Box::pin(async move {
             let name = labels::node_name(self.ledger.mark(), context.node);
-            let node =
-                self.engine.docker().inspect_container(&name, None::<InspectContainerOptions>);
-            let node = node.await.map_err(|it| error_text(&it))?;
+            let node = self.engine.container(&name).await.map_err(|it| error_text(&it))?;
             let job = Job {
                 name: format!("{name}-command-{}", self.count.fetch_add(1, Ordering::Relaxed)),
                 words: [vec![command.program.display().to_string()], command.args.clone()].concat(),

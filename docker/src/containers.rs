@@ -9,8 +9,8 @@ use bollard::models::{
     RestartPolicyNameEnum,
 };
 use bollard::query_parameters::{
-    CreateContainerOptionsBuilder, InspectContainerOptions, LogsOptionsBuilder,
-    RemoveContainerOptionsBuilder, StartContainerOptions,
+    CreateContainerOptionsBuilder, LogsOptionsBuilder, RemoveContainerOptionsBuilder,
+    StartContainerOptions,
 };
 use futures_util::StreamExt;
 use tokio::time::{Duration, timeout};
@@ -264,7 +264,7 @@ pub(crate) async fn published(
     (id, client_port): (&str, u16),
 ) -> Result<Published, ClusterError> {
     let failed = |reason: String| ClusterError::Start { node, reason };
-    let answer = engine.docker().inspect_container(id, None::<InspectContainerOptions>).await;
+    let answer = engine.container(id).await;
     let answer = answer
         .map_err(|error| failed(format!("its agent: {}", crate::engine::error_text(&error))))?;
     if let Some(state) = &answer.state

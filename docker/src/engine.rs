@@ -1,11 +1,16 @@
 //! Connection to the Docker engine.
 
+pub(crate) mod queries;
+mod transport;
+
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use bollard::Docker;
 use bollard::errors::Error;
 use tribunal_cluster::ClusterError;
+
+use self::transport::Transport;
 
 /// Oldest supported API version, that of Docker 20.10.
 pub const API_MIN: (usize, usize) = (1, 41);
@@ -25,6 +30,7 @@ const PODMAN_SOCKET: &str = "podman/podman.sock";
 #[derive(Clone, Debug)]
 pub struct Engine {
     docker: Docker,
+    transport: Transport,
     pub(crate) is_podman: bool,
     /// Version of the engine, such as `20.10.24` or `5.8.2 (Podman)`.
     pub version: String,
@@ -52,7 +58,8 @@ impl Engine {
     /// # Errors
     /// As [`Engine::connect`].
     pub async fn connect_to(host: &str) -> Result<Engine, ClusterError> {
-        let docker = dial(host)?;
+        let transport = transport_to(host)?;
+        let docker = client(transport.clone()).map_err(|error| cannot_reach(host, &error))?;
         let docker =
             docker.negotiate_version().await.map_err(|error| cannot_reach(host, &error))?;
         let answer = docker.version().await.map_err(|error| cannot_reach(host, &error))?;
@@ -66,7 +73,7 @@ impl Engine {
             });
         }
         let kernel = answer.kernel_version.unwrap_or_default();
-        Ok(Engine { docker, is_podman, version, api, kernel })
+        Ok(Engine { docker, transport, is_podman, version, api, kernel })
     }
 
     /// Client for requests whose answer begins within [`ANSWER_TIMEOUT`].
@@ -99,10 +106,14 @@ fn usual_host(runtime_folder: Option<&str>, exists: &dyn Fn(&str) -> bool) -> St
     format!("unix://{}", found.as_deref().unwrap_or(DOCKER_SOCKET))
 }
 
-fn dial(host: &str) -> Result<Docker, ClusterError> {
-    let version = bollard::API_DEFAULT_VERSION;
-    let seconds = ANSWER_TIMEOUT.as_secs();
-    let made = if let Some(path) = host.strip_prefix("unix://") {
+fn client(transport: Transport) -> Result<Docker, Error> {
+    let send = move |request| transport.clone().send(request);
+    let (seconds, version) = (ANSWER_TIMEOUT.as_secs(), bollard::API_DEFAULT_VERSION);
+    Docker::connect_with_custom_transport(send, Some("http://localhost"), seconds, version)
+}
+
+fn transport_to(host: &str) -> Result<Transport, ClusterError> {
+    if let Some(path) = host.strip_prefix("unix://") {
         if !std::path::Path::new(path).exists() {
             return Err(ClusterError::Environment {
                 what: format!("no Docker engine: {path} does not exist"),
@@ -111,7 +122,7 @@ fn dial(host: &str) -> Result<Docker, ClusterError> {
                     .into(),
             });
         }
-        Docker::connect_with_unix(path, seconds, version)
+        Ok(Transport::Unix(path.into()))
     } else if let Some(address) = host.strip_prefix("tcp://") {
         let is_local = address == "localhost"
             || address.starts_with("localhost:")
@@ -120,11 +131,10 @@ fn dial(host: &str) -> Result<Docker, ClusterError> {
         if !is_local {
             return Err(not_local(host));
         }
-        Docker::connect_with_http(host, seconds, version)
+        Transport::tcp(address).map_err(|error| cannot_reach(host, &error.into()))
     } else {
-        return Err(not_local(host));
-    };
-    made.map_err(|error| cannot_reach(host, &error))
+        Err(not_local(host))
+    }
 }
 
 fn not_local(host: &str) -> ClusterError {

@@ -3,7 +3,6 @@
 use std::net::Ipv4Addr;
 
 use bollard::models::{Ipam, IpamConfig, NetworkCreateRequest};
-use bollard::query_parameters::ListNetworksOptions;
 use tribunal_cluster::{ClusterError, Ledger, LedgerEntry};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, Seed};
@@ -154,7 +153,7 @@ fn candidates<'a>(run_id: &str, taken: &'a [Block]) -> impl Iterator<Item = Subn
 
 /// Address blocks used by other networks of the engine and by routes of this machine.
 async fn used_blocks(engine: &Engine) -> Result<Vec<Block>, ClusterError> {
-    let networks = engine.bounded(engine.docker().list_networks(None::<ListNetworksOptions>)).await;
+    let networks = engine.networks(None).await;
     let networks = networks.map_err(|error| cannot("list networks", &error))?;
     let configs = networks.into_iter().filter_map(|network| network.ipam?.config).flatten();
     let of_engine = configs.filter_map(|config| Block::parse(&config.subnet?));

@@ -2,6 +2,7 @@
 
 pub use crate::addresses::{addresses, link_ports};
 pub use crate::agent::breaks::callers;
+pub use crate::agent::link_message::{Message, attribute, link};
 pub use crate::agent::namespace::Namespace;
 pub use crate::agent::scope::{ControlConnection, Scope};
 pub use crate::client_proxy::ClientProxy;

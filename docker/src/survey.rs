@@ -48,7 +48,7 @@ pub struct Survey {
 /// If there is no usable engine, or if the container cannot be run.
 pub async fn survey(program: &Path) -> Result<Survey, ClusterError> {
     let engine = Engine::connect().await?;
-    let info = engine.docker().info().await.map_err(|error| cannot("ask the engine", &error))?;
+    let info = engine.info().await.map_err(|error| cannot("ask the engine", &error))?;
     let subnets = network::free_subnets(&engine).await?;
     let image = Image::ensure(&engine, program).await?;
     let me = Controller::this()?;

@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use bollard::query_parameters::{ListContainersOptionsBuilder, ListNetworksOptionsBuilder};
 use tokio::time::{Duration, Instant, sleep};
 use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{CleanReport, ClusterError, Liveness, RunOwner};
@@ -157,12 +156,9 @@ async fn remove_all(engine: &Engine, found: &[Found]) -> Vec<String> {
 
 /// Containers and networks with a label, given as `name` or `name=value`, sorted by name.
 async fn find(engine: &Engine, label: &str) -> Result<Vec<Found>, ClusterError> {
-    let filters = HashMap::from([("label", vec![label])]);
-    let options = ListContainersOptionsBuilder::default().all(true).filters(&filters).build();
-    let containers = engine.bounded(engine.docker().list_containers(Some(options))).await;
+    let containers = engine.containers(label).await;
     let containers = containers.map_err(|error| cannot("list containers", &error))?;
-    let options = ListNetworksOptionsBuilder::default().filters(&filters).build();
-    let networks = engine.bounded(engine.docker().list_networks(Some(options))).await;
+    let networks = engine.networks(Some(label)).await;
     let networks = networks.map_err(|error| cannot("list networks", &error))?;
     let containers = containers.into_iter().map(|one| Found {
         is_network: false,

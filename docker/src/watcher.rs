@@ -6,14 +6,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bollard::errors::Error;
-use bollard::models::ContainerState;
-use bollard::query_parameters::{InspectContainerOptions, WaitContainerOptions};
+use bollard::query_parameters::WaitContainerOptions;
 use futures_util::StreamExt;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tribunal_cluster::End;
 
 use crate::containers;
+use crate::engine::queries::ContainerState;
 use crate::engine::{Engine, error_text};
 
 /// Time limit for the engine to report the reason of a node's end. The engine reports the end
@@ -82,9 +82,8 @@ async fn find_reason(engine: &Engine, id: &str, agent_id: &str) -> Ended {
 }
 
 pub(crate) async fn inspect(engine: &Engine, id: &str) -> Result<ContainerState, String> {
-    let answer = engine.docker().inspect_container(id, None::<InspectContainerOptions>);
     engine
-        .bounded(answer)
+        .container(id)
         .await
         .map(|answer| answer.state.unwrap_or_default())
         .map_err(|error| crate::engine::error_text(&error))

@@ -5,6 +5,7 @@
 
 pub(crate) mod breaks;
 mod cuts;
+pub(crate) mod link_message;
 pub(crate) mod namespace;
 mod netlink;
 mod packets;

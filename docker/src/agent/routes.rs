@@ -1,15 +1,21 @@
 //! Routes and devices of a network namespace, changed over rtnetlink.
 
+use std::ffi::CStr;
+use std::io;
 use std::net::{IpAddr, Ipv4Addr};
 
-use netlink_bindings::rt_link::{self, IfinfoFlags, Ifinfomsg};
 use netlink_bindings::rt_route::{self, Rtmsg};
+use netlink_bindings::utils::find_attr;
 use netlink_socket2::{NetlinkSocket, ReplyError};
 
+use super::link_message::{Message, attribute, link};
 use super::netlink;
 
 /// Protocol number that marks this agent's routes. It is not assigned in `/etc/iproute2/rt_protos`.
 const ROUTE_PROTOCOL: u8 = 84;
+
+/// Attribute of `linux/if_link.h` that says how a device gets its IPv6 address.
+const IFLA_INET6_ADDR_GEN_MODE: u16 = 8;
 
 /// `IN6_ADDR_GEN_MODE_NONE`: the kernel gives a device no IPv6 address.
 const NO_ADDRESSES: u8 = 1;
@@ -86,41 +92,31 @@ impl Routes {
         };
         let table = attributes.get_table().unwrap_or(libc::RT_TABLE_MAIN.into());
         drop(reply);
-        let (device, mtu) = self.device(device).map_err(what)?;
+        let (device, mtu) = self.read_device(device, name_and_mtu).map_err(what)?;
         Ok(Exit { device, mtu, source, table })
-    }
-
-    /// Name and MTU of a device.
-    fn device(&mut self, index: u32) -> Result<(String, u32), ReplyError> {
-        let request = rt_link::Request::new().op_getlink_do(&of_device(index));
-        let mut reply = self.socket.request(&request)?;
-        let (_, attributes) = reply.recv_one()?;
-        let name = attributes.get_ifname()?.to_string_lossy().into_owned();
-        Ok((name, attributes.get_mtu()?))
     }
 
     /// Number of packets that the device dropped because its queue was full.
     pub(super) fn overflowed(&mut self, index: u32) -> Result<u64, String> {
-        let request = rt_link::Request::new().op_getlink_do(&of_device(index));
-        let mut reply = self.socket.request(&request).map_err(netlink::describe)?;
-        let (_, attributes) = reply.recv_one().map_err(netlink::describe)?;
-        let figures = attributes.get_stats64().map_err(netlink::describe)?;
-        Ok(figures.tx_dropped)
+        self.read_device(index, tx_dropped).map_err(netlink::describe)
+    }
+
+    fn read_device<T>(
+        &mut self,
+        index: u32,
+        read: fn(&[u8]) -> Option<T>,
+    ) -> Result<T, ReplyError> {
+        let request = Message::new(libc::RTM_GETLINK, &[link(index, 0)]);
+        let found = read(self.socket.request(&request)?.recv_one()?);
+        found.ok_or_else(|| io::Error::other("the kernel describes the device incompletely").into())
     }
 
     /// Activates a device for packets of up to `mtu` bytes. At most `waiting` packets can wait to
     /// be read. The device gets no IPv6 address.
     pub(super) fn activate(&mut self, index: u32, mtu: u32, waiting: u32) -> Result<(), String> {
-        let mut request = rt_link::Request::new().op_setlink_do(&of_device(index));
-        let addresses = request.encode().nested_af_spec().nested_inet6();
-        addresses.push_addr_gen_mode(NO_ADDRESSES);
         // Ignore the error of a kernel without IPv6.
-        let _ = self.send_request(&request);
-        let up = IfinfoFlags::Up as u32;
-        let header = Ifinfomsg { ifi_flags: up, ifi_change: up, ..of_device(index) };
-        let mut request = rt_link::Request::new().op_setlink_do(&header);
-        request.encode().push_mtu(mtu).push_txqlen(waiting);
-        self.send_request(&request).map_err(netlink::describe)
+        let _ = self.send_request(&without_ipv6(index));
+        self.send_request(&activation(index, mtu, waiting)).map_err(netlink::describe)
     }
 
     /// Routes packets for `peer` into a device. Idempotent.
@@ -169,8 +165,32 @@ impl Routes {
     }
 }
 
-fn of_device(index: u32) -> Ifinfomsg {
-    Ifinfomsg { ifi_index: index as i32, ..Ifinfomsg::default() }
+fn name_and_mtu(attributes: &[u8]) -> Option<(String, u32)> {
+    let name = CStr::from_bytes_until_nul(find_attr(attributes, libc::IFLA_IFNAME)?).ok()?;
+    let mtu = find_attr(attributes, libc::IFLA_MTU)?.first_chunk()?;
+    Some((name.to_string_lossy().into_owned(), u32::from_ne_bytes(*mtu)))
+}
+
+fn tx_dropped(attributes: &[u8]) -> Option<u64> {
+    // It is the eighth number of `struct rtnl_link_stats64`.
+    let (numbers, _) = find_attr(attributes, libc::IFLA_STATS64)?.as_chunks();
+    Some(u64::from_ne_bytes(*numbers.get(7)?))
+}
+
+fn without_ipv6(index: u32) -> Message {
+    let mode = attribute(IFLA_INET6_ADDR_GEN_MODE, &[NO_ADDRESSES]);
+    let nested = |kind, inner: &[u8]| attribute(kind | libc::NLA_F_NESTED as u16, inner);
+    let families = nested(libc::IFLA_AF_SPEC, &nested(libc::AF_INET6 as u16, &mode));
+    Message::new(libc::RTM_SETLINK, &[link(index, 0), families])
+}
+
+fn activation(index: u32, mtu: u32, waiting: u32) -> Message {
+    let parts = [
+        link(index, libc::IFF_UP),
+        attribute(libc::IFLA_MTU, &mtu.to_ne_bytes()),
+        attribute(libc::IFLA_TXQLEN, &waiting.to_ne_bytes()),
+    ];
+    Message::new(libc::RTM_SETLINK, &parts)
 }
 
 /// Header of messages about routes that this agent creates.
@@ -182,5 +202,36 @@ fn route_header() -> Rtmsg {
         rtm_scope: libc::RT_SCOPE_LINK,
         rtm_type: libc::RTN_UNICAST,
         ..Rtmsg::default()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use netlink_bindings::rt_link::{Ifinfomsg, Request, RtnlLinkStats64};
+    use netlink_bindings::traits::NetlinkRequest;
+
+    use super::*;
+
+    #[test]
+    fn requests_have_the_bytes_that_the_library_encodes() {
+        let header = Ifinfomsg { ifi_index: 7, ..Ifinfomsg::default() };
+        let mut expected = Request::new().op_setlink_do(&header);
+        expected.encode().nested_af_spec().nested_inet6().push_addr_gen_mode(NO_ADDRESSES);
+        assert_eq!(without_ipv6(7).payload(), expected.payload());
+        let header = Ifinfomsg { ifi_flags: 1, ifi_change: 1, ..header };
+        let mut expected = Request::new().op_setlink_do(&header);
+        expected.encode().push_mtu(1_400).push_txqlen(99);
+        assert_eq!(activation(7, 1_400, 99).payload(), expected.payload());
+    }
+
+    #[test]
+    fn a_device_is_read_as_the_library_encodes_it() {
+        let figures = RtnlLinkStats64 { tx_dropped: 5, ..RtnlLinkStats64::default() };
+        let mut device = Request::new().op_setlink_do(&Ifinfomsg::default());
+        device.encode().push_ifname(c"eth0").push_mtu(1_400).push_stats64(figures);
+        let attributes = Message::decode_reply(device.payload());
+        assert_eq!(name_and_mtu(attributes), Some(("eth0".into(), 1_400)));
+        assert_eq!(tx_dropped(attributes), Some(5));
+        assert_eq!((name_and_mtu(&attributes[..16]), tx_dropped(&attributes[..40])), (None, None));
     }
 }

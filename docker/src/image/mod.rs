@@ -13,8 +13,7 @@ mod user_image;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use bollard::query_parameters::RemoveImageOptions;
-use bollard::query_parameters::{CreateImageOptionsBuilder, ListImagesOptionsBuilder};
+use bollard::query_parameters::{CreateImageOptionsBuilder, RemoveImageOptions};
 use futures_util::TryStreamExt;
 use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
@@ -69,7 +68,7 @@ impl Image {
             remedy: "please report this".into(),
         })??;
         let name = format!("{REPOSITORY}:{tag}");
-        let is_there = match engine.docker().inspect_image(&name).await {
+        let is_there = match engine.image(&name).await {
             Ok(_) => true,
             Err(error) if status(&error) == Some(404) => false,
             Err(error) => return Err(cannot("look for the node image", &error)),
@@ -178,14 +177,11 @@ async fn import(engine: &Engine, tag: &str, content: Vec<u8>) -> Result<(), Clus
 /// # Errors
 /// If the engine does not list its images.
 pub async fn remove_images(engine: &Engine) -> Result<(Vec<String>, Vec<String>), ClusterError> {
-    let filters = std::collections::HashMap::from([("label", vec![IMAGE_LABEL])]);
-    let options = ListImagesOptionsBuilder::default().filters(&filters).build();
-    let images = engine.docker().list_images(Some(options)).await;
-    let images = images.map_err(|error| cannot("list images", &error))?;
+    let images = engine.images(IMAGE_LABEL).await.map_err(|error| cannot("list images", &error))?;
     let (mut removed, mut left) = (Vec::new(), Vec::new());
     for image in images {
         // If two runs create the same image at the same time, one of the two has no name.
-        let tag = image.repo_tags.iter().find(|tag| *tag != NO_TAG);
+        let tag = image.repo_tags.iter().flatten().find(|tag| *tag != NO_TAG);
         // Podman lists names with the registry that it assumes.
         let short = tag
             .map(|it| it.trim_start_matches("localhost/").trim_start_matches("docker.io/library/"));
@@ -193,7 +189,7 @@ pub async fn remove_images(engine: &Engine) -> Result<(Vec<String>, Vec<String>)
             // A user gave the image another name, so leave it to the user.
             continue;
         }
-        let name = tag.cloned().unwrap_or_else(|| image.id.clone());
+        let Some(name) = tag.cloned().or(image.id) else { continue };
         match engine.docker().remove_image(&name, None::<RemoveImageOptions>, None).await {
             Ok(_) => removed.push(name),
             Err(error) if status(&error) == Some(404) => {}

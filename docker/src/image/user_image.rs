@@ -46,7 +46,7 @@ impl UserImage {
         image: &SystemImage,
     ) -> Result<UserImage, ClusterError> {
         let name = image.name.clone();
-        let found = match engine.bounded(engine.docker().inspect_image(&name)).await {
+        let found = match engine.image(&name).await {
             Ok(found) => found,
             Err(error) if matches!(status(&error), Some(400 | 404)) => return Err(missing(&name)),
             Err(error) => return Err(cannot(&format!("look for the image '{name}'"), &error)),

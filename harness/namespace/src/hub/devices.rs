@@ -1,14 +1,12 @@
-//! Devices and addresses of a network namespace, over rtnetlink. The messages are encoded here,
-//! because the library lacks veth pairs.
+//! Devices and addresses of a network namespace, over rtnetlink.
 
 use std::io;
 use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use netlink_bindings::rt_addr::Ifaddrmsg;
-use netlink_bindings::rt_link::Ifinfomsg;
-use netlink_bindings::traits::{NetlinkRequest, Protocol};
 use netlink_socket2::NetlinkSocket;
+use tribunal_docker::shared::{Message, attribute, link};
 use tribunal_history::NodeId;
 
 use crate::refusal::{Refusal, Step};
@@ -103,7 +101,7 @@ impl Devices {
     }
 
     fn request(&mut self, step: Step, kind: u16, parts: &[Vec<u8>]) -> Result<(), Refusal> {
-        let message = Message { kind, payload: parts.concat() };
+        let message = Message::new(kind, parts);
         let answer = self.0.request(&message).map_err(step.failed())?.recv_ack();
         answer.map_err(|error| {
             let code = error.as_io_error().raw_os_error().unwrap_or(libc::EPROTO);
@@ -127,41 +125,4 @@ fn device_address(index: u32, address: Ipv4Addr, bits: u8) -> Vec<u8> {
         ifa_index: index,
     };
     [header.as_slice(), &attribute(libc::IFA_LOCAL, &address.octets())].concat()
-}
-
-/// Header of a message that sets `flags` on a device.
-fn link(index: u32, flags: i32) -> Vec<u8> {
-    let (ifi_index, ifi_flags) = (index.cast_signed(), flags.cast_unsigned());
-    let header = Ifinfomsg { ifi_index, ifi_flags, ifi_change: ifi_flags, ..Ifinfomsg::default() };
-    header.as_slice().to_vec()
-}
-
-fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
-    let length = 4 + value.len() as u16;
-    let mut bytes = [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), value].concat();
-    bytes.resize(bytes.len().next_multiple_of(4), 0);
-    bytes
-}
-
-struct Message {
-    kind: u16,
-    payload: Vec<u8>,
-}
-
-impl NetlinkRequest for Message {
-    type ReplyType<'a> = ();
-
-    fn protocol(&self) -> Protocol {
-        Protocol::Raw { protonum: libc::NETLINK_ROUTE as u16, request_type: self.kind }
-    }
-
-    fn flags(&self) -> u16 {
-        libc::NLM_F_CREATE as u16
-    }
-
-    fn payload(&self) -> &[u8] {
-        &self.payload
-    }
-
-    fn decode_reply(_: &[u8]) -> Self::ReplyType<'_> {}
 }
