@@ -104,7 +104,7 @@ fn flags_are_tried_again_only_if_they_or_the_compiler_change() {
     let (out, toolchains) = (folder.path().display(), folder.path().join("toolchains"));
     let compiler = toolchains.join("rustc");
     std::fs::create_dir(toolchains).unwrap();
-    // A file that this process wrote could still be open in a child of another test, and not start.
+    // A shell writes the script. If this process did, starting it could fail with "text file busy".
     let install = |end: &str| {
         let script =
             format!("#!/bin/sh\necho \"$@\"; [ $1 != - ] || {{ echo >>{out}/trials; {end}; }}");
