@@ -59,6 +59,7 @@ fn lines(random: &mut Random) -> Vec<Line> {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn agreement_is_linearizability_of_unique_proposals() {
     let mut met: BTreeMap<String, u64> = BTreeMap::new();
     for number in 0..sample(40_000) {

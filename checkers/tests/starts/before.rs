@@ -79,6 +79,7 @@ fn counters_may_begin_with_a_sum() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn queues_may_begin_with_elements() {
     let drained = Object {
         step: |state, function, argument| match function {

@@ -26,6 +26,7 @@ fn roles(nodes: u16) -> Roles {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn every_nemesis_generates_valid_schedules() {
     for nemesis in NEMESES {
         for seed in 0..60 {

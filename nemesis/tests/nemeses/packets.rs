@@ -60,6 +60,7 @@ fn in_bounds(fault: PacketFault) -> bool {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn generated_packet_faults_are_survivable() {
     let mine = NEMESES.iter().filter(|nemesis| nemesis.family == FaultFamily::Packet);
     for nemesis in mine {

@@ -202,6 +202,7 @@ fn format_json_prints_valid_json() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn stop_on_violation_ends_the_load_early() {
     let tribunal = Tribunal::new();
     let mut run = vec!["run", "--nodes", "3", "--concurrency", "9", "--rate", "300"];

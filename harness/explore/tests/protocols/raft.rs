@@ -104,6 +104,7 @@ fn messages_before_the_sync_lead_to_two_leaders() {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn committing_by_count_breaks_safety_from_figure_8() {
     let from =
         |setup: Setup| Setup { start: Start::Figure8, bounds: Start::Figure8.bounds(), ..setup };
@@ -140,6 +141,7 @@ fn walks_without_a_violation_report_their_number() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_search_reports_the_limit_that_stopped_it() {
     let whole = explored(setup("terms=1,crashes=0,timeouts=2"), UNLIMITED);
     assert_eq!(whole.ended, Ended::Exhausted);

@@ -12,6 +12,7 @@ fn trial_under(nemesis: &'static str, seed: u64) -> Trial {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn runs_are_clean_under_each_clock_fault() {
     for nemesis in NEMESES {
         for seed in 0..sample(6) {
@@ -35,6 +36,7 @@ fn runs_are_clean_under_clock_faults_and_crashes() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_strobe_jumps_once_per_period() {
     let mut seen = 0;
     for seed in 0..6 {

@@ -33,6 +33,7 @@ fn count_effective(outcome: &Outcome) -> usize {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn raft_survives_disk_faults_within_its_claim() {
     for nemesis in SURVIVABLE {
         let mut triggered = 0;

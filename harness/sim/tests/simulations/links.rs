@@ -152,6 +152,7 @@ fn only_the_crash_that_occurred_is_reported() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_power_cut_clears_the_page_cache_of_a_killed_node() {
     // The kill leaves unsynced bytes only in some runs.
     let texts = (0..sample(20)).flat_map(|seed| {

@@ -67,6 +67,7 @@ fn replayed_messages_do_no_harm_after_restarts() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn equal_seeds_give_equal_links() {
     for (nemesis, _) in NEMESES {
         let trial = Trial { secs: 20, ..trial_under(nemesis, 3, Transport::Stream) };

@@ -77,6 +77,7 @@ fn runs_with_default_options_pass_every_gate() {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn the_listed_options_find_every_bug() {
     // `list bugs` gives a search with `explore` for this bug.
     let bugs = system().bugs().iter().filter(|bug| bug.name != "paxos.no_persist_promise");
@@ -126,6 +127,7 @@ fn lost_disks_cause_expected_violations_only() {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn other_protocols_serve_the_workload() {
     for (system, nodes) in [("raft", 5), ("multi-paxos", 5), ("multi-raft", 5), ("single", 1)] {
         for seed in 0..4 {

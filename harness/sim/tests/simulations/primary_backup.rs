@@ -77,6 +77,7 @@ fn assert_loses_nothing(system: &'static str) {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn a_view_manager_promotes_only_complete_copies() {
     assert_loses_nothing("primary-backup");
 }

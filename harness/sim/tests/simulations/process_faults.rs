@@ -44,6 +44,7 @@ fn a_rolling_restart_visits_the_nodes_in_turn() {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
 fn crashes_at_syncs_reveal_early_acknowledgements() {
     let found = (0..12).filter(|seed| {
         let outcome = run(&Trial { bug: ACK_BEFORE_FSYNC, ..trial_under("crash-at-sync", *seed) });

@@ -78,6 +78,7 @@ const SMALL: Shape = Shape { operations: 9, clients: 4, crash_every: 4, lie_ever
 const WIDE: Shape = Shape { operations: 11, clients: 6, crash_every: 12, lie_every: 8 };
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn random_logs_agree_with_the_oracle() {
     compare_random("logs", 8_000, (SMALL, None));
     compare_random("wide logs", 8_000, (WIDE, None));

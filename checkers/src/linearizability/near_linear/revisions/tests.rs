@@ -75,6 +75,7 @@ const SMALL: Shape = Shape { operations: 9, clients: 4, crash_every: 4, lie_ever
 const WIDE: Shape = Shape { operations: 11, clients: 6, crash_every: 12, lie_every: 8 };
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn random_revisions_agree_with_the_oracle() {
     compare_random("revisions", 10_000, (SMALL, 3));
     compare_random("wide revisions", 10_000, (WIDE, 20));

@@ -103,6 +103,7 @@ const SMALL: Shape = Shape { operations: 9, clients: 4, crash_every: 4, lie_ever
 const WIDE: Shape = Shape { operations: 11, clients: 6, crash_every: 20, lie_every: 5 };
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn random_maps_agree_with_the_oracle() {
     assert!(compare_random("maps", 15_000, SMALL) <= 8);
     assert!(compare_random("wide maps", 5_000, WIDE) <= 8);

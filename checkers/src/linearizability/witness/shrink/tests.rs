@@ -71,6 +71,7 @@ fn each(name: &str, count: u64, mut test: impl FnMut(&mut Random, &History, Vec<
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_normal_form_keeps_every_verdict() {
     let (mut dropped, mut bounded, mut possible) = (0, 0, 0);
     each("normal", sample(40_000), |_, history, operations| {
@@ -90,6 +91,7 @@ fn the_normal_form_keeps_every_verdict() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn reductions_keep_a_possible_history_possible() {
     let mut reduced = 0;
     each("reductions", sample(30_000), |random, history, operations| {

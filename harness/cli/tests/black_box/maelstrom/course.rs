@@ -80,6 +80,7 @@ fn waiting_for_a_peer_is_not_totally_available() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn the_run_waits_for_values_that_no_node_shows_yet() {
     if has_program("python3") {
         attempt("3a", "slow", "--time-limit 0.5 --rate 200").exits(0);

@@ -60,6 +60,7 @@ fn a_server_that_goes_into_the_background_gets_a_hint() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn locks_that_are_held_in_the_end_leave_a_run_valid() {
     // Each lock is a folder. The client never answers false to an acquire, and its fifth release
     // is lost.

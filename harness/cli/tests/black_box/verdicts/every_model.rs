@@ -74,9 +74,11 @@ macro_rules! families {
 
 families! {
     registers_get_the_right_verdicts: cases::registers,
+    #[ignore = "slow; .ci/slow-tests runs it"]
     weaker_stores_get_the_right_verdicts: cases::weaker,
     #[ignore = "slow; .ci/slow-tests runs it"]
     linearizable_objects_get_the_right_verdicts: cases::linearizable,
+    #[ignore = "slow; .ci/slow-tests runs it"]
     accounted_objects_get_the_right_verdicts: cases::accounted,
     #[ignore = "slow; .ci/slow-tests runs it"]
     transactions_get_the_right_verdicts: cases::transactions,

@@ -200,6 +200,7 @@ fn run(flaw: &str, recovery_limit: &str) -> Ended {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn a_live_log_with_late_and_short_polls_is_valid() {
     if has_program("python3") {
         run("none", "30s").exits(0);

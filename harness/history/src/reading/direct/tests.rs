@@ -215,6 +215,7 @@ fn the_direct_reader_agrees_on_many_files() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn reading_ahead_gives_the_same_with_any_number_of_threads() {
     for (layout, round) in LAYOUTS.into_iter().flat_map(|it| (0..40).map(move |round| (it, round)))
     {
@@ -247,6 +248,7 @@ fn reading_ahead_gives_the_same_with_any_number_of_threads() {
 }
 
 #[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
 fn other_threads_parse_whole_blocks_of_transactions() {
     let line = |number: u64| {
         let (process, key, value) =
