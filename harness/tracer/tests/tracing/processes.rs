@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::Command;
 
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::Pid;
 use tribunal_tracer::{Clock, FAILURE_EXIT, Needs, TRACER_NAME, probe};
 
@@ -72,6 +72,8 @@ fn a_pause_lasts_through_jumps_and_holds() {
 
 #[test]
 fn an_ignored_signal_causes_no_eintr() {
+    // The process inherits the mask, and `perf record` blocks this signal.
+    SigSet::from(Signal::SIGWINCH).thread_unblock().unwrap();
     let Some(node) = Node::new(ALL) else { return };
     let mut process = node.start();
     process.begin("await-input -1");
