@@ -1,5 +1,7 @@
 //! Properties of every page: it is offline, bounded and accessible.
 
+use std::sync::LazyLock;
+
 use tribunal_history::{
     FaultRecord, Finding, Injection, LogExcerpt, NodeEvent, NodeId, Record, Setting, Trial,
     WitnessStep,
@@ -9,7 +11,7 @@ use tribunal_reports::{render_html, summary_markdown, terminal};
 use crate::markup;
 use crate::synthetic;
 
-fn pages() -> Vec<String> {
+static PAGES: LazyLock<Vec<String>> = LazyLock::new(|| {
     let runs = [
         synthetic::valid(20, 200),
         synthetic::invalid(20, 200),
@@ -19,7 +21,7 @@ fn pages() -> Vec<String> {
         largest_run(),
     ];
     runs.iter().map(|(trial, record)| render_html(trial, record)).collect()
-}
+});
 
 /// A run with the largest possible number of everything.
 fn largest_run() -> (Trial, Record) {
@@ -72,9 +74,9 @@ fn crowded(mut finding: Finding) -> Finding {
 
 #[test]
 fn a_page_loads_nothing_else() {
-    for page in pages() {
+    for page in PAGES.iter() {
         assert!(!page.contains("http://") && !page.contains("https://"));
-        for tag in markup::tags(&page) {
+        for tag in markup::tags(page) {
             for (name, value) in &tag.attributes {
                 assert!(name != "src" && name != "style" && !name.starts_with("on"), "{name}");
                 assert!(name != "href" || value.starts_with('#'), "{value}");
@@ -127,8 +129,8 @@ fn a_history_without_a_run_has_no_seed_and_no_folder() {
 
 #[test]
 fn every_drawing_has_a_title_and_a_description() {
-    for page in pages() {
-        for tag in markup::tags(&page).iter().filter(|tag| tag.name == "svg") {
+    for page in PAGES.iter() {
+        for tag in markup::tags(page).iter().filter(|tag| tag.name == "svg") {
             let drawing = &page[tag.at..tag.at + page[tag.at..].find("</svg>").unwrap()];
             let title = drawing.find("<title id=").expect("a title");
             let description = drawing.find("<desc id=").expect("a description");
@@ -140,8 +142,8 @@ fn every_drawing_has_a_title_and_a_description() {
 
 #[test]
 fn heading_levels_are_complete_and_ids_are_unique() {
-    for page in pages() {
-        let tags = markup::tags(&page);
+    for page in PAGES.iter() {
+        let tags = markup::tags(page);
         let headings: Vec<&str> = tags
             .iter()
             .map(|tag| tag.name.as_str())
@@ -185,7 +187,7 @@ fn a_page_is_complete_without_its_script() {
 
 #[test]
 fn the_script_is_small_and_safe() {
-    let page = &pages()[0];
+    let page = &PAGES[0];
     let script = &page[page.find("<script>").unwrap()..page.rfind("</script>").unwrap()];
     assert!(script.len() <= 48_000, "{}", script.len());
     for banned in ["innerHTML", "outerHTML", "insertAdjacent", "document.write", "eval(", "fetch("]
@@ -223,8 +225,8 @@ fn operations_outside_the_order_have_their_own_text() {
 
 #[test]
 fn every_link_leads_to_a_section_of_the_page() {
-    for page in pages() {
-        let tags = markup::tags(&page);
+    for page in PAGES.iter() {
+        let tags = markup::tags(page);
         let values =
             |name| tags.iter().flat_map(|tag| &tag.attributes).filter(move |it| it.0 == name);
         assert!(values("href").count() >= 6);

@@ -1,13 +1,27 @@
 //! Runs the program with its own store.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use nix::sys::signal::{SigHandler, Signal, signal};
 
 pub(crate) use crate::ended::Ended;
+
+/// `PATH` with Python's own folder first, if it lacks that folder. `python3` is then the script of
+/// a version manager, which takes longer to start than Python does.
+static PATH_WITH_PYTHON: LazyLock<Option<OsString>> = LazyLock::new(|| {
+    let asked = Command::new("python3").args(["-c", "import sys; print(sys.executable)"]).output();
+    let python = String::from_utf8(asked.ok()?.stdout).ok()?;
+    let folder = Path::new(python.trim_end()).parent()?.to_owned();
+    let others: Vec<_> = std::env::split_paths(&std::env::var_os("PATH")?).collect();
+    if others.contains(&folder) {
+        return None;
+    }
+    std::env::join_paths([folder].into_iter().chain(others)).ok()
+});
 
 /// The program with its own store.
 pub(crate) struct Tribunal {
@@ -32,6 +46,9 @@ impl Tribunal {
     pub(crate) fn command(&self, args: &[&str]) -> Command {
         let mut command = Command::new(program());
         command.args(args).arg("--store").arg(self.store()).env("NO_COLOR", "1");
+        if let Some(path) = &*PATH_WITH_PYTHON {
+            command.env("PATH", path);
+        }
         // Remove the variables of GitHub Actions, in which the tests themselves may run.
         command.env_remove("GITHUB_ACTIONS").env_remove("GITHUB_STEP_SUMMARY");
         // A shell starts background jobs with SIGINT ignored, and the program respects that. Tests
