@@ -79,8 +79,14 @@ impl Trial {
 
     /// Violations of the run: first those that the claim does not allow, then the expected ones.
     pub fn violations(&self) -> impl Iterator<Item = &Finding> {
-        let unexpected = self.findings.iter().filter(|it| it.verdict == Verdict::Invalid);
-        unexpected.chain(self.expected.iter().map(|it| &it.finding))
+        self.forbidden_violations().chain(self.expected.iter().map(|it| &it.finding))
+    }
+
+    /// Violations that the claim does not allow. A run that has one is *unknown* if something
+    /// other than the system may have caused it, and never *valid*.
+    #[doc(hidden)]
+    pub fn forbidden_violations(&self) -> impl Iterator<Item = &Finding> {
+        self.findings.iter().filter(|it| it.verdict == Verdict::Invalid)
     }
 }
 
