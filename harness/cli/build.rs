@@ -1,26 +1,16 @@
-//! Lists the pages of the manual, so that the program embeds every Markdown file of `docs`, and
-//! sets flags of the linker.
+//! Lists the pages of the manual, so that the program embeds every Markdown file of `docs`.
 //!
 //! `docs` in this folder is a link to that of the repository. `cargo package` packs only files
 //! below the crate's folder, and follows the link.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::{env, fs, io};
 
 /// Largest depth of folders in `docs`. It ends a cycle of links.
 const DEPTH_MAX: usize = 4;
 
-/// Flags of the linker that make the program smaller: one copy of equal functions, whose addresses
-/// Rust does not promise to differ, and a compact table of relocations.
-const SHRINKING_FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
-
-/// Program that succeeds only if relocations and unwinding work.
-const PROBE: &str = "fn main() { assert!(std::panic::catch_unwind(|| panic!()).is_err()) }";
-
 fn main() -> Result<(), String> {
     println!("cargo::rerun-if-changed=docs");
-    shrink_release();
     let mut pages = Vec::new();
     collect(Path::new("docs"), 0, &mut pages).map_err(|error| {
         format!("cannot read harness/cli/docs: {error}; it must be a symbolic link to ../../docs")
@@ -35,31 +25,6 @@ fn main() -> Result<(), String> {
     let output = PathBuf::from(env::var_os("OUT_DIR").ok_or("cargo has not set OUT_DIR")?);
     fs::write(output.join("pages.rs"), list)
         .map_err(|error| format!("cannot write to {}: {error}", output.display()))
-}
-
-/// Sets those of [`SHRINKING_FLAGS`] that this machine's linker and loader support.
-fn shrink_release() {
-    let is_native = env::var_os("HOST") == env::var_os("TARGET");
-    if is_native && env::var("PROFILE").is_ok_and(|profile| profile == "release") {
-        for flag in SHRINKING_FLAGS.into_iter().filter(|flag| probe(flag).is_some()) {
-            println!("cargo::rustc-link-arg-bins={flag}");
-        }
-    }
-}
-
-/// Links [`PROBE`] with a flag, and runs it. Returns `None` if anything fails.
-fn probe(flag: &str) -> Option<()> {
-    let run = |command: &mut Command| command.output().ok()?.status.success().then_some(());
-    let program = Path::new(&env::var_os("OUT_DIR")?).join("probe");
-    let source = program.with_extension("rs");
-    fs::write(&source, PROBE).ok()?;
-    let mut rustc = Command::new(env::var_os("RUSTC")?);
-    rustc.arg(&source).arg("-o").arg(&program).arg("-Cstrip=debuginfo");
-    rustc.args(env::var("CARGO_ENCODED_RUSTFLAGS").ok()?.split_terminator('\x1f'));
-    rustc.args(env::var("RUSTC_LINKER").map(|linker| format!("-Clinker={linker}")));
-    // Some linkers only warn of an unknown flag.
-    run(rustc.arg(format!("-Clink-args=-Wl,--fatal-warnings {flag}")))?;
-    run(&mut Command::new(program))
 }
 
 /// Adds the Markdown files below `folder`. Skips hidden ones, such as the lock files of editors.
