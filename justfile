@@ -46,11 +46,9 @@ shrinks time="1s":
 example:
     .ci/example
 
-# Compare the public items with those of a release (needs `cargo install cargo-semver-checks`).
-semver release="1859f758":
-    cargo semver-checks --workspace --exclude tribunal-runner --exclude tribunal-allocator --exclude tribunal-sampling \
-        --exclude tribunal-tracer --exclude tribunal-disk --exclude tribunal-namespace --exclude tribunal-remote \
-        --baseline-rev {{release}} --release-type patch
+# Compare the public items with those of a release, by default 52508ade (needs `cargo install cargo-semver-checks`).
+semver *release:
+    .ci/semver {{release}}
 
 # Check the workflows against the schema of GitHub Actions (needs `cargo install action-validator`).
 workflows:

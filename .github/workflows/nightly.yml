@@ -263,6 +263,17 @@ jobs:
           fetch-depth: 0
       - run: .ci/example
 
+  semver:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+          # A shallow clone lacks the commit of the release.
+          fetch-depth: 0
+      - run: .ci/semver --install
+
   course:
     runs-on: ubuntu-latest
     timeout-minutes: 60
