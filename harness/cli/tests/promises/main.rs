@@ -12,3 +12,4 @@ mod release;
 mod stored;
 mod support;
 mod surface;
+mod third_release;

@@ -7,6 +7,8 @@ use crate::support::fixtures;
 /// Release with a folder in `fixtures`, and the names of the runs in its store.
 pub(crate) struct Release {
     pub(crate) folder: &'static str,
+    /// Version that its program wrote into its files.
+    pub(crate) version: &'static str,
     /// Valid run of registers with faults, on the process cluster.
     pub(crate) process: &'static str,
     /// Flags that the plan of `process` needs to find its system.
@@ -30,6 +32,7 @@ pub(crate) struct Release {
 /// Commit b96bb9f.
 const FIRST: Release = Release {
     folder: "first-release",
+    version: "0.1.0",
     process: "2026-12-19T22-22-43Z-3",
     process_flags: &[],
     docker: Some("2026-12-19T22-23-07Z-5"),
@@ -45,6 +48,7 @@ const FIRST: Release = Release {
 /// machine. `toy` is the folder of `tribunal new system`.
 pub(crate) const SECOND: Release = Release {
     folder: "second-release",
+    version: "0.1.0",
     process: "2026-12-27T07-47-57Z-302",
     process_flags: &["--system", "./toy"],
     docker: None,
@@ -56,7 +60,24 @@ pub(crate) const SECOND: Release = Release {
     explored: "atomicity",
 };
 
-pub(crate) const RELEASES: [Release; 2] = [FIRST, SECOND];
+/// Commit 52508ade. Its store lacks the same as that of [`SECOND`], and the messages of `stale`.
+/// `toy` also has the own fault of `process`. `simulated` has a compressed history, and `broken` is
+/// the finding of a hunt.
+pub(crate) const THIRD: Release = Release {
+    folder: "third-release",
+    version: "0.1.2",
+    process: "2027-01-01T08-26-52Z-402",
+    process_flags: &["--system", "./toy"],
+    docker: None,
+    simulated: "2027-01-01T08-26-52Z-401",
+    long: "2027-01-01T08-26-50Z-246",
+    stale: "2027-01-01T08-26-50Z-246",
+    broken: Some("2027-01-01T08-26-52Z-19825484"),
+    shrunk: "2027-01-01T08-26-52Z-12511380601745570881",
+    explored: "election safety",
+};
+
+pub(crate) const RELEASES: [Release; 3] = [FIRST, SECOND, THIRD];
 
 impl Release {
     /// Path of one of the release's files.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 use tribunal_history::{Bundle, Digest};
 
-use crate::release::{RELEASES, SECOND};
+use crate::release::{RELEASES, Release, SECOND, THIRD};
 use crate::support::{Ended, Place};
 
 fn json(path: &Path) -> Value {
@@ -68,7 +68,7 @@ fn stored_simulations_are_reproduced_or_explained() {
             let ended = place.call(&["replay", run]);
             match ended.code {
                 Some(0) => drop(ended.prints("the same bytes")),
-                _ => tells_of_another_version(ended),
+                _ => tells_of_another_version(release, ended),
             }
         }
         // Change a digest, as if this version simulated the run differently from its start.
@@ -77,13 +77,13 @@ fn stored_simulations_are_reproduced_or_explained() {
         let trace = bundle.trace.as_mut().expect("a trace");
         trace.steps[0].digest = Digest(7);
         std::fs::write(&path, serde_json::to_vec(&bundle.sealed()).unwrap()).unwrap();
-        tells_of_another_version(place.call(&["replay", release.long]));
+        tells_of_another_version(release, place.call(&["replay", release.long]));
     }
 }
 
 #[track_caller]
-fn tells_of_another_version(ended: Ended) {
-    let ended = ended.exits(2).prints("was not reproduced: tribunal 0.1.0");
+fn tells_of_another_version(release: &Release, ended: Ended) {
+    let ended = ended.exits(2).prints(&format!("was not reproduced: tribunal {}", release.version));
     ended.prints("another version may simulate a plan differently").prints("remains valid");
 }
 
@@ -161,7 +161,9 @@ fn the_server_and_client_of_a_stored_folder_still_run() {
     let python = python.map_err(|error| format!("python3 does not start: {error}"));
     if crate::prerequisites::is_met("TRIBUNAL_REQUIRE_PROGRAMS", python) {
         let run = "run --system ./toy --nodes 2 --concurrency 2 --nemesis none --time-limit 2s";
-        Place::of(&SECOND).call(&run.split(' ').collect::<Vec<_>>()).exits(0);
+        for release in [&SECOND, &THIRD] {
+            Place::of(release).call(&run.split(' ').collect::<Vec<_>>()).exits(0);
+        }
     }
 }
 
