@@ -26,6 +26,11 @@ nightly *flags:
 oracles *flags:
     .ci/oracles {{flags}}
 
+# Test the exit codes on a server with defects; for flags see `.ci/matrix/main.py --help`.
+matrix *flags:
+    cargo build --release --locked
+    .ci/matrix/main.py target/release/tribunal {{flags}}
+
 # Compare the direct reader of histories with the general one on many mutated files.
 readers:
     cargo test -p tribunal-history --lib --release --locked -- --ignored the_direct_reader_agrees_on_many_files

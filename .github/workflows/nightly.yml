@@ -263,6 +263,26 @@ jobs:
           fetch-depth: 0
       - run: .ci/example
 
+  verdicts:
+    name: the matrix of verdicts
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - run: exec .ci/nightly --matrix --night "$NIGHT"
+      - uses: actions/upload-artifact@v7
+        if: ${{ failure() }}
+        with:
+          name: verdicts
+          path: |
+            store/matrix/
+            !store/matrix/**/latest
+            !store/matrix/**/latest/**
+          retention-days: 30
+          if-no-files-found: ignore
+
   semver:
     runs-on: ubuntu-latest
     timeout-minutes: 60

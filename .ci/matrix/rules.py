@@ -1,0 +1,88 @@
+"""Exit codes that a cell may end with."""
+
+from dataclasses import dataclass, replace
+from enum import Enum
+
+from cells import Cell, Claim, Command, Defect, Disturbance, Timing
+from record import Run
+
+VALID, INVALID, UNKNOWN = 0, 1, 2
+# A run and two repetitions.
+RUNS_MAX = 3
+
+
+class Rule(Enum):
+    MISSED = "a forbidden defect never ends with 0"
+    ACCUSED = "a server that keeps its claim never ends with 1"
+    HIDDEN = "an added allowed defect never turns a failure into a pass"
+    # Without the next two, a program that always says *unknown* would pass.
+    EXCUSED = "a forbidden defect that no disturbance explains ends with 1"
+    DOUBTED = "an undisturbed server that keeps its claim ends with 0"
+    UNFINISHED = "a command ends in time, with 0, 1 or 2, after at most two repetitions"
+    UNTESTED = "the servers confirm the defect and the disturbance"
+
+
+@dataclass(frozen=True)
+class Outcome:
+    # `None` if the command did not end in time.
+    code: int | None
+    runs: list[Run]
+
+
+def is_confirmed(cell: Cell, runs: list[Run]) -> bool:
+    """Whether one run had all that the cell is about."""
+    disturbances = {cell.disturbance} - {Disturbance.NONE}
+    return any(run.has(*cell.defects, *disturbances) for run in runs)
+
+
+def was_cut_short(cell: Cell, outcome: Outcome) -> bool:
+    """Whether a command that ends the load at a violation did so before the rest could happen."""
+    return (
+        cell.command in (Command.HUNT, Command.REGRESSION)
+        and outcome.code == INVALID
+        and any(run.has(cell.defect) for run in outcome.runs)
+        and not is_confirmed(cell, outcome.runs)
+    )
+
+
+def is_inexcusable(cell: Cell, runs: list[Run]) -> bool:
+    if cell.disturbance is Disturbance.NONE or cell.timing is Timing.ONCE:
+        return True
+    # Stalls and wrong clocks create no values. Outside its claim, a system may do anything.
+    invents = cell.defect in (Defect.INVENTION_SAME_KEY, Defect.INVENTION_OTHER_KEY)
+    if invents and cell.disturbance is not Disturbance.UNCOVERED:
+        return True
+    # These violate the claim only by lasting to the end, which follows every disturbance.
+    if cell.defect is Defect.NO_RECOVERY:
+        return False
+    if cell.defect is Defect.STALE_REPLICA and cell.claim is Claim.ALLOWS_STALE:
+        return False
+    return any(run.showed_early(cell.defect) for run in runs)
+
+
+def broken_alone(cell: Cell, outcome: Outcome) -> Rule | None:
+    """The first rule that a cell breaks, whatever the other cells do."""
+    code, runs = outcome.code, outcome.runs
+    if code not in (VALID, INVALID, UNKNOWN):
+        return Rule.UNFINISHED
+    if cell.command is Command.RUN and len(runs) > RUNS_MAX:
+        return Rule.UNFINISHED
+    has_violation = cell.is_forbidden and any(run.has(cell.defect) for run in runs)
+    if has_violation and code == VALID:
+        return Rule.MISSED
+    if not cell.is_forbidden and code == INVALID:
+        return Rule.ACCUSED
+    if not is_confirmed(cell, runs) and not was_cut_short(cell, outcome):
+        return Rule.UNTESTED
+    if code == UNKNOWN and has_violation and is_inexcusable(cell, runs):
+        return Rule.EXCUSED
+    if code == UNKNOWN and cell.disturbance is Disturbance.NONE:
+        return Rule.DOUBTED
+    return None
+
+
+def broken(cell: Cell, outcomes: dict[Cell, Outcome]) -> list[Rule]:
+    rule = broken_alone(cell, outcomes[cell])
+    if rule is Rule.MISSED and outcomes[replace(cell, adds_allowed=False)].code != VALID:
+        return [rule, Rule.HIDDEN]
+    return [rule] if rule else []
