@@ -1,29 +1,22 @@
 //! Summary of a run: counts, gates and health.
 
 mod fault_gates;
+mod gate;
 mod live_gates;
 
 use tribunal_cluster::launching::Loss;
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
-    Check, ExitRecord, FaultProfile, Function, Nanos, NodeId, Outcome, PhaseSpan,
+    Check, ExitRecord, FaultProfile, Function, GateKind, Nanos, NodeId, Outcome, PhaseSpan,
 };
 
 use super::Run;
 use fault_gates::healing_gate;
-use live_gates::WAITING_REMEDIES;
+use gate::{Gate, Remedy};
 
 /// Limit of recorded notes. Further notes are only counted.
 pub(super) const NOTES_MAX: u64 = 200_000;
-
-const RAISE_TIME_LIMIT: &str = "raise --time-limit";
-const RAISE_TIME_LIMIT_OR_RATE: &str = "raise --time-limit or --rate";
-const RAISE_RATE_OR_TIME_LIMIT: &str = "raise --rate or --time-limit";
-const RAISE_RECOVERY_LIMIT: &str = "raise --recovery-limit";
-/// Remedies that do not apply to a scripted load.
-const LOAD_REMEDIES: [&str; 3] =
-    [RAISE_TIME_LIMIT, RAISE_TIME_LIMIT_OR_RATE, RAISE_RATE_OR_TIME_LIMIT];
 
 /// Numbers of operations, late replies and notes in a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -145,50 +138,44 @@ impl RunSummary {
             self.exits.push(ExitRecord { node: *node, time: *time, asked: false, status });
         }
     }
-
-    /// Adds the [obstacles](tribunal_cluster::Cluster::obstacles) of a cluster. They explain why a
-    /// gate or the set-up failed, so their remedy replaces the advice to run longer.
-    pub(crate) fn explain_by(&mut self, obstacles: Vec<Check>) {
-        if let Some(Check { remedy, .. }) = obstacles.first() {
-            let asks_for_more = |gate: &Check| {
-                let mut advice =
-                    LOAD_REMEDIES.iter().chain(&WAITING_REMEDIES).chain([&RAISE_RECOVERY_LIMIT]);
-                gate.passed == Some(false) && advice.any(|it| gate.remedy.starts_with(it))
-            };
-            for gate in self.gates.iter_mut().filter(|gate| asks_for_more(gate)) {
-                gate.remedy.clone_from(remedy);
-            }
-            if let Some(error) = &mut self.harness_error {
-                error.push_str(&format!("; {remedy}"));
-            }
-        }
-        self.health.extend(obstacles);
-    }
 }
 
 impl Run {
-    /// Summary of the run; preliminary before its end.
-    pub fn summary(&self) -> RunSummary {
-        let entries = self.faults.entries();
+    /// Adds the [obstacles](tribunal_cluster::Cluster::obstacles) of a cluster. They explain why a
+    /// gate or the set-up failed, so their remedy replaces the advice to run longer.
+    pub(crate) fn explain_by(&self, obstacles: Vec<Check>, summary: &mut RunSummary) {
+        if let Some(obstacle) = obstacles.first() {
+            summary.gates = self.gate_checks(Some(obstacle));
+            if let Some(error) = &mut summary.harness_error {
+                error.push_str(&format!("; {}", obstacle.remedy));
+            }
+        }
+        summary.health.extend(obstacles);
+    }
+
+    fn gate_checks(&self, obstacle: Option<&Check>) -> Vec<Check> {
+        let is_scripted = self.threads.is_scripted();
         let mut gates = vec![self.functions_gate()];
         for name in self.faults.names() {
             gates.extend(self.family_gates(self.live.as_deref(), name));
         }
-        gates.push_all(self.live.as_ref().and_then(|live| self.failover_gate(live)));
-        let mut health = self.health();
-        health.push_all(self.live.iter().flat_map(|live| self.exercise_rows(live)));
-        if self.threads.is_scripted() {
-            let of_load = gates.iter_mut().filter(|it| LOAD_REMEDIES.contains(&it.remedy.as_str()));
-            of_load.for_each(|gate| gate.remedy.clear());
-        }
-        gates.push_all(healing_gate(entries));
-        if !self.threads.is_scripted() {
+        gates.extend(self.live.as_ref().and_then(|live| self.failover_gate(live)));
+        gates.extend(healing_gate(self.faults.entries()));
+        if !is_scripted {
             gates.push(self.recovery_gate());
             gates.push(self.final_reads_gate());
         }
+        gates.into_iter().map(|gate| gate.into_check(is_scripted, obstacle)).collect()
+    }
+
+    /// Summary of the run; preliminary before its end.
+    pub fn summary(&self) -> RunSummary {
+        let entries = self.faults.entries();
+        let mut health = self.health();
+        health.push_all(self.live.iter().flat_map(|live| self.exercise_rows(live)));
         RunSummary {
             phases: self.phases.spans.clone(),
-            gates,
+            gates: self.gate_checks(None),
             health,
             exits: self.exits.clone(),
             counts: self.counts.clone(),
@@ -199,7 +186,7 @@ impl Run {
         }
     }
 
-    fn functions_gate(&self) -> Check {
+    fn functions_gate(&self) -> Gate {
         let count = |function: &Function| self.gates.succeeded.get(function).copied().unwrap_or(0);
         let figures = self
             .gates
@@ -207,19 +194,10 @@ impl Run {
             .iter()
             .map(|function| format!("{function} {}", count(function)))
             .collect_vec();
-        Check {
-            name: "ok of every kind".into(),
-            passed: Some(self.gates.lacking().is_none()),
-            figure: figures.join(", "),
-            remedy: match self.live.is_some()
-                && self.counts.ok == 0
-                && self.counts.fail + self.counts.info >= 10
-            {
-                true => live_gates::READ_LOGS.into(),
-                false => RAISE_TIME_LIMIT_OR_RATE.into(),
-            },
-            shared: true,
-        }
+        let never_served =
+            self.live.is_some() && self.counts.ok == 0 && self.counts.fail + self.counts.info >= 10;
+        let remedy = if never_served { Remedy::ReadLogs } else { Remedy::RaiseTimeLimitOrRate };
+        Gate::new(GateKind::Successes, self.gates.lacking().is_none(), figures.join(", "), remedy)
     }
 
     /// Serving nodes without an `ok` since the last heal, except those that left permanently, and
@@ -243,7 +221,7 @@ impl Run {
         if was_waited_for { self.silent_nodes().collect_vec() } else { Vec::new() }
     }
 
-    fn recovery_gate(&self) -> Check {
+    fn recovery_gate(&self) -> Gate {
         let recovered = &self.phases.recovered;
         let missing = self.silent_nodes().map(|node| node.to_string()).collect_vec();
         let victims = self.faults.disk_victims.iter().map(NodeId::to_string).collect_vec();
@@ -264,41 +242,38 @@ impl Run {
             .live
             .as_ref()
             .is_some_and(|live| !live.roles.had_leader && !live.fitting.is_own_system);
-        let or_roles = match lacks_roles && !recovered.is_empty() {
-            true => "; if only the leader serves, let the client tell roles",
-            false => "",
-        };
-        Check {
-            name: Check::RECOVERY.into(),
-            passed: Some(missing.is_empty() && healed.is_some()),
-            figure,
-            remedy: self.recovery_remedy(or_roles),
-            shared: false,
-        }
+        let hint = (lacks_roles && !recovered.is_empty())
+            .then_some("if only the leader serves, let the client tell roles");
+        self.gate_after_heal(GateKind::Recovery, missing.is_empty(), figure, hint)
     }
 
-    fn recovery_remedy(&self, more: &str) -> String {
+    /// Gate that the system must pass within the recovery limit.
+    fn gate_after_heal(
+        &self,
+        kind: GateKind,
+        passed: bool,
+        figure: String,
+        hint: Option<&str>,
+    ) -> Gate {
+        let passed = passed && self.phases.healed_at.is_some();
         match self.faults.disk_victims.first() {
-            Some(node) => format!("{node} refuses its disk, which it may; raise --nodes"),
-            None => format!("{RAISE_RECOVERY_LIMIT}{more}"),
+            Some(node) => {
+                let advice = format!("{node} refuses its disk, which it may; raise --nodes");
+                Gate::new(kind, passed, figure, Remedy::Specific(advice))
+            }
+            None => Gate::new(kind, passed, figure, Remedy::RaiseRecoveryLimit).with_hint(hint),
         }
     }
 
-    fn final_reads_gate(&self) -> Check {
+    fn final_reads_gate(&self) -> Gate {
         let left = self.phases.unread.len() + self.phases.reading.len();
         let read = self.phases.keys_read;
         let mut unread = self.phases.unread.iter().chain(&self.phases.reading);
-        let or_lost = match unread.any(|read| read.function == Function::Poll) {
-            true => "; if the polls were answered, acknowledged messages are late or lost",
-            false => "",
-        };
-        Check {
-            name: Check::FINAL_READS.into(),
-            passed: Some(left == 0 && self.phases.healed_at.is_some()),
-            figure: format!("{read} / {}", read + left as u64),
-            remedy: self.recovery_remedy(or_lost),
-            shared: false,
-        }
+        let hint = unread
+            .any(|read| read.function == Function::Poll)
+            .then_some("if the polls were answered, acknowledged messages are late or lost");
+        let figure = format!("{read} / {}", read + left as u64);
+        self.gate_after_heal(GateKind::FinalReads, left == 0, figure, hint)
     }
 
     fn health(&self) -> Vec<Check> {

@@ -1,16 +1,16 @@
 //! Gates of the faults of any run: they had an effect, met operations, and were healed.
 
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{Check, FaultFamily, Injection};
+use tribunal_history::{FaultFamily, GateKind, Injection};
 
-use super::{RAISE_RATE_OR_TIME_LIMIT, RAISE_TIME_LIMIT};
+use super::{Gate, Remedy};
 use crate::run::faults::FaultEntry;
 
 /// Limit of characters for a reason in a gate's figure.
 const REASON_CHARS_MAX: usize = 200;
 
 /// Gate: all faults were healed. Otherwise recovery and final reads would prove nothing.
-pub(super) fn healing_gate(entries: &[FaultEntry]) -> Option<Check> {
+pub(super) fn healing_gate(entries: &[FaultEntry]) -> Option<Gate> {
     let lasting = |entry: &&FaultEntry| {
         entry.record.installed.is_some() && !entry.record.planned.is_departure()
     };
@@ -26,13 +26,8 @@ pub(super) fn healing_gate(entries: &[FaultEntry]) -> Option<Check> {
         let reason = entry.record.healing.as_ref().map_or("the run ended first", Injection::text);
         figure.push_str(&format!(" ({}: {})", entry.name(), brief(reason)));
     }
-    (!begun.is_empty()).then(|| Check {
-        name: "every fault healed".into(),
-        passed: Some(healed == begun.len()),
-        figure,
-        remedy: "see the healing of each fault in the report".into(),
-        shared: false,
-    })
+    let remedy = Remedy::Specific("see the healing of each fault in the report".into());
+    (!begun.is_empty()).then(|| Gate::new(GateKind::Healed, healed == begun.len(), figure, remedy))
 }
 
 /// First line of a reason, shortened to the limit. The other lines can be log output of a node.
@@ -49,7 +44,7 @@ pub(super) fn family_gates(
     (family, wanted): (FaultFamily, &str),
     entries: &[FaultEntry],
     has_commands: bool,
-) -> Vec<Check> {
+) -> Vec<Gate> {
     let family_entries = entries.iter().filter(|entry| entry.name() == wanted).collect_vec();
     let mut installed =
         family_entries.iter().filter(|entry| entry.record.is_installed()).collect_vec();
@@ -77,14 +72,13 @@ pub(super) fn family_gates(
     {
         figure.push_str(&format!(" ({})", brief(reason)));
     }
-    let remedy = remedy((family, wanted), &family_entries, has_commands, indeterminate.is_some());
-    let gate = Check {
-        name: format!("{wanted} faults installed"),
-        passed: Some(effective > 0),
-        figure,
-        remedy,
-        shared: true,
-    };
+    let advice =
+        specific_advice((family, wanted), &family_entries, has_commands, indeterminate.is_some());
+    let hint = (advice.is_none() && !installed.is_empty() && effective == 0)
+        .then(|| format!("if {wanted} cannot affect this system, leave it out of --nemesis"));
+    let remedy = advice.map_or(Remedy::RaiseTimeLimit, Remedy::Specific);
+    let gate = Gate::new(GateKind::Installed(wanted.into()), effective > 0, figure, remedy)
+        .with_hint(hint.as_deref());
     installed.retain(|entry| entry.record.is_effective());
     if installed.is_empty() {
         return vec![gate];
@@ -92,13 +86,14 @@ pub(super) fn family_gates(
     vec![gate, operations_gate(wanted, &installed)]
 }
 
-/// Remedy for faults without an effect. `is_unsure` says that the cluster confirmed none of them.
-fn remedy(
+/// Advice for faults without an effect; `None` if a longer run may help. `is_unsure` says that the
+/// cluster confirmed none of them.
+fn specific_advice(
     (family, wanted): (FaultFamily, &str),
     family_entries: &[&FaultEntry],
     has_commands: bool,
     is_unsure: bool,
-) -> String {
+) -> Option<String> {
     let is_installed = family_entries.iter().any(|it| it.record.is_installed());
     let is_effective =
         family_entries.iter().any(|it| it.record.is_installed() && it.record.is_effective());
@@ -110,7 +105,7 @@ fn remedy(
     let is_unsupported = !is_installed && family_entries.iter().any(|it| it.unsupported);
     let can_have_commands =
         has_commands && matches!(family, FaultFamily::Kill | FaultFamily::Pause);
-    if is_unsupported && can_have_commands {
+    Some(if is_unsupported && can_have_commands {
         format!("give each [[node]] the commands for {wanted}, or leave it out of --nemesis")
     } else if is_unsupported {
         format!("choose another --cluster, or leave {wanted} out of --nemesis")
@@ -128,17 +123,13 @@ fn remedy(
         format!("raise --nodes, or leave {wanted} out of --nemesis")
     } else if !is_effective && can_have_commands && is_installed {
         format!("check the {wanted} command of each [[node]]: the nodes kept answering")
-    } else if is_installed && !is_effective {
-        format!(
-            "raise --time-limit; if {wanted} cannot affect this system, leave it out of --nemesis"
-        )
     } else {
-        RAISE_TIME_LIMIT.into()
-    }
+        return None;
+    })
 }
 
 /// Gate: operations ran under these faults, which had an effect.
-fn operations_gate(wanted: &str, installed: &[&&FaultEntry]) -> Check {
+fn operations_gate(wanted: &str, installed: &[&&FaultEntry]) -> Gate {
     let invoked: u64 = installed.iter().map(|entry| entry.invoked).sum();
     let ok: u64 = installed.iter().map(|entry| entry.ok).sum();
     // Require a successful operation only if the faults left a majority.
@@ -146,12 +137,8 @@ fn operations_gate(wanted: &str, installed: &[&&FaultEntry]) -> Check {
     let answered = survivable.peek().is_none() || survivable.any(|entry| entry.ok > 0);
     let but =
         if ok > 0 && !answered { ", but none under a fault that left a majority" } else { "" };
-    Check {
-        name: format!("{}{wanted}", Check::OPERATIONS_UNDER),
-        passed: Some(invoked > 0 && answered),
-        figure: format!("{invoked} invoked, {ok} ok{but}"),
-        // More operations do not help if the fault ends before the cluster serves again.
-        remedy: if invoked == 0 { RAISE_RATE_OR_TIME_LIMIT } else { RAISE_TIME_LIMIT }.into(),
-        shared: true,
-    }
+    // More operations do not help if the fault ends before the cluster serves again.
+    let remedy = if invoked == 0 { Remedy::RaiseRateOrTimeLimit } else { Remedy::RaiseTimeLimit };
+    let figure = format!("{invoked} invoked, {ok} ok{but}");
+    Gate::new(GateKind::OperationsUnder(wanted.into()), invoked > 0 && answered, figure, remedy)
 }

@@ -2,10 +2,10 @@
 
 use tribunal_cluster::quantity;
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{Check, FaultFamily, Nanos, with_thousands};
+use tribunal_history::{Check, FaultFamily, GateKind, Nanos, with_thousands};
 use tribunal_systems::Failover;
 
-use super::{RAISE_TIME_LIMIT, fault_gates, health_row};
+use super::{Gate, Remedy, fault_gates, health_row};
 use crate::run::Run;
 use crate::run::faults::FaultEntry;
 use crate::run::fitting::{FAILOVER_MAX, Live};
@@ -13,35 +13,22 @@ use crate::run::fitting::{FAILOVER_MAX, Live};
 /// Number of operations that the drawn faults of a family must meet.
 const OPERATIONS_MIN: u64 = 10;
 
-const LEAVE_LIMIT_OUT: &str = "leave --time-limit out, so that the run can wait for its evidence";
-const RAISE_FAULT_LENGTH: &str = "raise --fault-length, or leave it out";
-const DRAW_FAULTS: &str = "give the schedule longer faults, or draw faults with --nemesis";
-pub(super) const READ_LOGS: &str =
-    "read the logs of nodes and clients, because waiting did not help";
-/// Remedies that an obstacle of the cluster replaces.
-pub(super) const WAITING_REMEDIES: [&str; 4] =
-    [LEAVE_LIMIT_OUT, RAISE_FAULT_LENGTH, DRAW_FAULTS, READ_LOGS];
-
 impl Live {
     /// Remedy for faults that were too short or too few.
-    fn longer_faults(&self) -> &'static str {
+    const fn longer_faults(&self) -> Remedy {
         match &self.fitting {
-            fitting if fitting.nemeses.is_empty() => DRAW_FAULTS,
-            fitting if fitting.has_fixed_lengths => RAISE_FAULT_LENGTH,
-            fitting if fitting.is_open_ended => READ_LOGS,
-            _ => LEAVE_LIMIT_OUT,
+            fitting if fitting.nemeses.is_empty() => Remedy::DrawFaults,
+            fitting if fitting.has_fixed_lengths => Remedy::RaiseFaultLength,
+            fitting if fitting.is_open_ended => Remedy::ReadLogs,
+            _ => Remedy::LeaveTimeLimitOut,
         }
     }
 
-    /// Remedy for a system in which no node was seen to take over.
-    fn without_service(&self) -> String {
-        let or_state = match self.fitting.times.failover {
-            Failover::Unstated if self.roles.failovers == 0 => {
-                "; if no node ever takes over, state failover = \"never\" in [times] of system.toml"
-            }
-            _ => "",
-        };
-        format!("{}{or_state}", self.longer_faults())
+    /// Hint for a system in which no node was seen to take over.
+    fn failover_hint(&self) -> Option<&'static str> {
+        (self.fitting.times.failover == Failover::Unstated && self.roles.failovers == 0).then_some(
+            "if no node ever takes over, state failover = \"never\" in [times] of system.toml",
+        )
     }
 }
 
@@ -51,7 +38,7 @@ impl Run {
         &self,
         live: Option<&Live>,
         (family, wanted): (FaultFamily, &str),
-    ) -> Vec<Check> {
+    ) -> Vec<Gate> {
         let entries = self.faults.entries();
         let mut gates =
             fault_gates::family_gates((family, wanted), entries, self.faults.has_commands);
@@ -71,14 +58,14 @@ impl Run {
                     && !live.fitting.is_own_system
                     && installed.clone().next().is_some() =>
             {
-                effect.remedy = format!(
-                    "{}; nodes must reach each other at {{address.…}}; if they never talk, leave \
-                     {wanted} out of --nemesis",
-                    live.longer_faults()
-                );
+                effect.remedy = live.longer_faults();
+                effect.hint = Some(format!(
+                    "nodes must reach each other at {{address.…}}; if they never talk, leave \
+                     {wanted} out of --nemesis"
+                ));
             }
-            [effect] => {
-                effect.remedy = effect.remedy.replace(RAISE_TIME_LIMIT, live.longer_faults())
+            [Gate { remedy: remedy @ Remedy::RaiseTimeLimit, .. }] => {
+                *remedy = live.longer_faults()
             }
             [_, operations] => {
                 let met = installed.clone().filter(|it| it.record.is_effective());
@@ -107,16 +94,17 @@ impl Run {
         gates
     }
 
-    fn judge_operations(&self, live: &Live, invoked: u64, gate: &mut Check) {
+    fn judge_operations(&self, live: &Live, invoked: u64, gate: &mut Gate) {
         let least = if live.fitting.nemeses.is_empty() { 1 } else { OPERATIONS_MIN };
         if invoked < least {
             gate.passed = Some(false);
-            gate.remedy = "raise --rate and --concurrency".into();
+            gate.remedy = Remedy::Specific("raise --rate and --concurrency".into());
         } else if gate.passed == Some(false) && self.has_no_failover(live) {
             gate.passed = Some(true);
             gate.figure.push_str("; no node takes over");
         } else {
-            gate.remedy = live.without_service();
+            gate.remedy = live.longer_faults();
+            gate.hint = live.failover_hint().map(str::to_owned);
         }
     }
 
@@ -143,16 +131,14 @@ impl Run {
 
     /// Gate: another node took the lead. `None` unless the system is another project's, tells its
     /// roles, and the nemesis can take its leader away.
-    pub(in crate::run) fn failover_gate(&self, live: &Live) -> Option<Check> {
+    pub(in crate::run) fn failover_gate(&self, live: &Live) -> Option<Gate> {
         let mut faults = 0..live.fitting.nemeses.len();
         let applies =
             live.roles.is_sampling() && faults.any(|at| self.against_leader(live, at).is_some());
-        (applies && !self.has_no_failover(live)).then(|| Check {
-            name: "leader replaced".into(),
-            passed: Some(live.roles.failovers > 0),
-            figure: quantity(live.roles.failovers, "failover"),
-            remedy: live.without_service(),
-            shared: true,
+        (applies && !self.has_no_failover(live)).then(|| {
+            let (count, remedy) = (live.roles.failovers, live.longer_faults());
+            Gate::new(GateKind::Failover, count > 0, quantity(count, "failover"), remedy)
+                .with_hint(live.failover_hint())
         })
     }
 
