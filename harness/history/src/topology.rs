@@ -1,5 +1,7 @@
 //! Groups of nodes, such as routers and shards.
 
+mod replica_sets;
+
 use serde::{Deserialize, Serialize};
 
 use crate::collect::CollectVec;
@@ -55,12 +57,19 @@ impl Group {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Topology {
     groups: Vec<Group>,
+    /// These two equal `groups` until roles show that groups share a leader.
+    replica_sets: Vec<Group>,
+    quorums: Vec<Group>,
 }
 
 impl Topology {
+    fn of(groups: Vec<Group>) -> Topology {
+        Topology { replica_sets: groups.clone(), quorums: groups.clone(), groups }
+    }
+
     /// Cluster of equal nodes: one group without a name.
     pub fn uniform(nodes: u16) -> Topology {
-        Topology { groups: vec![Group::new("", NodeId::all(nodes).collect_sized())] }
+        Topology::of(vec![Group::new("", NodeId::all(nodes).collect_sized())])
     }
 
     /// Cluster of these groups. `None` unless their nodes are n1, n2, … in order, none is empty and
@@ -70,7 +79,7 @@ impl Topology {
         let is_whole = all().eq(NodeId::all(u16::try_from(all().count()).ok()?))
             && groups.iter().all(|group| !group.nodes.is_empty())
             && groups.iter().any(|group| group.serves);
-        is_whole.then_some(Topology { groups })
+        is_whole.then(|| Topology::of(groups))
     }
 
     /// The groups, in the order of their nodes.
@@ -115,11 +124,11 @@ impl Topology {
 
     /// Whether `nodes` are enough for every group.
     pub fn has_quorum_in(&self, nodes: &[NodeId]) -> bool {
-        self.groups.iter().all(|group| group.has_quorum_in(nodes))
+        self.quorums.iter().all(|group| group.has_quorum_in(nodes))
     }
 
     /// Leaders of the groups that have one.
     pub fn leaders(&self, roles: &Roles) -> Vec<NodeId> {
-        self.groups.iter().filter_map(|group| group.leader(roles)).collect_vec()
+        self.replica_sets.iter().filter_map(|group| group.leader(roles)).collect_vec()
     }
 }

@@ -17,9 +17,13 @@ pub(super) fn draw(
     down: &BTreeSet<NodeId>,
     random: &mut Random,
 ) -> Group {
-    let may_be_hit =
-        |group: &&Group| if is_of_clients(planned) { group.serves } else { group.harmed };
-    let mut groups: Vec<&Group> = topology.groups().iter().filter(may_be_hit).collect_vec();
+    let may_be_hit = |node: &NodeId| match is_of_clients(planned) {
+        true => topology.serves(*node),
+        false => topology.is_harmed(*node),
+    };
+    let mut pools = topology.quorums().to_vec();
+    pools.iter_mut().for_each(|pool| pool.nodes.retain(may_be_hit));
+    let mut groups: Vec<&Group> = pools.iter().filter(|pool| !pool.nodes.is_empty()).collect();
     let all = Group::new("", groups.iter().flat_map(|it| it.nodes.iter().copied()).collect_vec());
     let mut prefer = |suits: &dyn Fn(&Group) -> bool| {
         if groups.iter().any(|group| suits(group)) {

@@ -59,7 +59,7 @@ pub(crate) fn relevant_faults<'a, 'b>(
     }
     let touches = |fault: &FaultView<'_>| {
         let stance = |node| {
-            sides::stance(fault.record.resolved.as_ref()?, node, trial.plan.nodes, fault.groups)
+            sides::stance(fault.record.resolved.as_ref()?, node, trial.plan.nodes, &fault.quorums)
         };
         nodes.iter().any(|node| stance(*node).is_some())
     };

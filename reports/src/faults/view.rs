@@ -41,8 +41,8 @@ impl Fate {
 /// A fault with its times in the run, and its texts.
 pub(crate) struct FaultView<'a> {
     pub(crate) record: &'a FaultRecord,
-    /// Groups of the run; empty if its nodes are all equal.
-    pub(crate) groups: &'a [Group],
+    /// Sets of nodes of which a majority side has a quorum each; empty if all nodes are equal.
+    pub(crate) quorums: Vec<Group>,
     /// Name such as `partition #2`.
     pub(crate) name: String,
     pub(crate) family: FaultFamily,
@@ -85,10 +85,21 @@ impl FaultView<'_> {
     }
 }
 
+/// See [`FaultView::quorums`]. The roles at the first fault show which groups share a leader.
+fn quorums(record: &Record, nodes: u16) -> Vec<Group> {
+    let test = record.test();
+    let observed = record.faults.iter().filter_map(|it| it.begun.zip(it.observed.as_ref()));
+    match observed.min_by_key(|(begun, _)| *begun).filter(|_| !test.groups.is_empty()) {
+        Some((_, roles)) => test.topology(nodes).with_roles(roles).quorums().to_vec(),
+        None => test.groups.clone(),
+    }
+}
+
 /// All faults of the run, in the order of the record.
 pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultView<'a>> {
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
     let load = load.map_or(Nanos::ZERO, |span| span.began);
+    let quorums = quorums(record, trial.plan.nodes);
     let mut views = record
         .faults
         .iter()
@@ -98,7 +109,7 @@ pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultVie
                 record.test().aim(fault.planned.id),
                 load,
                 trial.plan.nodes,
-                &record.test().groups,
+                (&record.test().groups, &quorums),
             )
         })
         .collect_vec();
@@ -118,7 +129,7 @@ fn view<'a>(
     aim: &FaultAim,
     load: Nanos,
     nodes: u16,
-    groups: &'a [Group],
+    (groups, quorums): (&[Group], &[Group]),
 ) -> FaultView<'a> {
     let planned = &record.planned;
     let planned_from = match planned.at {
@@ -137,7 +148,7 @@ fn view<'a>(
     let process = aim.process.as_ref().map(|it| clean(it, 40) + " of ").unwrap_or_default();
     FaultView {
         record,
-        groups,
+        quorums: quorums.to_vec(),
         name: match planned.family {
             _ if planned.is_unknown() => format!("unknown fault #{}", planned.id),
             // `client #2` would read like the name of a client.

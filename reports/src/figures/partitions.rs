@@ -158,7 +158,7 @@ impl Partitions {
         violated: Option<Nanos>,
     ) {
         let (totals, kind) = match part {
-            Some(part) if sides::is_majority(part, nodes, cut.groups) => {
+            Some(part) if sides::is_majority(part, nodes, &cut.quorums) => {
                 (&mut self.totals.majority, "majority")
             }
             Some(_) => (&mut self.totals.minority, "minority"),

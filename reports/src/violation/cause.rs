@@ -129,8 +129,12 @@ fn node_text(
             && at.is_some_and(|at| it.from <= at && it.until.is_none_or(|end| at <= end))
     });
     let stance = relevant.faults.iter().find_map(|fault| {
-        let stance =
-            sides::stance(fault.record.resolved.as_ref()?, *node, trial.plan.nodes, fault.groups)?;
+        let stance = sides::stance(
+            fault.record.resolved.as_ref()?,
+            *node,
+            trial.plan.nodes,
+            &fault.quorums,
+        )?;
         let earlier = if at.is_some_and(|at| !fault.acts_at(at)) { "earlier " } else { "" };
         Some(format!("{earlier}{} {}", stance.trim_start_matches("node "), fault.name))
     });

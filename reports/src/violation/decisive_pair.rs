@@ -85,8 +85,12 @@ pub(crate) fn witness_row(
     let Answer { node, via, error } = Answer::of(operation, history);
     let during = || faults.iter().filter(|fault| fault.acts_during(operation));
     let stance = during().find_map(|fault| {
-        let stance =
-            sides::stance(fault.record.resolved.as_ref()?, node?, trial.plan.nodes, fault.groups)?;
+        let stance = sides::stance(
+            fault.record.resolved.as_ref()?,
+            node?,
+            trial.plan.nodes,
+            &fault.quorums,
+        )?;
         Some(format!("{stance} {}", fault.name))
     });
     let elsewhere = during().find(|fault| fault.record.effective != Some(false));

@@ -40,6 +40,7 @@ mod project_file;
 mod prune;
 mod recheck;
 mod redis_cluster;
+mod redis_failover;
 mod replay;
 mod sequences;
 mod serve;

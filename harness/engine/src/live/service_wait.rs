@@ -145,7 +145,9 @@ impl Driver {
     pub(super) fn check_service(&mut self, now: Nanos) {
         match self.service {
             ServiceWait::Waiting { until, .. } if now >= until => {
-                self.begin_load(WaitEnd::TimedOut);
+                // Only now, because a group of followers may be a shard before its first election.
+                let serves = self.run.is_settled_across_groups();
+                self.begin_load(if serves { WaitEnd::Serves } else { WaitEnd::TimedOut });
             }
             ServiceWait::Waiting { until, probes: None, .. } => {
                 self.command_cluster(Command::Observe { by: until });

@@ -85,7 +85,7 @@ impl Run {
     pub(crate) fn fitted(mut self, fitting: Fitting) -> Run {
         self.faults.has_programs = !fitting.is_own_system;
         self.observing.keep_timeline(fitting.timeline.clone());
-        let roles = RoleWatch::new(self.plan.nodes);
+        let roles = RoleWatch::new(self.topology().clone());
         self.live =
             Some(Box::new(Live { fitting, pacer: Pacer::default(), roles, has_idle_links: false }));
         self

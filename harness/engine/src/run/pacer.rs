@@ -13,6 +13,7 @@ use tribunal_nemesis::fitted_length;
 
 use super::faults::Stage;
 use super::fitting::{FAILOVER_MAX, Live};
+use super::healthy_roles::Disagreement;
 use super::role_watch::has_role;
 use super::{Outstanding, Run};
 use outage::Outage;
@@ -172,7 +173,12 @@ impl Run {
     /// Whether the system still needs time after a heal.
     fn recovers(&self, live: &mut Live, outage: &mut Outage, now: Nanos, healed: Nanos) -> bool {
         let has_roles = live.roles.is_sampling() && live.roles.had_leader;
-        if outage.has_answered && (!has_roles || self.is_settled(self.roles.roles())) {
+        // A fault that meets two leaders is a good test, so only the final reads wait for rivals.
+        let disagreements =
+            live.roles.healthy.disagreements(self.roles.roles(), &self.faults.departed());
+        if outage.has_answered
+            && (!has_roles || disagreements.iter().all(Disagreement::is_of_rivals))
+        {
             let took = outage.recovered.get_or_insert(now).since(healed);
             live.pacer.recovery = live.pacer.recovery.max(Some(took));
         }

@@ -10,6 +10,8 @@ use tribunal_history::{
 };
 
 use super::Run;
+use super::copy_reads::CopyReads;
+use super::settling::Settling;
 
 /// Time limit for preparing the clients.
 const CLIENTS_TIMEOUT: Nanos = Nanos::from_secs(45);
@@ -26,7 +28,7 @@ const QUIET_TIME: Nanos = Nanos::from_secs(1);
 /// Number of final reads that a live run makes within its recovery limit.
 const FINAL_READS_IN_LIMIT: usize = 1_000;
 /// Time that each further final read adds to that limit.
-const FINAL_READ_TIME: Nanos = Nanos::from_millis(20);
+pub(super) const FINAL_READ_TIME: Nanos = Nanos::from_millis(20);
 
 /// State of clients that must be prepared before the load.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +47,10 @@ pub(super) struct Phases {
     /// End of the heal phase. All faults are then healed, unless the time limit for healing has
     /// passed.
     pub(super) healed_at: Option<Nanos>,
-    /// Time of each node's first `ok` after the heal phase.
+    pub(super) settling: Settling,
+    /// `None` until every key has had one final read.
+    pub(super) copies: Option<CopyReads>,
+    /// Time of each node's first `ok` after the heal phase. It starts anew when roles have settled.
     pub(super) recovered: SortedMap<NodeId, Nanos>,
     /// Final reads that must still start, including failed ones to repeat.
     pub(super) unread: VecDeque<Operation>,
@@ -71,6 +76,8 @@ impl Phases {
             spans: Vec::new(),
             load_began: None,
             healed_at: None,
+            settling: Settling::Skipped,
+            copies: None,
             recovered: SortedMap::new(),
             unread: VecDeque::new(),
             reading: Vec::new(),
@@ -298,11 +305,18 @@ impl Run {
             self.phases.probe_at = now + QUIET_TIME.min(third);
             self.phases.second_reads = Some(now + third.times(2));
         }
+        self.begin_settling(now);
     }
 
     /// Reads from the nodes until a read of each node has ended `ok` and, with
     /// [`super::RunOptions::must_agree`], until their answers agree. Stops at the recovery limit.
     fn recover(&mut self, now: Nanos, out: &mut Vec<Command>) {
+        if self.phases.settling.is_waiting() {
+            self.settle(now, out);
+            if self.phases.settling.is_waiting() {
+                return;
+            }
+        }
         let mut missing: Vec<NodeId> = self.silent_nodes().collect_vec();
         // Otherwise one silent node would make the first answers of all others final.
         let rereads_early = self.live.is_some() && !self.generator.limits_final_reads();
@@ -329,6 +343,11 @@ impl Run {
             self.phases.probe_at = now;
             return;
         }
+        self.probe_nodes(now, missing, out);
+    }
+
+    /// Reads from each of these nodes, if that is due.
+    pub(super) fn probe_nodes(&mut self, now: Nanos, missing: Vec<NodeId>, out: &mut Vec<Command>) {
         if now < self.phases.probe_at {
             return;
         }
@@ -348,9 +367,15 @@ impl Run {
 
     /// Performs the final read of every key, and repeats reads that do not end `ok`.
     fn read_finally(&mut self, now: Nanos, out: &mut Vec<Command>) {
-        let done = self.phases.unread.is_empty() && self.phases.reading.is_empty();
-        if done || now >= self.phases.deadline {
+        if now >= self.phases.deadline {
             return self.finish(now, out);
+        }
+        if self.phases.unread.is_empty() && self.phases.reading.is_empty() {
+            match self.read_copies(now, out) {
+                Some(next) => self.phases.probe_at = next,
+                None => self.finish(now, out),
+            }
+            return;
         }
         if now < self.phases.probe_at {
             return;
@@ -378,8 +403,11 @@ impl Run {
         }
     }
 
-    /// Next final read; the generator's probe if no final read is left.
+    /// Next final read; the generator's probe if no final read is left, or roles must settle first.
     fn next_final_read(&mut self) -> Operation {
+        if self.phases.settling.is_waiting() {
+            return self.probe.clone();
+        }
         match self.phases.unread.pop_front() {
             Some(operation) => {
                 self.phases.reading.push(operation.clone());

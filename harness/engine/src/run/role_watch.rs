@@ -1,16 +1,16 @@
 //! Roles during a live run: samples, changes of leader, and followers that refuse.
 
 use tribunal_cluster::Command;
-use tribunal_history::{
-    Group, Nanos, NodeEvent, NodeId, NodeState, Note, Outcome, Role, Roles, Topology,
-};
+use tribunal_history::{Nanos, NodeEvent, NodeId, NodeState, Note, Outcome, Role, Roles, Topology};
+use tribunal_systems::Failover;
 
 use super::Run;
+use super::healthy_roles::{Disagreement, HealthyRoles};
 
 /// Time limit for a program of another project to tell its role.
 const ANSWER_TIMEOUT: Nanos = Nanos::from_secs(1);
 /// Largest age of the role in a sample.
-const ANSWER_AGE_MAX: Nanos = Nanos::from_secs(2);
+pub(super) const ANSWER_AGE_MAX: Nanos = Nanos::from_secs(2);
 /// Pause between two samples.
 pub(super) const SAMPLE_PAUSE: Nanos = Nanos::from_millis(400);
 /// The same while a fault waits for a change of roles.
@@ -19,18 +19,22 @@ const AWAITED_PAUSE: Nanos = Nanos::from_millis(25);
 const CHANGES_MAX: usize = 20_000;
 
 /// Roles over time. Samples are late and terms are optional, so no checker gets them.
-#[derive(Default)]
 pub(super) struct RoleWatch {
+    pub(super) healthy: HealthyRoles,
+    /// Time at which the last sample arrived.
+    pub(super) sampled: Nanos,
     /// Time of the next sample; `None` if the nodes report roles by themselves, or have none.
     pub(super) sample_at: Option<Nanos>,
     /// Whether a fault waits for a change of roles.
     pub(super) is_awaited: bool,
     nodes: Vec<Watched>,
-    /// Number of times that a node took the lead after the load had begun under another leader.
+    /// Number of times that a node took the lead from another node after the load had begun.
     pub(super) failovers: u64,
     pub(super) had_leader: bool,
     /// Last time at which a node told another role or term.
     pub(super) changed: Nanos,
+    /// Last time since the start of the load at which a node became leader.
+    pub(super) lead_changed: Option<Nanos>,
     changes: Vec<NodeEvent>,
     /// Whether a node answered a read between two samples that both show it as a follower.
     followers_serve: bool,
@@ -42,7 +46,8 @@ struct Watched {
     told: Option<(Role, u64)>,
     /// Whether `changes` has them for the node's current process.
     is_recorded: bool,
-    has_led: bool,
+    /// Last time at which the node was known to lead.
+    led: Option<Nanos>,
     /// Whether the node refused a read as a follower after the last heal.
     has_refused: bool,
     /// First time at which it answered as a follower. It may have become leader just before.
@@ -50,8 +55,20 @@ struct Watched {
 }
 
 impl RoleWatch {
-    pub(super) fn new(nodes: u16) -> RoleWatch {
-        RoleWatch { nodes: vec![Watched::default(); nodes.into()], ..RoleWatch::default() }
+    pub(super) fn new(topology: Topology) -> RoleWatch {
+        RoleWatch {
+            nodes: vec![Watched::default(); topology.nodes().into()],
+            healthy: HealthyRoles::new(topology),
+            sampled: Nanos::ZERO,
+            sample_at: None,
+            is_awaited: false,
+            failovers: 0,
+            had_leader: false,
+            changed: Nanos::ZERO,
+            lead_changed: None,
+            changes: Vec::new(),
+            followers_serve: false,
+        }
     }
 
     pub(super) const fn is_sampling(&self) -> bool {
@@ -71,7 +88,7 @@ impl RoleWatch {
         &mut self,
         now: Nanos,
         roles: &Roles,
-        (states, topology): (&[NodeState], &Topology),
+        states: &[NodeState],
         has_load: bool,
     ) {
         let pause = if self.is_awaited { AWAITED_PAUSE } else { SAMPLE_PAUSE };
@@ -84,8 +101,9 @@ impl RoleWatch {
             if before != watched.told {
                 (self.changed, watched.is_recorded) = (now, false);
                 watched.answered = None;
-                if role == Role::Leader && before.is_some_and(|it| it.0 != role) {
+                if has_load && role == Role::Leader && before.is_some_and(|it| it.0 != role) {
                     new_leaders.push(known.node);
+                    self.lead_changed = Some(now);
                 }
             }
             self.followers_serve |= watched.answered.is_some_and(|at| now > at + ANSWER_AGE_MAX);
@@ -96,17 +114,31 @@ impl RoleWatch {
                 self.changes.push(NodeEvent::Note { time: now, node: known.node, note });
             }
         }
-        for group in topology.groups() {
-            let has_new_leader = new_leaders.iter().any(|node| group.nodes.contains(node));
-            self.failovers += u64::from(has_new_leader && has_load && self.had_leader_in(group));
-            if let Some(leader) = group.leader(roles) {
-                (self.had_leader, self.nodes[leader.slot()].has_led) = (true, true);
-            }
+        for set in self.healthy.topology.replica_sets() {
+            let led = |node: &NodeId| self.nodes[node.slot()].led;
+            // A leader that is elected again has replaced nobody.
+            let has_replaced = |new: &NodeId| {
+                set.nodes.contains(new)
+                    && set
+                        .nodes
+                        .iter()
+                        .any(|old| old != new && led(old).is_some() && led(old) >= led(new))
+            };
+            self.failovers += u64::from(new_leaders.iter().any(has_replaced));
+        }
+        for leader in roles.nodes.iter().filter(|it| has_role(roles, it.node, Role::Leader)) {
+            (self.had_leader, self.nodes[leader.node.slot()].led) = (true, Some(now));
         }
     }
 
-    pub(super) fn had_leader_in(&self, group: &Group) -> bool {
-        group.nodes.iter().any(|node| self.nodes[node.slot()].has_led)
+    /// Whether this node may be a leader that another node can replace. If samples have shown only
+    /// followers, any of them may be.
+    pub(super) fn may_be_replaced(&self, node: NodeId) -> bool {
+        let has_led = self.nodes[node.slot()].led.is_some();
+        match self.is_sampling() {
+            true => (has_led || !self.had_leader) && self.healthy.has_standby(node),
+            false => has_led,
+        }
     }
 
     /// Takes the outcome of a read on a follower. It says nothing if a role changed meanwhile.
@@ -151,10 +183,36 @@ impl Run {
         })
     }
 
-    /// The leader, unless several groups have roles. Their terms cannot be compared.
+    /// Whether groups share a leader, and the roles agree.
+    pub(crate) fn is_settled_across_groups(&self) -> bool {
+        let topology = self.live.as_ref().map(|live| &live.roles.healthy.topology);
+        topology.is_some_and(|it| it.replica_sets().len() < it.groups().len())
+            && self.disagreements().is_empty()
+    }
+
+    /// What keeps the known roles from agreeing.
+    pub(super) fn disagreements(&self) -> Vec<Disagreement> {
+        let Some(live) = &self.live else { return Vec::new() };
+        live.roles.healthy.disagreements(self.roles(), &self.faults.departed())
+    }
+
+    /// Learns from the sample that has just arrived which groups share a leader.
+    pub(super) fn learn_roles(&mut self, now: Nanos) {
+        let Some(live) = self.live.as_mut().filter(|it| !it.fitting.is_own_system) else { return };
+        let mut records = self.faults.entries().iter().map(|entry| &entry.record);
+        let has_faults = records.any(|it| it.begun.is_some() && it.resolved.is_some());
+        live.roles.sampled = now;
+        live.roles.healthy.learn(self.roles.roles(), has_faults);
+        // Replicas that never take over do not make up for their primary.
+        if live.fitting.times.failover != Failover::Never {
+            self.faults.topology.clone_from(&live.roles.healthy.topology);
+        }
+    }
+
+    /// The leader, unless several replica sets have roles. Their terms cannot be compared.
     pub(crate) fn only_leader(&self) -> Option<NodeId> {
-        let groups = self.topology().groups().iter().filter(|group| group.has_roles).count();
-        self.roles().leader().filter(|_| groups == 1)
+        let sets = self.topology().replica_sets().iter().filter(|set| set.has_roles).count();
+        self.roles().leader().filter(|_| sets == 1)
     }
 
     /// Makes a live run ask for the roles regularly, from the start of the load.

@@ -163,6 +163,7 @@ impl Run {
         gates.extend(healing_gate(self.faults.entries()));
         if !is_scripted {
             gates.push(self.recovery_gate());
+            gates.extend(self.roles_gate());
             gates.push(self.final_reads_gate());
         }
         gates.into_iter().map(|gate| gate.into_check(is_scripted, obstacle)).collect()
@@ -226,7 +227,9 @@ impl Run {
         let missing = self.silent_nodes().map(|node| node.to_string()).collect_vec();
         let victims = self.faults.disk_victims.iter().map(NodeId::to_string).collect_vec();
         let healed = self.phases.healed_at;
-        let slowest = recovered.values().max().zip(healed).map(|(last, healed)| *last - healed);
+        let first_answers =
+            recovered.iter().map(|(node, at)| self.phases.settling.answer_of(*node).unwrap_or(*at));
+        let slowest = first_answers.max().zip(healed).map(|(last, healed)| last - healed);
         let figure = match (missing.is_empty(), slowest) {
             (true, Some(slowest)) if NodeId::all(self.gates.nodes).any(|it| self.refuses(it)) => {
                 format!("{slowest}; followers refuse")

@@ -46,7 +46,19 @@ pub(super) struct Thread {
     pub(super) due: Nanos,
     /// True after the first operation. The thread then stays on its node.
     is_settled: bool,
+    /// Last operation of the current process.
+    last_operation: Option<OpId>,
+    /// Set if the next operation needs a new client.
+    renewal: Option<OldClient>,
     random: Random,
+}
+
+/// What happens to a client when its thread gets a new one.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum OldClient {
+    Closes,
+    /// It stays connected until the run ends.
+    Stays,
 }
 
 impl Threads {
@@ -66,6 +78,8 @@ impl Threads {
             busy: false,
             due: Nanos::ZERO,
             is_settled: false,
+            last_operation: None,
+            renewal: None,
             random: plan.seed.child_at("pace", index).random(),
         });
         let all: Vec<Thread> = all.collect_vec();
@@ -197,12 +211,18 @@ impl Threads {
         operation: Operation,
         out: &mut Vec<Command>,
     ) {
+        let thread = &mut self.all[index as usize];
+        if let Some((old, last)) = thread.renewal.take().zip(thread.last_operation) {
+            out.extend((old == OldClient::Closes).then_some(Command::Abandon(last)));
+            self.retire(index);
+        }
         let id = OpId(self.next_operation);
         self.next_operation += 1;
         let interval = self.interval;
         let by = now + self.operation_timeout;
         let thread = &mut self.all[index as usize];
         thread.busy = true;
+        thread.last_operation = Some(id);
         thread.is_settled = true;
         thread.due = match &self.script {
             Some(script) => script.due(index).map_or(Nanos::MAX, |at| self.began + at),
@@ -251,6 +271,13 @@ impl Threads {
             return;
         }
         thread.process = ProcessId(thread.process.0.saturating_add(count));
+        thread.last_operation = None;
+    }
+
+    /// Makes each thread continue as a new process from its next operation. A new connection is a
+    /// new session, so it cannot keep the old process.
+    pub(super) fn renew(&mut self, old: OldClient) {
+        self.all.iter_mut().for_each(|thread| thread.renewal = Some(old));
     }
 
     /// Ends the operations in progress at the end of the run.

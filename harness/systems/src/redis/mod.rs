@@ -268,8 +268,8 @@ fn value(reply: Reply) -> Option<Value> {
 /// Asks a node for its role. Redis has no terms.
 pub(crate) fn role_source() -> RoleSource {
     async fn ask(endpoint: SocketAddr) -> Option<(Role, u64)> {
-        let (_, role @ Reply::List(_)) = primary::open(endpoint).await.ok()? else { return None };
-        Some((if primary::is_primary(&role) { Role::Leader } else { Role::Follower }, 0))
+        let (_, reply) = primary::open(endpoint).await.ok()?;
+        Some((primary::role_in(&reply)?, 0))
     }
     RoleSource(Arc::new(|endpoint| -> BoxFuture<'static, _> { Box::pin(ask(endpoint)) }))
 }
@@ -323,6 +323,19 @@ mod tests {
         let role = vec![text("slave"), text("127.1.2.129"), Reply::Int(6379), text("connected")];
         assert_eq!(primary_of(&Reply::List(role)), Some(("127.1.2.129", 6379)));
         assert_eq!(primary_of(&Reply::List(vec![text("master"), Reply::Int(0)])), None);
+    }
+
+    #[test]
+    fn a_replica_follows_only_when_it_has_copied_its_primary() {
+        let role = |words: &str| {
+            primary::role_in(&Reply::List(
+                words.split(' ').map(|it| Reply::Text(it.into())).collect(),
+            ))
+        };
+        assert_eq!(role("master 0"), Some(Role::Leader));
+        assert_eq!(role("slave db 6379 connected 7"), Some(Role::Follower));
+        assert_eq!(role("slave db 6379 sync -1"), Some(Role::Candidate));
+        assert_eq!(role("sentinel main"), None);
     }
 
     #[test]

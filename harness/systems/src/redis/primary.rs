@@ -6,6 +6,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::select_ok;
 use tokio::net::lookup_host;
+use tribunal_history::Role;
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
@@ -13,6 +14,9 @@ use super::resp::{Connection, Reply};
 
 /// Maximum number of nodes that a client connects to while it searches for the primary.
 const FOLLOWED_MAX: u32 = 3;
+
+/// States of a replica's link before `connected`. Other servers have other words for a good link.
+const UNLINKED: [&str; 6] = ["none", "connect", "connecting", "handshake", "sync", "unknown"];
 
 /// Nodes of a run. Clients connect to no other address, whatever a replica names.
 #[derive(Debug, Default)]
@@ -96,6 +100,20 @@ pub(super) async fn open(address: SocketAddr) -> Result<(Connection, Reply)> {
 /// Whether this reply to `ROLE` is that of a primary.
 pub(super) fn is_primary(role: &Reply) -> bool {
     matches!(role, Reply::List(parts) if parts.first() == Some(&Reply::Text("master".into())))
+}
+
+/// Role in a reply to `ROLE`; `None` for a sentinel. A replica without a link to its primary counts
+/// as a candidate: it keeps its old data until it has copied the primary's.
+pub(super) fn role_in(reply: &Reply) -> Option<Role> {
+    let Reply::List(parts) = reply else { return None };
+    match &parts[..] {
+        _ if is_primary(reply) => Some(Role::Leader),
+        [Reply::Text(role), ..] if role == "sentinel" => None,
+        [_, _, _, Reply::Text(link), ..] if UNLINKED.contains(&link.as_str()) => {
+            Some(Role::Candidate)
+        }
+        _ => Some(Role::Follower),
+    }
 }
 
 /// Host and port of the primary in the reply to `ROLE` of a replica.

@@ -94,8 +94,9 @@ impl Run {
             group.harmed
                 && aim.process.is_none()
                 && aim.group.as_ref().is_none_or(|name| *name == group.name)
-                && group.nodes.len() > group.quorum()
-                && live.roles.had_leader_in(group)
+                && group.nodes.iter().any(|node| {
+                    self.topology().can_lose(*node) && live.roles.may_be_replaced(*node)
+                })
         };
         let is_possible =
             self.topology().groups().iter().any(can_fail_over) && self.faults.reaches_all(fault.id);

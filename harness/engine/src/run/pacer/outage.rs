@@ -65,7 +65,7 @@ impl Outage {
         let has_lost_leader = |group: &&Group| {
             lost.iter().any(|node| group.nodes.contains(node) && fault.led_before(*node))
         };
-        let mut leaderless = topology.groups().iter().filter(has_lost_leader);
+        let mut leaderless = topology.replica_sets().iter().filter(has_lost_leader);
         if leaderless.all(|group| group.nodes.iter().copied().any(took_over)) {
             self.led.get_or_insert(now);
         }

@@ -9,6 +9,7 @@ use super::{Gate, Remedy, fault_gates, health_row};
 use crate::run::Run;
 use crate::run::faults::FaultEntry;
 use crate::run::fitting::{FAILOVER_MAX, Live};
+use crate::run::settling::Settling;
 
 /// Number of operations that the drawn faults of a family must meet.
 const OPERATIONS_MIN: u64 = 10;
@@ -135,11 +136,23 @@ impl Run {
         let mut faults = 0..live.fitting.nemeses.len();
         let applies =
             live.roles.is_sampling() && faults.any(|at| self.against_leader(live, at).is_some());
-        (applies && !self.has_no_failover(live)).then(|| {
+        // A wait in vain does not show that no node would have taken over later.
+        (applies && live.fitting.times.failover != Failover::Never).then(|| {
             let (count, remedy) = (live.roles.failovers, live.longer_faults());
             Gate::new(GateKind::Failover, count > 0, quantity(count, "failover"), remedy)
                 .with_hint(live.failover_hint())
         })
+    }
+
+    /// Gate: the roles agreed before the final reads. `None` unless the run has waited for that.
+    pub(super) fn roles_gate(&self) -> Option<Gate> {
+        let Settling::Ended { at, disagreements, .. } = &self.phases.settling else { return None };
+        let figure = match disagreements.first() {
+            Some(disagreement) => disagreement.to_string(),
+            None => at.since(self.phases.healed_at?).to_string(),
+        };
+        let hint = Some("roles.jsonl has the roles that the nodes told");
+        Some(self.gate_after_heal(GateKind::RolesAgree, disagreements.is_empty(), figure, hint))
     }
 
     /// Rows that say what the faults exercised, and how fast the system reacted.

@@ -1,6 +1,6 @@
 //! Live runs that fit their faults and their length to the system.
 
-use tribunal_history::{At, Check, FaultRecord, Nanos, NodeId, Plan, Record, Seed, Targets};
+use tribunal_history::{At, Check, FaultRecord, Group, Nanos, NodeId, Plan, Record, Seed, Targets};
 use tribunal_nemesis::{generate_with, validate};
 use tribunal_systems::Failover;
 
@@ -51,7 +51,7 @@ impl Ended {
 const NONE: [&str; 0] = [];
 
 fn run(mut model: Model, (mut plan, fitting): (Plan, Fitting)) -> Ended {
-    let mut run = Run::new(options(plan.clone())).fitted(fitting.clone());
+    let mut run = Run::with_test(options(plan.clone()), &fitting.test).fitted(fitting.clone());
     if !model.hides_roles {
         run.sample_roles();
     }
@@ -156,9 +156,11 @@ fn a_given_length_stays() {
 }
 
 #[test]
-fn one_primary_passes_after_one_long_wait_or_a_statement() {
+fn a_leader_that_is_never_replaced_passes_only_after_a_statement() {
     let ended = run(Model::default(), drawn("isolate-leader,kill:leader", 1, None));
-    assert_eq!((ended.failed(), ended.lengths().filter(|it| *it > secs(9)).count()), (vec![], 1));
+    assert_eq!(ended.failed(), ["leader replaced"]);
+    assert!(ended.failed[0].remedy.contains("failover = \"never\""));
+    assert_eq!(ended.lengths().filter(|it| *it > secs(9)).count(), 1);
     for (failover, passes) in [(Failover::Never, true), (Failover::After(secs(20)), false)] {
         let (plan, mut fitting) = drawn("isolate-leader", 1, None);
         fitting.times.failover = failover;
@@ -238,4 +240,22 @@ fn followers_may_refuse_only_if_they_always_do() {
     let stuck =
         run(Model { stuck: vec![NodeId(2), NodeId(3)], ..slow() }, drawn("clock", 1, Some(100)));
     assert!(stuck.failed().contains(&Check::RECOVERY));
+}
+
+#[test]
+fn a_primary_and_its_replicas_in_different_groups_must_fail_over() {
+    for (seed, nemesis) in (0..4).zip(["partition", "kill"].iter().cycle()) {
+        let split = |limit| {
+            let (plan, mut fitting) = drawn(nemesis, seed, limit);
+            fitting.test.groups = vec![
+                Group::new("primary", vec![NodeId(1)]),
+                Group::new("replica", vec![NodeId(2), NodeId(3)]),
+            ];
+            (plan, fitting)
+        };
+        let ended = run(slow(), split(None));
+        assert!(ended.failovers > 0 && ended.failed.is_empty(), "{ended:#?}");
+        assert!(ended.faults[0].survivable);
+        assert!(run(slow(), split(Some(10))).failed().contains(&"leader replaced"));
+    }
 }

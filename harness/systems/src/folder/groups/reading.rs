@@ -41,6 +41,12 @@ impl Reader<'_> {
                 return Err(self.error(table.name.span(), "there are too many nodes", help));
             }
         }
+        // Nodes that serve beside voters are replicas, which may take over, and not routers.
+        if groups.iter().any(|group| group.serves && group.votes) {
+            for group in groups.iter_mut().filter(|it| it.serves && it.role_port.is_none()) {
+                group.role_port = file.client.port.as_ref().and_then(|it| group.port(it.get_ref()));
+            }
+        }
         if !groups.iter().any(|group| group.harmed) {
             let help = "remove one `harmed = false`; for a run without faults, use --nemesis none";
             return Err(self.error(first.name.span(), "no group may be harmed", help));

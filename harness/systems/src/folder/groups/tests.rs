@@ -59,6 +59,14 @@ fn groups_grow_and_shrink_in_turn_within_their_ranges() {
 }
 
 #[test]
+fn nodes_without_a_vote_tell_roles_only_if_voters_serve_too() {
+    let routers = SHOP.replace("after = [\"db\"]", "votes = false");
+    let replicas = routers.replace("sql = 80", "http = 80, sql = 82");
+    let port = |text: &str| parse("s.toml".as_ref(), text).unwrap().groups[0].role_port;
+    assert_eq!((port(&routers), port(&replicas)), (None, Some(80)));
+}
+
+#[test]
 fn errors_name_their_line() {
     let db = "name = \"db\"";
     let cases = [
