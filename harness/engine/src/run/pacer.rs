@@ -44,6 +44,8 @@ pub(super) struct Pacer {
     /// Whether a wait reached its limit. The run then does not wait for that again.
     pub(super) gave_up_failover: bool,
     gave_up_recovery: bool,
+    /// Whether the first wait for a new leader was in vain, and the run has granted a second one.
+    retries_failover: bool,
     /// Families and own faults that have had a fault with a fitted length.
     begun: Vec<String>,
     has_aimed_at_leader: bool,
@@ -57,6 +59,18 @@ impl Live {
     /// Time of a failover, as stated or measured.
     fn failover(&self) -> Option<Nanos> {
         self.fitting.stated_failover().max(self.pacer.failover)
+    }
+
+    /// Gives up on failovers, except after the first attempt at a leader. That fault may have come
+    /// before the nodes knew each other, as sentinels do only after seconds.
+    const fn end_vain_wait(&mut self) {
+        let lacks_failover =
+            self.roles.is_sampling() && self.roles.had_leader && self.roles.failovers == 0;
+        if lacks_failover && !self.pacer.retries_failover {
+            (self.pacer.retries_failover, self.pacer.has_aimed_at_leader) = (true, false);
+        } else {
+            self.pacer.gave_up_failover = true;
+        }
     }
 
     /// Longest wait for a failover. A measured time does not shorten it: a system may notice a kill
@@ -153,7 +167,7 @@ impl Run {
     }
 
     /// Whether a fault should stay, because other nodes have not served long enough.
-    fn holds(&self, live: &mut Live, outage: &Outage, now: Nanos, installed: Nanos) -> bool {
+    fn holds(&self, live: &mut Live, outage: &mut Outage, now: Nanos, installed: Nanos) -> bool {
         if !outage.is_held || !self.is_worth_waiting() {
             return false;
         }
@@ -161,8 +175,11 @@ impl Run {
         let Some(first) = outage.first_change else {
             let what = if outage.led.is_some() { "other nodes to serve" } else { "a new leader" };
             live.pacer.waits_for = Some(format!("{what}, at most {limit}"));
-            live.pacer.gave_up_failover |= now >= installed + limit;
-            return now < installed + limit;
+            if now >= installed + limit {
+                outage.is_held = false;
+                live.end_vain_wait();
+            }
+            return outage.is_held;
         };
         live.pacer.waits_for = outage.served.is_none().then(|| "more writes".into());
         // A quarter more, so that the stored length is also enough for a repetition.
@@ -227,7 +244,8 @@ impl Run {
 
     fn fit(&mut self, live: &mut Live, index: usize, room: Nanos) {
         let aimed = self.against_leader(live, index).filter(|_| !live.pacer.has_aimed_at_leader);
-        let has_no_failover = live.pacer.gave_up_failover || self.has_no_failover(live);
+        let has_no_failover = live.pacer.gave_up_failover
+            || !live.pacer.retries_failover && self.has_no_failover(live);
         let is_added = index >= self.plan.schedule.faults.len();
         let name = self.faults.entries[index].name().to_owned();
         let fault = &mut self.faults.entries[index].record.planned;

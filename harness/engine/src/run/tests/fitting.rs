@@ -160,7 +160,7 @@ fn a_leader_that_is_never_replaced_passes_only_after_a_statement() {
     let ended = run(Model::default(), drawn("isolate-leader,kill:leader", 1, None));
     assert_eq!(ended.failed(), ["leader replaced"]);
     assert!(ended.failed[0].remedy.contains("failover = \"never\""));
-    assert_eq!(ended.lengths().filter(|it| *it > secs(9)).count(), 1);
+    assert_eq!(ended.lengths().filter(|it| *it > secs(9)).count(), 2);
     for (failover, passes) in [(Failover::Never, true), (Failover::After(secs(20)), false)] {
         let (plan, mut fitting) = drawn("isolate-leader", 1, None);
         fitting.times.failover = failover;
@@ -258,4 +258,10 @@ fn a_primary_and_its_replicas_in_different_groups_must_fail_over() {
         assert!(ended.faults[0].survivable);
         assert!(run(slow(), split(Some(10))).failed().contains(&"leader replaced"));
     }
+}
+
+#[test]
+fn a_first_fault_that_came_too_early_for_a_failover_is_tried_again() {
+    let ended = run(Model { misses_first_failover: true, ..slow() }, drawn("pause", 1, None));
+    assert!(ended.failovers > 0 && ended.failed.is_empty(), "{ended:#?}");
 }

@@ -11,6 +11,8 @@ use super::scripted_cluster::silent;
 #[derive(Clone, Default)]
 pub(super) struct Model {
     pub(super) failover: Option<Nanos>,
+    /// Whether no node takes over before the first heal.
+    pub(super) misses_first_failover: bool,
     /// Time after a heal in which nobody is served.
     pub(super) recovery: Nanos,
     pub(super) hides_roles: bool,
@@ -62,7 +64,8 @@ impl Model {
 
     pub(super) fn react(&mut self, now: Nanos, command: &Command) -> Option<(Nanos, DriverEvent)> {
         let elected = self.lost_since(self.leader()).zip(self.failover).map(|(at, time)| at + time);
-        self.state.term += u16::from(elected.is_some_and(|at| at <= now));
+        let is_ready = !self.misses_first_failover || self.state.healed.is_some();
+        self.state.term += u16::from(is_ready && elected.is_some_and(|at| at <= now));
         let event = match command {
             Command::Invoke { id, node, .. } => {
                 let outcome = match self.serves(now, *node) {
