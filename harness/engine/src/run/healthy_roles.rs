@@ -53,7 +53,7 @@ impl HealthyRoles {
         })
     }
 
-    /// What keeps `roles` from agreeing; empty if nothing does. Nodes that do not run, have left or
+    /// Disagreements among `roles`; empty if they agree. Nodes that do not run, have left or
     /// never told a role do not count.
     pub(super) fn disagreements(
         &self,

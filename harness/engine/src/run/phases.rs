@@ -50,7 +50,7 @@ pub(super) struct Phases {
     pub(super) settling: Settling,
     /// `None` until every key has had one final read.
     pub(super) copies: Option<CopyReads>,
-    /// Time of each node's first `ok` after the heal phase. It starts anew when roles have settled.
+    /// Time of each node's first `ok` after the heal phase. It is cleared when roles have settled.
     pub(super) recovered: SortedMap<NodeId, Nanos>,
     /// Final reads that must still start, including failed ones to repeat.
     pub(super) unread: VecDeque<Operation>,

@@ -190,7 +190,7 @@ impl Run {
             && self.disagreements().is_empty()
     }
 
-    /// What keeps the known roles from agreeing.
+    /// Disagreements among the known roles.
     pub(super) fn disagreements(&self) -> Vec<Disagreement> {
         let Some(live) = &self.live else { return Vec::new() };
         live.roles.healthy.disagreements(self.roles(), &self.faults.departed())

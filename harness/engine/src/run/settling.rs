@@ -99,11 +99,15 @@ impl Run {
 
     /// Gives each thread a new client, because its connection may lead to a former leader.
     fn renew_clients(&mut self) {
+        let Some(live) = self.live.as_ref().filter(|_| self.has_foreign_nodes()) else { return };
         // The end of a session may release a lock, and the history would not show that.
         let may_hold_locks = matches!(self.object, Object::Lock | Object::LeasedLock)
-            || self.live.as_ref().is_some_and(|live| !live.fitting.test.own.is_empty());
-        if self.has_foreign_nodes() {
-            self.threads.renew(if may_hold_locks { OldClient::Stays } else { OldClient::Closes });
+            || live.fitting.test.own.object;
+        if !may_hold_locks {
+            self.threads.renew(OldClient::Closes);
+        } else if live.roles.failovers > 0 {
+            // Not always, because further client programs take time to start.
+            self.threads.renew(OldClient::Stays);
         }
     }
 }

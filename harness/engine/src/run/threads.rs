@@ -53,7 +53,7 @@ pub(super) struct Thread {
     random: Random,
 }
 
-/// What happens to a client when its thread gets a new one.
+/// Treatment of a client when its thread gets a new one.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum OldClient {
     Closes,

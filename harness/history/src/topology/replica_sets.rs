@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn groups_without_a_leader_share_the_majority_of_the_group_that_has_one() {
+    fn followers_share_the_majority_of_their_leaders_group() {
         assert_eq!(quorums("L FF ---"), "a+b 2/3, c 2/3");
         assert_eq!(quorums("L FF?"), "a+b 2/3");
         assert_eq!(quorums("F L F"), "a+b+c 2/3");
@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn shards_learners_and_groups_before_an_election_keep_their_quorums() {
+    fn shards_learners_and_electing_groups_keep_their_quorums() {
         assert_eq!(quorums("l LFF L --?"), "a 1/1, b 2/3, c 1/1, d 1/2");
         assert_eq!(quorums("LFF FF?"), "a 2/3, b 1/2");
         assert_eq!(quorums("F FF"), "a 1/1, b 2/2");

@@ -15,7 +15,7 @@ pub(in crate::run) struct Gate {
     pub(super) hint: Option<String>,
 }
 
-/// What the user can do about a failed gate.
+/// Advice for a failed gate.
 pub(super) enum Remedy {
     RaiseTimeLimit,
     RaiseTimeLimitOrRate,

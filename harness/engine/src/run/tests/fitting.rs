@@ -156,7 +156,7 @@ fn a_given_length_stays() {
 }
 
 #[test]
-fn a_leader_that_is_never_replaced_passes_only_after_a_statement() {
+fn a_leader_that_is_never_replaced_needs_a_statement() {
     let ended = run(Model::default(), drawn("isolate-leader,kill:leader", 1, None));
     assert_eq!(ended.failed(), ["leader replaced"]);
     assert!(ended.failed[0].remedy.contains("failover = \"never\""));
@@ -243,7 +243,7 @@ fn followers_may_refuse_only_if_they_always_do() {
 }
 
 #[test]
-fn a_primary_and_its_replicas_in_different_groups_must_fail_over() {
+fn a_primary_must_fail_over_to_replicas_in_another_group() {
     for (seed, nemesis) in (0..4).zip(["partition", "kill"].iter().cycle()) {
         let split = |limit| {
             let (plan, mut fitting) = drawn(nemesis, seed, limit);
@@ -261,7 +261,7 @@ fn a_primary_and_its_replicas_in_different_groups_must_fail_over() {
 }
 
 #[test]
-fn a_first_fault_that_came_too_early_for_a_failover_is_tried_again() {
+fn a_fault_too_early_for_a_failover_is_tried_again() {
     let ended = run(Model { misses_first_failover: true, ..slow() }, drawn("pause", 1, None));
     assert!(ended.failovers > 0 && ended.failed.is_empty(), "{ended:#?}");
 }

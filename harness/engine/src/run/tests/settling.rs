@@ -148,7 +148,7 @@ fn final_reads_wait_until_the_old_leader_follows() {
 }
 
 #[test]
-fn roles_that_never_agree_fail_their_gate_and_the_keys_are_still_read() {
+fn unsettled_roles_fail_their_gate_and_keys_are_still_read() {
     for (roles, figure) in [
         (&[(0, "LFFF"), (4, "LLFF")], "too many leaders: n1, n2"),
         (&[(0, "LFFF"), (4, "FFFF")], "no leader among n1, n2, n3, n4"),
@@ -180,7 +180,7 @@ fn healthy_roles_need_no_long_wait_and_show_no_failover() {
 }
 
 #[test]
-fn only_systems_of_other_projects_get_new_clients_and_reads_on_every_node() {
+fn only_other_projects_get_new_clients_and_reads_of_all_copies() {
     for is_own_system in [false, true] {
         let ended = Case { is_own_system, ..PLAIN }.run();
         assert_eq!(ended.has_new_clients_from(LOAD_END), !is_own_system);
@@ -192,12 +192,13 @@ fn only_systems_of_other_projects_get_new_clients_and_reads_on_every_node() {
 #[test]
 fn clients_that_may_hold_locks_stay_connected() {
     let ended = Case { object: Object::Lock, ..PLAIN }.run();
-    assert!(ended.has_new_clients_from(LOAD_END));
-    assert_eq!(ended.closed_clients, 0);
+    assert!(!ended.has_new_clients_from(LOAD_END) && ended.closed_clients == 0);
+    let ended = Case { object: Object::Lock, roles: &[(0, "LFFF"), (4, "FLFF")], ..PLAIN }.run();
+    assert!(ended.has_new_clients_from(Nanos::from_secs(6)) && ended.closed_clients == 0);
 }
 
 #[test]
-fn copies_that_differ_are_read_until_they_agree_or_the_limit_passes() {
+fn copies_are_read_until_they_agree_or_the_limit_passes() {
     const CAUGHT_UP: Nanos = Nanos::from_secs(12);
     let answer = |at, node| Outcome::Ok(Value::Int((node == NodeId(3) && at < CAUGHT_UP).into()));
     let late = Case { answer, ..PLAIN }.run();
