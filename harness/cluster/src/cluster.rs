@@ -129,6 +129,12 @@ pub trait Cluster: Send {
         Vec::new()
     }
 
+    /// Calls of the nodes that could explain a violation. One of the obstacles names them.
+    #[doc(hidden)]
+    fn gaps(&self) -> Vec<crate::Gap> {
+        Vec::new()
+    }
+
     /// Whether the cluster carries every message of its nodes, and none went to another node.
     fn has_idle_links(&self) -> bool {
         false

@@ -13,6 +13,7 @@ mod driver_event;
 mod error;
 #[expect(clippy::disallowed_methods, reason = "commands run by the host's clock")]
 mod existing;
+mod gap;
 mod interpreter;
 #[doc(hidden)]
 pub mod launching;
@@ -49,6 +50,8 @@ pub use error::ClusterError;
 pub use existing::{
     ControlCommand, ExistingCluster, ExistingHost, ExistingNodes, ExistingOptions, NodeCommands,
 };
+#[doc(hidden)]
+pub use gap::Gap;
 pub use interpreter::Interpreter;
 pub use ledger::{LEDGER_FILE, Ledger, LedgerContent, LedgerEntry};
 #[doc(hidden)]

@@ -22,6 +22,8 @@ pub struct Gap {
     pub count: u64,
     /// True if it could explain a crash or a violation.
     pub is_fatal: bool,
+    /// Time of the first such call.
+    pub since: std::time::Instant,
 }
 
 /// Loss of one file or directory in a power cut.

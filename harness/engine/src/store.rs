@@ -2,6 +2,7 @@
 //!
 //! `docs/results.md` describes each file. Replacing a file is atomic.
 
+mod disturbances;
 mod history_file;
 mod logs;
 mod long_history;

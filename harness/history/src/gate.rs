@@ -35,13 +35,17 @@ pub enum GateKind {
     NoStall,
     /// Clocks and disks followed all calls of the nodes.
     CallsFollowed,
+    /// The links of the cluster carried all traffic of the nodes.
+    TrafficCarried,
+    /// The cluster could tell which node opened each connection.
+    SendersKnown,
     /// A gate of this name, which no rule treats specially.
     Other(String),
 }
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 9] = [
+    const FIXED: [GateKind; 11] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -51,6 +55,8 @@ impl GateKind {
         GateKind::Claim,
         GateKind::NoStall,
         GateKind::CallsFollowed,
+        GateKind::TrafficCarried,
+        GateKind::SendersKnown,
     ];
 
     /// Gate of this kind.
@@ -106,6 +112,8 @@ impl GateKind {
             GateKind::Claim => ["faults inside the claim", ""],
             GateKind::NoStall => ["no stall before the violation", ""],
             GateKind::CallsFollowed => [Check::CALLS_FOLLOWED, ""],
+            GateKind::TrafficCarried => ["links carry the nodes' traffic", ""],
+            GateKind::SendersKnown => ["senders of connections known", ""],
             GateKind::Other(name) => [name, ""],
         }
     }

@@ -19,7 +19,7 @@ use tribunal_history::{RunState, Status};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::plan::PreparedTest;
-use crate::run::{attempt_with, prepare_run};
+use crate::run::{Patience, attempt_once, prepare_run};
 use crate::settings::Settings;
 use symptoms::Symptoms;
 
@@ -106,7 +106,7 @@ impl Diagnosis {
 /// If a setting is invalid, or the run does not reach its end.
 pub fn diagnose(context: &Context, settings: &Settings) -> Result<Diagnosis, Failure> {
     let (prepared, settings) = prepare(context, settings)?;
-    let done = attempt_with(prepared.clone(), None, &settings)?;
+    let done = attempt_once(prepared.clone(), None, &settings, Patience::Planned)?;
     if let Some(failure) = done.failure {
         return Err(failure);
     }

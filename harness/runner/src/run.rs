@@ -9,15 +9,19 @@ pub(crate) mod memory;
 mod message_diagram;
 mod options;
 mod post_run;
+mod recovery;
+mod repetition;
 pub(crate) mod sim;
 pub(crate) mod sim_summary;
 pub(crate) mod threshold;
 mod trial;
 mod watchdog;
 
-pub(crate) use attempt::{attempt, attempt_with};
+pub(crate) use attempt::attempt_once;
 pub(crate) use options::run_options;
 pub use post_run::{report_name, report_page};
+pub(crate) use recovery::Patience;
+pub(crate) use repetition::{attempt, attempt_with, reproduce};
 pub(crate) use sim_summary::{
     Examined, FailureKind, Repeated, SimSummary, examine, expected_failure_kinds, failure_kinds,
     repeat_simulation, sim_summary, timed_failures,

@@ -11,6 +11,8 @@ pub struct Gap {
     pub concerns_clocks: bool,
     /// Whether it could explain a violation under power cuts.
     pub concerns_syncs: bool,
+    /// Whether the program runs differently because it is traced, also before any fault.
+    pub changes_program: bool,
 }
 
 #[derive(Clone, Copy)]
@@ -70,6 +72,7 @@ impl GapKind {
             what: what.to_owned(),
             count,
             concerns_clocks: !matches!(self, Self::UnknownSend | Self::MappedFile),
+            changes_program: matches!(self, Self::Setuid | Self::Ptrace | Self::SetClock),
             concerns_syncs: matches!(
                 self,
                 Self::Bits32 | Self::Setuid | Self::Ptrace | Self::MappedFile

@@ -7,3 +7,4 @@ mod isolation;
 mod logs;
 mod reading;
 mod record;
+mod restarts;

@@ -165,6 +165,11 @@ impl<H: Host> Cluster for LiveCluster<H> {
         self.dispatcher.facts(&self.host)
     }
 
+    fn gaps(&self) -> Vec<crate::Gap> {
+        let calls = self.dispatcher.machines.iter().flat_map(|machine| machine.state().gaps);
+        calls.flat_map(|(_, gaps)| gaps).collect()
+    }
+
     fn obstacles(&self) -> Vec<Check> {
         self.host
             .obstacles()

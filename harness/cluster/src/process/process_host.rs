@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 
 use tokio::time::Instant;
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{Check, Fault, FaultKind, LinkEnd, LinkFault, NodeId, Seed};
+use tribunal_history::{Check, Fault, FaultKind, GateKind, LinkEnd, LinkFault, NodeId, Seed};
 
 use super::addresses::Block;
 use super::launch::ProcessLauncher;
@@ -196,7 +196,7 @@ impl ProcessHost {
     fn hidden_senders(&self) -> Option<Check> {
         let refused = self.refused();
         (refused > 0 && self.trees.as_ref()?.has_hidden_sockets()).then(|| Check {
-            name: "senders of connections known".into(),
+            name: GateKind::SendersKnown.to_string(),
             passed: Some(false),
             figure: format!("not of {}, which were refused", quantity(refused, "connection")),
             remedy: "a process of the run hides its sockets, as after a change of user: give \

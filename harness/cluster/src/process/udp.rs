@@ -5,7 +5,7 @@
 
 use std::net::SocketAddr;
 
-use tribunal_history::{Check, NodeId};
+use tribunal_history::{Check, GateKind, NodeId};
 
 use super::sockets;
 use crate::NamedPort;
@@ -38,7 +38,7 @@ impl UdpWatch {
         // Prefer a named port to the random one of a sender.
         let (node, address) = bound.min_by_key(|(_, address)| !is_named(*address))?;
         Some(Check {
-            name: "links carry the nodes' traffic".into(),
+            name: GateKind::TrafficCarried.to_string(),
             passed: Some(false),
             figure: format!("not UDP, which {node} uses on port {}", address.port()),
             remedy: "the nodes use UDP, but the proxies for faults of links carry only TCP: use \

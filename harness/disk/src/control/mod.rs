@@ -39,7 +39,9 @@ impl Control {
         }
         match self.gaps.iter_mut().find(|gap| gap.what == what && gap.is_fatal == is_fatal) {
             Some(gap) => gap.count += 1,
-            None => self.gaps.push(Gap { what, count: 1, is_fatal }),
+            None => {
+                self.gaps.push(Gap { what, count: 1, is_fatal, since: std::time::Instant::now() })
+            }
         }
     }
 

@@ -1,12 +1,11 @@
 //! Decides whether a claim allows a violation.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Claim, ClaimLevel, FaultFamily, FaultProfile, Finding, Nanos, Promise, Record, TestFile,
 };
 
 /// Subject of a promise. A level never stands in for one about another subject.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Aspect {
     /// Order and contents of the operations.
     Order,
@@ -26,16 +25,30 @@ impl Aspect {
     }
 }
 
-/// Violations of one promise that a claim allows under some faults.
+/// Violations of one promise that a claim allows under some faults. The order of its levels does
+/// not matter.
 #[derive(Debug)]
 pub(super) enum Allowance<'a> {
     /// The claim does not cover the faults.
     Outside,
-    /// Only anomalies that one of these levels lists are allowed.
-    Listed(Vec<&'a ClaimLevel>),
+    /// Only anomalies that these levels list are allowed.
+    Listed(Levels<'a>),
     /// The system does not make this promise, and no weaker one in its place. It makes only that of
     /// this level.
     NotPromised(&'a ClaimLevel),
+}
+
+/// Levels that decide about the anomalies of one promise.
+#[derive(Debug)]
+pub(super) struct Levels<'a>(Vec<&'a ClaimLevel>);
+
+impl<'a> Levels<'a> {
+    /// A level that allows an anomaly. Every level must hold, so all others with the same promise
+    /// must allow it too.
+    pub(super) fn allowing(&self, allows: impl Fn(&ClaimLevel) -> bool) -> Option<&'a ClaimLevel> {
+        let all_allow = |promise| self.0.iter().all(|it| it.promise != promise || allows(it));
+        self.0.iter().copied().find(|level| all_allow(level.promise))
+    }
 }
 
 impl<'a> Allowance<'a> {
@@ -43,24 +56,46 @@ impl<'a> Allowance<'a> {
     /// crashes and invariants.
     pub(super) fn of(claim: &'a Claim, promise: Option<Promise>, faults: &FaultProfile) -> Self {
         let Some(first) = claim.rung(faults) else { return Allowance::Outside };
-        let is_own = |level: &ClaimLevel| Some(level.promise) == promise;
-        let from = claim.rungs.iter().position(is_own).unwrap_or(0);
-        let covering = || claim.rungs[from..].iter().filter(|level| level.covers(faults));
-        if let Some(own) = covering().find(|level| is_own(level)) {
-            return Allowance::Listed(vec![own]);
+        let covering = claim.rungs.iter().filter(|level| level.covers(faults));
+        let (own, mut others): (Vec<_>, Vec<_>) =
+            covering.partition(|level| Some(level.promise) == promise);
+        if !own.is_empty() {
+            return Allowance::Listed(Levels(own));
         }
-        let first_of = |aspect| covering().find(|level| Aspect::of(level.promise) == aspect);
-        let of_data = [Aspect::Order, Aspect::Convergence].map(first_of);
-        let has_weaker = of_data.iter().any(Option::is_some);
-        match promise {
-            Some(promise) if promise.limit().is_some() || !has_weaker => {
-                Allowance::NotPromised(first)
+        if let Some(promise) = promise {
+            others.retain(|level| !is_stronger(level.promise, promise));
+            let has_weaker = others.iter().any(|it| Aspect::of(it.promise) != Aspect::Time);
+            if promise.limit().is_some() || !has_weaker {
+                return Allowance::NotPromised(first);
             }
-            _ => Allowance::Listed(
-                of_data.into_iter().chain([first_of(Aspect::Time)]).flatten().collect_vec(),
-            ),
         }
+        let is_strictest = |level: &&ClaimLevel| !others.iter().any(|it| overrules(it, level));
+        let mut strictest: Vec<_> = others.iter().copied().filter(is_strictest).collect();
+        strictest.sort_by_key(|level| Aspect::of(level.promise));
+        Allowance::Listed(Levels(strictest))
     }
+}
+
+/// Whether `one` ranks above `other`. Where neither implies the other, a promise about order ranks
+/// above convergence, and `nothing-invented` is the least that a system can promise about its data.
+fn is_stronger(one: Promise, other: Promise) -> bool {
+    let ranks_above = match other {
+        Promise::NothingInvented => Aspect::of(one) != Aspect::Time,
+        Promise::Convergent => Aspect::of(one) == Aspect::Order && one != Promise::NothingInvented,
+        _ => false,
+    };
+    one != other && (one.implies(other) || ranks_above)
+}
+
+/// Whether the exceptions of `other` do not count where `one` holds too: `one` makes a stronger
+/// promise about the same subject, or an unrelated one under fewer faults.
+fn overrules(one: &ClaimLevel, other: &ClaimLevel) -> bool {
+    let within = |a: &ClaimLevel, b: &ClaimLevel| a.faults.iter().all(|it| b.faults.contains(it));
+    let is_narrower = within(one, other) && !within(other, one);
+    Aspect::of(one.promise) == Aspect::of(other.promise)
+        && one.promise != other.promise
+        && (is_stronger(one.promise, other.promise)
+            || is_narrower && !is_stronger(other.promise, one.promise))
 }
 
 /// Whether a level allows an anomaly. With `planted` bugs it allows only what the system has by
@@ -100,12 +135,12 @@ pub(super) fn allowed_by(
     if let Some(family) = unrecorded {
         faults.insert(family);
     }
-    let permits = |level: &&ClaimLevel| permits(level, planted, &finding.checker, &finding.anomaly);
+    let permits = |level: &ClaimLevel| permits(level, planted, &finding.checker, &finding.anomaly);
     let allowed = match Allowance::of(&claim, promise, &faults) {
         Allowance::Outside => return None,
         Allowance::Listed(levels) => {
             // A level may allow an exception to its own promise, so the sentence names both.
-            let promise = levels.into_iter().find(permits)?.promise.meaning();
+            let promise = levels.allowing(permits)?.promise.meaning();
             format!("the claim allows this; apart from it, the system promises only that {promise}")
         }
         Allowance::NotPromised(level) => {

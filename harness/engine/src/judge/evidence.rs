@@ -2,13 +2,18 @@
 
 use tribunal_checkers::Budget;
 use tribunal_history::collect::{CollectVec, PushAll};
-use tribunal_history::{Cost, Finding, Record, RunState, Trial, Verdict};
+use tribunal_history::{
+    Cost, FaultProfile, Finding, GateKind, Nanos, Record, RunState, Trial, Verdict,
+};
 use tribunal_systems::RIGHTS;
 
-use super::gates::GateKind;
+use super::disturbances::Disturbances;
+use super::gates::{judged_claim_gate, stall_gate};
 use super::losses::doubt_after_loss;
 use super::obligations::Obligations;
+use super::sorted::Sorted;
 use super::stall::Stall;
+use super::standing::{Circumstances, Doubt};
 use super::verdict::give_verdict;
 use crate::OnlineViolation;
 
@@ -25,9 +30,12 @@ pub struct Evidence {
     pub alarm: Option<OnlineViolation>,
     /// Whether the checkers must not run: the run had no load, or was cut short.
     pub is_cut_short: bool,
-    /// Stall of the machine, if it can change the verdict. The obligations then include a pause.
+    /// Stalls of the machine, as one. The obligations then include a pause.
     #[doc(hidden)]
     pub stall: Option<Stall>,
+    /// Times of stalls and gaps. Without them, a gap counts from the beginning of the run.
+    #[doc(hidden)]
+    pub disturbances: Option<Disturbances>,
 }
 
 /// Runs the checkers, and stores findings, expected violations, the claim's gate and the verdict in
@@ -42,18 +50,18 @@ pub fn judge_run(
     let (of_rights, observed): (Vec<_>, Vec<_>) =
         evidence.observed.into_iter().partition(|finding| finding.checker == RIGHTS);
     if !evidence.is_cut_short {
-        let (checked, observed) =
-            (obligations.check(record, budget), obligations.sort(observed, record));
-        // If the claim allows that nodes never recover, their silence must not fail a gate.
-        if observed.expected.iter().any(|expected| expected.finding.anomaly == PROGRESS) {
-            let gates = trial.gates.iter_mut();
-            gates
-                .filter(|it| GateKind::of(it) == GateKind::Service)
-                .for_each(|it| it.passed = None);
+        let mut disturbances = evidence.disturbances.unwrap_or_else(|| {
+            let has_gap = trial.health.iter().any(|row| row.kind() == GateKind::CallsFollowed);
+            Disturbances { data_gap: has_gap.then_some(Nanos::ZERO), ..Disturbances::default() }
+        });
+        if disturbances.stalls.is_empty() {
+            disturbances.stalls.extend(evidence.stall);
         }
-        trial.findings = checked.findings.into_iter().chain(observed.findings).collect_vec();
-        trial.gates.push(obligations.gate(record, evidence.stall, &mut trial.findings, budget));
-        trial.expected = checked.expected.into_iter().chain(observed.expected).collect_vec();
+        let circumstances = Circumstances::new(&trial.phases, disturbances);
+        let mut sorted = obligations.check_run(record, &circumstances, budget);
+        sorted.add(observed.into_iter().map(|it| obligations.observed(it, record, &circumstances)));
+        amend_gates(trial, record, obligations, &sorted, &circumstances.disturbances);
+        (trial.findings, trial.expected) = (sorted.findings, sorted.expected);
         let expected = trial.expected.iter().map(|expected| &expected.finding);
         let defect = checker_defect(trial.findings.iter().chain(expected), evidence.alarm.as_ref());
         trial.findings.push_all(defect);
@@ -64,13 +72,41 @@ pub fn judge_run(
         trial.state = RunState::HarnessError;
     }
     doubt_after_loss(&mut trial.findings, &trial.exits);
-    // Such a call can cause a violation, but it hides none from the clients.
-    if trial.findings.iter().any(|finding| finding.verdict == Verdict::Invalid) {
-        let rows = trial.health.extract_if(.., |row| GateKind::of(row) == GateKind::Followed);
-        trial.gates.push_all(rows);
-    }
     trial.findings.extend(of_rights);
     give_verdict(trial, Verdict::Valid);
+}
+
+/// Adds the gates that depend on the findings. A stall or a gap can cause a violation but hides
+/// none, so it fails no run in which all properties hold.
+fn amend_gates(
+    trial: &mut Trial,
+    record: &Record,
+    obligations: &Obligations,
+    sorted: &Sorted,
+    disturbances: &Disturbances,
+) {
+    // If the claim allows that nodes never recover, their silence must not fail a gate.
+    if sorted.expected.iter().any(|expected| expected.finding.anomaly == PROGRESS) {
+        for gate in &mut trial.gates {
+            if gate.kind().is_of_recovery() || matches!(gate.kind(), GateKind::OperationsUnder(_)) {
+                gate.passed = None;
+            }
+        }
+    }
+    let injected = match disturbances.stalls.is_empty() {
+        true => &obligations.faults,
+        false => &FaultProfile::recorded(&record.faults),
+    };
+    let has_proof = sorted.has_proof && !obligations.is_planted;
+    trial.gates.push(judged_claim_gate(&obligations.claim, injected, record, has_proof));
+    if sorted.has_doubt(Doubt::Stall) {
+        trial.gates.push(stall_gate(disturbances));
+    }
+    if sorted.has_doubt(Doubt::Gap) {
+        trial
+            .gates
+            .extend(trial.health.extract_if(.., |row| row.kind() == GateKind::CallsFollowed));
+    }
 }
 
 /// Defect of a checker: its monitor reported a violation during the run, but the checker finds none
@@ -105,8 +141,6 @@ fn checker_defect<'a>(
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::Nanos;
-
     use super::*;
 
     #[test]

@@ -1,40 +1,16 @@
-//! Gate of the claim, and the kinds of gates that the verdict treats specially.
+//! Gates that fail if something other than the system may have caused a violation.
 
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{Check, Claim, FaultFamily, FaultProfile, Nanos, Record, TestFile, Trial};
+use tribunal_history::{
+    Check, Claim, FaultFamily, FaultProfile, GateKind, Record, TestFile, Trial,
+};
 
-/// Name in `run.json` of the gate that checks the faults against the system's claim.
-const CLAIM_GATE: &str = "faults inside the claim";
-
-/// Meaning of a gate for the verdict. Stored gates have only their names, so the kind follows from
-/// the name here, and nowhere else.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum GateKind {
-    /// The claim covers the faults. Otherwise a violation proves nothing.
-    Claim,
-    /// Clocks and disks followed all calls. Otherwise a violation proves nothing either.
-    Followed,
-    /// The nodes served their clients.
-    Service,
-    Other,
-}
-
-impl GateKind {
-    pub(super) fn of(gate: &Check) -> GateKind {
-        match gate.name.as_str() {
-            CLAIM_GATE => GateKind::Claim,
-            Check::CALLS_FOLLOWED => GateKind::Followed,
-            Check::RECOVERY | Check::FINAL_READS => GateKind::Service,
-            name if name.starts_with(Check::OPERATIONS_UNDER) => GateKind::Service,
-            _ => GateKind::Other,
-        }
-    }
-}
+use super::disturbances::Disturbances;
 
 /// Failed gate of the claim for a run that ended before it was judged; `None` if the run has this
 /// gate already, or its claim covers its faults.
 pub fn claim_gate_if_failed(trial: &Trial, record: &Record) -> Option<Check> {
-    if trial.gates.iter().any(|gate| GateKind::of(gate) == GateKind::Claim) {
+    if trial.gates.iter().any(|gate| gate.kind() == GateKind::Claim) {
         return None;
     }
     let gate = claim_gate(&trial.claim, &FaultProfile::recorded(&record.faults), record);
@@ -42,7 +18,7 @@ pub fn claim_gate_if_failed(trial: &Trial, record: &Record) -> Option<Check> {
 }
 
 /// Gate: the claim covers the faults of the run.
-pub(super) fn claim_gate(claim: &Claim, effective: &FaultProfile, record: &Record) -> Check {
+fn claim_gate(claim: &Claim, effective: &FaultProfile, record: &Record) -> Check {
     let test = record.test();
     let mut own = test.effective_own_faults(&mut record.faults.iter());
     let claim = &test.claim_under(claim.clone(), &own);
@@ -59,45 +35,34 @@ pub(super) fn claim_gate(claim: &Claim, effective: &FaultProfile, record: &Recor
         Some(rung) => (true, format!("{} under {}", rung.promise, names(families))),
         None => (false, format!("outside the claim: {}", names(&outside(claim, families)))),
     };
-    Check {
-        name: CLAIM_GATE.into(),
-        passed: Some(passed),
-        figure,
-        remedy: "leave these out of --nemesis".into(),
-        shared: false,
-    }
+    GateKind::Claim.check(passed, figure, "leave these out of --nemesis")
 }
 
-/// Gate of the claim for a run whose only pause is a stall of the machine. A stall may cause a
-/// violation, but it hides none, so it fails no run in which all properties hold.
-pub(super) fn claim_gate_after_stall(
-    (claim, effective): (&Claim, &FaultProfile),
+/// Gate of the claim for a judged run. Faults outside the claim do not fail it if the run
+/// `has_proof` of a bug from before them.
+pub(super) fn judged_claim_gate(
+    claim: &Claim,
+    effective: &FaultProfile,
     record: &Record,
-    stall: Nanos,
-    all_hold: bool,
+    has_proof: bool,
 ) -> Check {
-    let with_stall = claim_gate(claim, effective, record);
-    if with_stall.passed == Some(true) {
-        return with_stall;
+    let mut gate = claim_gate(claim, effective, record);
+    // Only the faults of the record have times.
+    if gate.has_failed() && has_proof && *effective == FaultProfile::recorded(&record.faults) {
+        gate.passed = None;
+        gate.figure.push_str("; only after the violation");
     }
-    let mut injected = effective.clone();
-    injected.families.retain(|family| *family != FaultFamily::Pause);
-    let without_stall = claim_gate(claim, &injected, record);
-    if all_hold || without_stall.passed == Some(false) {
-        return without_stall;
-    }
-    stall_gate(stall)
+    gate
 }
 
-/// Failed gate of the claim, for a stall that may explain what the checkers found.
-pub(super) fn stall_gate(stall: Nanos) -> Check {
-    Check {
-        name: CLAIM_GATE.into(),
-        passed: Some(false),
-        figure: format!("this machine stalled for {stall}, which counts as a pause"),
-        remedy: "use a less busy machine, or add pause to the strongest level of the claim".into(),
-        shared: false,
-    }
+/// Failed gate for stalls that may explain what the checkers found.
+pub(super) fn stall_gate(disturbances: &Disturbances) -> Check {
+    let stalls = disturbances.stalls_text();
+    GateKind::NoStall.check(
+        false,
+        format!("this machine stalled for {stalls}, which counts as a pause"),
+        "use a less busy machine, or add pause to the strongest level of the claim",
+    )
 }
 
 /// Families that the widest level of the claim does not cover. Returns all families if each is

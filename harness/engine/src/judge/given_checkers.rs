@@ -6,9 +6,11 @@ use tribunal_history::{
     Check, Claim, ExpectedViolation, FaultProfile, Finding, Object, Promise, Record, Verdict,
 };
 
-use super::earlier::EarlierSearch;
-use super::gates::claim_gate;
-use super::obligations::Sorted;
+use super::allowance::allowed_by;
+use super::gates::judged_claim_gate;
+use super::search::Search;
+use super::sorted::Sorted;
+use super::standing::{Circumstances, Excuses, Standing};
 use super::verdict::Grounds;
 
 /// Verdict of a run and its reasons.
@@ -47,7 +49,7 @@ impl JudgeContext<'_> {
 /// Judges a record. `checkers` must check the promises that [`Claim::promises`] returns for the
 /// effective faults.
 ///
-/// A violation gives the verdict *invalid*, a failed gate gives *unknown*. Under faults outside the
+/// A violation gives the verdict *invalid*, a failed gate gives *unknown*. After a fault outside the
 /// claim, a violation also gives only *unknown*, unless bugs were planted.
 pub fn judge(
     record: &Record,
@@ -57,16 +59,16 @@ pub fn judge(
     mut gates: Vec<Check>,
 ) -> RunJudgement {
     let JudgeContext { claim, effective, planted } = context;
-    let (mut findings, mut expected) = (Vec::new(), Vec::new());
+    let excuses =
+        Excuses { record, claim, is_planted: planted, circumstances: &Circumstances::default() };
+    let mut sorted = Sorted::default();
     for checker in checkers.iter().map(Box::as_ref) {
-        let mut sorted = sort(checker.check(record, budget), record, claim, planted);
-        let promise = sorted.expected.first().and_then(|it| promise_of(&it.finding, claim));
-        EarlierSearch { record, claim, is_planted: planted, promise, checker, budget }
-            .amend(&mut sorted);
-        findings.append(&mut sorted.findings);
-        expected.append(&mut sorted.expected);
+        let found = checker.check(record, budget);
+        let promise = found.iter().find_map(|it| promise_of(it, claim));
+        sorted.add(Search { excuses, promise, checker, inventions: None, budget }.judge(found));
     }
-    gates.push(claim_gate(claim, effective, record));
+    gates.push(judged_claim_gate(claim, effective, record, sorted.has_proof && !planted));
+    let Sorted { findings, expected, .. } = sorted;
     let grounds = Grounds {
         findings: &findings,
         has_expected: !expected.is_empty(),
@@ -86,13 +88,14 @@ pub fn set_expected_apart(
     claim: &Claim,
     planted: bool,
 ) -> (Vec<Finding>, Vec<ExpectedViolation>) {
-    let Sorted { findings, expected } = sort(found, record, claim, planted);
-    (findings, expected)
-}
-
-fn sort(found: Vec<Finding>, record: &Record, claim: &Claim, planted: bool) -> Sorted {
-    let found = found.into_iter().map(|finding| (promise_of(&finding, claim), finding));
-    Sorted::new(found, claim, record, planted)
+    let mut sorted = Sorted::default();
+    sorted.add(found.into_iter().map(|finding| {
+        let reason =
+            || allowed_by(claim, record, (promise_of(&finding, claim), &finding), planted, None);
+        let reason = (finding.verdict == Verdict::Invalid).then(reason).flatten();
+        (finding, reason.map(Standing::Allowed))
+    }));
+    (sorted.findings, sorted.expected)
 }
 
 /// First promise of the claim whose checker can have found this violation: by the checker's name,

@@ -5,6 +5,8 @@ use tribunal_checkers::Checker;
 use tribunal_history::{FaultRecord, Finding, Injection, Nanos};
 
 pub(super) const LINEARIZABLE: &str = "linearizable";
+pub(super) const NOTHING_INVENTED: &str = "nothing-invented";
+pub(super) const NO_CRASH: &str = "no-crash";
 /// Time after which all reports about a moment have arrived.
 const SETTLE_TIME: Nanos = Nanos::from_secs(1);
 
@@ -89,5 +91,5 @@ pub(super) fn is_settled(violation: &Finding, faults: &[FaultRecord], end: Nanos
 /// Whether the checker judges the nodes. Other checkers without a promise are the caller's own,
 /// whatever their names.
 pub(super) fn is_of_nodes(checker: &str) -> bool {
-    ["no-crash", "one-leader", "failure-detector"].contains(&checker)
+    [NO_CRASH, "one-leader", "failure-detector"].contains(&checker)
 }

@@ -3,6 +3,8 @@
 use tribunal_cluster::launching::Loss;
 use tribunal_history::{ExitRecord, Finding, Verdict};
 
+use super::sorted::make_unknown;
+
 /// Makes each violation *unknown* that did not certainly happen before a machine was lost. The load
 /// goes on until the loss is noticed, under a fault that no record and no claim knows.
 pub fn doubt_after_loss(findings: &mut [Finding], exits: &[ExitRecord]) {
@@ -10,9 +12,7 @@ pub fn doubt_after_loss(findings: &mut [Finding], exits: &[ExitRecord]) {
     let Some(lost) = lost.min_by_key(|exit| exit.time) else { return };
     for finding in findings {
         if finding.verdict == Verdict::Invalid && finding.at.is_none_or(|at| at >= lost.time) {
-            (finding.verdict, finding.anomaly) = (Verdict::Unknown, String::new());
-            let node = lost.node;
-            finding.summary = format!("the loss of {node} may explain this: {}", finding.summary);
+            make_unknown(finding, &format!("the loss of {}", lost.node));
         }
     }
 }

@@ -8,16 +8,15 @@ mod prefix_tests;
 use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor};
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
-    Check, Claim, ClaimLevel, ExpectedViolation, FaultFamily, FaultProfile, Finding, Nanos, Object,
-    Promise, Record, TestFile, Verdict,
+    Claim, ClaimLevel, FaultProfile, Finding, Nanos, Object, Promise, Record, TestFile, Verdict,
 };
 use tribunal_workloads::Workload;
 
-use super::allowance::{Allowance, allowed_by};
-use super::earlier::{Earlier, EarlierSearch, replaces};
-use super::gates::{claim_gate, claim_gate_after_stall, stall_gate};
-use super::lasting::names_all;
-use super::stall::{Stall, has_pause};
+use super::allowance::Allowance;
+use super::lasting::NOTHING_INVENTED;
+use super::search::{Search, allows_only_staleness};
+use super::sorted::{Judged, Sorted};
+use super::standing::{Circumstances, Excuses};
 use super::window::in_whole_run;
 use prefix_judge::PrefixJudge;
 use prefix_monitor::PrefixMonitor;
@@ -25,22 +24,14 @@ use prefix_monitor::PrefixMonitor;
 /// Checks that a claim requires of a workload under some faults. Everything that depends on the
 /// levels of a claim asks here: checkers, monitors, expected violations and the shape of the load.
 pub struct Obligations {
-    claim: Claim,
-    faults: FaultProfile,
-    is_planted: bool,
+    pub(super) claim: Claim,
+    pub(super) faults: FaultProfile,
+    pub(super) is_planted: bool,
     test: TestFile,
     /// Each checker with its promise; `None` for checkers of the nodes.
     checkers: Vec<(Option<Promise>, Box<dyn Checker>)>,
-}
-
-/// Findings, with the violations that the claim allows set apart.
-#[derive(Clone, Debug, Default)]
-#[non_exhaustive]
-pub struct Sorted {
-    /// Findings that count for the verdict, in order of the checkers.
-    pub findings: Vec<Finding>,
-    /// Violations that the claim allows.
-    pub expected: Vec<ExpectedViolation>,
+    /// Checker that finds only invented values, if the object has one.
+    inventions: Option<Box<dyn Checker>>,
 }
 
 /// Shape that the load needs so that the checkers can judge it.
@@ -54,6 +45,10 @@ pub struct Load {
     pub has_stale_polls: bool,
     /// Whether a level promises that copies agree in the end.
     pub has_agreement: bool,
+    /// Whether the verdict depends on telling lost writes from stale reads. Some writes must then
+    /// stay the last of their keys, and the final reads must wait for them.
+    #[doc(hidden)]
+    pub proves_losses: bool,
 }
 
 impl Obligations {
@@ -74,7 +69,17 @@ impl Obligations {
         let [no_crash, one_leader] = Workload::node_checkers();
         let of_nodes = [(None, no_crash), (of_leaders, one_leader)];
         let checkers = others.filter_map(of_promise).chain(of_nodes).collect_vec();
-        Obligations { claim, faults, is_planted: false, test: TestFile::default(), checkers }
+        let inventions = workload
+            .checker(Promise::NothingInvented, report_delay)
+            .filter(|it| it.name() == NOTHING_INVENTED && workload.model.is_none());
+        Obligations {
+            claim,
+            faults,
+            is_planted: false,
+            test: TestFile::default(),
+            checkers,
+            inventions,
+        }
     }
 
     /// Says whether bugs were planted. The claim then allows only what the system has by design.
@@ -132,6 +137,8 @@ impl Obligations {
             has_one_key: is_never_exact && has_copies,
             has_stale_polls: has_agreement && workload.object == Object::Log,
             has_agreement,
+            proves_losses: matches!(workload.object, Object::Register | Object::Map)
+                && allows_only_staleness(claim),
         }
     }
 
@@ -165,157 +172,83 @@ impl Obligations {
         };
         match Allowance::of(&self.claim, promise, &self.faults) {
             Allowance::Outside => !self.claim.rungs.iter().any(allows_any),
-            Allowance::Listed(levels) => !levels.into_iter().any(allows_any),
+            Allowance::Listed(levels) => levels.allowing(allows_any).is_none(),
             Allowance::NotPromised(_) => false,
         }
     }
 
     /// Runs the checkers.
     pub fn check(&self, record: &Record, budget: &Budget<'_>) -> Sorted {
-        let mut all = Sorted::default();
-        for (promise, checker) in &self.checkers {
-            let found = checker.check(record, budget).into_iter();
-            let found = found.map(|finding| (*promise, in_whole_run(finding, &record.history)));
-            let mut sorted = Sorted::new(found, &self.claim, record, self.is_planted);
-            self.search(*promise, &**checker, record, budget).amend(&mut sorted);
-            for expected in &mut sorted.expected {
-                expected
-                    .finding
-                    .details
-                    .push_all(self.hidden_anomalies(*promise, &**checker, record));
-            }
-            all.findings.append(&mut sorted.findings);
-            all.expected.append(&mut sorted.expected);
-        }
-        all
+        self.check_run(record, &Circumstances::default(), budget)
     }
 
-    fn search<'a>(
+    /// Runs the checkers on the record of a run whose circumstances are known.
+    #[doc(hidden)]
+    pub fn check_run(
+        &self,
+        record: &Record,
+        circumstances: &Circumstances,
+        budget: &Budget<'_>,
+    ) -> Sorted {
+        let mut sorted = Sorted::default();
+        for search in self.searches(self.excuses(record, circumstances), budget) {
+            let mut judged = search.judge(search.checker.check(record, budget));
+            // The search behind another checker's violation may have found the same invention.
+            judged
+                .retain(|(it, _)| it.checker != NOTHING_INVENTED || !sorted.findings.contains(it));
+            sorted.add(judged);
+        }
+        sorted
+    }
+
+    /// Runs the checkers on a record that still grows. The search behind their findings waits for
+    /// its end.
+    pub(super) fn check_part(&self, record: &Record, budget: &Budget<'_>) -> Sorted {
+        let (mut sorted, circumstances) = (Sorted::default(), Circumstances::default());
+        for search in self.searches(self.excuses(record, &circumstances), budget) {
+            let found = search.checker.check(record, budget).into_iter();
+            sorted.add(found.map(|it| search.judged(in_whole_run(it, &record.history))));
+        }
+        sorted
+    }
+
+    /// Judges a finding that comes from observing the nodes, such as a violated invariant.
+    pub(super) fn observed(
+        &self,
+        finding: Finding,
+        record: &Record,
+        circumstances: &Circumstances,
+    ) -> Judged {
+        let standing = || self.excuses(record, circumstances).standing(None, &finding, finding.at);
+        let standing = (finding.verdict == Verdict::Invalid).then(standing);
+        (finding, standing)
+    }
+
+    fn searches<'a>(
         &'a self,
-        promise: Option<Promise>,
-        checker: &'a dyn Checker,
-        record: &'a Record,
+        excuses: Excuses<'a>,
         budget: &'a Budget<'a>,
-    ) -> EarlierSearch<'a> {
-        let (claim, is_planted) = (&self.claim, self.is_planted);
-        EarlierSearch { record, claim, is_planted, promise, checker, budget }
+    ) -> impl Iterator<Item = Search<'a>> {
+        self.checkers.iter().map(move |(promise, checker)| Search {
+            excuses,
+            promise: *promise,
+            checker: &**checker,
+            inventions: self.inventions.as_deref(),
+            budget,
+        })
+    }
+
+    const fn excuses<'a>(
+        &'a self,
+        record: &'a Record,
+        circumstances: &'a Circumstances,
+    ) -> Excuses<'a> {
+        Excuses { record, claim: &self.claim, is_planted: self.is_planted, circumstances }
     }
 
     /// Names of the checkers.
     pub(super) fn names(&self) -> impl Iterator<Item = &'static str> {
         self.checkers.iter().map(|(_, checker)| checker.name())
-    }
-
-    /// Line that names the forbidden anomalies which an expected violation of this checker may
-    /// hide.
-    fn hidden_anomalies(
-        &self,
-        promise: Option<Promise>,
-        checker: &dyn Checker,
-        record: &Record,
-    ) -> Option<String> {
-        let name = checker.name();
-        let allowance = match Allowance::of(&self.claim, promise, &self.faults) {
-            // A run can be valid although a stall of the machine is outside the claim.
-            Allowance::Outside => {
-                Allowance::of(&self.claim, promise, &FaultProfile::recorded(&record.faults))
-            }
-            inside => inside,
-        };
-        let Allowance::Listed(levels) = allowance else { return None };
-        let mut forbidden = checker.anomalies();
-        forbidden.retain(|anomaly| !levels.iter().any(|level| level.permits(name, anomaly)));
-        (!names_all(name) && !forbidden.is_empty()).then(|| {
-            format!(
-                "{}whether there are other anomalies behind the expected one ({})",
-                Finding::NOT_JUDGED,
-                forbidden.join(", ")
-            )
-        })
-    }
-
-    /// Sorts findings that come from observing the nodes, such as violated invariants.
-    pub(super) fn sort(&self, observed: Vec<Finding>, record: &Record) -> Sorted {
-        Sorted::new(observed.into_iter().map(|it| (None, it)), &self.claim, record, self.is_planted)
-    }
-
-    /// Gate: the claim covers the faults. A stall does not count if there is a violation before it,
-    /// which then takes the place of its checker's finding.
-    pub(super) fn gate(
-        &self,
-        record: &Record,
-        stall: Option<Stall>,
-        found: &mut [Finding],
-        budget: &Budget<'_>,
-    ) -> Check {
-        let Some(stall) = stall else { return claim_gate(&self.claim, &self.faults, record) };
-        let gate = self.gate_after_stall(record, stall.longest, found);
-        for (promise, checker) in self.checkers.iter().filter(|_| gate.passed == Some(false)) {
-            let is_own =
-                |it: &Finding| it.verdict == Verdict::Invalid && it.checker == checker.name();
-            let search = self.search(*promise, &**checker, record, budget);
-            if let Some(first) = found.iter().position(is_own)
-                && let Earlier::Violation(earlier) = search.before(stall.began)
-            {
-                let place = found.iter().position(|it| is_own(it) && replaces(&earlier, it));
-                found[place.unwrap_or(first)] = earlier;
-                return claim_gate(&self.claim, &FaultProfile::recorded(&record.faults), record);
-            }
-        }
-        gate
-    }
-
-    fn gate_after_stall(&self, record: &Record, stall: Nanos, found: &[Finding]) -> Check {
-        let mut violations = found.iter().filter(|it| it.verdict == Verdict::Invalid).peekable();
-        // Nobody knows whether the nodes stalled too, so these are neither bugs nor expected.
-        if violations.peek().is_some() && violations.all(|it| self.pause_allows(it, record)) {
-            return stall_gate(stall);
-        }
-        if has_pause(&record.faults) {
-            return claim_gate(&self.claim, &self.faults, record);
-        }
-        let all_hold = found.iter().all(|finding| finding.verdict == Verdict::Valid);
-        claim_gate_after_stall((&self.claim, &self.faults), record, stall, all_hold)
-    }
-
-    /// Whether the claim would allow this violation after a pause.
-    fn pause_allows(&self, violation: &Finding, record: &Record) -> bool {
-        let weakest = self.checkers.iter().rfind(|(_, it)| it.name() == violation.checker);
-        let found = (weakest.and_then(|(promise, _)| *promise), violation);
-        allowed_by(&self.claim, record, found, self.is_planted, Some(FaultFamily::Pause)).is_some()
-    }
-}
-
-/// Findings of which none is expected, because no claim applies.
-impl From<Vec<Finding>> for Sorted {
-    fn from(findings: Vec<Finding>) -> Sorted {
-        Sorted { findings, expected: Vec::new() }
-    }
-}
-
-impl Sorted {
-    /// The findings, then the expected violations.
-    pub fn all(&self) -> impl Iterator<Item = &Finding> {
-        self.findings.iter().chain(self.expected.iter().map(|it| &it.finding))
-    }
-
-    /// Sorts findings, each of which comes with the promise that its checker judges.
-    pub(super) fn new(
-        found: impl Iterator<Item = (Option<Promise>, Finding)>,
-        claim: &Claim,
-        record: &Record,
-        planted: bool,
-    ) -> Sorted {
-        let mut sorted = Sorted::default();
-        for (promise, finding) in found {
-            let is_violation = finding.verdict == Verdict::Invalid;
-            let reason = || allowed_by(claim, record, (promise, &finding), planted, None);
-            match is_violation.then(reason).flatten() {
-                Some(reason) => sorted.expected.push(ExpectedViolation { finding, reason }),
-                None => sorted.findings.push(finding),
-            }
-        }
-        sorted
     }
 }
 

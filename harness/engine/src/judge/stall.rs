@@ -1,28 +1,22 @@
 //! Stalls of the machine, during which the nodes may have paused too.
 
+use serde::{Deserialize, Serialize};
 use tribunal_history::{FaultFamily, FaultProfile, FaultRecord, Nanos, Record};
 
 use crate::OnlineViolation;
 
-/// Stalls of one run: times in which the kernel did not schedule the driver.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+/// One or several times in which the kernel did not schedule the driver.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stall {
     /// Time before which there was certainly none.
     pub(super) began: Nanos,
+    #[serde(rename = "lasted")]
     pub(super) longest: Nanos,
 }
 
 impl Stall {
     /// Longest delay that is no stall: half of the default election timeout.
     pub(crate) const GAP_MAX: Nanos = Nanos::from_millis(250);
-
-    /// Adds to `stall` a delay of `gap` at some time after `since`, if it is long enough.
-    pub(crate) fn note(stall: &mut Option<Stall>, since: Nanos, gap: Nanos) {
-        if gap > Stall::GAP_MAX {
-            let stall = stall.get_or_insert(Stall { began: since, longest: gap });
-            stall.longest = stall.longest.max(gap);
-        }
-    }
 
     /// Whether it can change the verdict: neither an injected pause nor a monitor's alarm came
     /// first. The time of a finding proves less, because its cause may be later.
@@ -34,6 +28,6 @@ impl Stall {
 }
 
 /// Whether one of these faults paused a node.
-pub(super) fn has_pause<'a>(faults: impl IntoIterator<Item = &'a FaultRecord>) -> bool {
+fn has_pause<'a>(faults: impl IntoIterator<Item = &'a FaultRecord>) -> bool {
     FaultProfile::recorded(faults).families.contains(&FaultFamily::Pause)
 }

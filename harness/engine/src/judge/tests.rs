@@ -1,5 +1,6 @@
 mod claims;
 mod earlier;
+mod hidden;
 
 use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{
@@ -143,12 +144,13 @@ fn expected_violations_leave_a_run_valid() {
 
 #[test]
 fn a_stall_matters_unless_a_pause_or_alarm_came_first() {
-    let mut stall = None;
-    Stall::note(&mut stall, Nanos::ZERO, Stall::GAP_MAX);
-    assert_eq!(stall, None);
-    Stall::note(&mut stall, Nanos::from_secs(2), Nanos::from_millis(300));
-    Stall::note(&mut stall, Nanos::from_secs(9), Nanos::from_secs(1));
-    let stall = stall.unwrap();
+    let mut disturbances = Disturbances::default();
+    disturbances.note_delay(Nanos::ZERO, Stall::GAP_MAX);
+    assert_eq!(disturbances.stall(), None);
+    disturbances.note_delay(Nanos::from_secs(2), Nanos::from_millis(300));
+    disturbances.note_delay(Nanos::from_secs(9), Nanos::from_secs(1));
+    assert_eq!(disturbances.stalls_text(), "300 ms at 2.00 s, 1.00 s at 9.00 s");
+    let stall = disturbances.stall().unwrap();
     assert_eq!(stall.longest, Nanos::from_secs(1));
     for (second, matters) in [(1, false), (3, true)] {
         let mut record = partitioned(second);

@@ -1,10 +1,8 @@
 //! The one function that gives a verdict.
 
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{Check, Finding, RunState, Trial, Verdict};
+use tribunal_history::{Check, Finding, GateKind, RunState, Trial, Verdict};
 use tribunal_systems::RIGHTS;
-
-use super::gates::GateKind;
 
 /// Gives a run or a checked history the verdict that follows from its findings, gates and state.
 /// `at_least` is an earlier verdict that stands, such as that of a run that is checked again.
@@ -52,11 +50,12 @@ impl Grounds<'_> {
     /// a finding, a gate nor the harness leaves a doubt. Otherwise *unknown*.
     pub(super) fn verdict(&self) -> Verdict {
         let mut failed = self.gates.iter().filter(|gate| gate.passed == Some(false));
-        let is_outside = failed
-            .clone()
-            .any(|gate| matches!(GateKind::of(gate), GateKind::Claim | GateKind::Followed));
+        // These gates fail only if every violation may have another cause than the system.
+        let is_doubted = failed.clone().any(|gate| {
+            matches!(gate.kind(), GateKind::Claim | GateKind::NoStall | GateKind::CallsFollowed)
+        });
         // A missing right is a violation whatever the faults, and so is what a planted bug does.
-        let counts = |it: &Finding| !is_outside || self.is_planted || it.checker == RIGHTS;
+        let counts = |it: &Finding| !is_doubted || self.is_planted || it.checker == RIGHTS;
         let is_judged = self.has_expected || self.findings.iter().any(|it| it.checker != RIGHTS);
         if self.findings.iter().any(|it| it.verdict == Verdict::Invalid && counts(it)) {
             Verdict::Invalid

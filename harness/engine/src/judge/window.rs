@@ -7,10 +7,9 @@ use tribunal_history::{
     with_thousands,
 };
 
-use super::lasting::{LINEARIZABLE, is_of_nodes, measures_time};
+use super::lasting::{LINEARIZABLE, NOTHING_INVENTED, is_of_nodes, measures_time};
 use super::obligations::Obligations;
 
-const NOTHING_INVENTED: &str = "nothing-invented";
 /// Fraction of a window that always stays, so that a page shows what led to a violation.
 const RECENT_SHARE: usize = 16;
 
@@ -70,7 +69,7 @@ impl Window {
         until: Nanos,
         budget: &Budget<'_>,
     ) -> JudgedPart {
-        let (history, sorted) = (&record.history, self.obligations.check(record, budget));
+        let (history, sorted) = (&record.history, self.obligations.check_part(record, budget));
         // Without the write of a value, a stale read looks like an invention, which a claim may
         // forbid although it allows stale reads.
         let is_certain = |checker: &str| {

@@ -138,6 +138,10 @@ impl Cluster for Background {
         self.cluster.facts()
     }
 
+    fn gaps(&self) -> Vec<tribunal_cluster::Gap> {
+        self.cluster.gaps()
+    }
+
     fn obstacles(&self) -> Vec<Check> {
         self.cluster.obstacles()
     }

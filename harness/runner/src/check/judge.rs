@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use tribunal_checkers::{Budget, Checker, Named, Settings};
-use tribunal_engine::{RunFolder, Sorted};
+use tribunal_engine::{Circumstances, RunFolder, Sorted};
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::reading::{ReadOptions, Written};
 use tribunal_history::{
@@ -279,7 +279,10 @@ impl Judge<'_> {
         let Subject { trial, record, .. } = &*subject;
         let faults = FaultProfile::recorded(&record.faults);
         let obligations = judges.obligations(&trial.plan, trial.claim.clone(), workload, faults);
-        let sorted = self.findings(subject, &|it| obligations.check(it, budget), warnings)?;
+        let disturbances = subject.folder.as_ref().and_then(RunFolder::disturbances);
+        let circumstances = Circumstances::new(&trial.phases, disturbances.unwrap_or_default());
+        let check = |record: &Record| obligations.check_run(record, &circumstances, budget);
+        let sorted = self.findings(subject, &check, warnings)?;
         subject.trial.expected = sorted.expected;
         Ok(sorted.findings)
     }

@@ -9,11 +9,14 @@ use std::time::Instant;
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
 use tribunal_cluster::tasks::block_on;
-use tribunal_engine::{LiveOptions, Progress, RunFolder, RunOutput, Stall, drive_fitted};
+use tribunal_engine::{
+    Evidence, LiveOptions, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted,
+};
 use tribunal_history::collect::PushAll;
 use tribunal_history::{Plan, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
 
+use super::recovery::{Patience, no_recovery};
 use super::{FinishedRun, memory, post_run, run_options, trial};
 use crate::context::Context;
 use crate::failure::Failure;
@@ -34,24 +37,17 @@ const NAMES_MAX: u32 = 100;
 
 /// Performs the run of a prepared plan and writes its folder.
 ///
-/// `position` is the run's position in a batch. The batch then reports the result.
+/// `position` is the run's position in a batch. The batch then reports the result. The settings
+/// decide what stays in the folder: the limits of node data, and `--fail-on` for the JUnit file.
 ///
 /// # Errors
 /// If the run cannot start, because the store is not writable or the machine does not meet a
 /// requirement.
-pub(crate) fn attempt(
-    prepared: PreparedTest,
-    position: Option<BatchPosition>,
-) -> Result<FinishedRun, Failure> {
-    attempt_with(prepared, position, &Settings::default())
-}
-
-/// Like [`attempt`], with the settings that decide what stays in the folder: the limits of node
-/// data, and `--fail-on` for the JUnit file.
-pub(crate) fn attempt_with(
+pub(crate) fn attempt_once(
     prepared: PreparedTest,
     position: Option<BatchPosition>,
     settings: &Settings,
+    patience: Patience,
 ) -> Result<FinishedRun, Failure> {
     // The nodes of a cluster that ran already go on running, and may use their folders.
     let owns_nodes = prepared.system.programs().is_none_or(|it| it.existing().is_none());
@@ -80,7 +76,7 @@ pub(crate) fn attempt_with(
         }
     }
     let catchable =
-        AssertUnwindSafe(|| perform(begun.clone(), &folder, origin, prepared, position));
+        AssertUnwindSafe(|| perform(begun.clone(), &folder, origin, prepared, position, patience));
     let mut done = match catch_unwind(catchable) {
         Ok(done) => done?,
         Err(panic) => post_run::panicked(&context, begun, &folder, &*panic),
@@ -98,13 +94,24 @@ pub(crate) fn attempt_with(
             done.unsaved = done.write_again(&folder).err().map(|error| error.to_string());
         }
     }
-    if done.unsaved.is_none() && after_fail_on(done.status(), &settings.fail_on) != done.status() {
-        let written =
-            folder.replace("junit.xml", accepted_junit(&done.trial, &done.record).as_bytes());
+    if done.unsaved.is_none() {
+        let written = write_accepted_junit(&done, &folder, settings);
         done.unsaved = written.err().map(|error| error.to_string());
     }
     done.took = origin.elapsed().into();
     Ok(done)
+}
+
+/// Replaces the JUnit file of a run whose failure `--fail-on` accepts.
+pub(super) fn write_accepted_junit(
+    done: &FinishedRun,
+    folder: &RunFolder,
+    settings: &Settings,
+) -> Result<(), StoreError> {
+    if after_fail_on(done.status(), &settings.fail_on) == done.status() {
+        return Ok(());
+    }
+    folder.replace("junit.xml", accepted_junit(&done.trial, &done.record).as_bytes())
 }
 
 /// Checks that the programs of a system are installed.
@@ -129,6 +136,7 @@ fn perform(
     origin: Instant,
     mut prepared: PreparedTest,
     position: Option<BatchPosition>,
+    patience: Patience,
 ) -> Result<FinishedRun, Failure> {
     if prepared.plan.cluster == clusters::SIM {
         let is_first_failure = position.is_none_or(|it| it.failed == 0);
@@ -149,7 +157,8 @@ fn perform(
     let (progress, watching) = watch::channel(Progress::default());
     let follower =
         runtime.spawn(follow(watching, Arc::clone(observer), prepared.plan.clone(), position));
-    let run_output = live(&runtime, folder, token, origin, &prepared, (progress, interrupts));
+    let run_output =
+        live(&runtime, folder, token, origin, (&prepared, patience), (progress, interrupts));
     let _ = block_on(&runtime, follower);
     let done = match run_output {
         Ok((mut run_output, stall)) => {
@@ -160,6 +169,10 @@ fn perform(
                 run_output.harness_errors.push_all(
                     write_inputs(folder, &begun, prepared.test()).err().map(|it| it.message),
                 );
+            }
+            if patience == Patience::Extended {
+                let failure = no_recovery(&run_output, patience.limit(&prepared.plan));
+                run_output.findings.extend(failure);
             }
             let done = post_run::conclude(
                 begun,
@@ -188,7 +201,8 @@ fn perform_simulated(
     let interrupts = counter.interrupts();
     let (run_output, details) =
         sim::drive(folder, prepared, run_options(prepared, true), interrupts);
-    let (mut trial, mut record) = post_run::judged(begun, prepared, run_output, None, interrupts);
+    let (mut trial, mut record) =
+        post_run::judged(begun, prepared, run_output, Evidence::default(), interrupts);
     if prepared.shares_gates {
         tribunal_engine::leave_gates_to_batch(&mut trial);
     }
@@ -306,13 +320,15 @@ fn live(
     folder: &RunFolder,
     token: (String, String),
     origin: Instant,
-    prepared: &PreparedTest,
+    (prepared, patience): (&PreparedTest, Patience),
     (progress, interrupts): (watch::Sender<Progress>, mpsc::UnboundedReceiver<()>),
 ) -> Result<(RunOutput, Option<Stall>), ClusterError> {
     let _inside = runtime.enter();
     let (cluster, access) = clusters::cluster_and_access(folder, token, origin, prepared)?;
+    let mut run = run_options(prepared, cluster.is_some());
+    run.plan.recovery_limit = patience.limit(&prepared.plan);
     let options = LiveOptions {
-        run: run_options(prepared, cluster.is_some()),
+        run,
         cluster,
         access,
         folder: folder.clone(),

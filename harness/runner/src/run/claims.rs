@@ -2,7 +2,7 @@
 
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
 use tribunal_cluster::commands::FAILED_CHECK;
-use tribunal_engine::Obligations;
+use tribunal_engine::{Obligations, PROGRESS};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Claim, FaultProfile, Object, Plan, Promise};
@@ -13,6 +13,7 @@ use crate::clusters::report_delay;
 use crate::plan::PreparedTest;
 use crate::plan::consistency_model::with_levels;
 use crate::run::failure_detectors::detector_checker;
+use crate::run::recovery::RECOVERY;
 use crate::suggest;
 
 /// Largest number of characters of a name in a warning.
@@ -75,7 +76,11 @@ fn anomalies(claim: &Claim) -> SortedSet<String> {
         let both = move |anomaly: &str| [anomaly.to_owned(), format!("{name}: {anomaly}")];
         checker.anomalies().into_iter().flat_map(both)
     };
-    checkers.chain(Workload::node_checkers()).flat_map(names).chain([FAILED_CHECK.into()]).collect()
+    checkers
+        .chain(Workload::node_checkers())
+        .flat_map(names)
+        .chain([FAILED_CHECK.into(), PROGRESS.into(), format!("{RECOVERY}: {PROGRESS}")])
+        .collect()
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use tribunal_engine::{Load, Obligations, RunOptions, SetUp};
 use tribunal_systems::{Foreign, has_maelstrom_rules};
-use tribunal_workloads::{GeneratorOptions, maelstrom_generator};
+use tribunal_workloads::{GeneratorOptions, LastWrites, maelstrom_generator};
 
 use crate::plan::PreparedTest;
 
@@ -28,6 +28,17 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     let required = [prepared.workload.required, &generator.required()].concat();
     if prepared.system.programs().is_some() {
         generator.expect_waiting();
+    }
+    if load.proves_losses && prepared.system.programs().is_some() && prepared.timetable.is_none() {
+        let has_fixed_keys = load.has_one_key
+            || plan.mix.as_ref().is_some_and(|mix| mix.operations == 0)
+            || prepared.own_workload().is_some();
+        let awaited = LastWrites::new(generator);
+        generator = Box::new(if has_fixed_keys {
+            awaited
+        } else {
+            awaited.with_single_keys(plan.time_limit)
+        });
     }
     if let Some(timetable) = &prepared.timetable {
         let is_built_in = prepared.own_workload().is_none();

@@ -60,18 +60,22 @@ pub(super) fn conclude(
     if let Some(row) = run_output.health.iter().find(|row| row.name == MemoryLimits::FULL) {
         prepared.context.say(format!("warning: memory is full: {}; {}", row.figure, row.remedy));
     }
-    let (mut trial, mut record) = judged(trial, prepared, run_output, stall, interrupts);
+    let mut evidence = Evidence::default();
+    evidence.stall = stall.filter(|_| run_output.has_nodes);
+    evidence.disturbances = folder.disturbances();
+    let (mut trial, mut record) = judged(trial, prepared, run_output, evidence, interrupts);
     crate::run::causes::note_applied_twice(&mut trial, &record, prepared);
     record.messages = routed_messages(&prepared.context, folder, (&trial, &record));
     save(trial, record, folder)
 }
 
-/// Adds the results of a run to its description, and checks the run.
+/// Adds the results of a run to its description, and checks the run. `evidence` has its
+/// disturbances.
 pub(super) fn judged(
     mut trial: Trial,
     prepared: &PreparedTest,
     run_output: RunOutput,
-    stall: Option<Stall>,
+    mut evidence: Evidence,
     interrupts: &AtomicU32,
 ) -> (Trial, Record) {
     let mut record = run_output.record;
@@ -93,9 +97,6 @@ pub(super) fn judged(
     };
     trial.gates = summary.gates;
     let mut effective = summary.effective;
-    let mut evidence = Evidence::default();
-    evidence.stall = stall
-        .filter(|it| run_output.has_nodes && it.matters(&record, run_output.violation.as_ref()));
     if evidence.stall.is_some() {
         effective.insert(FaultFamily::Pause);
     }

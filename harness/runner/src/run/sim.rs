@@ -180,7 +180,8 @@ impl PreparedTest {
     pub fn judge(&self, summary: &RunSummary, simulated: &Simulated) -> Trial {
         let output = run_output(self, summary.clone(), simulated, simulated.record.clone());
         let begun = super::trial::begun(String::new(), "", self);
-        let (mut trial, _) = super::post_run::judged(begun, self, output, None, &AtomicU32::new(0));
+        let (mut trial, _) =
+            super::post_run::judged(begun, self, output, Default::default(), &AtomicU32::new(0));
         tribunal_engine::leave_gates_to_batch(&mut trial);
         trial
     }

@@ -79,7 +79,8 @@ pub(crate) fn inspected_summary(
             begun.plan.bugs = tribunal_history::BugSet::default();
         }
         let (run_output, details) = sim::simulate_for_verdict(prepared, interrupts);
-        let (mut trial, record) = post_run::judged(begun, prepared, run_output, None, interrupts);
+        let (mut trial, record) =
+            post_run::judged(begun, prepared, run_output, Default::default(), interrupts);
         threshold::measure(&mut trial, &record, None);
         inspect(&trial, &record);
         let SimDetails { marks, trace, lasted, .. } = details;
@@ -214,7 +215,8 @@ pub(crate) fn repeat_simulation(prepared: &PreparedTest, interrupts: &AtomicU32)
     let begun = trial::begun(String::new(), "", prepared);
     let (run_output, details) =
         sim::simulate_in_memory(prepared, run_options(prepared, true), None, interrupts);
-    let (trial, record) = post_run::judged(begun, prepared, run_output, None, interrupts);
+    let (trial, record) =
+        post_run::judged(begun, prepared, run_output, Default::default(), interrupts);
     Repeated { trial, record, details }
 }
 

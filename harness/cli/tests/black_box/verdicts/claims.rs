@@ -19,13 +19,13 @@ const ALLOWS_STALE: &str =
     "allows = ['stale read', 'not linearizable', 'lost write', 'lost update']\n";
 
 /// The system of `tribunal new system` with another claim.
-struct Toy {
-    tribunal: Tribunal,
-    folder: PathBuf,
+pub(super) struct Toy {
+    pub tribunal: Tribunal,
+    pub folder: PathBuf,
 }
 
 impl Toy {
-    fn claiming(levels: &[&str]) -> Toy {
+    pub(super) fn claiming(levels: &[&str]) -> Toy {
         let tribunal = Tribunal::new();
         let folder = tribunal.store().with_file_name("toy");
         let beside = folder.parent().unwrap();
@@ -36,7 +36,7 @@ impl Toy {
         Toy { tribunal, folder }
     }
 
-    fn replace(&self, file: &str, from: &str, to: &str) {
+    pub(super) fn replace(&self, file: &str, from: &str, to: &str) {
         let text = fs::read_to_string(self.folder.join(file)).unwrap();
         assert!(text.contains(from), "{from}");
         fs::write(self.folder.join(file), text.replace(from, to)).unwrap();
@@ -49,7 +49,7 @@ impl Toy {
         self.tribunal.command(&fixed.into_iter().chain(flags).collect::<Vec<_>>())
     }
 
-    fn run(&self, flags: &str) -> Ended {
+    pub(super) fn run(&self, flags: &str) -> Ended {
         Ended::of(&mut self.command(flags))
     }
 
@@ -62,12 +62,21 @@ impl Toy {
     }
 
     /// Stops the controller for half a second during the load, as a busy machine may. Local reads
-    /// begin only then.
+    /// begin only then, and a repetition of the run has none.
     fn run_with_stall(&self, flags: &str) -> Ended {
+        let marker = self.folder.join("stalled");
+        let is_first = format!("IS_FIRST = not os.path.exists({marker:?})\nSTORE = ");
+        self.replace("server.py", "STORE = ", &is_first);
+        self.replace("server.py", "key in LAST_SEEN:", "key in LAST_SEEN and IS_FIRST:");
+        self.run_with_stall_before_the_defect(flags).prints("longest scheduling gap !")
+    }
+
+    /// As [`Toy::run_with_stall`], but a repetition has local reads too.
+    fn run_with_stall_before_the_defect(&self, flags: &str) -> Ended {
         let marker = self.folder.join("stalled");
         let only_then = format!("if os.path.exists({marker:?}) and LOCAL_READS");
         self.replace("server.py", "if LOCAL_READS", &only_then);
-        let mut command = self.command(&format!("--time-limit 4s {flags}"));
+        let mut command = self.command(&format!("--time-limit 4s --recovery-limit 3s {flags}"));
         let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let history = self.tribunal.store().join("latest/history.jsonl");
         wait_until("the load goes on", || fs::metadata(&history).is_ok_and(|it| it.len() > 1000));
@@ -77,7 +86,7 @@ impl Toy {
         wait_until("the stall is long enough", || stopped.elapsed().as_millis() > 500);
         fs::write(marker, "").unwrap();
         kill(controller, Signal::SIGCONT).unwrap();
-        Ended::from(child.wait_with_output().unwrap()).prints("longest scheduling gap !")
+        Ended::from(child.wait_with_output().unwrap())
     }
 }
 
@@ -95,7 +104,17 @@ fn a_stall_that_may_explain_a_violation_is_named() {
     if has_program("python3") {
         let run = Toy::claiming(&[WITHOUT_PAUSES]).run_with_stall("--option local-reads=1");
         let run = run.exits(2).prints("this machine stalled for").prints("a less busy machine");
-        run.prints("A violation was found, but");
+        run.prints("A violation was found, but").prints("repeating the run (2 of at most 2)");
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn a_repetition_without_a_stall_proves_the_violation() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[WITHOUT_PAUSES]);
+        let run = toy.run_with_stall_before_the_defect("--option local-reads=1");
+        run.exits(1).prints("a stall of this machine may have caused the violation");
     }
 }
 
@@ -147,12 +166,10 @@ fn a_stall_excuses_nothing_that_the_weaker_level_forbids() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_stalled_run_still_says_what_was_not_judged() {
+fn a_stall_leaves_an_allowed_violation_expected() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, ALLOWS_STALE]);
-        toy.run_with_stall("--option local-reads=1")
-            .exits(0)
-            .prints("whether there are other anomalies");
+        toy.run_with_stall("--option local-reads=1").exits(0).prints("This is expected");
     }
 }
 
@@ -194,7 +211,7 @@ fn run_and_check_allow_an_anomaly_behind_a_time_limit() {
         let toy = Toy::claiming(&[ENDS, EXACT, ALLOWS_STALE]);
         let run = toy.run("--time-limit 2s --option local-reads=1");
         for ended in [run, toy.tribunal.call(&["check", "latest"])] {
-            ended.exits(0).prints("This is expected").prints("whether there are other anomalies");
+            ended.exits(0).prints("This is expected");
         }
     }
 }

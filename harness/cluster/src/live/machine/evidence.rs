@@ -5,10 +5,11 @@ use std::sync::atomic::Ordering;
 
 use tribunal_disk::{Discarded, Disk};
 use tribunal_history::collect::{CollectVec, PushAll};
-use tribunal_history::{Check, Nanos};
+use tribunal_history::{Check, GateKind, Nanos};
 use tribunal_tracer::Clock;
 
 use super::{LocalMachine, Machine};
+use crate::Gap;
 use crate::live::quantity;
 
 /// Number of files that the evidence of a power cut names for each node.
@@ -37,25 +38,33 @@ impl LocalMachine {
         facts
     }
 
-    /// Calls that were not followed, each with whether it could explain a violation.
-    pub(super) fn gaps(&self) -> Vec<(String, bool)> {
+    /// Calls that were not followed, each with the ways in which it could explain a violation.
+    pub(super) fn gaps(&self) -> Vec<(String, Vec<Gap>)> {
         let text = |what: &str, count| format!("{what} ({})", quantity(count, "time"));
         let was_skewed = self.had_clock_fault.load(Ordering::Relaxed);
         let of_tracer = self.tracer.gaps().into_iter().map(|gap| {
-            let matters =
-                gap.concerns_clocks && was_skewed || gap.concerns_syncs && self.disk.is_some();
-            (text(&gap.what, gap.count), matters)
+            let clock = (gap.concerns_clocks && was_skewed).then_some(Gap::Clock);
+            let sync = (gap.concerns_syncs && self.disk.is_some()).then_some(Gap::Sync);
+            let failure = clock
+                .or(sync)
+                .filter(|_| gap.changes_program)
+                .map(|_| Gap::Failure { since: None });
+            (text(&gap.what, gap.count), [clock, sync, failure].into_iter().flatten().collect())
         });
-        let of_disk = self.disk.iter().flat_map(Disk::gaps);
-        of_tracer.chain(of_disk.map(|gap| (text(&gap.what, gap.count), gap.is_fatal))).collect_vec()
+        let of_disk = self.disk.iter().flat_map(Disk::gaps).map(|gap| {
+            let failure = gap.is_fatal.then_some(Gap::Failure { since: Some(gap.since) });
+            (text(&gap.what, gap.count), Vec::from_iter(failure))
+        });
+        of_tracer.chain(of_disk).collect()
     }
 }
 
 /// Failed check if a call that was not followed could explain a violation.
 pub(in crate::live) fn unfollowed_calls(machines: &[Arc<Machine>]) -> Option<Check> {
-    let calls: Vec<String> = machines.iter().flat_map(|machine| machine.state().gaps).collect_vec();
+    let calls: Vec<String> =
+        machines.iter().flat_map(|machine| machine.state().gaps).map(|(text, _)| text).collect();
     (!calls.is_empty()).then(|| Check {
-        name: Check::CALLS_FOLLOWED.into(),
+        name: GateKind::CallsFollowed.to_string(),
         passed: Some(false),
         figure: calls.join("; "),
         remedy: "configure the program without these calls, or for a full disk raise --option \

@@ -128,13 +128,13 @@ impl MachinePlace for Arc<LocalMachine> {
     fn state(&self) -> MachineState {
         let mut struck = self.disk_faults.lock().unwrap_or_else(PoisonError::into_inner).clone();
         struck.retain(|id| self.disk.as_ref().is_some_and(|disk| disk.delivered(*id) > 0));
-        let gaps = self.gaps().into_iter().filter(|(_, matters)| *matters);
+        let gaps = self.gaps().into_iter().filter(|(_, gaps)| !gaps.is_empty());
         MachineState {
             is_holding: self.held().is_some(),
             has_failed: self.disk.as_ref().is_some_and(|disk| disk.errors() > 0),
             struck,
             facts: self.facts(),
-            gaps: gaps.map(|(text, _)| format!("{}: {text}", self.node)).collect_vec(),
+            gaps: gaps.map(|(text, gaps)| (format!("{}: {text}", self.node), gaps)).collect_vec(),
         }
     }
 }

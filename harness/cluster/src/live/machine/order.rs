@@ -69,5 +69,5 @@ pub struct MachineState {
     pub(in crate::live) struck: Vec<FaultId>,
     pub(in crate::live) facts: Vec<(String, String)>,
     /// Calls that were not followed, and could explain a violation.
-    pub(in crate::live) gaps: Vec<String>,
+    pub(in crate::live) gaps: Vec<(String, Vec<crate::Gap>)>,
 }

@@ -136,7 +136,7 @@ fn forbids(of: &Obligations, promise: Option<Promise>, checker: &str, anomaly: &
     let permits = |level: &ClaimLevel| permits(level, of.is_planted, checker, anomaly);
     match Allowance::of(&of.claim, promise, &of.faults) {
         Allowance::Outside => !of.claim.rungs.iter().any(permits),
-        Allowance::Listed(levels) => !levels.into_iter().any(permits),
+        Allowance::Listed(levels) => levels.allowing(permits).is_none(),
         Allowance::NotPromised(_) => false,
     }
 }

@@ -16,7 +16,7 @@ fn promises() -> impl Iterator<Item = Promise> + Clone {
     PROMISES.split(',').map(|name| name.parse().unwrap())
 }
 
-fn level(promise: &str, faults: &[FaultFamily], allows: &[&str]) -> ClaimLevel {
+pub(super) fn level(promise: &str, faults: &[FaultFamily], allows: &[&str]) -> ClaimLevel {
     let allows = allows.iter().map(|name| (*name).to_owned()).collect();
     ClaimLevel { allows, ..ClaimLevel::new(faults.to_vec(), promise.parse().unwrap()) }
 }
@@ -143,20 +143,21 @@ fn a_checker_whose_violations_may_be_expected_has_no_monitor() {
 }
 
 #[test]
-fn an_expected_violation_names_the_anomalies_that_it_may_hide() {
-    let unjudged = |workload: &str, level: ClaimLevel, text: &str| {
-        let history = read(text.as_bytes(), &ReadOptions::default()).unwrap().history;
-        let workload = tribunal_workloads::find(workload).unwrap();
-        let mut sorted = obligations(&Claim { rungs: vec![level] }, workload)
-            .check(&Record { history, ..Record::default() }, &Budget::DEFAULT);
-        let mut details = sorted.expected.remove(0).finding.details.into_iter();
-        details.find(|line| line.starts_with(Finding::NOT_JUDGED))
-    };
-    let set = "0 :invoke :add 1\n0 :ok :add 1\n0 :invoke :read nil\n0 :ok :read [7]\n";
-    let line = unjudged("set", level("at-least-once", &[], &["lost element"]), set).unwrap();
-    assert!(line.ends_with("(unexpected element)"), "{line}");
-    let both = level("at-least-once", &[], &["lost element", "unexpected element"]);
-    assert_eq!(unjudged("set", both, set), None);
-    let list = "0 :invoke :txn [[:append 1 1] [:r 1 nil]]\n0 :ok :txn [[:append 1 1] [:r 1 []]]\n";
-    assert_eq!(unjudged("list-append", level("serializable", &[], &["internal"]), list), None);
+fn the_strictest_level_holds_in_every_order() {
+    let (cut, stale) = (&[FaultFamily::Partition][..], &["stale read"][..]);
+    let wide = &[FaultFamily::Partition, FaultFamily::Kill][..];
+    for (one, other, is_expected) in [
+        (level("linearizable", cut, &[]), level("linearizable", wide, stale), false),
+        (level("linearizable", cut, stale), level("linearizable", wide, stale), true),
+        (level("sequential", cut, &[]), level("nothing-invented", wide, stale), false),
+        (level("sequential", cut, stale), level("nothing-invented", wide, &[]), true),
+        (level("sequential", wide, &[]), level("causal", cut, stale), false),
+        (level("nothing-invented", cut, &[]), level("nothing-invented", wide, stale), false),
+    ] {
+        let mut rungs = vec![level("linearizable", &[], &[]), one, other];
+        for step in 0..6 {
+            rungs.swap(step % 2, step % 2 + 1);
+            assert_eq!(is_stale_read_expected(rungs.clone()), is_expected, "{rungs:?}");
+        }
+    }
 }

@@ -1,17 +1,20 @@
 //! Violations before the fault after which the claim allows them.
 
 use tribunal_history::reading::{ReadOptions, read};
-use tribunal_history::{Event, History};
+use tribunal_history::{Event, History, NodeId};
 
 use super::*;
 
 /// Record of calls such as `write 1 5` (function, key, value), with `|` where a partition begins.
-/// One process makes them, one in each second.
-fn record(calls: &str) -> Record {
-    let mut text = String::new();
+/// One process makes them, one in each second, on n1 or as in `read@2` on another node.
+pub(super) fn record(calls: &str) -> Record {
+    let (mut text, mut nodes) = (String::new(), Vec::new());
     for call in calls.split([';', '|']).map(str::trim).filter(|call| !call.is_empty()) {
         let [function, key, value] = call.splitn(3, ' ').collect::<Vec<_>>()[..] else { panic!() };
-        let argument = if function == "read" { "null" } else { value };
+        let (function, node) = function.split_once('@').unwrap_or((function, "1"));
+        nodes.push(NodeId(node.parse().unwrap()));
+        let argument =
+            if ["read", "get", "dequeue", "drain"].contains(&function) { "null" } else { value };
         for (kind, value) in [("invoke", argument), ("ok", value)] {
             let fields = format!(r#""type":"{kind}","f":"{function}","key":{key},"value":{value}"#);
             text += &format!("{{\"process\":0,{fields}}}\n");
@@ -21,7 +24,13 @@ fn record(calls: &str) -> Record {
     let mut history = History::new();
     *history.values_mut() = untimed.values().clone();
     for (number, event) in (0..).zip(untimed.events()) {
-        history.push(Event { time: Nanos::from_millis(100 + 500 * number), ..*event }).unwrap();
+        history
+            .push(Event {
+                time: Nanos::from_millis(100 + 500 * number),
+                node: Some(nodes[number as usize / 2]),
+                ..*event
+            })
+            .unwrap();
     }
     let before = calls.split_once('|').unwrap().0.split_terminator(';').count();
     Record { history, ..partitioned(before as u64) }
@@ -35,7 +44,7 @@ fn claim(promise: &str, allows: &[&str]) -> Claim {
     claim
 }
 
-fn obligations(workload: &str, claim: &Claim, record: &Record) -> Obligations {
+pub(super) fn obligations(workload: &str, claim: &Claim, record: &Record) -> Obligations {
     let workload = tribunal_workloads::find(workload).unwrap();
     Obligations::new(claim.clone(), workload, FaultProfile::recorded(&record.faults), Nanos::ZERO)
 }
@@ -88,7 +97,7 @@ fn a_prefix_that_later_operations_explain_proves_nothing() {
     // The last read shows that the write was not lost.
     let renamed = format!("{early} | {late}; read 1 2");
     let stale = claim("linearizable", &["stale read"]);
-    assert_eq!(judged("register", &stale, &renamed), (Verdict::Valid, true));
+    assert_eq!(judged("register", &stale, &renamed), (Verdict::Valid, false));
 
     // Without real time, the read may have seen the last write.
     let mut record = record(&format!("{early} | {late}"));
@@ -111,11 +120,10 @@ fn a_stall_excuses_only_violations_after_it() {
     let register = tribunal_workloads::find("register").unwrap();
     let obligations = Obligations::new(claim("linearizable", &[]), register, faults, Nanos::ZERO);
     for (second, passes, shown) in [(2, false, "key 0"), (3, true, "key 1")] {
-        let mut stall = None;
-        Stall::note(&mut stall, Nanos::from_secs(second), Nanos::from_secs(1));
-        let mut found = obligations.check(&record, &Budget::DEFAULT).findings;
-        let gate = obligations.gate(&record, stall, &mut found, &Budget::DEFAULT);
-        assert_eq!((gate.passed, found[0].subject.as_str()), (Some(passes), shown));
+        let mut circumstances = Circumstances::default();
+        circumstances.disturbances.note_delay(Nanos::from_secs(second), Nanos::from_secs(1));
+        let sorted = obligations.check_run(&record, &circumstances, &Budget::DEFAULT);
+        assert_eq!((sorted.has_proof, sorted.findings[0].subject.as_str()), (passes, shown));
     }
 }
 

@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::plan::prepare_aimed;
-use crate::run::{FailureKind, FinishedRun, attempt_with, timed_failures};
+use crate::run::{FailureKind, FinishedRun, reproduce, timed_failures};
 use crate::settings::Settings;
 
 /// Number of harness errors in a row that ends shrinking.
@@ -88,7 +88,7 @@ impl<'a> LiveRuns<'a> {
         self.effort.runs += 1;
         let number = self.effort.runs;
         let position = BatchPosition { number, of: number, failed: self.failed };
-        let done = attempt_with(prepared, Some(position), &self.settings)?;
+        let done = reproduce(prepared, Some(position), &self.settings)?;
         if let Some(failed) = failure_in(&done.trial, &done.record, &self.effort.target) {
             self.announce(candidate, "fails");
             self.failed += 1;

@@ -1,0 +1,78 @@
+//! Verdicts on servers that lose data, recover late or never, or crash when they start.
+
+use super::claims::Toy;
+use crate::support::{Ended, has_program};
+
+const CLAIM: &str = "[[claim]]\nfaults = ['kill', 'pause']\npromise = 'linearizable'\n";
+const ALLOWS_STALE: &str = "allows = ['stale read']\n";
+
+/// Runs with one restart of the node that has the data.
+fn run_with_restart(toy: &Toy, flags: &str) -> Ended {
+    let kill = r#"{"tribunal_schedule": 1, "faults": [{"id": 1, "family": "kill", "kind": "kill",
+        "targets": {"nodes": ["n1"]}, "at": "2s", "lasts": "300ms"}]}"#;
+    let file = toy.tribunal.file("kill.json", kill);
+    toy.run(&format!("--schedule {} --time-limit 4s --rate 100 {flags}", file.display()))
+}
+
+/// A system that refuses all requests for some seconds after a restart.
+fn refusing_for(seconds: u32) -> Toy {
+    let toy = Toy::claiming(&[CLAIM]);
+    let until = format!("UNTIL = os.times().elapsed + {seconds} * os.path.exists(FILE)\nSTORE = ");
+    toy.replace("server.py", "STORE = ", &until);
+    let refusal =
+        "    if os.times().elapsed < UNTIL:\n        raise Unsent('not yet')\n    request = ";
+    toy.replace("server.py", "    request = ", refusal);
+    toy
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn allowed_stale_reads_pass_but_hide_no_loss_of_data() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[CLAIM, ALLOWS_STALE]);
+        let flags = "--option local-reads=1 --recovery-limit 3s";
+        run_with_restart(&toy, flags).exits(0).prints("This is expected");
+        toy.replace("server.py", "if os.path.exists(FILE)", "if False");
+        run_with_restart(&toy, flags).exits(1).prints("lost write");
+        toy.tribunal.call(&["check", "latest"]).exits(1).prints("lost write");
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn a_system_that_recovers_late_passes_with_more_time() {
+    if has_program("python3") {
+        let toy = refusing_for(5);
+        run_with_restart(&toy, "--nodes 1 --recovery-limit 1s").exits(0).prints("and gets 30.0 s");
+        assert_eq!(std::fs::read_dir(toy.tribunal.store().join("runs")).unwrap().count(), 1);
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn a_system_that_again_does_not_recover_is_invalid() {
+    if has_program("python3") {
+        let toy = refusing_for(1_000);
+        run_with_restart(&toy, "--nodes 1 --recovery-limit 1s")
+            .exits(1)
+            .prints("no operation on n1 ended ok");
+        toy.tribunal.call(&["check", "latest"]).exits(1);
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn a_crash_at_the_start_is_a_finding_only_if_another_start_works() {
+    if has_program("python3") {
+        let toy = Toy::claiming(&[CLAIM]);
+        let marker = toy.folder.join("started");
+        let once = format!(
+            "if not os.path.exists({marker:?}):\n    open({marker:?}, 'w')\n    sys.exit(7)\nSTORE = "
+        );
+        toy.replace("server.py", "STORE = ", &once);
+        toy.run("--nodes 1 --time-limit 1s").exits(1).prints("crashes at only some of its starts");
+        toy.tribunal.call(&["check", "latest"]).exits(1);
+        toy.replace("server.py", "if not os.path.exists", "if os.path.exists");
+        toy.run("--nodes 1 --time-limit 1s").exits(3).prints("did not start");
+    }
+}

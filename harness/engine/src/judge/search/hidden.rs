@@ -1,0 +1,242 @@
+//! Search for a violation of a wanted class behind those of other classes.
+//!
+//! The search judges each key alone, and then takes back the answers that cause unwanted
+//! violations, one after the other. A correct history stays correct if an outcome becomes unknown,
+//! so every violation that remains is one of the whole history.
+
+use std::cell::Cell;
+use std::ops::ControlFlow;
+
+use tribunal_history::{Amendment, Call, Finding, Function, NodeEvent, NodeState, Record, Verdict};
+
+use super::excerpt::{Excerpt, only_reads};
+use super::{LOST_WRITE, STALE_READ, Search, UNNAMED, judges_cells};
+use crate::judge::lasting::{LINEARIZABLE, NO_CRASH, NOTHING_INVENTED, names_all};
+
+/// Largest number of events and states in the checks after answers were taken back.
+const WORK_MAX: u64 = 2_000_000;
+/// Names that checkers give to a value which no operation wrote.
+const INVENTIONS: [&str; 3] = ["value from nowhere", "element from nowhere", "unexpected element"];
+
+/// Result of a search.
+pub(super) enum Hidden {
+    /// There is no wanted violation.
+    Nothing,
+    Violation(Finding),
+    /// The checker's budget ended.
+    Exhausted(Finding),
+    /// The search reached its limit, or the checker cannot judge parts of a record.
+    NotJudged,
+}
+
+impl Hidden {
+    /// The result of this search and a further one, which is made only if it can matter.
+    fn or_else(self, further: impl FnOnce() -> Hidden) -> Hidden {
+        if matches!(self, Hidden::Violation(_)) {
+            return self;
+        }
+        match (self, further()) {
+            (first, Hidden::Nothing) | (first @ Hidden::Exhausted(_), Hidden::NotJudged) => first,
+            (_, further) => further,
+        }
+    }
+}
+
+/// One checker's search in a record or a prefix.
+pub(super) struct HiddenSearch<'a> {
+    search: &'a Search<'a>,
+    record: &'a Record,
+    wanted: Vec<&'static str>,
+    /// Further condition for a wanted violation.
+    accepts: &'a dyn Fn(&Finding) -> bool,
+    /// Whether the record is one of cells, and their reads may be stale.
+    ignores_staleness: bool,
+    has_appends: bool,
+    work_left: Cell<u64>,
+}
+
+impl<'a> HiddenSearch<'a> {
+    pub(super) fn new(
+        search: &'a Search<'a>,
+        record: &'a Record,
+        mut wanted: Vec<&'static str>,
+        accepts: &'a dyn Fn(&Finding) -> bool,
+    ) -> HiddenSearch<'a> {
+        let has = |function| record.history.events().iter().any(|it| it.function == function);
+        let has_appends = has(Function::Append);
+        wanted.retain(|anomaly| match *anomaly {
+            "duplicate append" => has_appends,
+            "removed element" => has(Function::Remove),
+            _ => true,
+        });
+        let ignores_staleness = judges_cells(search.checker) && !wanted.contains(&STALE_READ);
+        let work_left = Cell::new(WORK_MAX.min(search.budget.states));
+        HiddenSearch { search, record, wanted, accepts, ignores_staleness, has_appends, work_left }
+    }
+
+    /// A wanted violation among the findings that the checker has `shown`, or behind them.
+    pub(super) fn behind(&self, shown: Vec<Finding>) -> Hidden {
+        let name = self.search.checker.name();
+        let (mut result, mut hides) = (Hidden::Nothing, false);
+        for finding in shown {
+            result = result.or_else(|| match finding.verdict {
+                Verdict::Valid => Hidden::Nothing,
+                Verdict::Unknown => self.of_unknown(finding),
+                Verdict::Invalid if self.is_wanted(&finding) && !self.may_be_stale(&finding) => {
+                    Hidden::Violation(finding)
+                }
+                Verdict::Invalid => {
+                    hides = !names_all(name) && !self.wanted.is_empty();
+                    Hidden::Nothing
+                }
+            });
+        }
+        result.or_else(|| match name {
+            _ if !hides => Hidden::Nothing,
+            _ if !self.search.is_ours() => Hidden::NotJudged,
+            NO_CRASH => self.of_other_nodes(),
+            LINEARIZABLE | "regular" | "set" | "set-full" | "total-queue" => self.in_each_key(),
+            "bank"
+            | "sequential-consistency"
+            | "sequential-per-key"
+            | "causal-consistency"
+            | "causal-convergence"
+            | "pram"
+            | "session-guarantees"
+            | "bounded-staleness" => self.take_answers_back(Excerpt::of(self.record, |_| true)),
+            _ if self.left_to_the_search().is_empty() => Hidden::Nothing,
+            _ => Hidden::NotJudged,
+        })
+    }
+
+    /// An invented value, if such values are wanted. One pass finds it behind any number of other
+    /// violations.
+    pub(super) fn invention(&self) -> Option<Finding> {
+        let anomaly = self.wanted.iter().find(|it| INVENTIONS.contains(it))?;
+        let applies = self.search.is_ours() && self.search.checker.name() != NOTHING_INVENTED;
+        let found =
+            self.search.inventions.filter(|_| applies)?.check(self.record, self.search.budget);
+        let invention = found.into_iter().find(|it| it.verdict == Verdict::Invalid)?;
+        // The claim would have to allow it under this name.
+        Some(Finding { anomaly: (*anomaly).to_owned(), ..invention })
+    }
+
+    /// Wanted anomalies that [`HiddenSearch::invention`] does not find.
+    pub(super) fn left_to_the_search(&self) -> Vec<&'static str> {
+        let is_left = |it: &&str| self.search.inventions.is_none() || !INVENTIONS.contains(it);
+        self.wanted.iter().copied().filter(is_left).collect()
+    }
+
+    fn is_wanted(&self, violation: &Finding) -> bool {
+        self.wanted.contains(&&*violation.anomaly) && (self.accepts)(violation)
+    }
+
+    /// Whether allowed stale reads can be all that is behind this name. The final reads and the
+    /// changes alone decide that.
+    fn may_be_stale(&self, violation: &Finding) -> bool {
+        self.ignores_staleness
+            && (violation.anomaly == LOST_WRITE
+                || violation.anomaly == UNNAMED && !self.has_appends)
+    }
+
+    /// An *unknown* counts if it has another cause than too few operations, or no final reads.
+    fn of_unknown(&self, unknown: Finding) -> Hidden {
+        let budget = self.search.budget;
+        let is_exhausted = unknown.checker == LINEARIZABLE
+            || unknown.cost.states >= budget.states
+            || unknown.is_defect()
+            || (budget.stop)();
+        if is_exhausted { Hidden::Exhausted(unknown) } else { Hidden::NotJudged }
+    }
+
+    /// A node that crashes logs a fatal line, so only the lines of other nodes are a further class.
+    fn of_other_nodes(&self) -> Hidden {
+        let mut log_matches = self.record.log_matches.clone();
+        for event in &self.record.node_events {
+            if let NodeEvent::State { node, state: NodeState::Down, asked: false, .. } = event {
+                log_matches.retain(|line| line.node != *node);
+            }
+        }
+        let found = self
+            .search
+            .checker
+            .check(&Record { log_matches, ..Record::default() }, self.search.budget);
+        found.into_iter().find(|it| self.is_wanted(it)).map_or(Hidden::Nothing, Hidden::Violation)
+    }
+
+    fn in_each_key(&self) -> Hidden {
+        let mut result = Hidden::Nothing;
+        let _ = Excerpt::of(self.record, |_| true).each_key(&mut |key| {
+            result = std::mem::replace(&mut result, Hidden::Nothing).or_else(|| self.in_key(key));
+            match result {
+                Hidden::Violation(_) => ControlFlow::Break(()),
+                _ => ControlFlow::Continue(()),
+            }
+        });
+        result
+    }
+
+    fn in_key(&self, key: &Excerpt) -> Hidden {
+        let Search { checker, budget, .. } = *self.search;
+        let Some(found) = key.check(checker, budget) else { return Hidden::NotJudged };
+        match found.verdict {
+            Verdict::Valid => Hidden::Nothing,
+            Verdict::Unknown => self.of_unknown(found),
+            _ if self.is_wanted(&found) && !self.may_be_stale(&found) => Hidden::Violation(found),
+            _ if self.left_to_the_search().is_empty() => Hidden::Nothing,
+            _ if checker.name() != LINEARIZABLE => self.take_answers_back(key.clone()),
+            // Without the reads, one check gets past any number of stale ones.
+            _ => self.take_answers_back(key.changes_and(None)).or_else(|| {
+                // A read of a register shows a current, an old or an invented value, and no more.
+                match self.ignores_staleness && !self.has_appends {
+                    true => Hidden::Nothing,
+                    false => self.take_answers_back(key.clone()),
+                }
+            }),
+        }
+    }
+
+    /// Takes back the answer behind each unwanted violation, until none is left.
+    fn take_answers_back(&self, mut part: Excerpt) -> Hidden {
+        let Search { checker, budget, .. } = *self.search;
+        let mut is_amended = false;
+        while let Some(mut found) = part.check(checker, budget) {
+            match found.verdict {
+                Verdict::Valid => return Hidden::Nothing,
+                Verdict::Unknown if (budget.stop)() => return Hidden::Exhausted(found),
+                Verdict::Unknown => break,
+                Verdict::Invalid => {}
+            }
+            let (calls, values) = (part.calls_of(&found), part.record.history.values());
+            let has_read = calls.iter().any(|call| only_reads(call, values));
+            if self.ignores_staleness && !has_read && found.anomaly == STALE_READ {
+                found.anomaly = LOST_WRITE.to_owned();
+                found.summary = format!(
+                    "{} lost an acknowledged write: a later change found an older state",
+                    found.subject
+                );
+            }
+            // What remains of an unwanted violation may lack the operations that gave it its name.
+            let is_remainder = is_amended && found.anomaly == UNNAMED;
+            if self.is_wanted(&found) && !is_remainder && !(has_read && self.may_be_stale(&found)) {
+                return Hidden::Violation(found);
+            }
+            let work = part.record.history.len() as u64 + found.cost.states;
+            self.work_left.set(self.work_left.get().saturating_sub(work));
+            let blamed = calls.iter().max_by_key(|it| (it.completed_at == found.at, it.completed));
+            let Some(blamed) = blamed.filter(|_| self.work_left.get() > 0) else { break };
+            // The read that lacks an element may be the only one, and have other anomalies too.
+            let forgives_losses = checker.name() != LINEARIZABLE && found.anomaly == "lost element";
+            let is_addition =
+                |call: &Call| matches!(call.function, Function::Add | Function::Enqueue);
+            let forgives_losses = forgives_losses && calls.iter().any(is_addition);
+            part = part.amended(|call| match forgives_losses {
+                true if is_addition(call) && call.result().is_some() => Amendment::Open,
+                false if call == blamed => Amendment::Open,
+                _ => Amendment::Keep,
+            });
+            is_amended = true;
+        }
+        Hidden::NotJudged
+    }
+}

@@ -1,0 +1,116 @@
+//! Decides what one violation means for its run.
+
+use tribunal_history::{Claim, FaultFamily, Finding, Nanos, Phase, PhaseSpan, Promise, Record};
+
+use super::allowance::{allowed_by, as_of};
+use super::disturbances::Disturbances;
+use super::lasting::NOTHING_INVENTED;
+
+/// Facts about a run that its record lacks, and on which the meaning of a violation depends.
+#[derive(Clone, Debug, Default)]
+pub struct Circumstances {
+    pub(super) disturbances: Disturbances,
+    /// Beginning of the final reads; `None` if the run did not get there.
+    pub(super) final_reads: Option<Nanos>,
+}
+
+impl Circumstances {
+    /// Circumstances of a run with these phases.
+    pub fn new(phases: &[PhaseSpan], disturbances: Disturbances) -> Circumstances {
+        let final_reads = phases.iter().find(|span| span.phase == Phase::FinalReads);
+        Circumstances { disturbances, final_reads: final_reads.map(|span| span.began) }
+    }
+}
+
+/// Meaning of one violation.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Standing {
+    /// The claim allows it, for this reason.
+    Allowed(String),
+    /// The claim does not allow it, but the system may not be at fault.
+    Doubted(Doubt),
+    /// It proves a bug.
+    Proven,
+}
+
+/// Possible cause of a violation for which the system does not answer.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Doubt {
+    UncoveredFault,
+    /// A call that clocks or disks could not follow.
+    Gap,
+    /// A stall of the machine, and neither of the others.
+    Stall,
+}
+
+impl Doubt {
+    pub(super) const fn cause(self) -> &'static str {
+        match self {
+            Doubt::UncoveredFault => "a fault outside the claim",
+            Doubt::Gap => "a call that was not followed",
+            Doubt::Stall => "a stall of this machine",
+        }
+    }
+}
+
+/// A run, with everything that can excuse its violations.
+#[derive(Clone, Copy)]
+pub(super) struct Excuses<'a> {
+    pub record: &'a Record,
+    pub claim: &'a Claim,
+    pub is_planted: bool,
+    pub circumstances: &'a Circumstances,
+}
+
+impl Excuses<'_> {
+    /// Standing of a violation of `promise` that the record proves up to the time `until`; for
+    /// `None`, as a whole. Nothing later excuses it.
+    pub(super) fn standing(
+        &self,
+        promise: Option<Promise>,
+        violation: &Finding,
+        until: Option<Nanos>,
+    ) -> Standing {
+        match allowed_by(self.claim, self.record, (promise, violation), self.is_planted, None) {
+            Some(reason) => Standing::Allowed(reason),
+            None => self.of_forbidden(promise, violation, until),
+        }
+    }
+
+    /// As [`Excuses::standing`], for a violation that the claim does not allow.
+    pub(super) fn of_forbidden(
+        &self,
+        promise: Option<Promise>,
+        violation: &Finding,
+        until: Option<Nanos>,
+    ) -> Standing {
+        if self.is_planted {
+            return Standing::Proven;
+        }
+        let (claim, mut faults, _) = as_of(self.claim, self.record, until);
+        if claim.rung(&faults).is_none() {
+            return Standing::Doubted(Doubt::UncoveredFault);
+        }
+        let Disturbances { stalls, clock_gap, data_gap } = &self.circumstances.disturbances;
+        let came_first =
+            |since: Option<Nanos>| since.is_some_and(|it| until.is_none_or(|end| it <= end));
+        // Wrong clocks and stalls change when things happen. They create no data.
+        let depends_on_time = violation.checker != NOTHING_INVENTED;
+        if came_first(*data_gap) || came_first(*clock_gap) && depends_on_time {
+            return Standing::Doubted(Doubt::Gap);
+        }
+        // Nobody knows whether the nodes stalled too, so what a pause allows is not expected.
+        faults.insert(FaultFamily::Pause);
+        let pause_excuses = || match claim.rung(&faults) {
+            None => depends_on_time,
+            Some(_) => {
+                let pause = Some(FaultFamily::Pause);
+                allowed_by(self.claim, self.record, (promise, violation), false, pause).is_some()
+            }
+        };
+        match came_first(stalls.first().map(|it| it.began)) && pause_excuses() {
+            true => Standing::Doubted(Doubt::Stall),
+            false => Standing::Proven,
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! Violations behind excused ones: on other keys, of other classes, and before a disturbance.
+
+use tribunal_history::Seed;
+
+use super::claims::level;
+use super::earlier::{obligations, record};
+use super::*;
+use crate::judge::standing::Doubt;
+
+const STALE: &str = "write 0 1; write 0 2; read 0 1; read 0 2";
+
+/// Judges calls without faults, whose final reads begin at `|`.
+fn judged(workload: &str, level: ClaimLevel, calls: &str) -> Sorted {
+    let mut record = record(calls);
+    let final_reads = record.faults.remove(0).begun;
+    let circumstances = Circumstances { final_reads, ..Circumstances::default() };
+    obligations(workload, &Claim { rungs: vec![level] }, &record).check_run(
+        &record,
+        &circumstances,
+        &Budget::DEFAULT,
+    )
+}
+
+fn with_stale_reads(calls: &str) -> Sorted {
+    judged("register", level("linearizable", &[], &["stale read"]), calls)
+}
+
+/// Anomalies of the findings that prevent a pass.
+fn failures(sorted: &Sorted) -> Vec<&str> {
+    let failed = sorted.findings.iter().filter(|it| it.verdict != Verdict::Valid);
+    failed.map(|it| it.anomaly.as_str()).collect()
+}
+
+#[test]
+fn an_allowed_stale_read_hides_no_other_class_on_any_key() {
+    for (defect, anomaly) in [
+        ("read K 77 |", "value from nowhere"),
+        ("write K 5; cas K [5,6]; cas K [5,7] |", "lost update"),
+        ("write K 5; write K 6; cas K [5,7] |", "lost write"),
+        ("write K 5; read K 5 | read K null", "lost write"),
+    ] {
+        for key in ["0", "1"] {
+            let calls = format!("{STALE}; {}", defect.replace('K', key));
+            assert_eq!(failures(&with_stale_reads(&calls)), [anomaly], "{calls}");
+        }
+    }
+}
+
+#[test]
+fn a_hidden_counterexample_names_operations_of_the_whole_history() {
+    let sorted = with_stale_reads(&format!("{STALE}; write 1 5; read 1 77 |"));
+    let witness = sorted.findings[0].witness.as_ref().unwrap();
+    assert_eq!(witness.operations.last().unwrap().index, 10);
+}
+
+#[test]
+fn other_objects_hide_no_class_behind_an_allowed_one() {
+    let appends = r#"append 0 "a,"; get 0 null; get 0 "a,"; append 0 "b,"; get 0 "a,b,b," |"#;
+    for (workload, promise, allowed, calls, hidden) in [
+        ("kv-append", "linearizable", "stale read", appends, "duplicate append"),
+        ("set", "at-least-once", "lost element", "add 0 1 | read 0 [7]", "unexpected element"),
+        (
+            "counter",
+            "linearizable",
+            "count too low",
+            "add 0 1; read 0 0 | read 0 9",
+            "count too high",
+        ),
+        (
+            "queue",
+            "exactly-once",
+            "lost element",
+            "enqueue 0 1; enqueue 0 2; dequeue 0 2 | drain 0 [2]",
+            "duplicate element",
+        ),
+    ] {
+        let sorted = judged(workload, level(promise, &[], &[allowed]), calls);
+        assert_eq!(failures(&sorted), [hidden], "{workload}: {sorted:?}");
+        let sorted = judged(workload, level(promise, &[], &[allowed, hidden]), calls);
+        assert_eq!(failures(&sorted), [""; 0], "{workload}");
+    }
+}
+
+#[test]
+fn a_search_that_reaches_its_limit_says_what_it_has_not_judged() {
+    let record = record(&format!("add 0 1 | {}", "read 0 0;".repeat(100)));
+    let claim = Claim { rungs: vec![level("linearizable", FaultFamily::ALL, &["count too low"])] };
+    for (states, is_judged) in [(2_000, false), (Budget::DEFAULT.states, true)] {
+        let sorted = obligations("counter", &claim, &record)
+            .check(&record, &Budget { states, ..Budget::DEFAULT });
+        let mut lines = sorted.expected[0].finding.details.iter();
+        let line = lines.find(|line| line.starts_with(Finding::NOT_JUDGED));
+        assert_eq!(line.map(|it| it.contains("count too high")), (!is_judged).then_some(true));
+    }
+}
+
+#[test]
+fn a_write_is_lost_only_if_no_node_shows_it_in_the_end() {
+    let load = "write 0 1; write 0 2; read 0 2";
+    let lost = format!("{load} | read 0 1; read@2 0 null");
+    assert_eq!(failures(&with_stale_reads(&lost)), ["lost write"]);
+    assert_eq!(
+        failures(&judged("register", level("linearizable", &[], &[]), &lost)),
+        ["lost write"]
+    );
+    for (reads, is_lasting) in [
+        ("read 0 2; read@2 0 1", true),
+        ("read 0 1; read@2 0 1; read 0 2; read@2 0 2", false),
+        // Nobody has asked n2 for this key.
+        ("read 0 1; read@2 1 null", false),
+    ] {
+        let sorted = with_stale_reads(&format!("{load} | {reads}"));
+        assert_eq!(failures(&sorted), [""; 0], "{reads}");
+        assert_eq!(
+            sorted.expected[0].finding.summary.contains("is lasting: n2"),
+            is_lasting,
+            "{reads}"
+        );
+    }
+}
+
+#[test]
+fn any_number_of_stale_reads_passes_and_hides_no_loss() {
+    for seed in 0..100 {
+        let mut random = Seed(seed).random();
+        let (mut calls, mut versions) = ("write 0 1; write 1 1; write 2 1".to_owned(), [1; 3]);
+        for _ in 0..60 {
+            let key = random.below(3) as usize;
+            let (now, is_write) = (versions[key], random.chance(1, 3));
+            versions[key] += u64::from(is_write);
+            calls += &match (is_write, random.chance(1, 2)) {
+                (true, true) => format!("; write {key} {}", now + 1),
+                (true, false) => format!("; cas {key} [{now},{}]", now + 1),
+                (false, _) => format!("; read {key} {}", 1 + random.below(now)),
+            };
+        }
+        let [one, two, three] = versions;
+        let ending = |last: &str| format!("{calls} | read 0 {one}; read 1 {two}; read 2 {last}");
+        assert_eq!(failures(&with_stale_reads(&ending(&three.to_string()))), [""; 0], "{seed}");
+        assert_eq!(failures(&with_stale_reads(&ending("null"))), ["lost write"], "{seed}");
+    }
+}
+
+/// Whether the calls prove a bug, although the cause of this doubt begins at `|`.
+fn is_proven(doubt: Doubt, allows: &[&str], calls: &str) -> bool {
+    let (mut record, mut circumstances) = (record(calls), Circumstances::default());
+    let disturbances = &mut circumstances.disturbances;
+    match doubt {
+        Doubt::UncoveredFault => {}
+        Doubt::Gap => disturbances.clock_gap = record.faults.remove(0).begun,
+        Doubt::Stall => {
+            disturbances.note_delay(record.faults.remove(0).begun.unwrap(), Nanos::from_secs(1))
+        }
+    }
+    let claim = Claim { rungs: vec![level("linearizable", &[], allows)] };
+    let sorted = obligations("register", &claim, &record).check_run(
+        &record,
+        &circumstances,
+        &Budget::DEFAULT,
+    );
+    assert_ne!(sorted.has_proof, sorted.has_doubt(doubt), "{calls}: {sorted:?}");
+    sorted.has_proof
+}
+
+#[test]
+fn a_disturbance_excuses_only_later_violations() {
+    let update = "write 1 5; cas 1 [5,6]; cas 1 [5,7]";
+    for doubt in [Doubt::UncoveredFault, Doubt::Gap, Doubt::Stall] {
+        assert!(is_proven(doubt, &[], &format!("{update} | {STALE}")), "{doubt:?}");
+        assert!(!is_proven(doubt, &[], &format!("write 2 9 | {update}; {STALE}")), "{doubt:?}");
+        assert!(is_proven(doubt, &["stale read"], &format!("{STALE}; {update} |")), "{doubt:?}");
+        assert!(!is_proven(doubt, &["stale read"], &format!("{STALE} | {update}")), "{doubt:?}");
+    }
+}
+
+#[test]
+fn stalls_and_wrong_clocks_excuse_no_invented_value() {
+    let calls = format!("write 1 5 | {STALE}; read 1 77");
+    assert!(is_proven(Doubt::Stall, &[], &calls) && is_proven(Doubt::Gap, &[], &calls));
+    assert!(!is_proven(Doubt::UncoveredFault, &[], &calls));
+}

@@ -1,0 +1,146 @@
+//! Finding for a live system that does not recover from its faults, although it got more time.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tribunal_engine::{PROGRESS, RunOutput};
+use tribunal_history::{
+    Call, Check, Cost, FaultFamily, FaultRecord, Finding, GateKind, Injection, Nanos, NodeEvent,
+    NodeId, NodeState, Phase, Plan, Verdict,
+};
+
+/// Name of the checker in the finding.
+pub(super) const RECOVERY: &str = "recovery";
+/// Shortest extended limit. A hasty `--recovery-limit` must not accuse a system.
+const EXTENDED_MIN: Nanos = Nanos::from_secs(30);
+
+/// Time that a run waits for its system to recover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Patience {
+    Planned,
+    /// The system has already missed the planned limit once.
+    Extended,
+}
+
+impl Patience {
+    pub(super) fn limit(self, plan: &Plan) -> Nanos {
+        match self {
+            Patience::Planned => plan.recovery_limit,
+            Patience::Extended => plan.recovery_limit.times(2).max(EXTENDED_MIN),
+        }
+    }
+}
+
+/// Violation of a run whose system had not recovered `limit` after the last heal. `None` if it
+/// had, or if something else may have prevented that.
+pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
+    let RunOutput { summary, record, .. } = output;
+    let healed = summary.phases.iter().find(|span| span.phase == Phase::Recovery)?.began;
+    let ended = summary.phases.last()?.ended?;
+    let first_fault =
+        record.faults.iter().filter(|it| it.is_effective()).filter_map(|it| it.begun).min()?;
+    if !had_its_chance(output) {
+        return None;
+    }
+    let failed = |kind| summary.gates.iter().find(|it| it.has_failed() && it.kind() == kind);
+    let calls = record.history.calls();
+    let (subject, lack) = if failed(GateKind::Recovery).is_some() {
+        let nodes = stopped_serving(output, &calls, (first_fault, healed));
+        let names = nodes.iter().map(NodeId::to_string).reduce(|all, next| all + ", " + &next)?;
+        (names.clone(), format!("no operation on {names} ended ok"))
+    } else if let Some(gate) = failed(GateKind::RolesAgree) {
+        (String::new(), format!("the roles did not agree ({})", gate.figure))
+    } else {
+        failed(GateKind::FinalReads)?;
+        let read = unanswered_read(&calls, healed, healed + Nanos(limit.0 / 2))?;
+        let key = format!("key {}", record.history.values().show(read.key));
+        (key.clone(), format!("no read of {key} ended ok"))
+    };
+    Some(Finding {
+        checker: RECOVERY.to_owned(),
+        verdict: Verdict::Invalid,
+        anomaly: PROGRESS.to_owned(),
+        subject,
+        summary: format!("the system did not recover: for {limit} after the last heal, {lack}"),
+        details: vec!["if the system only needs more time, raise --recovery-limit".to_owned()],
+        at: Some(ended),
+        misfit: None,
+        witness: None,
+        cost: Cost::default(),
+    })
+}
+
+/// Whether the run waited to the end, and left nothing in the way of a recovery.
+fn had_its_chance(output: &RunOutput) -> bool {
+    let RunOutput { summary, record, .. } = output;
+    // A killed node that does not get ready again is the system's failure, not that of the heal.
+    let is_crash =
+        |it: &FaultRecord| matches!(it.planned.family, FaultFamily::Kill | FaultFamily::Power);
+    // A node may refuse a damaged disk, and the others may need it.
+    let took_a_node = |it: &FaultRecord| {
+        let has_stopped = |node: &NodeId| it.harms_disk_of(*node) && is_down(output, *node);
+        targets(it).any(|node| has_stopped(&node)) || it.is_installed() && it.planned.is_departure()
+    };
+    !summary.interrupted
+        && summary.harness_error.is_none()
+        && output.harness_errors.is_empty()
+        && !summary.health.iter().any(is_obstacle)
+        && !record.faults.iter().any(|it| took_a_node(it) || is_unhealed(it) && !is_crash(it))
+}
+
+/// Whether a row of the run's health says that the cluster could not carry the nodes' traffic.
+pub(super) fn is_obstacle(row: &Check) -> bool {
+    row.has_failed() && matches!(row.kind(), GateKind::TrafficCarried | GateKind::SendersKnown)
+}
+
+fn is_down(output: &RunOutput, wanted: NodeId) -> bool {
+    let last = output.record.node_events.iter().rev().find_map(|event| match event {
+        NodeEvent::State { node, state, .. } if *node == wanted => Some(*state),
+        _ => None,
+    });
+    last != Some(NodeState::Running)
+}
+
+fn is_unhealed(fault: &FaultRecord) -> bool {
+    fault.installed.is_some() && matches!(fault.healing, None | Some(Injection::Indeterminate(_)))
+}
+
+fn targets(fault: &FaultRecord) -> impl Iterator<Item = NodeId> {
+    fault.resolved.iter().flat_map(|it| &it.nodes).copied()
+}
+
+/// Nodes that served before the last heal, and not afterwards although they should.
+fn stopped_serving(
+    output: &RunOutput,
+    calls: &[Call],
+    (first_fault, healed): (Nanos, Nanos),
+) -> BTreeSet<NodeId> {
+    let serving = |during: std::ops::Range<Nanos>| -> BTreeSet<NodeId> {
+        let answered = calls.iter().filter(|it| it.result().is_some());
+        answered.filter(|it| during.contains(&it.invoked_at)).filter_map(|it| it.node).collect()
+    };
+    let (before, after) = (serving(Nanos::ZERO..healed), serving(healed..Nanos::MAX));
+    // If only the leader serves, a former one is silent by design.
+    let needs_each = after.is_empty() || serving(Nanos::ZERO..first_fault).len() > 1;
+    let silent = output.summary.unserved.iter().copied().filter(|_| needs_each);
+    let unready = output.record.faults.iter().filter(|it| is_unhealed(it)).flat_map(targets);
+    let unready = unready.filter(|node| is_down(output, *node));
+    silent.chain(unready).filter(|node| before.contains(node) && !after.contains(node)).collect()
+}
+
+/// A read of a key that was tried both before and after `halfway`, and never answered since the
+/// heal. Reads that were only too many for the limit are no such reads.
+fn unanswered_read(calls: &[Call], healed: Nanos, halfway: Nanos) -> Option<&Call> {
+    let mut by_key: BTreeMap<_, Vec<&Call>> = BTreeMap::new();
+    for call in calls.iter().filter(|call| call.invoked_at >= healed) {
+        by_key.entry(call.key).or_default().push(call);
+    }
+    by_key.into_values().find_map(|reads| {
+        let (first, last) = (*reads.first()?, reads.last()?);
+        // A function that never worked says nothing about the faults.
+        let has_worked =
+            || calls.iter().any(|it| it.function == first.function && it.result().is_some());
+        let is_unanswered = reads.iter().all(|read| read.result().is_none());
+        (first.invoked_at < halfway && last.invoked_at >= halfway && is_unanswered && has_worked())
+            .then_some(first)
+    })
+}

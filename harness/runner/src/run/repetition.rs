@@ -1,0 +1,244 @@
+//! Repeats a live run if another one can answer what it left open.
+//!
+//! A repetition can prove a bug, or show that a system only needs more time. It never replaces a
+//! violation by a pass.
+
+use tribunal_checkers::{Budget, Checker, NoCrash};
+use tribunal_engine::{RunFolder, give_verdict, set_expected_apart};
+use tribunal_history::{
+    Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict,
+};
+
+use super::recovery::{Patience, is_obstacle};
+use super::{FinishedRun, attempt_once};
+use crate::batch::kept_folders::discard;
+use crate::clusters::SIM;
+use crate::context::Context;
+use crate::failure::Failure;
+use crate::observer::BatchPosition;
+use crate::plan::PreparedTest;
+use crate::settings::Settings;
+use crate::store::run_log;
+
+/// Largest number of repetitions of one run.
+const REPETITIONS_MAX: usize = 2;
+/// Length of the longest load that is repeated. Nobody expects a run of hours to begin again.
+const LOAD_MAX: Nanos = Nanos::from_secs(600);
+
+/// Reason for a repetition.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Question {
+    /// Only a stall of the machine keeps a violation from being a bug.
+    Stall,
+    /// The system did not recover, or did not answer all final reads, in time.
+    Recovery,
+    /// A node ended during its first start. Its settings may be wrong.
+    Start,
+}
+
+impl Question {
+    fn of(done: &FinishedRun) -> Option<Question> {
+        let trial = &done.trial;
+        let failed: Vec<_> =
+            trial.gates.iter().filter(|it| it.has_failed()).map(Check::kind).collect();
+        if done.unsaved.is_some() || trial.health.iter().any(is_obstacle) {
+            None
+        } else if !has_load(trial) {
+            crash_of(&done.record).map(|_| Question::Start)
+        } else if done.status() != Status::Unknown {
+            None
+        } else if failed.contains(&GateKind::NoStall) {
+            Some(Question::Stall)
+        } else {
+            let has_served = done.record.history.calls().iter().any(|it| it.result().is_some());
+            let can_decide =
+                has_served && !failed.contains(&GateKind::Claim) && !has_violation(done);
+            (can_decide && failed.iter().any(GateKind::is_of_recovery))
+                .then_some(Question::Recovery)
+        }
+    }
+
+    fn reason(self, prepared: &PreparedTest) -> String {
+        match self {
+            Question::Stall => "a stall of this machine may have caused the violation".to_owned(),
+            Question::Start => "a node ended during its start".to_owned(),
+            Question::Recovery => format!(
+                "the system did not recover within {}, and gets {}",
+                prepared.plan.recovery_limit,
+                Patience::Extended.limit(&prepared.plan)
+            ),
+        }
+    }
+
+    /// Whether this repetition makes further ones needless.
+    fn is_answered_by(self, again: &FinishedRun) -> bool {
+        match self {
+            Question::Stall => again.status() == Status::Invalid,
+            Question::Start => has_load(&again.trial),
+            // After a quick recovery, time was not what the first run lacked.
+            Question::Recovery => {
+                again.status() == Status::Invalid
+                    || recovery_time(&again.trial).times(2) >= again.trial.plan.recovery_limit
+                        && Question::of(again) != Some(Question::Stall)
+            }
+        }
+    }
+}
+
+/// Performs the run of a prepared plan, repeats it if necessary, and returns the run that counts.
+///
+/// # Errors
+/// As [`attempt_once`].
+pub(crate) fn attempt_with(
+    prepared: PreparedTest,
+    position: Option<BatchPosition>,
+    settings: &Settings,
+) -> Result<FinishedRun, Failure> {
+    repeating(prepared, position, settings, &[Question::Stall, Question::Recovery, Question::Start])
+}
+
+/// As [`attempt_with`], for a caller that repeats one failure many times anyway. It repeats a run
+/// only where the finding itself takes two runs.
+pub(crate) fn reproduce(
+    prepared: PreparedTest,
+    position: Option<BatchPosition>,
+    settings: &Settings,
+) -> Result<FinishedRun, Failure> {
+    repeating(prepared, position, settings, &[Question::Recovery, Question::Start])
+}
+
+/// As [`reproduce`], with the default settings.
+pub(crate) fn attempt(
+    prepared: PreparedTest,
+    position: Option<BatchPosition>,
+) -> Result<FinishedRun, Failure> {
+    reproduce(prepared, position, &Settings::default())
+}
+
+fn repeating(
+    prepared: PreparedTest,
+    position: Option<BatchPosition>,
+    settings: &Settings,
+    questions: &[Question],
+) -> Result<FinishedRun, Failure> {
+    if !can_repeat(&prepared) {
+        return attempt_once(prepared, position, settings, Patience::Planned);
+    }
+    let context = &prepared.context;
+    let interrupts = context.count_interrupts()?;
+    let first = attempt_once(prepared.clone(), position, settings, Patience::Planned)?;
+    let Some(question) = Question::of(&first).filter(|it| questions.contains(it)) else {
+        return Ok(first);
+    };
+    let patience =
+        if question == Question::Recovery { Patience::Extended } else { Patience::Planned };
+    let (reason, mut runs) = (question.reason(&prepared), vec![first]);
+    let mut is_answered = false;
+    while !is_answered && runs.len() <= REPETITIONS_MAX && !interrupts.is_interrupted() {
+        context.say(format!(
+            "repeating the run ({} of at most {REPETITIONS_MAX}): {reason}",
+            runs.len()
+        ));
+        match attempt_once(prepared.clone(), position, settings, patience) {
+            Ok(again) => {
+                is_answered = question.is_answered_by(&again);
+                runs.push(again);
+            }
+            Err(failure) => {
+                context.say(format!("warning: the run cannot be repeated: {}", failure.message));
+                break;
+            }
+        }
+    }
+    if question == Question::Start && is_answered {
+        blame_for_start(&mut runs[0]);
+    }
+    Ok(conclude(context, settings, runs, is_answered, &reason))
+}
+
+/// A simulation would end the same way, and servers that Tribunal does not start keep the data of
+/// the first run.
+fn can_repeat(prepared: &PreparedTest) -> bool {
+    prepared.plan.cluster != SIM
+        && prepared.plan.time_limit <= LOAD_MAX
+        && !prepared.system.is_in_process()
+        && prepared.system.programs().is_none_or(|it| it.existing().is_none())
+}
+
+/// Chooses the run that counts. Of the others, keeps those that have a violation or an error of
+/// their own.
+fn conclude(
+    context: &Context,
+    settings: &Settings,
+    mut runs: Vec<FinishedRun>,
+    is_answered: bool,
+    reason: &str,
+) -> FinishedRun {
+    let count = runs.len();
+    let first = |is_meant: &dyn Fn(&FinishedRun) -> bool| runs.iter().position(is_meant);
+    let chosen = first(&|it| it.status() == Status::Invalid)
+        .or_else(|| first(&has_violation))
+        .or_else(|| first(&|it| it.status() == Status::Interrupted))
+        .unwrap_or(if is_answered { count - 1 } else { 0 });
+    let verdicts: Vec<String> = runs.iter().map(|it| it.trial.verdict.to_string()).collect();
+    let mut done = runs.remove(chosen);
+    for other in runs {
+        // The ledger of a broken run may name things that are left to remove.
+        if has_violation(&other)
+            || other.status() == Status::Harness && crash_of(&other.record).is_none()
+        {
+            run_log::append_run(context, settings, &other);
+        } else {
+            discard(context, &other.trial.run_id);
+        }
+    }
+    done.trial.health.push(Check {
+        name: "repeated".to_owned(),
+        passed: None,
+        figure: format!("run {} of {count} ({}): {reason}", chosen + 1, verdicts.join(", ")),
+        remedy: String::new(),
+        shared: false,
+    });
+    let written = RunFolder::find(&context.store, &done.trial.run_id).and_then(|folder| {
+        done.write_again(&folder)?;
+        super::attempt::write_accepted_junit(&done, &folder, settings)?;
+        folder.make_latest(&context.store)
+    });
+    done.unsaved = done.unsaved.or(written.err().map(|error| error.to_string()));
+    done
+}
+
+/// Makes a crash at the start a violation, because the same settings have worked since.
+fn blame_for_start(crashed: &mut FinishedRun) {
+    let FinishedRun { trial, record, .. } = crashed;
+    let crash = crash_of(record).map(|crash| Finding {
+        summary: format!("{} crashes at only some of its starts: {}", crash.subject, crash.summary),
+        ..crash
+    });
+    let (forbidden, _) = set_expected_apart(Vec::from_iter(crash), record, &trial.claim, false);
+    if !forbidden.is_empty() {
+        (trial.findings, trial.state, trial.harness_error) = (forbidden, RunState::Finished, None);
+        give_verdict(trial, Verdict::Valid);
+    }
+}
+
+/// Exit of a node that neither the harness nor the host has caused.
+fn crash_of(record: &Record) -> Option<Finding> {
+    let exits = Record { node_events: record.node_events.clone(), ..Record::default() };
+    NoCrash.check(&exits, &Budget::DEFAULT).into_iter().find(|it| it.verdict == Verdict::Invalid)
+}
+
+fn has_load(trial: &Trial) -> bool {
+    trial.phases.iter().any(|span| span.phase == Phase::Load)
+}
+
+fn has_violation(done: &FinishedRun) -> bool {
+    done.trial.forbidden_violations().next().is_some()
+}
+
+/// Time from the last heal to the end of the final reads.
+fn recovery_time(trial: &Trial) -> Nanos {
+    let healed = trial.phases.iter().find(|span| span.phase == Phase::Recovery);
+    let ended = trial.phases.last().and_then(|span| span.ended);
+    ended.zip(healed).map_or(Nanos::ZERO, |(ended, healed)| ended.since(healed.began))
+}
