@@ -1,5 +1,9 @@
 //! Complete input of a run.
 
+mod file;
+
+pub use file::PlanFile;
+
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -11,7 +15,7 @@ pub const RATE_MAX: u64 = 0;
 
 /// All inputs that determine a run; `run --plan` repeats the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(from = "file::Fields")]
 pub struct Plan {
     /// Version of this format.
     pub tribunal_plan: u32,
@@ -19,16 +23,14 @@ pub struct Plan {
     pub system: String,
     /// Digest of the folder that describes the system; `None` for built-in systems. A plan does not
     /// contain the folder's path, so `run --plan` needs the path again.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub system_digest: Option<Digest>,
     /// The workload's definition, if the system's folder defines it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub mix: Option<UserMix>,
     /// Options of the system and the workload, by name.
-    #[serde(default)]
     pub options: BTreeMap<String, String>,
     /// Bugs planted in the nodes.
-    #[serde(default)]
     pub bugs: BugSet,
     /// Name of the workload, which generates the operations.
     pub workload: String,
@@ -53,11 +55,11 @@ pub struct Plan {
     /// The planned faults.
     pub schedule: Schedule,
     /// Whether the system must keep every promise of its claim under every fault.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub strict_claim: bool,
     /// Recorded operations to repeat. With a script the workload generates no operations, and the
     /// run ends after the load without recovery and final reads.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub script: Option<Script>,
 }
 

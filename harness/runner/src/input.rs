@@ -1,5 +1,9 @@
 //! Reads files that the user names, with limits on time and size.
 
+mod pipes;
+
+pub use pipes::Pipes;
+
 use std::fs::File;
 use std::io;
 use std::io::{Cursor, Read};

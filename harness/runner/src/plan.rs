@@ -87,7 +87,7 @@ impl SettingSources<'_> {
 /// If a name is unknown, a number is out of range, a file cannot be read, or the system does not
 /// support the workload.
 pub fn prepare(settings: &Settings, context: &Context) -> Result<PreparedTest, Failure> {
-    let read = |name| files::read_plan(&context.store, name, &settings.options);
+    let read = |name| files::read_plan(&context.store, name, settings);
     let (base, aims) = settings.plan.as_deref().map(read).transpose()?.unzip();
     prepare_aimed(settings, base, aims.unwrap_or_default(), context)
 }

@@ -50,11 +50,14 @@ pub(crate) const fn seed_of_run(first: Seed, number: u64) -> Seed {
 /// # Errors
 /// If the file or a setting is invalid, or a run cannot start.
 pub fn run_regression(context: &Context, settings: &Settings) -> Result<Option<Retested>, Failure> {
-    // A pipe can be read only once.
-    let Some(path) = settings.plan.as_deref().map(Path::new).filter(|it| it.is_file()) else {
+    let Some(path) =
+        settings.plan.as_deref().map(Path::new).filter(|it| it.exists() && !it.is_dir())
+    else {
         return Ok(None);
     };
-    let Some(file) = Regression::read(path, &read_plan_text(path)?)? else { return Ok(None) };
+    let Some(file) = Regression::read(path, &read_plan_text(path, &settings.pipes)?)? else {
+        return Ok(None);
+    };
     let runs = settings.batch.runs.unwrap_or(file.head.runs);
     let runs = whole_number("--runs", &runs.to_string(), 1, RUNS_MAX)? as u64;
     if crate::batch::refuse_flags(settings).is_err()

@@ -23,6 +23,8 @@ use std::sync::Arc;
 
 use tribunal_history::{FaultAim, FaultId, Nanos, Schedule};
 
+use crate::input::Pipes;
+
 /// Settings as they were given. Their ranges are checked when the test is prepared.
 #[derive(Clone, Debug, Default)]
 pub struct Settings {
@@ -98,6 +100,8 @@ pub struct Settings {
     pub batch: BatchSettings,
     /// Values above that are from the project file.
     pub origins: Arc<Origins>,
+    /// Texts of the plan and the schedule, if they came from pipes.
+    pub pipes: Pipes,
 }
 
 /// Settings of batches. All others need `runs`.

@@ -10,7 +10,7 @@ pub use crate::context::Context;
 pub use crate::export::Export;
 pub use crate::failure::{at_line, usage};
 pub use crate::hunt::{EndedHunt, HuntSettings, hunt, merge_hunts};
-pub use crate::input::read_text;
+pub use crate::input::{Pipes, read_text};
 pub use crate::interrupts::InterruptCounter;
 pub use crate::plan::{
     PreparedTest, isolation_levels, prepare, served_by, spec, spec_for_any_folder,

@@ -2,7 +2,7 @@
 
 use tribunal_cluster::tasks::block_on;
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{At, FaultAim, Group, PlannedFault, jsonl};
+use tribunal_history::{At, FaultAim, Group, PlanFile, PlannedFault, jsonl};
 use tribunal_runner::unstable::{Settings, prepare_first, prepare_run};
 
 use crate::args::{Cli, Format};
@@ -33,7 +33,7 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
     let pods = block_on(&clean::runtime()?, prepared.pods())?;
     if cli.format == Format::Json {
         pods.iter().for_each(output::progress);
-        output::json(&prepared.plan);
+        output::json(&PlanFile { plan: &prepared.plan, test: prepared.test() });
         return Ok(());
     }
     for setting in &prepared.settings {

@@ -3,11 +3,11 @@
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::RunFolder;
-use tribunal_history::{Plan, TestFile};
+use tribunal_history::{Plan, PlanFile, TestFile};
 
 use super::{Aims, WrittenSchedule};
 use crate::failure::{Failure, usage};
-use crate::input;
+use crate::input::Pipes;
 use crate::regression::Regression;
 use crate::settings::{Settings, parse_time_with_unit};
 use crate::store::stored::plan_of;
@@ -43,43 +43,47 @@ fn plan_path(store: &Path, name: &str) -> Result<PathBuf, Failure> {
     Ok(folder.path().join("plan.json"))
 }
 
-/// Plan and aims of a run, a `plan.json` or a regression test, for a run with these options.
+/// Plan and aims of a run, a `plan.json` or a regression test, for a run with these settings.
 pub(super) fn read_plan(
     store: &Path,
     name: &str,
-    options: &[String],
+    settings: &Settings,
 ) -> Result<(Plan, Aims), Failure> {
     let path = plan_path(store, name)?;
-    let text = read_plan_text(&path)?;
+    let text = read_plan_text(&path, &settings.pipes)?;
     if let Some(regression) = Regression::read(&path, &text)? {
-        regression.require_options(options)?;
+        regression.require_options(&settings.options)?;
         return Ok((regression.plan, regression.aims));
     }
     let plan = plan_of(text.as_bytes()).map_err(|invalid_plan| {
         let message = format!("--plan {}: {}", path.display(), invalid_plan.reason);
         usage(message, "give a run or its plan.json")
     })?;
-    Ok((plan, read_aims(&path)?))
+    let test = PlanFile::test_in(text.as_bytes()).map_err(|error| {
+        usage(format!("--plan {}: test: {error}", path.display()), "give a run or its plan.json")
+    })?;
+    let aims = test.map_or_else(|| aims_beside(&path, &settings.pipes), |test| Ok(test.faults))?;
+    Ok((plan, aims))
 }
 
-pub(crate) fn read_plan_text(path: &Path) -> Result<String, Failure> {
-    read_flag("--plan", path)
+pub(crate) fn read_plan_text(path: &Path, pipes: &Pipes) -> Result<String, Failure> {
+    read_flag("--plan", path, pipes)
 }
 
-/// Aims of the faults of a stored plan, from the `test.json` beside its `plan.json`.
-fn read_aims(plan: &Path) -> Result<Aims, Failure> {
+/// Aims from the `test.json` beside a `plan.json`. Earlier releases stored them only there.
+fn aims_beside(plan: &Path, pipes: &Pipes) -> Result<Aims, Failure> {
     let path = plan.with_file_name(TestFile::NAME);
     if !plan.ends_with("plan.json") || !path.is_file() {
         return Ok(Aims::new());
     }
-    let test = serde_json::from_slice::<TestFile>(read_flag("--plan", &path)?.as_bytes());
+    let test = serde_json::from_slice::<TestFile>(read_flag("--plan", &path, pipes)?.as_bytes());
     test.map(|test| test.faults).map_err(|error| {
         usage(format!("--plan {}: {error}", path.display()), "restore the file that the run wrote")
     })
 }
 
-pub(super) fn read_schedule(path: &Path) -> Result<WrittenSchedule, Failure> {
-    let text = read_flag("--schedule", path)?;
+pub(super) fn read_schedule(path: &Path, pipes: &Pipes) -> Result<WrittenSchedule, Failure> {
+    let text = read_flag("--schedule", path, pipes)?;
     let text = with_nanoseconds(&text).map_err(|reason| {
         usage(
             format!("--schedule {}: {reason}", path.display()),
@@ -119,8 +123,9 @@ fn with_nanoseconds(schedule: &str) -> Result<String, String> {
 }
 
 /// Reads the file given with a flag.
-fn read_flag(flag: &str, path: &Path) -> Result<String, Failure> {
-    input::read_text(path, PLAN_BYTES_MAX)
+fn read_flag(flag: &str, path: &Path, pipes: &Pipes) -> Result<String, Failure> {
+    pipes
+        .read_text(path, PLAN_BYTES_MAX)
         .map_err(|failure| Failure { message: format!("{flag} {}", failure.message), ..failure })
 }
 

@@ -41,7 +41,7 @@ pub(super) fn schedule(
         None => usual_nemesis(plan.nodes),
     };
     let given = match &sources.settings.schedule {
-        Some(path) => Some(read_schedule(path)?),
+        Some(path) => Some(read_schedule(path, &sources.settings.pipes)?),
         None => sources
             .settings
             .faults

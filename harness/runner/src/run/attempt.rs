@@ -13,7 +13,7 @@ use tribunal_engine::{
     Evidence, LiveOptions, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted,
 };
 use tribunal_history::collect::PushAll;
-use tribunal_history::{Plan, RunState, Status, StoredTrace, TestFile, Trial};
+use tribunal_history::{Plan, PlanFile, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
 
 use super::recovery::{Patience, no_recovery};
@@ -291,7 +291,7 @@ fn new_folder(store: &Path, started: &str, plan: &Plan) -> Result<RunFolder, Fai
 
 fn write_inputs(folder: &RunFolder, trial: &Trial, test: &TestFile) -> Result<(), Failure> {
     let written = folder
-        .replace_json("plan.json", &trial.plan)
+        .replace_json("plan.json", &PlanFile { plan: &trial.plan, test })
         .and_then(|()| {
             folder.replace_json(
                 "schedule.json",

@@ -82,11 +82,18 @@ fn repeat(context: &Context, settings: &Settings, trial: &Trial) -> String {
         words.push(format!("--{name}"));
         words.push(quoted(value));
     };
-    if let Some(plan) = &settings.plan {
-        flag("plan", plan);
+    // Inputs from a pipe or a value remain only in the run's folder.
+    let stored = |name| context.store.join("runs").join(&trial.run_id).join(name);
+    match &settings.plan {
+        Some(plan) if settings.pipes.has(plan.as_ref()) => {
+            flag("plan", &stored("plan.json").display().to_string());
+        }
+        Some(plan) => flag("plan", plan),
+        None => {}
     }
-    let stored = || context.store.join("runs").join(&trial.run_id).join("schedule.json");
-    let schedule = settings.schedule.clone().or_else(|| settings.faults.is_some().then(stored));
+    let has_schedule = settings.schedule.is_some() || settings.faults.is_some();
+    let file = settings.schedule.clone().filter(|path| !settings.pipes.has(path));
+    let schedule = file.or_else(|| has_schedule.then(|| stored("schedule.json")));
     if let Some(schedule) = &schedule {
         flag("schedule", &schedule.display().to_string());
     }
