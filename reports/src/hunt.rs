@@ -2,12 +2,14 @@
 
 mod finding;
 mod night;
+mod not_reached;
 mod page;
 mod plot;
 mod words;
 
-pub use finding::{FindingState, HuntFinding};
+pub use finding::{FindingState, HuntFinding, Streak};
 pub use night::Night;
+pub use not_reached::NotReached;
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::collect::CollectVec;
@@ -36,6 +38,8 @@ pub struct HuntReport {
     pub status: u8,
     /// Reason why the hunt is not complete.
     pub missing: Option<String>,
+    /// Untested parts of the claim; `None` in results of earlier releases.
+    pub not_reached: Option<NotReached>,
     /// Runs of the search.
     pub runs: RunCounts,
     /// Number of operations that ended in them.
@@ -80,6 +84,9 @@ pub struct RunCounts {
     pub invalid: u64,
     /// Inconclusive runs.
     pub unknown: u64,
+    /// Those of them with a violation that the claim does not allow.
+    #[serde(default)]
+    pub unconfirmed: u64,
     /// Runs in which the harness failed.
     pub harness: u64,
 }
@@ -96,11 +103,15 @@ impl HuntReport {
             (&mut self.runs.valid, shard.runs.valid),
             (&mut self.runs.invalid, shard.runs.invalid),
             (&mut self.runs.unknown, shard.runs.unknown),
+            (&mut self.runs.unconfirmed, shard.runs.unconfirmed),
             (&mut self.runs.harness, shard.runs.harness),
             (&mut self.operations, shard.operations),
             (&mut self.faults, shard.faults),
         ] {
             *sum = sum.saturating_add(count);
+        }
+        if let Some(other) = &shard.not_reached {
+            self.not_reached.get_or_insert_with(|| other.clone()).intersect(other);
         }
         for (what, count) in shard.counted {
             match self.counted.iter_mut().find(|it| it.0 == what) {
@@ -140,6 +151,12 @@ impl HuntReport {
             notes: self.notes.clone(),
             ..Batch::default()
         }
+    }
+
+    /// Whether a run had a violation that something other than the system may have caused.
+    pub fn has_unconfirmed(&self) -> bool {
+        self.runs.unconfirmed > 0
+            || self.findings.iter().any(|it| it.state == FindingState::Unconfirmed)
     }
 
     fn run_status(&self) -> RunStatus {

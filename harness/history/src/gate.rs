@@ -5,9 +5,12 @@
 
 use std::fmt;
 
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
 use crate::Check;
 
 const INSTALLED: &str = " faults installed";
+const THRESHOLD: &str = "threshold: ";
 
 /// What a gate requires of a run. Faults are named by their family, or by the name of an own fault.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -39,13 +42,17 @@ pub enum GateKind {
     TrafficCarried,
     /// The cluster could tell which node opened each connection.
     SendersKnown,
+    /// Enough runs of a batch or a hunt have a verdict.
+    Conclusive,
+    /// A batch as a whole meets the threshold with this text.
+    Threshold(String),
     /// A gate of this name, which no rule treats specially.
     Other(String),
 }
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 11] = [
+    const FIXED: [GateKind; 12] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -57,6 +64,7 @@ impl GateKind {
         GateKind::CallsFollowed,
         GateKind::TrafficCarried,
         GateKind::SendersKnown,
+        GateKind::Conclusive,
     ];
 
     /// Gate of this kind.
@@ -90,6 +98,8 @@ impl GateKind {
     pub fn named(name: &str) -> GateKind {
         if let Some(fixed) = GateKind::FIXED.into_iter().find(|it| it.name_parts()[0] == name) {
             fixed
+        } else if let Some(limit) = name.strip_prefix(THRESHOLD) {
+            GateKind::Threshold(limit.to_owned())
         } else if let Some(fault) = name.strip_prefix(Check::OPERATIONS_UNDER) {
             GateKind::OperationsUnder(fault.to_owned())
         } else if let Some(fault) = name.strip_suffix(INSTALLED) {
@@ -114,6 +124,8 @@ impl GateKind {
             GateKind::CallsFollowed => [Check::CALLS_FOLLOWED, ""],
             GateKind::TrafficCarried => ["links carry the nodes' traffic", ""],
             GateKind::SendersKnown => ["senders of connections known", ""],
+            GateKind::Conclusive => ["conclusive runs", ""],
+            GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],
         }
     }
@@ -123,6 +135,18 @@ impl GateKind {
 impl fmt::Display for GateKind {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.name_parts().into_iter().try_for_each(|part| formatter.write_str(part))
+    }
+}
+
+impl Serialize for GateKind {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.collect_str(self)
+    }
+}
+
+impl<'de> Deserialize<'de> for GateKind {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<GateKind, D::Error> {
+        String::deserialize(deserializer).map(|name| GateKind::named(&name))
     }
 }
 
@@ -146,7 +170,8 @@ mod tests {
 
     #[test]
     fn a_stored_gate_keeps_its_kind() {
-        let named = [GateKind::Installed, GateKind::OperationsUnder, GateKind::Other];
+        let named =
+            [GateKind::Installed, GateKind::OperationsUnder, GateKind::Threshold, GateKind::Other];
         for kind in GateKind::FIXED.into_iter().chain(named.map(|kind| kind("kill".into()))) {
             assert_eq!(kind.check(true, "", "").kind(), kind);
         }

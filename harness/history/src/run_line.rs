@@ -104,6 +104,12 @@ pub struct RunFigures {
 impl RunLine {
     /// Version of the format that this code writes and reads.
     pub const VERSION: u32 = 1;
+
+    /// Whether the run has a violation that its claim does not allow, whatever its verdict.
+    #[doc(hidden)]
+    pub fn has_violation(&self) -> bool {
+        self.points.iter().any(|point| point.verdict == Verdict::Invalid)
+    }
 }
 
 /// Result of one checker or gate in a run.

@@ -37,7 +37,7 @@ use crate::plan::PreparedTest;
 use crate::run::FinishedRun;
 use crate::run::claims::warn_of_unknown_anomalies;
 use crate::run::threshold::Threshold;
-use crate::settings::{Settings, counted_status};
+use crate::settings::{Settings, Standing};
 use crate::store::run_log;
 use kept_folders::KeptFolders;
 use planned::PlannedBatch;
@@ -220,8 +220,8 @@ impl RunningBatch<'_> {
 
     /// Applies `--fail-on` to the status of a run and returns the result. Counts the run as failed
     /// if the result is not [`Status::Valid`].
-    fn count_if_failed(&mut self, status: Status, is_missed: bool) -> Status {
-        let status = counted_status(status, is_missed, &self.settings.fail_on);
+    fn count_if_failed(&mut self, standing: Standing) -> Status {
+        let status = standing.counted(&self.settings.fail_on);
         if status != Status::Valid {
             self.failed += 1;
             // Write the page now, so that the results survive if the batch is killed. With many

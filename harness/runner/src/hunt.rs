@@ -11,6 +11,7 @@ mod findings;
 mod merge;
 mod planned;
 mod results;
+mod retests;
 mod round;
 mod search;
 mod state;
@@ -29,6 +30,7 @@ use tribunal_reports::hunt::{HuntReport, Night};
 use crate::batch::folder;
 use crate::context::Context;
 use crate::environment;
+use crate::evidence::HuntPolicy;
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::run::FailureKind;
@@ -36,9 +38,9 @@ use crate::run::claims::warn_of_unknown_anomalies;
 use crate::settings::Settings;
 use clock::Clock;
 use counting::Counts;
-use evidence::RequiredFaults;
 use planned::PlannedHunt;
-use search::{Memory, Search};
+use round::Turn;
+use search::{Memory, Scope, Search};
 use state::{State, StateFolder};
 
 /// Time after which the next round is followed by a save. A killed hunt loses no more.
@@ -65,7 +67,9 @@ pub fn hunt(
     let search = Search::new(&timed, &planned.fixed, planned.search_seed(), memory)?;
     let (_, first) = search.propose(state.next_number)?;
     warn_of_unknown_anomalies(&first);
-    let required = RequiredFaults::of(context, &planned.fixed, &first)?;
+    let scope = Scope::of(&search);
+    let owed = state.owed_topics().filter(|topic| scope.is_possible(topic)).cloned().collect();
+    let policy = evidence::policy(context, planned, &first, owed)?;
     environment::require_room(&context.store, 0)?;
     let interrupts = context.count_interrupts()?;
     let mut night = Night::default();
@@ -80,13 +84,13 @@ pub fn hunt(
         clock: &clock,
         interrupts,
         report: results::begun(planned, id, &state),
-        first_number: state.next_number,
         search,
         state,
         state_folder,
         folder,
         night,
-        required,
+        scope,
+        policy,
         counts: Counts::default(),
         unshrunk: Vec::new(),
         statuses: Vec::new(),
@@ -111,8 +115,6 @@ struct RunningHunt<'a> {
     /// Interrupts by the user; the end of the budget is none.
     interrupts: InterruptCounter,
     search: Search,
-    /// Number that the search gives to the first run of this hunt.
-    first_number: u64,
     state: State,
     state_folder: StateFolder,
     /// Folder of the batch.
@@ -120,7 +122,8 @@ struct RunningHunt<'a> {
     /// Result so far, without the parts that are computed for each save.
     report: HuntReport,
     night: Night,
-    required: RequiredFaults,
+    scope: Scope,
+    policy: HuntPolicy,
     counts: Counts,
     /// Position of each new finding in the report, with its kind and the id of its run.
     unshrunk: Vec<(usize, FailureKind, String)>,
@@ -137,13 +140,19 @@ impl RunningHunt<'_> {
         let stop = timed.count_interrupts()?;
         let (mut saved, mut shown) = (Instant::now(), Instant::now());
         self.measure();
+        let mut is_targeted = !self.policy.owed.is_empty();
         while !self.is_over() && !stop.is_interrupted() && !self.interrupts.is_interrupted() {
-            let (made, found) = (self.report.runs.made, self.report.findings.len());
-            let size = self.search.round_size().clamp(1, self.planned.runs - made);
-            let numbers = self.first_number + made..self.first_number + made + size;
-            for tried in round::perform(&self.search, self.planned, numbers, &stop) {
+            let (found, turns) = (self.report.findings.len(), self.next_round(is_targeted));
+            is_targeted = matches!(turns[0], Turn::Drawn(_));
+            let results = round::perform(&self.search, self.planned, &turns, &stop);
+            for (turn, tried) in turns.iter().zip(results) {
                 if !self.is_over() {
-                    self.count(tried)?;
+                    let made = self.report.runs.made;
+                    let counted = self.count(tried);
+                    if matches!(turn, Turn::Drawn(_)) {
+                        self.state.next_number += self.report.runs.made - made;
+                    }
+                    counted?;
                 }
             }
             self.measure();
@@ -158,6 +167,23 @@ impl RunningHunt<'_> {
             }
         }
         Ok(())
+    }
+
+    /// Runs of the next round; at least one. Targeted rounds alternate with those of the search, as
+    /// long as the hunt lacks a workload or a fault.
+    fn next_round(&mut self, is_targeted: bool) -> Vec<Turn> {
+        let (made, next) = (self.report.runs.made, self.state.next_number);
+        let size = self.search.round_size().clamp(1, self.planned.runs - made);
+        if is_targeted {
+            let evidence = &self.counts.tallies.evidence;
+            let targets =
+                self.scope.next_targets(evidence, &self.policy.tried_in_vain(evidence), size);
+            if !targets.is_empty() {
+                let numbered = (next + made..).zip(targets);
+                return numbered.map(|(number, target)| Turn::Targeted(number, target)).collect();
+            }
+        }
+        (next..next + size).map(Turn::Drawn).collect()
     }
 
     fn is_over(&self) -> bool {

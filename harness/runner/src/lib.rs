@@ -25,6 +25,7 @@ mod commands;
 mod context;
 mod doctor;
 mod environment;
+mod evidence;
 mod export;
 mod failure;
 mod hunt;

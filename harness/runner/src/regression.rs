@@ -3,29 +3,24 @@
 
 mod file;
 mod layout;
+mod runs;
 
 pub(crate) use file::{Regression, write_regression};
 
 use std::path::Path;
 
 use serde_json::{Value, json};
-use tribunal_engine::leave_gates_to_batch;
-use tribunal_history::{EventKind, Record, RunLine, RunState, Seed, Status, Trial, Verdict};
+use tribunal_history::{RunLine, Seed, Status};
+use tribunal_reports::hunt::Streak;
 
-use crate::batch::kept_folders::discard;
 use crate::clusters::SIM;
 use crate::context::Context;
+use crate::evidence::{Policy, REPETITIONS_MAX};
 use crate::failure::{Failure, usage};
-use crate::interrupts::InterruptCounter;
-use crate::observer::BatchPosition;
-use crate::plan::{PreparedTest, read_plan_text, whole_number};
-use crate::run::{FinishedRun, attempt_with, prepare_run, repeat_simulation};
-use crate::settings::{BatchSettings, Settings};
-use crate::store::run_log;
-
-/// Largest number of runs that a file or `--runs` may ask for.
-const RUNS_MAX: i64 = 10_000;
-pub(crate) const SERVICE_GATE: &str = "ok of every kind";
+use crate::plan::{read_plan_text, whole_number};
+use crate::run::{FinishedRun, prepare_run};
+use crate::settings::{BatchSettings, Settings, Standing};
+use runs::Runs;
 
 /// Result of a regression test.
 #[non_exhaustive]
@@ -38,6 +33,16 @@ pub struct Retested {
     pub sentence: String,
     /// The result as data.
     pub document: Value,
+    /// Runs without a violation, including those of earlier hunts.
+    pub(crate) streak: Streak,
+}
+
+impl Retested {
+    /// The result as `--fail-on` sees it.
+    pub fn standing(&self) -> Standing {
+        let has_violation = self.failed.as_ref().is_some_and(|(_, line)| line.has_violation());
+        Standing { has_violation, ..Standing::of(self.status) }
+    }
 }
 
 /// Seed of a simulated repetition, counted from 0.
@@ -50,6 +55,15 @@ pub(crate) const fn seed_of_run(first: Seed, number: u64) -> Seed {
 /// # Errors
 /// If the file or a setting is invalid, or a run cannot start.
 pub fn run_regression(context: &Context, settings: &Settings) -> Result<Option<Retested>, Failure> {
+    continue_regression(context, settings, Streak::default())
+}
+
+/// As [`run_regression`], after these runs of earlier hunts.
+pub(crate) fn continue_regression(
+    context: &Context,
+    settings: &Settings,
+    earlier: Streak,
+) -> Result<Option<Retested>, Failure> {
     let Some(path) =
         settings.plan.as_deref().map(Path::new).filter(|it| it.exists() && !it.is_dir())
     else {
@@ -58,8 +72,8 @@ pub fn run_regression(context: &Context, settings: &Settings) -> Result<Option<R
     let Some(file) = Regression::read(path, &read_plan_text(path, &settings.pipes)?)? else {
         return Ok(None);
     };
-    let runs = settings.batch.runs.unwrap_or(file.head.runs);
-    let runs = whole_number("--runs", &runs.to_string(), 1, RUNS_MAX)? as u64;
+    let asked = settings.batch.runs.unwrap_or(file.head.runs);
+    let asked = whole_number("--runs", &asked.to_string(), 1, REPETITIONS_MAX as i64)? as u64;
     if crate::batch::refuse_flags(settings).is_err()
         || settings.verify
         || !settings.threshold.is_empty()
@@ -74,117 +88,46 @@ pub fn run_regression(context: &Context, settings: &Settings) -> Result<Option<R
     let (prepared, settings) = prepare_run(context, &single)?;
     context.say(format!("regression test of {}\n  needs: {}", file.head.failure, file.head.needs));
     let counter = context.count_interrupts()?;
-    let mut tally = Tally { runs, faults: file.head.effective_faults, ..Tally::default() };
-    let mut failed = None;
+    let needed = asked.max(earlier.needed);
+    let left = needed.saturating_sub(earlier.passed).max(1);
+    let (faults, is_scripted) = (file.head.effective_faults, prepared.plan.script.is_some());
+    let policy = |runs| Policy::Regression { runs, faults, is_scripted };
+    let (mut runs, mut failed) = (Runs::after(earlier.made, needed), None);
     while failed.is_none()
-        && tally.lack().is_some()
-        && tally.made < 2 * runs
+        && runs.lack(policy(left)).is_some()
+        && runs.made.wrapping_sub(earlier.made) < 2 * needed
         && !counter.is_interrupted()
     {
-        failed = tally.run(prepared.clone(), &settings, &counter)?;
+        failed = runs.perform_next(prepared.clone(), &settings, &counter)?;
     }
-    let made = tally.made;
-    let (status, sentence) = match (failed.as_ref().map(|(run, _)| run.status()), tally.lack()) {
-        (Some(Status::Invalid), _) => (Status::Invalid, format!("failed in run {made}")),
-        (Some(status), _) => (status, format!("ended in run {made} without a result")),
+    let made = runs.made;
+    let (status, mut sentence) = match (&failed, runs.lack(policy(left))) {
+        (Some((_, line)), _) => early_end(line, made),
+        (None, None) => (Status::Valid, format!("passed: no violation in {made} runs")),
         _ if counter.is_interrupted() => (Status::Interrupted, "was interrupted".to_owned()),
         (None, Some(lack)) => (Status::Unknown, format!("has no result after {made} runs: {lack}")),
-        (None, None) => (Status::Valid, format!("passed: no violation in {made} runs")),
     };
+    if status == Status::Valid && (needed as i64) < file.head.runs {
+        sentence += &format!(", but only {} would show that the failure is gone", file.head.runs);
+    }
     let sentence = format!("the regression test {sentence}");
     let run = failed.as_ref().map(|(run, _)| &run.trial.run_id);
-    let document = json!({ "asked": runs, "made": made, "run": run, "sentence": sentence, "exit": status.code() });
-    Ok(Some(Retested { status, failed, sentence, document }))
+    let document = json!({ "asked": asked, "made": made, "run": run, "sentence": sentence, "exit": status.code() });
+    // Passes count for later hunts only if the failure had its conditions.
+    let passed = if runs.lack(policy(1)).is_none() { runs.evidence.conclusive() } else { 0 };
+    let streak = Streak { made, passed: earlier.passed.saturating_add(passed), needed };
+    Ok(Some(Retested { status, failed, sentence, document, streak }))
 }
 
-/// Evidence that the failure is gone. The shared gates ask whether a run has tested much, which a
-/// small one never has; here its measured rate of failure answers that.
-#[derive(Default)]
-struct Tally {
-    /// Number of judged runs that the test needs.
-    runs: u64,
-    /// Number of faults that had an effect in the failing run.
-    faults: usize,
-    made: u64,
-    judged: u64,
-    /// Largest number of faults with an effect in a judged run.
-    most_faults: usize,
-    /// Whether operations of every kind succeeded in one run. A script need not have them.
-    has_served: bool,
-    /// Reason why the last run that was not judged is inconclusive.
-    doubt: String,
-}
-
-impl Tally {
-    /// Performs the next run. Returns it if it ends the test; only then does it keep a folder.
-    fn run(
-        &mut self,
-        mut prepared: PreparedTest,
-        settings: &Settings,
-        counter: &InterruptCounter,
-    ) -> Result<Option<(FinishedRun, RunLine)>, Failure> {
-        let context = prepared.context.clone();
-        let goes_on = |status| matches!(status, Status::Valid | Status::Unknown);
-        self.made += 1;
-        if prepared.plan.cluster == SIM {
-            prepared.plan.seed = seed_of_run(prepared.plan.seed, self.made - 1);
-            for setting in prepared.settings.iter_mut().filter(|it| it.name == "seed") {
-                setting.value = prepared.plan.seed.to_string();
-            }
-            let simulated = repeat_simulation(&prepared, counter.interrupts());
-            if goes_on(Status::of_trial(&simulated.trial)) || counter.is_interrupted() {
-                self.add(simulated.trial, &simulated.record);
-                return Ok(None);
-            }
+/// Result of a test that the run with this line and number has ended.
+fn early_end(line: &RunLine, number: u64) -> (Status, String) {
+    let status = Status::of_line(line);
+    let sentence = match status {
+        Status::Invalid => format!("failed in run {number}"),
+        _ if line.has_violation() => format!("had an unconfirmed violation in run {number}"),
+        _ => {
+            return (Status::of_code(line.exit), format!("ended in run {number} without a result"));
         }
-        let (number, of) = (self.made, self.runs.max(self.made));
-        let done = attempt_with(prepared, Some(BatchPosition { number, of, failed: 0 }), settings)?;
-        if !goes_on(done.status()) {
-            let line = run_log::append_run(&context, settings, &done);
-            return Ok(Some((done, line)));
-        }
-        discard(&context, &done.trial.run_id);
-        context.say(format!("[{number:>3}/{of}]  no violation"));
-        self.add(done.trial, &done.record);
-        Ok(None)
-    }
-
-    fn add(&mut self, mut trial: Trial, record: &Record) {
-        self.has_served |= trial.plan.script.is_some()
-            || trial
-                .gates
-                .iter()
-                .any(|gate| gate.name == SERVICE_GATE && gate.passed == Some(true));
-        leave_gates_to_batch(&mut trial);
-        let gate = trial.gates.iter().find(|gate| !gate.shared && gate.passed == Some(false));
-        // Correct nodes may answer none of the few operations of a script.
-        let has_nothing_to_judge = trial.plan.script.is_some()
-            && (trial.plan.cluster == SIM && trial.state == RunState::Finished && gate.is_none())
-            && !record.history.events().iter().any(|event| event.kind == EventKind::Ok);
-        if trial.verdict == Verdict::Valid || has_nothing_to_judge {
-            self.judged += 1;
-            self.most_faults = self.most_faults.max(effective_faults(record));
-            return;
-        }
-        let finding = trial.findings.iter().find(|finding| finding.verdict != Verdict::Valid);
-        let gate = gate.map(|gate| format!("gate {}: {}", gate.name, gate.figure));
-        self.doubt = gate.or_else(|| finding.map(|it| it.summary.clone())).unwrap_or_default();
-    }
-
-    /// Reason why the test has not passed yet.
-    fn lack(&self) -> Option<String> {
-        let Tally { runs, faults, judged, most_faults, doubt, .. } = self;
-        if judged < runs {
-            return Some(format!("only {judged} could be judged; {doubt}"));
-        }
-        if !self.has_served {
-            return Some(format!("none passed the gate '{SERVICE_GATE}'"));
-        }
-        (most_faults < faults)
-            .then(|| format!("at most {most_faults} of its {faults} faults had an effect"))
-    }
-}
-
-fn effective_faults(record: &Record) -> usize {
-    record.faults.iter().filter(|fault| fault.is_effective()).count()
+    };
+    (status, sentence)
 }

@@ -11,8 +11,7 @@ mod origins;
 mod sites;
 mod words;
 
-pub(crate) use fail_on::after_fail_on;
-pub use fail_on::{FailOn, counted_status, counts};
+pub use fail_on::{FailOn, Standing, counts};
 pub use layers::Entry;
 pub use origins::Origins;
 pub use sites::SiteSettings;

@@ -18,13 +18,13 @@ pub use crate::plan::{
 pub use crate::regression::{Retested, run_regression};
 pub use crate::replay::{ReplaySettings, replay};
 pub use crate::run::sim::trace;
-pub use crate::run::threshold::{Threshold, is_missed};
+pub use crate::run::threshold::Threshold;
 pub use crate::run::{
     FinishedRun, prepare_run, report_name, report_page, run, workload_and_nemesis,
 };
 pub use crate::settings::{
-    BatchSettings, Entry, FailOn, Origins, Settings, SiteSettings, counted_status, counts,
-    parse_time, parse_time_with_unit,
+    BatchSettings, Entry, FailOn, Origins, Settings, SiteSettings, Standing, counts, parse_time,
+    parse_time_with_unit,
 };
 pub use crate::shrink::{Shrunk, shrink};
 pub use crate::store::bundle::change_since_run;

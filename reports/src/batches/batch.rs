@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
-use tribunal_history::{Check, Nanos, PartitionTotals, RunLine};
+use tribunal_history::{Check, GateKind, Nanos, PartitionTotals, RunLine};
 
 use crate::batches::parts::Part;
 use crate::batches::shown_status::ShownStatus;
@@ -94,6 +94,8 @@ pub(crate) struct Tally {
     pub(crate) invalid: u64,
     pub(crate) harness: u64,
     pub(crate) unknown: u64,
+    /// Number of runs with a violation that the claim does not allow, whatever their status.
+    violated: u64,
     /// Number of runs that missed a threshold, whatever their status.
     pub(crate) missed: u64,
     /// Number of runs that did not pass, for any reason.
@@ -108,6 +110,7 @@ impl Tally {
         let mut tally = Tally::default();
         for line in lines {
             tally.runs += 1;
+            tally.violated += u64::from(line.has_violation());
             tally.operations = tally.operations.saturating_add(operations(line));
             tally.faults = tally.faults.saturating_add(line.faults_installed);
             tally.took = tally.took + line.duration;
@@ -140,6 +143,9 @@ impl Tally {
         let mut sentence = match (self.runs, self.invalid) {
             (0, _) => return "No run is recorded".into(),
             (1, 1) => "The only run found a violation".into(),
+            (_, 0) if self.violated > 0 => {
+                format!("{} of {runs} found an unconfirmed violation", self.violated)
+            }
             (_, 0) => format!("No violation found in {runs}"),
             (_, invalid) => format!("{invalid} of {runs} found a violation"),
         };
@@ -199,23 +205,26 @@ impl Batch {
             None => String::new(),
         };
         let missed = self.missed_thresholds().next();
-        let missed = missed.map(|(name, _)| format!("; missed {}", clean(name, 200)));
+        let missed = missed.map(|(name, _)| format!("; missed {}", clean(&name, 200)));
         format!("{untested}{}{}", tally.sentence(), missed.unwrap_or_default())
     }
 
     /// Whether no run is conclusive.
     pub(crate) fn has_tested_nothing(&self) -> bool {
         let tally = self.tally();
-        let says_so = |row: &Check| row.name == Batch::CONCLUSIVE && row.passed == Some(false);
+        let says_so = |row: &Check| row.kind() == GateKind::Conclusive && row.has_failed();
         tally.unknown + tally.harness == tally.runs
             || self.coverage.iter().any(says_so)
             || !self.parts.is_empty() && self.parts.iter().all(Part::has_tested_nothing)
     }
 
     /// Thresholds that the batch as a whole missed, each with the measured figure.
-    pub(crate) fn missed_thresholds(&self) -> impl Iterator<Item = (&str, &str)> {
+    pub(crate) fn missed_thresholds(&self) -> impl Iterator<Item = (String, &str)> {
         let failed = self.coverage.iter().filter(|row| row.passed == Some(false));
-        failed.filter_map(|row| Some((row.name.strip_prefix(Batch::THRESHOLD)?, &*row.figure)))
+        failed.filter_map(|row| match row.kind() {
+            GateKind::Threshold(limit) => Some((limit, &*row.figure)),
+            _ => None,
+        })
     }
 
     /// The runs in order, without those that were shrunk from one of them.

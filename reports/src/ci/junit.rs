@@ -10,7 +10,8 @@ mod document;
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
-    Check, ExpectedViolation, Finding, Nanos, Point, Record, RunLine, Seed, Status, Trial, Verdict,
+    Check, ExpectedViolation, Finding, GateKind, Nanos, Point, Record, RunLine, Seed, Status,
+    Trial, Verdict,
 };
 
 use self::document::{Problem, Severity, TestCase, TestSuite, XmlText};
@@ -174,8 +175,8 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
     }
     for row in batch.coverage.iter().take(SUITES_MAX) {
         let mut point = passed_point(&row.name);
-        if let Some(name) = row.name.strip_prefix(Batch::THRESHOLD) {
-            point = threshold(name, &row.figure, row.passed != Some(false));
+        if let GateKind::Threshold(limit) = row.kind() {
+            point = threshold(&limit, &row.figure, row.passed != Some(false));
         } else if row.passed == Some(false) {
             point.verdict = Verdict::Unknown;
             point.kind = "gate".into();

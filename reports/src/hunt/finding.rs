@@ -1,8 +1,8 @@
 //! A kind of failure that a hunt has found.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::RunLine;
 use tribunal_history::collect::CollectVec;
+use tribunal_history::{Nanos, RunLine};
 
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
@@ -17,7 +17,9 @@ pub enum FindingState {
     /// The search found it.
     #[default]
     New,
-    /// The regression test of an earlier hunt had no result.
+    /// A run had the violation, but something other than the system may have caused it.
+    Unconfirmed,
+    /// The regression test of an earlier hunt has not passed often enough yet.
     Undecided,
     /// The regression test of an earlier hunt passed.
     Gone,
@@ -59,6 +61,26 @@ pub struct HuntFinding {
     pub remark: String,
     /// Run that shows the failure best.
     pub example: Option<RunLine>,
+    /// Numbers of failed runs and of all runs, from which the needed passes follow; `None` in files
+    /// of earlier releases.
+    pub rate: Option<(u64, u64)>,
+    /// Wall time of the last failure, since 1970.
+    #[serde(default)]
+    pub last_failed: Nanos,
+    /// Runs of the regression test since then.
+    #[serde(default)]
+    pub streak: Streak,
+}
+
+/// Runs of a regression test without a violation. They add up over hunts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Streak {
+    /// All these runs.
+    pub made: u64,
+    /// Those that count as evidence.
+    pub passed: u64,
+    /// Number of passes after which the failure is gone.
+    pub needed: u64,
 }
 
 impl HuntFinding {
@@ -85,7 +107,7 @@ impl HuntFinding {
     pub(super) const fn run_status(&self) -> RunStatus {
         match self.state {
             FindingState::New | FindingState::Again => RunStatus::Invalid,
-            FindingState::Undecided => RunStatus::Unknown,
+            FindingState::Unconfirmed | FindingState::Undecided => RunStatus::Unknown,
             FindingState::Gone => RunStatus::Valid,
         }
     }
@@ -96,6 +118,7 @@ impl HuntFinding {
         let result = match self.state {
             FindingState::New => format!("found in run {run} after {seconds:.2} s"),
             FindingState::Again => format!("failed again after {seconds:.2} s"),
+            FindingState::Unconfirmed => "unconfirmed".to_owned(),
             FindingState::Undecided => "undecided".to_owned(),
             FindingState::Gone => "gone".to_owned(),
         };
@@ -110,6 +133,8 @@ impl HuntFinding {
             format!("from {before} to {after}{}", if self.tried > 0 { &rate } else { "" })
         });
         let hits = format!("{} of {}", thousands(self.hits), counted(runs, "run", "runs"));
+        let Streak { passed, needed, .. } = self.streak;
+        let streak = format!("{passed} of the {needed} runs that show it gone");
         let facts = [
             ("what", self.example.as_ref().map(|line| line.sentence.clone())),
             ("also", Some(self.also.join("; "))),
@@ -118,7 +143,8 @@ impl HuntFinding {
             (if shrunk.is_some() { "needs" } else { "faults" }, Some(self.needs.clone())),
             ("shrunk", shrunk),
             ("hits", (self.hits > 0).then_some(hits)),
-            ("since", (self.state != FindingState::New).then(|| self.hunt.clone())),
+            ("passed", (self.state == FindingState::Undecided).then_some(streak)),
+            ("since", (self.run == 0).then(|| self.hunt.clone())),
             ("note", Some(self.remark.clone())),
         ];
         let known = facts.into_iter().filter_map(|(label, text)| Some((label, clean(&text?, 600))));

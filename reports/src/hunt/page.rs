@@ -82,6 +82,7 @@ impl HuntReport {
             headline: self.headline(),
             sentences: [self.effort()]
                 .iter()
+                .chain(&self.untested())
                 .chain(&self.remarks())
                 .map(|it| capitalised(it))
                 .collect_vec(),
@@ -135,6 +136,7 @@ impl HuntReport {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::hunt::NotReached;
 
     #[test]
     fn text_of_the_system_stays_text_in_every_output() {
@@ -146,6 +148,7 @@ mod tests {
             exit: 1,
             findings: vec![finding],
             notes: vec![evil()],
+            not_reached: Some(NotReached { workloads: vec![evil()], ..NotReached::default() }),
             rarest_events: vec![(evil(), 1)],
             nights: vec![Night { started: evil(), runs: u64::MAX, curve, ..Night::default() }],
             ..HuntReport::default()

@@ -3,14 +3,14 @@
 use tribunal_history::Status;
 use tribunal_history::collect::{CollectVec, PushAll};
 
-use super::{HuntFinding, HuntReport, Night, time};
+use super::{HuntFinding, HuntReport, Night, NotReached, time};
 use crate::Style;
 use crate::batches::batch::length;
 use crate::batches::markdown::push_coverage;
 use crate::ci::annotations::{ERRORS_MAX, error};
 use crate::run::markdown::{escaped, fenced};
 use crate::run::status::RunStatus;
-use crate::text::{clean, counted, thousands};
+use crate::text::{capitalised, clean, counted, thousands};
 
 /// Largest number of findings, of remarks, and of rows of a table that an output shows.
 pub(super) const ITEMS_MAX: usize = 60;
@@ -28,7 +28,9 @@ impl HuntReport {
         let status = self.run_status();
         let title = style.paint("strong", &clean(&self.title, 200));
         let mut out = format!("{}  {title}\n\n", style.paint(status.class(), status.word()));
-        out += &format!("  {}: {}\n\n", self.headline(), self.effort());
+        out += &format!("  {}: {}\n", self.headline(), self.effort());
+        out.extend(self.untested().iter().map(|it| format!("  {}\n", style.paint("unknown", it))));
+        out.push('\n');
         for finding in self.shown_findings() {
             out +=
                 &format!("  {}\n", style.paint(finding.run_status().class(), &finding.heading()));
@@ -60,6 +62,7 @@ impl HuntReport {
         let (status, title) = (self.run_status(), escaped(&clean(&self.title, 200)));
         let mut out = format!("### {} {}: {title}\n\n", status.mark(), status.word());
         out += &format!("**{}**\n\n{}.\n\n", self.headline(), self.effort());
+        out.extend(self.untested().iter().map(|it| format!("{}.\n\n", escaped(&capitalised(it)))));
         for finding in self.shown_findings() {
             out += &format!(
                 "#### {} {}\n\n",
@@ -115,6 +118,7 @@ impl HuntReport {
             }
             RunStatus::Invalid => format!("{} in {runs}", counted(found, "finding", "findings")),
             RunStatus::Valid => format!("No violation found in {runs}"),
+            _ if self.has_unconfirmed() => format!("A violation is unconfirmed after {runs}"),
             _ if self.runs.valid == 0 => format!("Nothing was tested conclusively in {runs}"),
             _ => format!("Not everything was tested. No violation found in {runs}"),
         };
@@ -134,6 +138,12 @@ impl HuntReport {
         let operations = counted(self.operations, "operation", "operations");
         let faults = counted(self.faults, "fault", "faults");
         format!("{operations} under {faults} in {}", length(time(self.seconds)))
+    }
+
+    /// Sentences about what the hunt did not reach. A failed hunt ends early, and needs none.
+    pub(super) fn untested(&self) -> Vec<String> {
+        let lists = self.not_reached.as_ref().filter(|_| self.run_status() != RunStatus::Invalid);
+        lists.map(NotReached::sentences).unwrap_or_default()
     }
 
     pub(super) fn reach(&self) -> String {

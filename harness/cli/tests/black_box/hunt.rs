@@ -1,5 +1,7 @@
 //! `tribunal hunt`: its verdict, its files, and the way from one hunt to the next.
 
+mod evidence;
+
 use std::fs;
 use std::path::PathBuf;
 use std::process::Stdio;

@@ -104,10 +104,14 @@ impl RunningBatch<'_> {
         let log = RunLog::of(&self.context.store).read();
         let (lines, _) = log.map_err(|error| damaged(error.to_string()))?;
         let first = self.series.settings(0).seed.unwrap_or_default();
-        for line in lines.into_iter().filter(|line| line.batch.as_deref() == Some(&self.id)) {
+        for mut line in lines.into_iter().filter(|line| line.batch.as_deref() == Some(&self.id)) {
             let Some(number) = line.seed.0.checked_sub(first) else { continue };
             // Repeat a run that was interrupted or ended by a problem of the machine.
             let repeated_codes = [Status::Interrupted, Status::Environment].map(Status::code);
+            // A repetition that passes must not replace a violation.
+            if line.has_violation() && repeated_codes.contains(&line.exit) {
+                line.exit = Status::Unknown.code();
+            }
             if number < self.series.count && !repeated_codes.contains(&line.exit) {
                 self.recorded.insert(number, line);
             }

@@ -2,11 +2,11 @@
 
 use tribunal_engine::{PassedLine, RunLog};
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{Check, Status};
-use tribunal_reports::{Batch, Passed};
+use tribunal_history::{Check, GateKind, Status};
+use tribunal_reports::Passed;
 
 use super::{RunningBatch, Unsaved};
-use crate::settings::after_fail_on;
+use crate::settings::Standing;
 use crate::store::run_log;
 
 impl RunningBatch<'_> {
@@ -15,23 +15,16 @@ impl RunningBatch<'_> {
         let mut rows = self.tallies.coverage(self.marks);
         let unknown = self.tallies.inconclusive();
         if rows.iter().any(|row| row.passed == Some(false)) {
-            self.merge_status(after_fail_on(Status::Unknown, &self.settings.fail_on));
+            self.merge_status(Standing::of(Status::Unknown).counted(&self.settings.fail_on));
             if self.tallies.passes() > 0 && unknown == self.done {
-                let (name, figure) = (Batch::CONCLUSIVE.into(), format!("none of {unknown}"));
-                rows.push(Check {
-                    name,
-                    passed: Some(false),
-                    figure,
-                    remedy: String::new(),
-                    shared: false,
-                });
+                rows.push(GateKind::Conclusive.check(false, format!("none of {unknown}"), ""));
             }
         }
         let mut is_missed = false;
         for threshold in self.series.thresholds.iter().filter(|_| self.is_over) {
             let row = threshold.check_batch(unknown, self.done);
             is_missed |= row.passed == Some(false);
-            rows.push(Check { name: format!("{}{}", Batch::THRESHOLD, row.name), ..row });
+            rows.push(Check { name: GateKind::Threshold(row.name).to_string(), ..row });
         }
         if is_missed {
             self.merge_status(Status::Threshold);

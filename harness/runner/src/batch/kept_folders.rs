@@ -6,7 +6,7 @@ use tribunal_history::{RunLine, Status};
 
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::settings::BatchSettings;
+use crate::settings::{BatchSettings, Standing};
 
 /// Default of `--keep-failures`.
 const KEEP_FAILURES_DEFAULT: i64 = 20;
@@ -17,14 +17,14 @@ const KEEP_FAILURES_MAX: i64 = 10_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct KeptRun {
     run_id: String,
-    status: Status,
+    standing: Standing,
     /// Kind of failure.
     kind: String,
 }
 
 /// Run folders that a batch keeps. Without `--keep-all`, these are a limited number of failed runs,
-/// the most severe first. Among equally severe ones, the first of each kind of failure comes
-/// first, so that a rare kind has a report, and then the earliest.
+/// first those with a violation, then the most severe. Among equally severe ones, the first of each
+/// kind of failure comes first, so that a rare kind has a report, and then the earliest.
 #[derive(Debug)]
 pub(crate) struct KeptFolders {
     all: bool,
@@ -54,34 +54,34 @@ impl KeptFolders {
         })
     }
 
-    /// Adds a run with this status. Returns the id of the run whose folder must be removed, if any:
+    /// Adds a run with this result. Returns the id of the run whose folder must be removed, if any:
     /// this run if it passed, or, above the limit, the latest of the least severe failures.
-    pub(crate) fn add(&mut self, run_id: &str, status: Status) -> Option<String> {
-        self.add_of_kind(run_id, status, String::new())
+    pub(crate) fn add(&mut self, run_id: &str, standing: Standing) -> Option<String> {
+        self.add_of_kind(run_id, standing, String::new())
     }
 
     /// Like [`KeptFolders::add`], for the run with this log line, which has its kind of failure.
     pub(crate) fn add_line(&mut self, line: &RunLine) -> Option<String> {
         let kind = line.points.first().map(|point| point.kind.clone());
-        self.add_of_kind(&line.run_id, Status::of_code(line.exit), kind.unwrap_or_default())
+        self.add_of_kind(&line.run_id, Standing::of_line(line), kind.unwrap_or_default())
     }
 
-    fn add_of_kind(&mut self, run_id: &str, status: Status, kind: String) -> Option<String> {
+    fn add_of_kind(&mut self, run_id: &str, standing: Standing, kind: String) -> Option<String> {
         if self.all {
             return None;
         }
-        if status == Status::Valid {
+        if standing.status == Status::Valid {
             return Some(run_id.to_owned());
         }
-        self.kept.push(KeptRun { run_id: run_id.to_owned(), status, kind });
+        self.kept.push(KeptRun { run_id: run_id.to_owned(), standing, kind });
         if self.kept.len() <= self.limit {
             return None;
         }
-        let rank = Status::rank;
+        let rank = |it: Standing| (!it.has_violation, it.status.rank());
         let mut kinds = SortedSet::new();
         let runs = self.kept.iter().enumerate();
         let (_, _, position) = runs
-            .map(|(position, kept)| (rank(kept.status), !kinds.insert(&kept.kind), position))
+            .map(|(position, kept)| (rank(kept.standing), !kinds.insert(&kept.kind), position))
             .max()?;
         self.removed += 1;
         Some(self.kept.remove(position).run_id)
@@ -127,28 +127,38 @@ mod tests {
     #[test]
     fn folders_of_the_most_severe_failures_are_kept() {
         let mut kept_folders = kept_folders(2);
-        assert_eq!(kept_folders.add("a", Status::Valid), Some("a".into()));
-        assert_eq!(kept_folders.add("b", Status::Unknown), None);
-        assert_eq!(kept_folders.add("c", Status::Invalid), None);
+        assert_eq!(kept_folders.add("a", Standing::of(Status::Valid)), Some("a".into()));
+        assert_eq!(kept_folders.add("b", Standing::of(Status::Unknown)), None);
+        assert_eq!(kept_folders.add("c", Standing::of(Status::Invalid)), None);
         assert_eq!(
-            kept_folders.add("d", Status::Unknown),
+            kept_folders.add("d", Standing::of(Status::Unknown)),
             Some("d".into()),
             "of equally severe failures the earliest stays"
         );
         assert_eq!(
-            kept_folders.add("e", Status::Invalid),
+            kept_folders.add("e", Standing::of(Status::Invalid)),
             Some("b".into()),
             "the least severe failure is removed"
         );
-        assert_eq!(kept_folders.add("f", Status::Harness), Some("f".into()));
-        assert_eq!(kept_folders.add("g", Status::Invalid), Some("g".into()));
+        assert_eq!(kept_folders.add("f", Standing::of(Status::Harness)), Some("f".into()));
+        assert_eq!(kept_folders.add("g", Standing::of(Status::Invalid)), Some("g".into()));
         assert_eq!(kept_folders.removed, 4);
+    }
+
+    #[test]
+    fn an_unconfirmed_violation_replaces_any_run_without_a_violation() {
+        let mut kept_folders = kept_folders(1);
+        let unconfirmed = Standing { has_violation: true, ..Standing::of(Status::Unknown) };
+        assert_eq!(kept_folders.add("a", Standing::of(Status::Harness)), None);
+        assert_eq!(kept_folders.add("b", unconfirmed), Some("a".into()));
     }
 
     #[test]
     fn a_rare_kind_of_failure_replaces_a_repeated_one() {
         let mut kept_folders = kept_folders(2);
-        let mut add = |id, kind: &str| kept_folders.add_of_kind(id, Status::Invalid, kind.into());
+        let mut add = |id, kind: &str| {
+            kept_folders.add_of_kind(id, Standing::of(Status::Invalid), kind.into())
+        };
         assert_eq!((add("a", "stale"), add("b", "stale")), (None, None));
         assert_eq!(add("c", "lost"), Some("b".into()));
         assert_eq!(add("d", "stale"), Some("d".into()));
@@ -159,9 +169,9 @@ mod tests {
     fn keep_all_keeps_every_folder_and_a_limit_of_0_none() {
         let settings = BatchSettings { keep_all: true, ..BatchSettings::default() };
         let mut all = KeptFolders::new(&settings).unwrap();
-        assert_eq!(all.add("a", Status::Valid), None);
+        assert_eq!(all.add("a", Standing::of(Status::Valid)), None);
         let mut none = kept_folders(0);
-        assert_eq!(none.add("a", Status::Invalid), Some("a".into()));
+        assert_eq!(none.add("a", Standing::of(Status::Invalid)), Some("a".into()));
         for out_of_range in [-1, 10_001] {
             let settings =
                 BatchSettings { keep_failures: Some(out_of_range), ..BatchSettings::default() };

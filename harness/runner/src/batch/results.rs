@@ -10,7 +10,7 @@ use super::folder::Document;
 use super::{RunningBatch, Unsaved, folder};
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
-use crate::settings::{after_fail_on, counts};
+use crate::settings::{Standing, counts};
 
 /// Result of a batch.
 pub struct EndedBatch {
@@ -45,7 +45,7 @@ impl EndedBatch {
         lines.filter(|line| line.exit != 0).min_by_key(|line| {
             let status = Status::of_code(line.exit);
             // An interrupted run says less about the system than a failed one.
-            (status == Status::Interrupted, status.rank())
+            (!line.has_violation(), status == Status::Interrupted, status.rank())
         })
     }
 }
@@ -153,11 +153,8 @@ impl RunningBatch<'_> {
                 self.kept_folders.removed
             ));
         }
-        let is_accepted = |run: &&BatchRun| {
-            let status = Status::of_code(run.line.exit);
-            status != Status::Valid
-                && after_fail_on(status, &self.settings.fail_on) == Status::Valid
-        };
+        let is_accepted =
+            |run: &&BatchRun| Standing::of_line(&run.line).is_accepted(&self.settings.fail_on);
         let count = self.batch.runs.iter().filter(is_accepted).count();
         if count > 0 {
             let noun = if count == 1 { "run" } else { "runs" };

@@ -4,11 +4,12 @@ use tribunal_history::Status;
 use tribunal_reports::partition_totals;
 
 use super::RunningBatch;
-use super::tallies::counted_gates;
+use crate::evidence::counted_gates;
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::observer::BatchPosition;
-use crate::run::{attempt_with, threshold};
+use crate::run::attempt_with;
+use crate::settings::Standing;
 
 impl RunningBatch<'_> {
     /// Performs the runs one after the other, until all are done or one of them ends the batch.
@@ -29,7 +30,7 @@ impl RunningBatch<'_> {
             if status == Status::Interrupted {
                 return None;
             }
-            self.tallies.add_gates(&std::mem::take(&mut self.last_gates));
+            self.tallies.evidence.add_gates(&std::mem::take(&mut self.last_gates));
             self.settle_thin_runs();
             self.mark_evaluated(number + 1);
         }
@@ -58,19 +59,20 @@ impl RunningBatch<'_> {
             return Ok(Status::Valid);
         }
         self.store_run(number, self.line_and_step(number, &done));
+        let standing = Standing::of_run(&done);
         // End the batch, because a problem of the machine would affect the next seed as well.
         if let Some(failure) = done.failure.filter(|it| it.status == Status::Environment) {
             return Err(failure);
         }
-        Ok(self.count_if_failed(status, threshold::is_missed(&done.trial)))
+        Ok(self.count_if_failed(standing))
     }
 
     /// Counts a run if an earlier process logged it after its last checkpoint. Returns the run's
     /// status after applying `--fail-on`.
     pub(super) fn count_recorded(&mut self, number: u64) -> Option<Status> {
         let line = self.recorded.remove(&number)?;
-        let is_missed = !line.missed_thresholds.is_empty();
-        let status = self.adopt_new(line);
-        Some(self.count_if_failed(status, is_missed))
+        let standing = Standing::of_line(&line);
+        self.adopt_new(line);
+        Some(self.count_if_failed(standing))
     }
 }

@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
-use tribunal_history::{Check, CoverageMark, Nanos, PartitionTotals, Seed, Status};
+use tribunal_history::{Check, CoverageMark, GateKind, Nanos, PartitionTotals, Seed};
 use tribunal_reports::Passed;
 
+use crate::evidence::{Evidence, Policy, counted_gates};
 use crate::run::SimSummary;
 
 /// Largest number of missed marks that the coverage table names.
@@ -22,13 +23,12 @@ pub(crate) struct Tallies {
     faults: u64,
     /// Number of all runs.
     runs: u64,
-    /// For each gate that a batch passes if one of its runs does: number of runs that passed the
-    /// gate, number of runs that have the gate, and the gate's remedy.
-    gates: SortedMap<String, (u64, u64, String)>,
-    /// Number of simulations that left gates to the batch which no earlier run had passed, by the
-    /// names of these gates, one in each line.
+    #[serde(rename = "gates")]
+    pub(crate) evidence: Evidence,
+    /// Number of simulations that left gates to the batch which no earlier run had passed, by these
+    /// gates.
     #[serde(default)]
-    lacking: SortedMap<String, u64>,
+    lacking: SortedMap<GateList, u64>,
     /// Number of runs with a log line whose verdict is *unknown*.
     #[serde(default)]
     pub(super) unknown: u64,
@@ -51,37 +51,30 @@ pub(crate) struct Tallies {
     pub(super) partitions: PartitionTotals,
 }
 
-/// Shared gates that count for the batch, of a run with this status in its batch. An inconclusive
-/// run is no evidence, and neither is a gate that only shows a figure. A violation needs none.
-pub(super) fn counted_gates(gates: &[Check], status: Status) -> Vec<Check> {
-    let counts = |gate: &&Check| match status {
-        Status::Valid | Status::Threshold => gate.passed.is_some(),
-        Status::Invalid => gate.passed == Some(true),
-        _ => false,
-    };
-    gates.iter().filter(|gate| gate.shared).filter(counts).cloned().collect_vec()
+/// Gates as a key in a checkpoint, which has one name in each line.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(from = "String", into = "String")]
+struct GateList(Vec<GateKind>);
+
+impl From<String> for GateList {
+    fn from(names: String) -> GateList {
+        GateList(names.lines().map(GateKind::named).collect())
+    }
+}
+
+impl From<GateList> for String {
+    fn from(gates: GateList) -> String {
+        gates.0.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
+    }
 }
 
 impl Tallies {
-    /// Adds the [`counted_gates`] of a run.
-    pub(super) fn add_gates(&mut self, gates: &[Check]) {
-        for gate in gates {
-            let counts = self.gates.entry(gate.name.clone()).or_default();
-            counts.0 += u64::from(gate.passed == Some(true));
-            counts.1 += 1;
-            counts.2.clone_from(&gate.remedy);
-        }
-    }
-
-    /// Whether a run has passed the shared gate with this name.
-    pub(super) fn is_met(&self, gate: &str) -> bool {
-        self.gates.get(gate).is_some_and(|(met, _, _)| *met > 0)
-    }
-
     /// Number of runs that are *unknown*, or left a gate to the batch that no run has passed.
     pub(super) fn inconclusive(&self) -> u64 {
-        let lacking =
-            self.lacking.iter().filter(|(gates, _)| !gates.lines().all(|it| self.is_met(it)));
+        let lacking = self
+            .lacking
+            .iter()
+            .filter(|(gates, _)| !gates.0.iter().all(|it| self.evidence.is_met(it)));
         lacking.fold(self.unknown, |sum, (_, count)| sum.saturating_add(*count))
     }
 
@@ -95,11 +88,11 @@ impl Tallies {
             self.converged = (count + 1, sum + time, longest.max(time));
         }
         let gates = counted_gates(&run.shared_gates, run.status);
-        self.add_gates(&gates);
-        let lacks: Vec<&str> =
-            gates.iter().map(|it| &*it.name).filter(|it| !self.is_met(it)).collect_vec();
+        self.evidence.add(run);
+        let lacks: Vec<GateKind> =
+            gates.iter().map(Check::kind).filter(|it| !self.evidence.is_met(it)).collect();
         if !lacks.is_empty() {
-            *self.lacking.entry(lacks.join("\n")).or_default() += 1;
+            *self.lacking.entry(GateList(lacks)).or_default() += 1;
         }
         for mark in &run.marks {
             *self.marks.entry(*mark).or_default() += 1;
@@ -170,9 +163,7 @@ impl Tallies {
             remedy: remedy.to_owned(),
             shared: true,
         };
-        let gates = self.gates.iter().map(|(name, (met, asked, remedy))| {
-            row(name, Some(*met > 0), format!("in {met} of {asked} runs"), remedy)
-        });
+        let gates = Policy::Batch.judge(&self.evidence).into_iter();
         let missed: Vec<&CoverageMark> =
             known.iter().filter(|mark| !self.marks.contains_key(mark)).collect_vec();
         let reached = known.len() - missed.len();
@@ -194,6 +185,8 @@ impl Tallies {
 mod tests {
     use std::collections::BTreeSet;
 
+    use tribunal_history::Status;
+
     use super::*;
     use crate::run::FailureKind;
 
@@ -210,6 +203,9 @@ mod tests {
             seed: Seed(seed),
             status: Status::Valid,
             is_missed: false,
+            has_violation: false,
+            workload: "register".into(),
+            effective_faults: 2,
             verdict: None,
             shared_gates: vec![check],
             expected: BTreeSet::new(),

@@ -7,11 +7,12 @@ use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunFolder, StoreError, leave_gates_to_batch};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
-use tribunal_history::{RunLine, Status};
+use tribunal_history::{GateKind, RunLine};
 
 use super::RunningBatch;
 use super::tallies::Tallies;
 use crate::run::{FinishedRun, report_name};
+use crate::settings::Standing;
 
 /// Largest number of runs that wait. Beyond it the oldest is *unknown*, so that a long batch that
 /// tests nothing fails early and does not fill the disk.
@@ -22,8 +23,8 @@ const WAITING_MAX: usize = 20;
 pub(super) struct ThinRun {
     /// Number in the batch, counted from 0.
     pub(super) number: u64,
-    /// Names of these gates.
-    lacks: Vec<String>,
+    /// These gates.
+    lacks: Vec<GateKind>,
     /// Log line for the case that the run stays *unknown*.
     line: RunLine,
     /// Suggested next command for that case.
@@ -37,7 +38,7 @@ impl ThinRun {
     }
 
     fn has_evidence(&self, tallies: &Tallies) -> bool {
-        self.lacks.iter().all(|gate| tallies.is_met(gate))
+        self.lacks.iter().all(|gate| tallies.evidence.is_met(gate))
     }
 }
 
@@ -45,7 +46,7 @@ impl RunningBatch<'_> {
     /// Adds a thin run to those that wait.
     pub(super) fn wait_for_evidence(&mut self, number: u64, done: &FinishedRun) {
         let failed = done.trial.gates.iter().filter(|gate| gate.passed == Some(false));
-        let lacks = failed.map(|gate| gate.name.clone()).collect_vec();
+        let lacks = failed.map(|gate| gate.kind()).collect_vec();
         let (line, step) = self.line_and_step(number, done);
         let run = ThinRun { number, lacks, line, step };
         if !run.has_evidence(&self.tallies) && number + 1 < self.series.count {
@@ -87,16 +88,15 @@ impl RunningBatch<'_> {
         if let Some(status) = self.count_recorded(run.number) {
             return self.merge_status(status);
         }
-        let is_missed = run.is_missed();
         let passed = run.has_evidence(&self.tallies).then(|| self.pass(&run)).transpose();
         let passed = passed.unwrap_or_else(|error| {
             self.context.say(format!("warning: {} stays unknown: {error}", run.line.run_id));
             None
         });
         let (line, step) = passed.unwrap_or((run.line, run.step));
-        let status = Status::of_code(line.exit);
+        let standing = Standing::of_line(&line);
         self.store_run(run.number, (line, step));
-        let status = self.count_if_failed(status, is_missed);
+        let status = self.count_if_failed(standing);
         self.merge_status(status);
     }
 

@@ -8,6 +8,7 @@ use super::RunningHunt;
 use super::round::{QUIET, Source, Tried};
 use crate::batch::kept_folders::discard;
 use crate::batch::tallies::Tallies;
+use crate::evidence::Topic;
 use crate::failure::Failure;
 use crate::run::{FinishedRun, SimSummary, attempt_with};
 use crate::store::run_log;
@@ -23,8 +24,8 @@ pub(super) struct Counts {
     pub(super) tallies: Tallies,
     /// Number of runs for each reason of *unknown*, and each violation that the claim allows.
     pub(super) remarks: SortedMap<String, u64>,
-    /// First *unknown* run. It is kept if too few runs are valid, to show why.
-    pub(super) unknown: Option<(Source, SimSummary)>,
+    /// Run that is kept if the hunt lacks evidence, to show why.
+    pub(super) example: Option<(Source, SimSummary)>,
     errors_in_a_row: u64,
 }
 
@@ -41,7 +42,7 @@ impl RunningHunt<'_> {
                 return self.count_error(failure);
             }
         };
-        if summary.status == Status::Interrupted {
+        if summary.status == Status::Interrupted && !summary.has_violation {
             self.discard(source);
             return Ok(());
         }
@@ -58,26 +59,40 @@ impl RunningHunt<'_> {
             let (number, words) = (self.report.runs.made, run_words(&line));
             self.context.say(format!("[{number:>3}]  {new:>4} new   {}   {words}", line.workload));
         }
+        let doubt = inspection.doubt.unwrap_or_else(|| "too few results".into());
         match summary.status {
+            Status::Invalid => self.count_violation(source, &summary, &inspection.kinds)?,
+            _ if summary.has_violation => {
+                self.count_unconfirmed(source, &summary, &inspection.kinds, &doubt)?;
+            }
             Status::Valid => {
                 self.report.runs.valid += 1;
-                self.discard(source);
+                self.hold_or_discard(source, summary);
             }
             Status::Unknown => {
                 self.report.runs.unknown += 1;
-                let reason = inspection.doubt.unwrap_or_else(|| "too few results".into());
-                *self.counts.remarks.entry(format!("unknown by {reason}")).or_default() += 1;
-                if self.counts.unknown.is_none() {
-                    self.counts.unknown = Some((source, summary));
-                } else {
-                    self.discard(source);
-                }
+                *self.counts.remarks.entry(format!("unknown by {doubt}")).or_default() += 1;
+                self.hold_or_discard(source, summary);
             }
-            Status::Invalid => self.count_violation(source, &summary, &inspection.kinds)?,
             _ => return self.count_broken(source, &summary),
         }
         self.counts.errors_in_a_row = 0;
         Ok(())
+    }
+
+    /// Makes a run the example if it explains more than the present one: best a topic without a
+    /// verdict, or else an *unknown*.
+    fn hold_or_discard(&mut self, source: Source, summary: SimSummary) {
+        let evidence = &self.counts.tallies.evidence;
+        let worth = |run: &SimSummary| {
+            (Topic::all_of(run).any(|it| !evidence.has_judged(&it)), run.status == Status::Unknown)
+        };
+        let held = self.counts.example.as_ref().map(|(_, run)| worth(run));
+        if worth(&summary) <= held.unwrap_or_default() {
+            self.discard(source);
+        } else if let Some((replaced, _)) = self.counts.example.replace((source, summary)) {
+            self.discard(replaced);
+        }
     }
 
     fn add_to_totals(&mut self, summary: &SimSummary) {

@@ -9,16 +9,17 @@ use tribunal_reports::hunt::{FindingState, HuntFinding};
 
 use super::RunningHunt;
 use super::round::Source;
-use super::state::file_name;
-use crate::context::Context;
+use super::state::{file_name, now};
+use crate::evidence::pooled_rate;
 use crate::failure::Failure;
-use crate::regression::{run_regression, write_regression};
+use crate::regression::write_regression;
 use crate::run::{FailureKind, SimSummary};
-use crate::settings::Settings;
 use crate::shrink::{needs, shrink_run};
 
 /// Largest number of new findings of one hunt. Further violations are only counted.
 const FINDINGS_MAX: usize = 20;
+/// Number of runs with an unconfirmed violation after which only new kinds keep their run.
+const UNCONFIRMED_KEPT_MAX: u64 = 20;
 
 impl RunningHunt<'_> {
     /// Counts a run with these violations. One bug often breaks several promises, so the run
@@ -34,7 +35,7 @@ impl RunningHunt<'_> {
     ) -> Result<(), Failure> {
         self.report.runs.invalid += 1;
         self.add_status(Status::Invalid);
-        let mut names: Vec<String> = kinds.iter().map(ToString::to_string).collect_vec();
+        let names: Vec<String> = kinds.iter().map(ToString::to_string).collect_vec();
         let findings = &mut self.report.findings;
         let unseen = names.iter().position(|name| !findings.iter().any(|it| it.shows(name)));
         let known = findings.iter_mut().find(|it| it.fails() && names.first() == Some(&it.kind));
@@ -44,25 +45,81 @@ impl RunningHunt<'_> {
             self.discard(source);
             return Ok(());
         };
-        let mut finding = HuntFinding::default();
-        (finding.kind, finding.also) = (names.remove(new), names);
+        self.add_finding(HuntFinding::default(), source, summary, kinds, new)
+    }
+
+    /// Counts a run whose violations `doubt` keeps from being *invalid*. The search goes on, because
+    /// another run may confirm them. They get a finding, so that later hunts try them again.
+    ///
+    /// # Errors
+    /// If the run cannot be stored.
+    pub(super) fn count_unconfirmed(
+        &mut self,
+        source: Source,
+        summary: &SimSummary,
+        kinds: &[FailureKind],
+        doubt: &str,
+    ) -> Result<(), Failure> {
+        self.report.runs.unknown += 1;
+        self.report.runs.unconfirmed += 1;
+        self.add_status(Status::Unknown);
+        // The end of the budget is no interrupt of the hunt.
+        if summary.status != Status::Interrupted {
+            self.add_status(summary.status);
+        }
+        let (name, findings) = (kinds.first().map(ToString::to_string), &mut self.report.findings);
+        let is_unconfirmed = |it: &HuntFinding| it.state == FindingState::Unconfirmed;
+        let has_room = findings.iter().filter(|it| is_unconfirmed(it)).count() < FINDINGS_MAX;
+        match findings.iter_mut().find(|it| is_unconfirmed(it) && Some(&it.kind) == name.as_ref()) {
+            Some(known) => known.hits += 1,
+            None if has_room && name.is_some() => {
+                let mut finding = HuntFinding::default();
+                finding.state = FindingState::Unconfirmed;
+                finding.remark = format!("its run is unknown by {doubt}");
+                return self.add_finding(finding, source, summary, kinds, 0);
+            }
+            None => {}
+        }
+        if self.report.runs.unconfirmed <= UNCONFIRMED_KEPT_MAX {
+            let (_, line) = self.keep(source, summary)?;
+            self.report.other_runs.push(line);
+        } else {
+            self.discard(source);
+        }
+        Ok(())
+    }
+
+    /// Completes a finding for the kind at position `new`, and stores its run and its test.
+    fn add_finding(
+        &mut self,
+        mut finding: HuntFinding,
+        source: Source,
+        summary: &SimSummary,
+        kinds: &[FailureKind],
+        new: usize,
+    ) -> Result<(), Failure> {
+        finding.also = kinds.iter().map(ToString::to_string).collect();
+        finding.kind = finding.also.remove(new);
         (finding.run, finding.seconds) = (self.report.runs.made, self.clock.seconds());
-        finding.hits = 1;
+        let rate = pooled_rate(finding.run, (0, 0));
+        (finding.hits, finding.rate, finding.last_failed) = (1, Some(rate), now());
         finding.hunt.clone_from(&self.report.id);
         self.night.found.push(finding.run);
-        self.context.say(format!("run {} fails: {}", finding.run, finding.kind));
+        let result = if finding.fails() { "fails" } else { "has an unconfirmed violation" };
+        self.context.say(format!("run {} {result}: {}", finding.run, finding.kind));
         let stored = self.keep(source, summary).and_then(|(done, line)| {
-            let name = format!("{}-{}.json", file_name(&finding.kind), summary.seed);
+            // A variation has the seed of its original, and must not replace a confirmed test.
+            let suffix = if finding.fails() { "" } else { "-unconfirmed" };
+            let name = format!("{}-{}{suffix}.json", file_name(&finding.kind), summary.seed);
             let path = self.state_folder.regression(name.as_ref());
-            self.unshrunk.push((
-                self.report.findings.len(),
-                kinds[new].clone(),
-                line.run_id.clone(),
-            ));
+            if finding.fails() {
+                let position = self.report.findings.len();
+                self.unshrunk.push((position, kinds[new].clone(), line.run_id.clone()));
+            }
             (finding.needs, finding.example) = (needs(&done), Some(line));
             finding.faults = done.trial.plan.schedule.faults.len();
             // The test is written now, in case the hunt is killed before it shrinks the run.
-            finding.command = write_regression(self.context, &done, (1, 1), &path)?;
+            finding.command = write_regression(self.context, &done, rate, &path)?;
             finding.regression = path.display().to_string();
             self.state.note(&finding);
             Ok(())
@@ -83,9 +140,12 @@ impl RunningHunt<'_> {
             let finding = &mut self.report.findings[*position];
             let shrunk = shrink_run(context, &self.planned.fixed, run_id, Some(kind), budget);
             let written = shrunk.and_then(|shrunk| {
-                let (rate, path) = ((shrunk.failed, shrunk.tried), Path::new(&finding.regression));
+                let fresh = (shrunk.failed, shrunk.tried);
+                let (rate, path) =
+                    (pooled_rate(finding.run, fresh), Path::new(&finding.regression));
                 finding.command = write_regression(context, &shrunk.run, rate, path)?;
-                (finding.failed, finding.tried) = rate;
+                (finding.failed, finding.tried) = fresh;
+                finding.rate = Some(rate);
                 (finding.faults, finding.shrunk_faults) = (shrunk.faults.0, Some(shrunk.faults.1));
                 (finding.needs, finding.example) = (shrunk.needs, Some(shrunk.line));
                 Ok(())
@@ -95,57 +155,5 @@ impl RunningHunt<'_> {
                 Err(failure) => finding.remark = format!("not shrunk: {}", failure.message),
             }
         }
-    }
-
-    /// Performs the regression tests of earlier findings, within half of the budget.
-    pub(super) fn retest_findings(&mut self, timed: &Context) {
-        self.clock.interrupt_after(self.planned.budget / 2);
-        for mut finding in self.state.open_findings() {
-            let path = self.state_folder.move_here(&mut finding);
-            let is_repeated = |it: &HuntFinding| it.fails() && it.kind == finding.kind;
-            // The user dismisses a finding by removing its file.
-            if self.report.findings.iter().any(is_repeated) || !path.exists() {
-                continue;
-            }
-            self.clock.show(format!("trying again: {}", finding.kind), 0.0);
-            (finding.run, finding.hits) = (0, 0);
-            let status = self.retest(timed, &mut finding).unwrap_or_else(|reason| {
-                finding.remark = reason;
-                Status::Unknown
-            });
-            finding.state = match status {
-                Status::Valid => FindingState::Gone,
-                Status::Invalid => FindingState::Again,
-                _ => FindingState::Undecided,
-            };
-            finding.seconds = self.clock.seconds();
-            self.add_status(status);
-            self.state.note(&finding);
-            self.report.findings.push(finding);
-        }
-        self.clock.show("first run".to_owned(), 0.0);
-    }
-
-    /// Status of a finding's regression test, or the reason why it has none.
-    fn retest(&self, timed: &Context, finding: &mut HuntFinding) -> Result<Status, String> {
-        let cut = || match self.interrupts.is_interrupted() {
-            true => "the hunt was interrupted".to_owned(),
-            false => "half of --budget did not suffice for the regression tests".to_owned(),
-        };
-        if self.clock.is_late() || self.interrupts.is_interrupted() {
-            return Err(cut());
-        }
-        let Settings { system, maelstrom, sites, mut options, .. } = self.planned.fixed.clone();
-        // Files of live runs lack private options. A shrunk simulation must stay as it is.
-        options.retain(|_| !self.planned.is_simulated());
-        let plan = Some(finding.regression.clone());
-        let settings = Settings { system, maelstrom, sites, options, plan, ..Settings::default() };
-        let retested = run_regression(timed, &settings).map_err(|failure| failure.message)?;
-        let retested = retested.ok_or("its file is not a regression test")?;
-        if retested.status == Status::Interrupted {
-            return Err(cut());
-        }
-        (finding.remark, finding.example) = (retested.sentence, retested.failed.map(|it| it.1));
-        Ok(retested.status)
     }
 }

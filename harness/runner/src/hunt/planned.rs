@@ -70,6 +70,8 @@ pub(super) struct PlannedHunt {
     pub(super) seed: Seed,
     pub(super) shard: Option<Shard>,
     pub(super) budget: Duration,
+    /// Part of the budget for the regression tests of earlier findings.
+    pub(super) retest_budget: Duration,
     pub(super) shrink_budget: Duration,
     pub(super) runs: u64,
     pub(super) jobs: u64,
@@ -121,6 +123,7 @@ impl PlannedHunt {
             seed: Seed(settings.seed.unwrap_or(environment::random_bits()? % 100_000_000)),
             shard: shard.transpose()?,
             budget: budget.unwrap_or(if runs.is_some() { BUDGET_MAX } else { DEFAULT_BUDGET }),
+            retest_budget: budget.unwrap_or(DEFAULT_BUDGET) / 2,
             shrink_budget: time("--shrink-budget", own.shrink_budget.as_deref())?.unwrap_or(half),
             runs: whole_number("--runs", &runs.unwrap_or(RUNS_MAX).to_string(), 1, RUNS_MAX)?
                 as u64,

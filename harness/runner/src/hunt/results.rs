@@ -4,20 +4,20 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::PassedLine;
-use tribunal_history::Status;
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
+use tribunal_history::{Check, Status};
 use tribunal_reports::hunt::HuntReport;
 use tribunal_reports::{Batch, Passed, batch_junit_for_exit};
 
-use super::evidence::is_conclusive;
 use super::planned::PlannedHunt;
 use super::search::Memory;
 use super::state::State;
-use super::{RunningHunt, merge};
+use super::{RunningHunt, evidence, merge};
 use crate::batch::folder::{Document, replace};
+use crate::evidence::Policy;
 use crate::failure::Failure;
-use crate::settings::after_fail_on;
+use crate::settings::Standing;
 use crate::store::run_log;
 
 pub(super) const VERSION: u32 = 1;
@@ -108,8 +108,10 @@ impl RunningHunt<'_> {
         let interrupted = || ("the hunt was interrupted".to_owned(), Status::Interrupted);
         let fatal = self.failures.first().map(|it| (it.message.clone(), it.status));
         let missing = fatal.or_else(|| self.interrupts.is_interrupted().then(interrupted));
-        let has_verdict = self.statuses.contains(&Status::Invalid) || is_conclusive(&self.report);
-        match self.counts.unknown.take() {
+        let gates = Policy::Hunt(&self.policy).judge(&self.counts.tallies.evidence);
+        let has_verdict =
+            self.statuses.contains(&Status::Invalid) || !gates.iter().any(Check::has_failed);
+        match self.counts.example.take() {
             Some((source, _)) if has_verdict => self.discard(source),
             Some((source, summary)) => match self.keep(source, &summary) {
                 Ok((_, line)) => self.report.other_runs.push(line),
@@ -135,7 +137,6 @@ impl RunningHunt<'_> {
 
     /// The report with its totals and its status. `missing` says why the hunt is not complete.
     fn full_report(&mut self, missing: Option<(String, Status)>) -> HuntReport {
-        self.state.next_number = self.first_number + self.report.runs.made;
         self.state.add_night(&self.night);
         let (mut report, tallies) = (self.report.clone(), &self.counts.tallies);
         add_memory(&mut report, self.search.memory());
@@ -144,16 +145,21 @@ impl RunningHunt<'_> {
         report.digest = self.planned.is_simulated().then(|| format!("{:016x}", tallies.digest()));
         report.counted =
             self.counts.remarks.iter().map(|(what, n)| (what.clone(), *n)).collect_vec();
+        report.not_reached = Some(self.scope.not_reached(&tallies.evidence));
+        self.state.note_topics(&self.policy.tried_in_vain(&tallies.evidence), &tallies.evidence);
         // A violation needs no evidence.
         if !self.statuses.contains(&Status::Invalid) {
-            self.required.judge(&mut report, tallies.coverage(&[]));
+            evidence::judge(&mut report, &self.policy, &tallies.evidence);
         }
         let lacks = report.coverage.iter().any(|row| row.passed == Some(false));
         let results = self.statuses.iter().copied().chain(lacks.then_some(Status::Unknown));
         let errors = self.failures.iter().map(|failure| failure.status);
         let least = errors.fold(missing.as_ref().map_or(Status::Valid, |it| it.1), Status::merge);
         report.status = results.clone().fold(least, Status::merge).code();
-        let counted = results.map(|status| after_fail_on(status, &self.planned.fixed.fail_on));
+        let counted = results.map(|status| {
+            let has_violation = status == Status::Unknown && report.has_unconfirmed();
+            Standing { has_violation, ..Standing::of(status) }.counted(&self.planned.fixed.fail_on)
+        });
         report.exit = counted.fold(least, Status::merge).code();
         report.missing = missing.map(|(words, _)| words);
         report

@@ -1,16 +1,14 @@
 //! A round: the runs that the search proposes before it learns from them. Their results are in the
 //! order of their numbers, so nothing depends on the number of jobs.
 
-use std::ops::Range;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{Record, Status, Trial, Verdict};
 
-use super::evidence::name_workload;
 use super::planned::PlannedHunt;
-use super::search::{Candidate, Reach, Search};
+use super::search::{Candidate, Reach, Search, Target};
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::observer::BatchPosition;
@@ -20,6 +18,12 @@ use crate::run::{FailureKind, FinishedRun, SimSummary, attempt_with, timed_failu
 
 /// Position that keeps a run from announcing itself, and from experiments that shrinking repeats.
 pub(super) const QUIET: Option<BatchPosition> = Some(BatchPosition { number: 1, of: 1, failed: 1 });
+
+/// Run of a round, with the number that gives its seed.
+pub(super) enum Turn {
+    Drawn(u64),
+    Targeted(u64, Target),
+}
 
 /// Run of a hunt that has ended.
 pub(super) struct Tried {
@@ -48,7 +52,9 @@ pub(super) enum Source {
 
 impl Inspection {
     fn of(prepared: &PreparedTest, trial: &Trial, record: &Record) -> Inspection {
-        let gate = trial.gates.iter().find(|gate| !gate.shared && gate.passed == Some(false));
+        let failed = trial.gates.iter().filter(|gate| !gate.shared && gate.has_failed());
+        // Only the other gates can leave a violation unconfirmed.
+        let gate = failed.min_by_key(|gate| gate.kind().is_of_recovery());
         let checker = trial.findings.iter().find(|it| it.verdict == Verdict::Unknown);
         let checker = checker.map(|it| format!("the checker '{}'", it.checker));
         Inspection {
@@ -63,34 +69,32 @@ impl Inspection {
     }
 }
 
-/// Performs the runs with these numbers. Starts none after an interrupt, or after a violation that
+/// Performs these runs. Starts none after an interrupt, or after a violation that
 /// ends the hunt.
 pub(super) fn perform(
     search: &Search,
     planned: &PlannedHunt,
-    numbers: Range<u64>,
+    turns: &[Turn],
     stop: &InterruptCounter,
 ) -> Vec<Result<Tried, Failure>> {
-    let results = Mutex::new(numbers.clone().map(|_| None).collect_vec());
-    let next = AtomicU64::new(numbers.start);
+    let results = Mutex::new(turns.iter().map(|_| None).collect_vec());
+    let next = AtomicUsize::new(0);
     let work = || {
         while !stop.is_interrupted() {
-            let number = next.fetch_add(1, Ordering::Relaxed);
-            if number >= numbers.end {
-                return;
-            }
-            let tried = perform_one(search, planned, number, stop);
+            let position = next.fetch_add(1, Ordering::Relaxed);
+            let Some(turn) = turns.get(position) else { return };
+            let tried = perform_one(search, planned, turn, stop);
             let is_invalid = tried.as_ref().is_ok_and(|it| it.summary.status == Status::Invalid);
             if is_invalid && !planned.keep_going {
-                next.store(numbers.end, Ordering::Relaxed);
+                next.store(turns.len(), Ordering::Relaxed);
             }
             let mut results = results.lock().unwrap_or_else(PoisonError::into_inner);
-            results[(number - numbers.start) as usize] = Some(tried);
+            results[position] = Some(tried);
         }
     };
     let jobs = if planned.is_simulated() { planned.jobs } else { 1 };
     std::thread::scope(|scope| {
-        for _ in 1..jobs.min(numbers.end - numbers.start) {
+        for _ in 1..jobs.min(turns.len() as u64) {
             scope.spawn(work);
         }
         work();
@@ -101,13 +105,17 @@ pub(super) fn perform(
 fn perform_one(
     search: &Search,
     planned: &PlannedHunt,
-    number: u64,
+    turn: &Turn,
     stop: &InterruptCounter,
 ) -> Result<Tried, Failure> {
-    let (candidate, mut prepared) = search.propose(number)?;
+    let (candidate, mut prepared) = match turn {
+        Turn::Drawn(number) => search.propose(*number)?,
+        Turn::Targeted(number, target) => search.propose_targeted(*number, target)?,
+    };
     let mut inspection = Inspection::default();
-    let workload = prepared.workload.name;
-    let (mut summary, source) = if planned.is_simulated() {
+    // The memory sorts runs of cores by their variant, which a targeted run does not draw.
+    let teaches = matches!(turn, Turn::Drawn(_)) || prepared.system.programs().is_some();
+    let (summary, source) = if planned.is_simulated() {
         let summary = inspected_summary(&prepared, stop.interrupts(), &mut |trial, record| {
             inspection = Inspection::of(&prepared, trial, record);
         });
@@ -126,8 +134,14 @@ fn perform_one(
         let done = attempt_with(prepared.clone(), QUIET, &settings)?;
         inspection = Inspection::of(&prepared, &done.trial, &done.record);
         let summary = summarize(done.trial.clone(), &done.record);
-        (SimSummary { status: done.status_in_batch(), ..summary }, Source::Live(Box::new(done)))
+        // A node that crashes at its start also fails the set-up, which must not hide the finding.
+        let status = if summary.status == Status::Invalid {
+            Status::Invalid
+        } else {
+            done.status_in_batch()
+        };
+        (SimSummary { status, ..summary }, Source::Live(Box::new(done)))
     };
-    name_workload(&mut summary.shared_gates, workload);
+    inspection.reach.take_if(|_| !teaches);
     Ok(Tried { candidate, summary, inspection, source })
 }

@@ -9,6 +9,7 @@ mod memory;
 mod menu;
 mod programs;
 mod reach;
+mod scope;
 mod sequences;
 mod storms;
 #[cfg(test)]
@@ -19,6 +20,7 @@ mod yields;
 pub(crate) use candidate::Candidate;
 pub(crate) use memory::Memory;
 pub(crate) use reach::Reach;
+pub(crate) use scope::{Scope, Target};
 
 use tribunal_history::{Random, Seed};
 
@@ -93,13 +95,23 @@ impl Search {
     /// If no draw fits the user's settings.
     pub(crate) fn propose(&self, number: u64) -> Result<(Candidate, PreparedTest), Failure> {
         let mut random = self.seed.child_at("run", number).random();
-        let mut draws = 1;
-        loop {
-            match self.draw(number, &mut random) {
-                Err(_) if draws < DRAWS_MAX => draws += 1,
-                result => return result,
-            }
-        }
+        first_that_fits(|| self.draw(number, &mut random))
+    }
+
+    /// As [`Search::propose`], for a targeted run. These have numbers of their own.
+    pub(crate) fn propose_targeted(
+        &self,
+        number: u64,
+        target: &Target,
+    ) -> Result<(Candidate, PreparedTest), Failure> {
+        let mut random = self.seed.child_at("targeted run", number).random();
+        first_that_fits(|| {
+            let candidate = match self.usual.system.programs() {
+                Some(_) => programs::draw_targeted(self, target, &mut random)?,
+                None => cores::draw_targeted(self, target, &mut random)?,
+            };
+            self.prepared(&candidate).map(|test| (candidate, test))
+        })
     }
 
     fn draw(&self, number: u64, random: &mut Random) -> Result<(Candidate, PreparedTest), Failure> {
@@ -139,6 +151,11 @@ impl Search {
     pub(crate) fn learn(&mut self, candidate: Candidate, reach: Reach) -> usize {
         self.memory.learn(candidate, reach)
     }
+}
+
+/// The first of up to [`DRAWS_MAX`] draws that succeeds, or the last error.
+fn first_that_fits<T>(mut draw: impl FnMut() -> Result<T, Failure>) -> Result<T, Failure> {
+    (1..DRAWS_MAX).find_map(|_| draw().ok()).map_or_else(draw, Ok)
 }
 
 /// One of the choices, which are not empty.

@@ -2,6 +2,7 @@
 //!
 //! A save adds to the files under a lock, so hunts and shards can share a store.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -18,6 +19,7 @@ use super::search::Memory;
 use crate::batch::folder::replace;
 use crate::context::Context;
 use crate::environment;
+use crate::evidence::{Evidence, Topic};
 use crate::failure::Failure;
 use crate::input::read_text;
 use crate::text::quoted;
@@ -26,9 +28,10 @@ const VERSION: u32 = 1;
 const STATE_FILE: &str = "state.json";
 const MEMORY_FILE: &str = "memory.json";
 pub(super) const FILE_BYTES_MAX: u64 = 256 << 20;
-/// Largest numbers of hunts, findings and merged shards in the state. The oldest go first.
+/// Largest numbers of hunts, findings, topics and merged shards in the state. The oldest go first.
 const NIGHTS_MAX: usize = 400;
 const FINDINGS_MAX: usize = 200;
+const TOPICS_MAX: usize = 1_000;
 const MERGED_MAX: usize = 4_096;
 /// Longest wait for the save of another hunt.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(60);
@@ -46,6 +49,23 @@ pub(super) struct State {
     findings: Vec<(Nanos, HuntFinding)>,
     /// Ids of the shards that `merge` has joined to a complete result, the newest first.
     pub(super) merged: Vec<String>,
+    /// Workloads and faults that a hunt has tried in vain, the newest result first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    topics: Vec<TopicResult>,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct TopicResult {
+    topic: Topic,
+    /// Whether it still lacks a verdict. Otherwise the entry overrides older copies of the state.
+    is_owed: bool,
+    /// Wall time of this result.
+    time: Nanos,
+}
+
+/// Wall time since 1970.
+pub(super) fn now() -> Nanos {
+    environment::now().duration_since(UNIX_EPOCH).unwrap_or_default().into()
 }
 
 impl State {
@@ -55,8 +75,27 @@ impl State {
         // The run's folder may be gone by the next hunt.
         finding.example = None;
         self.findings.retain(|(_, it)| test_name(it) != test_name(&finding));
-        let now = environment::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        self.findings.insert(0, (now.into(), finding));
+        self.findings.insert(0, (now(), finding));
+    }
+
+    /// Records the topics that lack a verdict, and those that have got one since.
+    pub(super) fn note_topics(&mut self, owed: &BTreeSet<Topic>, evidence: &Evidence) {
+        let time = now();
+        self.topics.retain(|it| !owed.contains(&it.topic));
+        for known in
+            self.topics.iter_mut().filter(|it| it.is_owed && evidence.has_judged(&it.topic))
+        {
+            (known.is_owed, known.time) = (false, time);
+        }
+        self.topics.extend(owed.iter().cloned().map(|topic| TopicResult {
+            topic,
+            is_owed: true,
+            time,
+        }));
+    }
+
+    pub(super) fn owed_topics(&self) -> impl Iterator<Item = &Topic> {
+        self.topics.iter().filter(|it| it.is_owed).map(|it| &it.topic)
     }
 
     /// Findings that are not known to be gone.
@@ -81,7 +120,8 @@ impl State {
         self.nights.drain(..self.nights.len().saturating_sub(NIGHTS_MAX));
         for new in &other.findings {
             match self.findings.iter_mut().find(|(_, it)| test_name(it) == test_name(&new.1)) {
-                Some(known) if known.0 > new.0 => {}
+                // The passes of one shard must not replace a failure in another.
+                Some(known) if (known.1.last_failed, known.0) > (new.1.last_failed, new.0) => {}
                 Some(known) => known.clone_from(new),
                 None => self.findings.push(new.clone()),
             }
@@ -89,6 +129,11 @@ impl State {
         let is_gone = |finding: &HuntFinding| finding.state == FindingState::Gone;
         self.findings.sort_with(|a, b| is_gone(&a.1).cmp(&is_gone(&b.1)).then(b.0.cmp(&a.0)));
         self.findings.truncate(FINDINGS_MAX);
+        self.topics.extend(other.topics.iter().cloned());
+        self.topics.sort_by_key(|it| std::cmp::Reverse(it.time));
+        let mut seen = BTreeSet::new();
+        self.topics.retain(|it| seen.insert(it.topic.clone()));
+        self.topics.truncate(TOPICS_MAX);
         self.merged.push_all(other.merged.iter().cloned());
         self.merged.sort_with(|a, b| b.cmp(a));
         self.merged.dedup();
@@ -230,5 +275,26 @@ impl StateFolder {
             std::thread::park_timeout(Duration::from_millis(20));
         }
         Ok(file)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_failure_in_one_shard_outlasts_a_later_pass_in_another() {
+        let shard = |state, last_failed, time| {
+            let mut finding = HuntFinding::default();
+            (finding.state, finding.last_failed) = (state, Nanos(last_failed));
+            State { findings: vec![(Nanos(time), finding)], ..State::default() }
+        };
+        let (failed, passed) = (shard(FindingState::Again, 5, 5), shard(FindingState::Gone, 1, 9));
+        for (mut state, other) in [(failed.clone(), &passed), (passed.clone(), &failed)] {
+            state.absorb(other);
+            assert_eq!(state.open_findings().len(), 1);
+            state.absorb(&shard(FindingState::Gone, 5, 20));
+            assert!(state.open_findings().is_empty());
+        }
     }
 }

@@ -5,12 +5,13 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{FaultAim, Plan, Status, Verdict};
+use tribunal_history::{FaultAim, Plan, Status};
 
-use super::{effective_faults, layout};
+use super::layout;
 use crate::clusters::SIM;
 use crate::commands::{site_flags, system_flag};
 use crate::context::Context;
+use crate::evidence::repetitions;
 use crate::failure::{Failure, usage};
 use crate::plan::{Aims, WrittenSchedule, nemesis_of_given};
 use crate::run::{FinishedRun, timed_failures};
@@ -19,11 +20,9 @@ use crate::store::stored::plan_of;
 use crate::text::quoted;
 
 const VERSION: u32 = 1;
-/// Accepted probability that all runs miss a bug that is still there.
-const MISS: f64 = 0.01;
-/// Smallest and largest number of runs in a new file.
-const LIVE_RUNS: (i64, i64) = (3, 100);
-const SIMULATED_RUNS: (i64, i64) = (10, 1_000);
+/// Smallest number of runs in a new file.
+const LIVE_RUNS_MIN: u64 = 3;
+const SIMULATED_RUNS_MIN: u64 = 10;
 /// Fields of a fault that are not its aim.
 const PLANNED_FIELDS: [&str; 6] = ["id", "family", "kind", "targets", "at", "lasts"];
 /// Parts of the names of options whose values may be secret.
@@ -66,7 +65,7 @@ pub(crate) fn write_regression(
     let mut plan = trial.plan.clone();
     plan.nemesis = nemesis_of_given(&plan.schedule).into();
     // Otherwise a violation that the claim allows would not fail the test.
-    plan.strict_claim |= trial.verdict != Verdict::Invalid;
+    plan.strict_claim |= trial.forbidden_violations().next().is_none();
     // Only programs of others have such texts, and only their options are free text.
     let is_foreign = trial.fatal_texts.is_some();
     let private =
@@ -75,14 +74,14 @@ pub(crate) fn write_regression(
     plan.options.retain(|name, _| !options_to_give.contains(name));
     let options: String =
         options_to_give.iter().map(|it| format!(" --option {}=VALUE", quoted(it))).collect();
-    let (least, most) = if plan.cluster == SIM { SIMULATED_RUNS } else { LIVE_RUNS };
+    let least = if plan.cluster == SIM { SIMULATED_RUNS_MIN } else { LIVE_RUNS_MIN };
     let head = Head {
         tribunal_regression: VERSION,
         failure: timed_failures(trial).first().map(|it| it.0.to_string()).unwrap_or_default(),
         needs: needs(run),
         failed: format!("{failed} of {tried} runs"),
-        runs: runs_for(failed, tried, most).max(least),
-        effective_faults: effective_faults(record),
+        runs: repetitions((failed, tried)).max(least) as i64,
+        effective_faults: record.faults.iter().filter(|fault| fault.is_effective()).count(),
         options_to_give,
     };
     let written = text_of(&head, &plan, &record.test().faults)
@@ -107,17 +106,6 @@ fn is_private(name: &str, value: &str) -> bool {
     let name = name.to_lowercase().replace('_', "-");
     value.split([' ', '=', ':', ',']).any(|word| word.starts_with(['/', '~']))
         || SECRET_WORDS.iter().any(|word| name.contains(word))
-}
-
-/// Number of runs that all pass with a probability of at most [`MISS`]. By Laplace's rule of
-/// succession, so a rate from few runs asks for more.
-fn runs_for(failed: u64, tried: u64, most: i64) -> i64 {
-    let (passed, mut miss) = (tried.saturating_sub(failed) as f64, 1.0);
-    let is_enough = |run: &i64| {
-        miss *= (passed + *run as f64) / (tried as f64 + 1.0 + *run as f64);
-        miss <= MISS
-    };
-    (1..most).find(is_enough).unwrap_or(most)
 }
 
 // Typed values pass through text here and below, so that their codecs are compiled only once.
@@ -189,15 +177,6 @@ fn parse(text: &str) -> Result<Regression, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn rare_and_uncertain_failures_get_more_runs() {
-        // After 1 of 1, n runs all pass with a probability of 2 / ((n + 1)(n + 2)).
-        assert_eq!(runs_for(1, 1, 100), 13);
-        // A well known rate of a half needs 7 runs, because 2⁻⁷ < 0.01 < 2⁻⁶.
-        assert_eq!(runs_for(500, 1_000, 100), 7);
-        assert_eq!(runs_for(0, 10, 100), 100);
-    }
 
     #[test]
     fn paths_and_secrets_are_private() {

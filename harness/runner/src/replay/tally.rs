@@ -18,6 +18,8 @@ pub(super) enum Ending {
     Same(FailureKind),
     /// The run failed, but violated only other promises.
     Other(FailureKind),
+    /// The run has a violation, but something other than the system may have caused it.
+    Unconfirmed(FailureKind),
     /// The run passed.
     Passed,
     /// The run was inconclusive, for this reason.
@@ -36,6 +38,7 @@ impl Ending {
         match (same_failure(&found, recorded_failures), status) {
             (Some(same), Status::Invalid) => return Ending::Same(same.clone()),
             (None, Status::Invalid) if !found.is_empty() => return Ending::Other(found[0].clone()),
+            _ if !found.is_empty() => return Ending::Unconfirmed(found[0].clone()),
             _ => {}
         }
         match status {
@@ -51,6 +54,7 @@ impl Ending {
         match self {
             Ending::Same(failing) => format!("the same failure: {failing}"),
             Ending::Other(failing) => format!("another failure: {failing}"),
+            Ending::Unconfirmed(failing) => format!("unconfirmed: {failing}"),
             Ending::Passed => "passed".into(),
             Ending::Unknown(why) => format!("unknown: {why}"),
             Ending::Harness(how) => format!("harness error: {how}"),
@@ -88,6 +92,8 @@ pub(super) struct Tally {
     /// Number of runs with other failures, for each kind of failure.
     other: SortedMap<String, u64>,
     passed: u64,
+    /// Number of the inconclusive runs that have a violation.
+    unconfirmed: u64,
     /// Number of inconclusive runs for each reason.
     unknown: SortedMap<String, u64>,
     /// Number of runs in which the harness failed, for each error.
@@ -109,6 +115,10 @@ impl Tally {
         let (counts, kind) = match ending {
             Ending::Same(failing) => (&mut self.same, failing.to_string()),
             Ending::Other(failing) => (&mut self.other, failing.to_string()),
+            Ending::Unconfirmed(_) => {
+                self.unconfirmed += 1;
+                (&mut self.unknown, ending.describe())
+            }
             Ending::Unknown(why) => (&mut self.unknown, why.clone()),
             Ending::Harness(how) => (&mut self.harness, how.clone()),
             Ending::Passed => {
@@ -165,7 +175,7 @@ impl Tally {
             (true, 1.., _) => Status::Valid,
             (_, _, 1..) => Status::Invalid,
             _ if self.runs() == 0 && !self.harness.is_empty() => Status::Harness,
-            (false, ..) if self.passed > 0 => Status::Valid,
+            (false, ..) if self.passed > 0 && self.unconfirmed == 0 => Status::Valid,
             _ => Status::Unknown,
         }
     }
@@ -272,6 +282,8 @@ mod tests {
         assert_eq!(status(&[&Ending::Passed], false), Status::Valid);
         assert_eq!(status(&[&other], false), Status::Invalid);
         assert_eq!(status(&[&unknown], false), Status::Unknown);
+        let unconfirmed = Ending::Unconfirmed(failing("stale read"));
+        assert_eq!(status(&[&Ending::Passed, &unconfirmed], false), Status::Unknown);
         assert_eq!(status(&[], true), Status::Unknown);
     }
 

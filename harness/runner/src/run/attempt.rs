@@ -25,7 +25,7 @@ use crate::observer::{Activity, BatchPosition, Observer};
 use crate::plan::{PreparedTest, WrittenSchedule};
 use crate::run::sim;
 use crate::run::watchdog::Watchdog;
-use crate::settings::{Settings, after_fail_on};
+use crate::settings::{Settings, Standing};
 use crate::store::bundle;
 use crate::store::node_data::DataLimits;
 use crate::{clusters, environment};
@@ -108,7 +108,7 @@ pub(super) fn write_accepted_junit(
     folder: &RunFolder,
     settings: &Settings,
 ) -> Result<(), StoreError> {
-    if after_fail_on(done.status(), &settings.fail_on) == done.status() {
+    if !Standing::of_run(done).is_accepted(&settings.fail_on) {
         return Ok(());
     }
     folder.replace("junit.xml", accepted_junit(&done.trial, &done.record).as_bytes())

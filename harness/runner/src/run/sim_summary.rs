@@ -28,6 +28,12 @@ pub(crate) struct SimSummary {
     pub status: Status,
     /// Whether the run missed a threshold, which a more severe status hides.
     pub is_missed: bool,
+    /// Whether the run has a violation that the claim does not allow, whatever its status.
+    pub has_violation: bool,
+    /// Name of the workload.
+    pub workload: String,
+    /// Number of faults that had an effect.
+    pub effective_faults: usize,
     /// Whether an interrupt cut the run short. A repetition then differs.
     pub is_cut: bool,
     /// Verdict; `None` if tribunal panicked.
@@ -90,6 +96,9 @@ pub(crate) fn inspected_summary(
         seed: prepared.plan.seed,
         status: if prepared.context.own.is_empty() { Status::Bug } else { Status::Harness },
         is_missed: false,
+        has_violation: false,
+        workload: String::new(),
+        effective_faults: 0,
         is_cut: false,
         verdict: None,
         shared_gates: Vec::new(),
@@ -121,6 +130,9 @@ pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
         seed: trial.plan.seed,
         status: Status::of_trial(&trial),
         is_missed: threshold::is_missed(&trial),
+        has_violation: trial.forbidden_violations().next().is_some(),
+        workload: trial.plan.workload.clone(),
+        effective_faults: record.faults.iter().filter(|fault| fault.is_effective()).count(),
         is_cut: trial.state == RunState::Interrupted,
         verdict,
         expected: expected_failure_kinds(&trial).into_iter().collect(),
@@ -315,6 +327,9 @@ mod tests {
             seed: Seed(3),
             status: Status::Invalid,
             is_missed: false,
+            has_violation: false,
+            workload: String::new(),
+            effective_faults: 0,
             verdict,
             shared_gates: Vec::new(),
             expected: BTreeSet::new(),

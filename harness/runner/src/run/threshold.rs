@@ -182,7 +182,7 @@ pub(crate) fn measure(trial: &mut Trial, record: &Record, grades: Option<&Grades
 }
 
 /// Whether a run missed a threshold.
-pub fn is_missed(trial: &Trial) -> bool {
+pub(crate) fn is_missed(trial: &Trial) -> bool {
     trial.thresholds.iter().any(|check| check.passed == Some(false))
 }
 

@@ -4,6 +4,8 @@ use tribunal_history::collect::CollectVec;
 use tribunal_history::{RunLine, Status};
 
 use crate::failure::Failure;
+use crate::run::threshold::is_missed;
+use crate::run::{FinishedRun, SimSummary};
 use crate::suggest;
 
 /// Results that `--fail-on` can name.
@@ -48,28 +50,67 @@ impl FailOn {
     }
 }
 
-/// Status after applying `--fail-on`: a result that this flag does not name becomes
-/// [`Status::Valid`].
-pub(crate) fn after_fail_on(status: Status, fail_on: &[FailOn]) -> Status {
-    let named = |kind| fail_on.is_empty() || fail_on.contains(&kind);
-    match status {
-        Status::Invalid if !named(FailOn::Invalid) => Status::Valid,
-        Status::Unknown if !named(FailOn::Unknown) => Status::Valid,
-        Status::Harness if !named(FailOn::Harness) => Status::Valid,
-        other => other,
-    }
+/// Result of a run or a command, with the facts that a more severe status hides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Standing {
+    /// Status before `--fail-on`.
+    pub status: Status,
+    /// Whether a threshold was missed.
+    pub is_missed: bool,
+    /// Whether there is a violation that the claim does not allow, confirmed or not.
+    pub has_violation: bool,
 }
 
-/// Status of a run after applying `--fail-on`. `is_missed` tells whether the run missed a
-/// threshold, which a more severe `status` hides, and which counts even if the flag accepts that
-/// status.
-pub fn counted_status(status: Status, is_missed: bool, fail_on: &[FailOn]) -> Status {
-    after_fail_on(status, fail_on).merge(if is_missed { Status::Threshold } else { Status::Valid })
+impl Standing {
+    /// Result that hides nothing.
+    pub const fn of(status: Status) -> Standing {
+        Standing { status, is_missed: false, has_violation: false }
+    }
+
+    /// Result of the run with this log line.
+    pub fn of_line(line: &RunLine) -> Standing {
+        Standing {
+            status: Status::of_code(line.exit),
+            is_missed: !line.missed_thresholds.is_empty(),
+            has_violation: line.has_violation(),
+        }
+    }
+
+    pub(crate) fn of_run(done: &FinishedRun) -> Standing {
+        Standing {
+            status: done.status(),
+            is_missed: is_missed(&done.trial),
+            has_violation: done.trial.forbidden_violations().next().is_some(),
+        }
+    }
+
+    pub(crate) const fn of_summary(run: &SimSummary) -> Standing {
+        Standing { status: run.status, is_missed: run.is_missed, has_violation: run.has_violation }
+    }
+
+    /// Whether `--fail-on` accepts a status that would fail otherwise. A list that names `invalid`
+    /// accepts no run with a violation.
+    pub(crate) fn is_accepted(self, fail_on: &[FailOn]) -> bool {
+        let named = |kind| fail_on.is_empty() || fail_on.contains(&kind);
+        let kind = match self.status {
+            Status::Invalid => FailOn::Invalid,
+            Status::Unknown => FailOn::Unknown,
+            Status::Harness => FailOn::Harness,
+            _ => return false,
+        };
+        !(named(kind) || self.has_violation && named(FailOn::Invalid))
+    }
+
+    /// Status after applying `--fail-on`. A missed threshold always counts.
+    pub fn counted(self, fail_on: &[FailOn]) -> Status {
+        let status = if self.is_accepted(fail_on) { Status::Valid } else { self.status };
+        if self.is_missed { status.merge(Status::Threshold) } else { status }
+    }
 }
 
 /// Whether a run has failed after `--fail-on` is applied.
 pub fn counts(line: &RunLine, fail_on: &[FailOn]) -> bool {
-    after_fail_on(Status::of_code(line.exit), fail_on) != Status::Valid
+    line.exit != Status::Valid.code() && !Standing::of_line(line).is_accepted(fail_on)
 }
 
 #[cfg(test)]
@@ -88,7 +129,20 @@ mod tests {
             (Status::Interrupted, &[Invalid], Status::Interrupted),
             (Status::Bug, &[Invalid], Status::Bug),
         ] {
-            assert_eq!(after_fail_on(status, fail_on), ends, "{status:?} with {fail_on:?}");
+            assert_eq!(Standing::of(status).counted(fail_on), ends, "{status:?} with {fail_on:?}");
+        }
+    }
+
+    #[test]
+    fn an_unconfirmed_violation_counts_unless_violations_are_accepted_too() {
+        for (status, named, ends) in [
+            (Status::Unknown, FailOn::Invalid, Status::Unknown),
+            (Status::Harness, FailOn::Invalid, Status::Harness),
+            (Status::Unknown, FailOn::Unknown, Status::Unknown),
+            (Status::Unknown, FailOn::Harness, Status::Valid),
+        ] {
+            let violated = Standing { has_violation: true, ..Standing::of(status) };
+            assert_eq!(violated.counted(&[named]), ends, "{status:?} with {named:?}");
         }
     }
 
@@ -102,7 +156,8 @@ mod tests {
             (Status::Invalid, &[FailOn::Invalid], Status::Invalid),
             (Status::Interrupted, &[FailOn::Invalid], Status::Interrupted),
         ] {
-            assert_eq!(counted_status(status, true, fail_on), ends, "{status:?} with {fail_on:?}");
+            let missed = Standing { is_missed: true, ..Standing::of(status) };
+            assert_eq!(missed.counted(fail_on), ends, "{status:?} with {fail_on:?}");
         }
     }
 }

@@ -1,10 +1,20 @@
 //! Shrinking of sequences and of live runs, and the regression tests that it writes.
 
+use std::io::Write;
+
 use super::{interrupt_at, json, setting};
 use crate::support::{Ended, Tribunal};
 
 fn call(tribunal: &Tribunal, line: &str) -> Ended {
     tribunal.call(&line.split_whitespace().collect::<Vec<_>>())
+}
+
+/// Calls the program with a short text in a pipe on its standard input.
+fn piped(tribunal: &Tribunal, text: &str, line: &str) -> Ended {
+    let (reader, mut writer) = std::io::pipe().unwrap();
+    writer.write_all(text.as_bytes()).unwrap();
+    drop(writer);
+    Ended::of(tribunal.command(&line.split_whitespace().collect::<Vec<_>>()).stdin(reader))
 }
 
 fn regression_text(tribunal: &Tribunal) -> String {
@@ -18,6 +28,27 @@ const SEQUENCE: &str = r#"{"tribunal_schedule": 1, "faults": [
   {"id": 2, "family": "partition", "kind": {"partition": {"shape": "one", "at_heal": "reset"}},
    "at": {"after": {"fault": 1, "delay": 0}}, "lasts": "3s", "place": "node",
    "on": {"event": "becomes", "what": "leader", "delay": "500ms"}}]}"#;
+
+#[test]
+fn a_plan_alone_repeats_its_triggers_also_from_a_pipe() {
+    let tribunal = Tribunal::new();
+    let run =
+        "run --cluster sim --seed 1 --nodes 3 --time-limit 7s --rate 20 --schedule /dev/stdin";
+    piped(&tribunal, SEQUENCE, run).exits(0);
+    let stored =
+        |name| std::fs::read_to_string(tribunal.store().join("latest").join(name)).unwrap();
+    let (plan, faults) = (stored("plan.json"), stored("faults.jsonl"));
+    assert_eq!(serde_json::from_str::<tribunal_history::Plan>(&plan).unwrap().nodes, 3);
+    let dry = piped(&tribunal, SEQUENCE, &format!("{run} --dry-run --format json")).stdout;
+    for (text, flags) in [(&plan, ""), (&plan, "--runs 2 --keep-all"), (&dry, "")] {
+        piped(&tribunal, text, &format!("run --plan /dev/stdin {flags}")).exits(0);
+        assert_eq!(stored("faults.jsonl"), faults, "{flags}");
+    }
+    let log = std::fs::read_to_string(tribunal.store().join("runs.jsonl")).unwrap();
+    assert!(!log.contains("/dev/stdin"), "no command can read that pipe again");
+    let misspelled = plan.replace("\"test\"", "\"tests\"");
+    piped(&tribunal, &misspelled, "run --plan /dev/stdin").exits(64).prints("unknown field");
+}
 
 #[test]
 fn a_run_with_triggers_is_repeated_shrunk_and_retested() {
@@ -47,6 +78,7 @@ fn a_run_with_triggers_is_repeated_shrunk_and_retested() {
             &format!("run --plan {} {flags}", tribunal.file("bug.json", text).display()),
         )
     };
+    piped(&tribunal, &text, "run --plan /dev/stdin").exits(1).prints("failed in run 1");
     retest(&text, "").exits(1).prints("failed in run 1");
     retest(&text, "--bug none --runs 3").exits(0).prints("no violation in 3 runs");
     retest(&text, "--bug none --runs 1 --nemesis none").exits(2).prints("at most 0 of its");

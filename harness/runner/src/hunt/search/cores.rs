@@ -6,7 +6,7 @@ use tribunal_nodes::Config;
 
 use super::menu::{level, members, weighted};
 use super::sequences::Sequences;
-use super::{Candidate, Search, one_of, storms};
+use super::{Candidate, Search, Target, one_of, storms};
 use crate::failure::Failure;
 use crate::plan::{DrawnSettings, PreparedTest};
 use crate::run::sim::progress_bound;
@@ -116,6 +116,23 @@ fn draw_within(search: &Search, tries: u32, random: &mut Random) -> Result<Candi
         }
         storms::fill(&mut candidate, Nanos::ZERO, &mut source);
     } else if let Some(item) = source.item().filter(|_| source.random.chance(3, 4)) {
+        source.add_nemesis(&mut candidate, item);
+    }
+    Ok(candidate)
+}
+
+/// An ordinary load with the system's usual settings.
+pub(super) fn draw_targeted(
+    search: &Search,
+    target: &Target,
+    random: &mut Random,
+) -> Result<Candidate, Failure> {
+    let mut candidate = Candidate { level: target.level, ..Candidate::new(random) };
+    candidate.set("workload", &target.workload);
+    let test = search.without_faults(&candidate)?;
+    set_load(search, &mut candidate, &test, (Style::Ordinary, 500, 1), random);
+    let mut source = Sequences::new(search, &test, &candidate, random);
+    for item in source.items_for(target) {
         source.add_nemesis(&mut candidate, item);
     }
     Ok(candidate)

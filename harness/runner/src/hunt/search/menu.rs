@@ -22,6 +22,13 @@ pub(super) struct Item {
     pub(super) is_own: bool,
 }
 
+impl Item {
+    /// Name by which claims and gates know its faults.
+    pub(super) fn fault(&self) -> &str {
+        if self.is_own { &self.name } else { self.info.family.as_str() }
+    }
+}
+
 impl Menu {
     /// # Errors
     /// If `run` would refuse the user's nemeses.

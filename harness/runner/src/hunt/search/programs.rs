@@ -13,12 +13,12 @@ mod times;
 pub(super) use times::MeasuredTimes;
 
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{FaultFamily, Nanos, Random, Seed};
+use tribunal_history::{Nanos, Random, Seed};
 use tribunal_systems::Foreign;
 
 use super::menu::{self, Item};
 use super::sequences::Sequences;
-use super::{Candidate, Search};
+use super::{Candidate, Search, Target};
 use crate::failure::Failure;
 use crate::plan::PreparedTest;
 use stock::Stock;
@@ -66,6 +66,26 @@ pub(super) fn draw(
             shapes::fill(&mut candidate, style, &stock, times, source);
         }
         _ => candidate.set("nemesis", &nemeses_in_turn(&source, stock.is_given, round + row)),
+    }
+    Ok(candidate)
+}
+
+/// A run of the first style, whose faults wait for their evidence, with the usual options.
+pub(super) fn draw_targeted(
+    search: &Search,
+    target: &Target,
+    random: &mut Random,
+) -> Result<Candidate, Failure> {
+    let times = search.memory.times.typical(search.usual.fitting.times);
+    let mut candidate =
+        Candidate { level: target.level, pace: times.failover, ..Candidate::new(random) };
+    candidate.set("workload", &target.workload);
+    STYLES[0].clients.draw(&mut candidate, &times, random);
+    let test = search.without_faults(&candidate)?;
+    let items = Sequences::new(search, &test, &candidate, random).items_for(target);
+    if !items.is_empty() {
+        let names: Vec<&str> = items.iter().map(|item| &*item.name).collect();
+        candidate.set("nemesis", &names.join(","));
     }
     Ok(candidate)
 }
@@ -119,12 +139,8 @@ fn level(search: &Search, test: &PreparedTest, random: &mut Random) -> usize {
 
 /// Value of `--nemesis`. Consecutive turns go through all families and the system's own faults.
 fn nemeses_in_turn(source: &Sequences<'_>, is_given: bool, turn: usize) -> String {
-    let suits = |item: &&&Item| {
-        // A majority must stay unharmed.
-        let needs_copies = matches!(item.info.family, FaultFamily::Disk | FaultFamily::DiskLoss);
-        let is_fair = source.test.plan.nodes > 2 || !needs_copies;
-        is_given || item.is_own || is_fair && stock::stands_for_family(item, &source.items)
-    };
+    let suits =
+        |item: &&&Item| is_given || item.is_own || stock::stands_for_family(item, &source.items);
     let mut names: Vec<&str> = source.items.iter().filter(suits).map(|it| &*it.name).collect_vec();
     let Some(first) = (turn * NEMESES_PER_RUN).checked_rem(names.len()) else {
         return "none".into();

@@ -10,7 +10,7 @@ use tribunal_sim::{Conditions, Delay};
 
 use super::candidate::Step;
 use super::menu::{Item, has_nodes_for, members, weighted};
-use super::{Candidate, Memory, Search, one_of};
+use super::{Candidate, Memory, Search, Target, one_of};
 use crate::clusters::SIM;
 use crate::plan::PreparedTest;
 
@@ -301,6 +301,22 @@ impl<'a> Sequences<'a> {
     /// Draws a time from half to one and a half times this one.
     pub(super) fn around(&mut self, time: Nanos) -> Nanos {
         Nanos(time.0 / 2) + Nanos(self.random.below(time.0.max(1)))
+    }
+
+    /// Nemeses of a targeted run. The first nemesis of a family draws its common faults, and a retry
+    /// takes a variant. A workload alone gets some fault at first, and none in a retry.
+    pub(super) fn items_for(&mut self, target: &Target) -> Vec<&'a Item> {
+        let any = self.item().filter(|_| target.faults.is_empty() && !target.is_retry);
+        let faults = target.faults.iter().map(String::as_str).chain(any.map(Item::fault));
+        let choose = |fault: &str| {
+            let items: Vec<&Item> =
+                self.items.iter().copied().filter(|it| it.fault() == fault).collect();
+            // Nemeses of patterns also draw faults of other families, which may be outside the claim.
+            let is_variant = |it: &&Item| target.is_retry && it.name.contains(':');
+            let variants: Vec<&Item> = items.iter().copied().filter(is_variant).collect();
+            self.random.pick(&variants).or(items.first()).copied()
+        };
+        faults.filter_map(choose).collect()
     }
 
     /// Draws a family, and then one of its nemeses.

@@ -6,9 +6,10 @@ use tribunal_history::{
 
 use super::*;
 use crate::context::Context;
+use crate::evidence::Evidence;
 use crate::hunt::search::memory::KnownEvent;
 use crate::hunt::search::reach::Point;
-use crate::hunt::search::{Memory, Reach};
+use crate::hunt::search::{Memory, Reach, Scope};
 use crate::settings::Settings;
 
 fn folder(name: &str) -> Settings {
@@ -38,11 +39,28 @@ fn runs_have_every_workload_and_exactly_the_claimed_families() {
             runs.iter().map(|it| &it.plan.workload).collect();
         assert_eq!(names.len(), workloads, "{name}");
         for family in FaultFamily::ALL {
-            // A single node has no copy of a damaged disk.
-            let is_claimed = runs[0].claim().rungs[0].faults.contains(family)
-                && (*family != FaultFamily::Disk || runs[0].plan.nodes > 1);
+            let is_claimed = runs[0].claim().rungs[0].faults.contains(family);
             assert_eq!(faults(&runs).any(|it| it.family == *family), is_claimed, "{name} {family}");
         }
+    }
+}
+
+#[test]
+fn the_first_targeted_runs_have_every_claimed_family_and_workload() {
+    for (name, workloads) in [("etcd", 7), ("redis-single", 4)] {
+        let search = search(&folder(name));
+        let (mut scope, nothing) = (Scope::of(&search), Evidence::default());
+        let next = || scope.next_targets(&nothing, &[].into(), 1).pop();
+        let targets: Vec<Target> = std::iter::from_fn(next).take(100).collect();
+        assert!(targets.len() <= 3 * (8 + workloads), "attempts without evidence end");
+        let runs: Vec<_> =
+            targets.iter().map(|it| search.propose_targeted(0, it).unwrap().1).collect();
+        for family in &runs[0].claim().rungs[0].faults {
+            assert!(faults(&runs[..3]).any(|it| it.family == *family), "{name} {family}");
+        }
+        let names: std::collections::BTreeSet<_> =
+            runs[..workloads].iter().map(|it| &it.plan.workload).collect();
+        assert_eq!(names.len(), workloads, "{name}");
     }
 }
 

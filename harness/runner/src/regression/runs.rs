@@ -1,0 +1,109 @@
+//! Performs and counts the runs of a regression test.
+
+use tribunal_history::{
+    Check, EventKind, GateKind, Record, RunLine, RunState, Status, Trial, Verdict,
+};
+
+use super::seed_of_run;
+use crate::batch::kept_folders::discard;
+use crate::clusters::SIM;
+use crate::evidence::{Evidence, Policy};
+use crate::failure::Failure;
+use crate::interrupts::InterruptCounter;
+use crate::observer::BatchPosition;
+use crate::plan::PreparedTest;
+use crate::run::sim_summary::summarize;
+use crate::run::{FinishedRun, attempt_with, repeat_simulation};
+use crate::settings::Settings;
+use crate::store::run_log;
+
+/// Runs so far.
+#[derive(Default)]
+pub(super) struct Runs {
+    /// Number of runs that ended, including those of earlier hunts.
+    pub(super) made: u64,
+    needed: u64,
+    pub(super) evidence: Evidence,
+    /// Reason why the last inconclusive run has no verdict.
+    doubt: String,
+}
+
+/// Whether a run with this status ends its test.
+fn ends_test(status: Status, trial: &Trial) -> bool {
+    !matches!(status, Status::Valid | Status::Unknown | Status::Interrupted)
+        || trial.forbidden_violations().next().is_some()
+}
+
+impl Runs {
+    /// Begins after `made` runs, so that simulations get new seeds.
+    pub(super) fn after(made: u64, needed: u64) -> Runs {
+        Runs { made, needed, ..Runs::default() }
+    }
+
+    /// Performs a run. Returns it if it ends the test; only then does it keep a folder.
+    pub(super) fn perform_next(
+        &mut self,
+        mut prepared: PreparedTest,
+        settings: &Settings,
+        counter: &InterruptCounter,
+    ) -> Result<Option<(FinishedRun, RunLine)>, Failure> {
+        let context = prepared.context.clone();
+        if prepared.plan.cluster == SIM {
+            prepared.plan.seed = seed_of_run(prepared.plan.seed, self.made);
+            for setting in prepared.settings.iter_mut().filter(|it| it.name == "seed") {
+                setting.value = prepared.plan.seed.to_string();
+            }
+            let simulated = repeat_simulation(&prepared, counter.interrupts());
+            if counter.is_interrupted() {
+                return Ok(None);
+            }
+            if !ends_test(Status::of_trial(&simulated.trial), &simulated.trial) {
+                self.add(simulated.trial, &simulated.record);
+                return Ok(None);
+            }
+        }
+        let number = self.made.wrapping_add(1);
+        let of = self.needed.max(number);
+        let done = attempt_with(prepared, Some(BatchPosition { number, of, failed: 0 }), settings)?;
+        if ends_test(done.status(), &done.trial) {
+            self.made = number;
+            let line = run_log::append_run(&context, settings, &done);
+            return Ok(Some((done, line)));
+        }
+        discard(&context, &done.trial.run_id);
+        // The next hunt repeats a run that was cut short.
+        if !counter.is_interrupted() {
+            context.say(format!("[{number:>3}/{of}]  no violation"));
+            self.add(done.trial, &done.record);
+        }
+        Ok(None)
+    }
+
+    fn add(&mut self, trial: Trial, record: &Record) {
+        self.made = self.made.wrapping_add(1);
+        let gate = trial.gates.iter().find(|gate| !gate.shared && gate.has_failed());
+        // Correct nodes may answer none of the few operations of a script.
+        let has_nothing_to_judge = trial.plan.script.is_some()
+            && (trial.plan.cluster == SIM && trial.state == RunState::Finished && gate.is_none())
+            && !record.history.events().iter().any(|event| event.kind == EventKind::Ok);
+        let finding = trial.findings.iter().find(|finding| finding.verdict != Verdict::Valid);
+        let gate = gate.map(|gate| format!("gate {}: {}", gate.name, gate.figure));
+        let doubt = gate.or_else(|| finding.map(|it| it.summary.clone()));
+        let mut summary = summarize(trial, record);
+        if has_nothing_to_judge {
+            summary.status = Status::Valid;
+        } else if let Some(doubt) = doubt {
+            self.doubt = doubt;
+        }
+        self.evidence.add(&summary);
+    }
+
+    /// Reason why the runs do not satisfy the policy yet.
+    pub(super) fn lack(&self, policy: Policy<'_>) -> Option<String> {
+        let gate = policy.judge(&self.evidence).into_iter().find(Check::has_failed)?;
+        Some(match gate.kind() {
+            GateKind::Conclusive => format!("{}; {}", gate.figure, self.doubt),
+            _ => gate.figure,
+        })
+    }
+}
