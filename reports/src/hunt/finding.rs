@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{Nanos, RunLine};
+use tribunal_history::{Nanos, RunLine, Verdict};
 
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
@@ -136,7 +136,7 @@ impl HuntFinding {
         let Streak { passed, needed, .. } = self.streak;
         let streak = format!("{passed} of the {needed} runs that show it gone");
         let facts = [
-            ("what", self.example.as_ref().map(|line| line.sentence.clone())),
+            ("what", self.example.as_ref().map(what_happened)),
             ("also", Some(self.also.join("; "))),
             ("workload", self.example.as_ref().map(|line| line.workload.clone())),
             // Only shrinking shows that the faults are needed.
@@ -153,5 +153,13 @@ impl HuntFinding {
 
     pub(super) fn test(&self) -> String {
         clean(&self.command, 2_000)
+    }
+}
+
+/// Sentence about a run. The headline of an *unknown* one names a gate, and not its violation.
+pub(super) fn what_happened(line: &RunLine) -> String {
+    match line.points.iter().find(|point| point.verdict == Verdict::Invalid) {
+        Some(point) if line.verdict == Verdict::Unknown => point.words.clone(),
+        _ => line.sentence.clone(),
     }
 }

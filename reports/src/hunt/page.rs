@@ -4,6 +4,7 @@ use askama::Template;
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, RunLine};
 
+use super::finding::what_happened;
 use super::plot::plot;
 use super::words::ITEMS_MAX;
 use super::{HuntFinding, HuntReport, Night, time};
@@ -67,7 +68,7 @@ impl HuntReport {
         let others = self.other_runs.iter().take(ITEMS_MAX).map(|line| Card {
             status: RunStatus::of_line(line),
             heading: "Run without a verdict".to_owned(),
-            facts: vec![("what", clean(&line.sentence, 300))],
+            facts: vec![("what", clean(&what_happened(line), 300))],
             href: link(line),
             words: String::new(),
             command: ("repeat it", clean(&line.repeat, 2_000)),

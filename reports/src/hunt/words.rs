@@ -3,6 +3,7 @@
 use tribunal_history::Status;
 use tribunal_history::collect::{CollectVec, PushAll};
 
+use super::finding::what_happened;
 use super::{HuntFinding, HuntReport, Night, NotReached, time};
 use crate::Style;
 use crate::batches::batch::length;
@@ -44,8 +45,11 @@ impl HuntReport {
             out.push('\n');
         }
         for line in self.other_runs.iter().take(ITEMS_MAX) {
-            out +=
-                &format!("  {} {}\n", RunStatus::of_line(line).mark(), clean(&line.sentence, 300));
+            out += &format!(
+                "  {} {}\n",
+                RunStatus::of_line(line).mark(),
+                clean(&what_happened(line), 300)
+            );
             out.extend(
                 line.report.as_deref().map(|path| format!("    report:   {}\n", link(path))),
             );

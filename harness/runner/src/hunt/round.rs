@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
 use tribunal_history::collect::CollectVec;
-use tribunal_history::{Record, Status, Trial, Verdict};
+use tribunal_history::{GateKind, Record, Status, Trial, Verdict};
 
 use super::planned::PlannedHunt;
 use super::search::{Candidate, Reach, Search, Target};
@@ -133,7 +133,10 @@ fn perform_one(
         settings.batch.runs = Some(1);
         let done = attempt_with(prepared.clone(), QUIET, &settings)?;
         inspection = Inspection::of(&prepared, &done.trial, &done.record);
-        let summary = summarize(done.trial.clone(), &done.record);
+        let mut summary = summarize(done.trial.clone(), &done.record);
+        if prepared.system.nodes().max == 1 || planned.fixed.nodes == Some(1) {
+            pass_without_majority(&mut summary);
+        }
         // A node that crashes at its start also fails the set-up, which must not hide the finding.
         let status = if summary.status == Status::Invalid {
             Status::Invalid
@@ -144,4 +147,14 @@ fn perform_one(
     };
     inspection.reach.take_if(|_| !teaches);
     Ok(Tried { candidate, summary, inspection, source })
+}
+
+/// A fault that meets operations but leaves no majority gives its gate no result, because another
+/// run should show service under it. On a single node none can, so the operations suffice.
+fn pass_without_majority(summary: &mut SimSummary) {
+    for gate in &mut summary.shared_gates {
+        if matches!(gate.kind(), GateKind::OperationsUnder(_)) {
+            gate.passed.get_or_insert(true);
+        }
+    }
 }

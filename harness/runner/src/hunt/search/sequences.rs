@@ -311,10 +311,12 @@ impl<'a> Sequences<'a> {
         let choose = |fault: &str| {
             let items: Vec<&Item> =
                 self.items.iter().copied().filter(|it| it.fault() == fault).collect();
-            // Nemeses of patterns also draw faults of other families, which may be outside the claim.
-            let is_variant = |it: &&Item| target.is_retry && it.name.contains(':');
+            // Patterns may also draw faults of other families, outside the claim.
+            let first = *items.first()?;
+            let is_variant =
+                |it: &&Item| target.is_retry && it.name.split(':').next() == Some(&first.name);
             let variants: Vec<&Item> = items.iter().copied().filter(is_variant).collect();
-            self.random.pick(&variants).or(items.first()).copied()
+            Some(self.random.pick(&variants).copied().unwrap_or(first))
         };
         faults.filter_map(choose).collect()
     }
