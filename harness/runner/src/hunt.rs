@@ -173,7 +173,9 @@ impl RunningHunt<'_> {
     /// long as the hunt lacks a workload or a fault.
     fn next_round(&mut self, is_targeted: bool) -> Vec<Turn> {
         let (made, next) = (self.report.runs.made, self.state.next_number);
-        let size = self.search.round_size().clamp(1, self.planned.runs - made);
+        // Even the shortest hunts leave a quarter of their runs for a targeted round.
+        let spared = if made == 0 { self.planned.runs / 4 } else { 0 };
+        let size = self.search.round_size().clamp(1, self.planned.runs - made - spared);
         if is_targeted {
             let evidence = &self.counts.tallies.evidence;
             let targets =
