@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unconfirmed_violation_replaces_any_run_without_a_violation() {
+    fn an_unconfirmed_violation_replaces_a_harness_error() {
         let mut kept_folders = kept_folders(1);
         let unconfirmed = Standing { has_violation: true, ..Standing::of(Status::Unknown) };
         assert_eq!(kept_folders.add("a", Standing::of(Status::Harness)), None);

@@ -22,7 +22,7 @@ pub(crate) enum Policy<'a> {
     /// everything. It needs a verdict on whatever it did try.
     Hunt(&'a HuntPolicy),
     /// A regression test is too small for the shared gates. It needs the conditions of its failure,
-    /// and so many runs that the failure would have returned.
+    /// and enough runs for the failure to return.
     Regression {
         /// Number of conclusive runs.
         runs: u64,

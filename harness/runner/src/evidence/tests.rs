@@ -97,7 +97,7 @@ fn a_fault_that_only_inconclusive_runs_had_prevents_a_pass() {
 }
 
 #[test]
-fn a_workload_that_never_succeeds_prevents_a_pass_once_it_had_its_chance() {
+fn a_workload_without_successes_fails_after_its_chance() {
     let mut runs = vec![good()];
     runs.resize(6, run(Status::Valid, "set", &[], &[GateKind::Successes]));
     assert_eq!(lacks(Policy::Hunt(&hunt(None)), &runs[..2]), "workload set");

@@ -48,7 +48,7 @@ impl RunningHunt<'_> {
         self.add_finding(HuntFinding::default(), source, summary, kinds, new)
     }
 
-    /// Counts a run whose violations `doubt` keeps from being *invalid*. The search goes on, because
+    /// Counts a run whose violations `doubt` keeps from being *invalid*. The search goes on, as
     /// another run may confirm them. They get a finding, so that later hunts try them again.
     ///
     /// # Errors

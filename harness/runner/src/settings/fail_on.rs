@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unconfirmed_violation_counts_unless_violations_are_accepted_too() {
+    fn an_unconfirmed_violation_counts_if_violations_do() {
         for (status, named, ends) in [
             (Status::Unknown, FailOn::Invalid, Status::Unknown),
             (Status::Harness, FailOn::Invalid, Status::Harness),

@@ -57,7 +57,7 @@ fn tolerating_unknown_runs_accepts_no_unconfirmed_violation() {
 }
 
 #[test]
-fn an_unconfirmed_violation_is_kept_and_fails_the_merge_its_test_and_the_next_hunt() {
+fn an_unconfirmed_violation_is_kept_and_fails_later_commands() {
     let tribunal = Tribunal::new();
     let first = document(&tribunal, &format!("hunt {OUTSIDE} --seed 1 --runs 12 --shard 1/1"), 2);
     assert_eq!(first["findings"][0]["state"], "unconfirmed");
@@ -112,7 +112,7 @@ fn a_workload_that_never_succeeds_fails_this_hunt_and_the_next() {
          --recovery-limit 1s",
         folder.display()
     );
-    call(&tribunal, &format!("{hunt} --runs 2")).exits(2).prints("workload counter ? ");
+    call(&tribunal, &format!("{hunt} --runs 5")).exits(2).prints("workload counter ? ");
     assert_eq!(entries(&tribunal, "runs").len(), 1, "a report shows the cause");
     let next = document(&tribunal, &format!("{hunt} --runs 1"), 2);
     assert_eq!(next["other_runs"][0]["workload"], "counter");

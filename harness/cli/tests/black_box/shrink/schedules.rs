@@ -34,14 +34,15 @@ fn a_plan_alone_repeats_its_triggers_also_from_a_pipe() {
     let tribunal = Tribunal::new();
     let run =
         "run --cluster sim --seed 1 --nodes 3 --time-limit 7s --rate 20 --schedule /dev/stdin";
-    piped(&tribunal, SEQUENCE, run).exits(0);
+    // No operation succeeds during the kill, so these runs are unknown.
+    piped(&tribunal, SEQUENCE, run).exits(2);
     let stored =
         |name| std::fs::read_to_string(tribunal.store().join("latest").join(name)).unwrap();
     let (plan, faults) = (stored("plan.json"), stored("faults.jsonl"));
     assert_eq!(serde_json::from_str::<tribunal_history::Plan>(&plan).unwrap().nodes, 3);
     let dry = piped(&tribunal, SEQUENCE, &format!("{run} --dry-run --format json")).stdout;
     for (text, flags) in [(&plan, ""), (&plan, "--runs 2 --keep-all"), (&dry, "")] {
-        piped(&tribunal, text, &format!("run --plan /dev/stdin {flags}")).exits(0);
+        piped(&tribunal, text, &format!("run --plan /dev/stdin {flags}")).exits(2);
         assert_eq!(stored("faults.jsonl"), faults, "{flags}");
     }
     let log = std::fs::read_to_string(tribunal.store().join("runs.jsonl")).unwrap();

@@ -303,7 +303,7 @@ impl<'a> Sequences<'a> {
         Nanos(time.0 / 2) + Nanos(self.random.below(time.0.max(1)))
     }
 
-    /// Nemeses of a targeted run. The first nemesis of a family draws its common faults, and a retry
+    /// Nemeses of a targeted run. The first nemesis of a family draws its common faults; a retry
     /// takes a variant. A workload alone gets some fault at first, and none in a retry.
     pub(super) fn items_for(&mut self, target: &Target) -> Vec<&'a Item> {
         let any = self.item().filter(|_| target.faults.is_empty() && !target.is_retry);

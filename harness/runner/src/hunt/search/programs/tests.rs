@@ -46,7 +46,7 @@ fn runs_have_every_workload_and_exactly_the_claimed_families() {
 }
 
 #[test]
-fn the_first_targeted_runs_have_every_claimed_family_and_workload() {
+fn the_first_targeted_runs_cover_the_claim() {
     for (name, workloads) in [("etcd", 7), ("redis-single", 4)] {
         let search = search(&folder(name));
         let (mut scope, nothing) = (Scope::of(&search), Evidence::default());
