@@ -8,6 +8,7 @@
 
 mod derive;
 mod predicate;
+mod unsure_deletes;
 
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Finding, History, Value, ValueId};
@@ -81,9 +82,13 @@ pub(super) fn judge(
         return search.judge(&choices, judged);
     }
     search.judge(search.refuted.as_ref().unwrap_or(&choices), judged)?;
+    let open = match derived.has_unsure_deletes() {
+        true => "deletes with unknown outcome, and reads that did not find a key,",
+        false => "the reads that did not find a key",
+    };
     let line = format!(
-        "the reads that did not find a key may have seen other versions of it; each of {} has a \
-         violation, and this is one of them",
+        "{open} may have seen other versions of it; each of {} has a violation, and this is one of \
+         them",
         plural(search.cases, "case")
     );
     for finding in &mut judged.findings {

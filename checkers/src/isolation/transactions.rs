@@ -48,6 +48,7 @@ pub(super) struct Step {
     /// Value that was written or read. Only reads of transactions that ended `ok` have one.
     pub value: ValueId,
     pub is_write: bool,
+    /// That of the transaction; but `Ok` for the read of a crashed delete that found no row.
     pub ending: Ending,
     pub origin: Origin,
 }

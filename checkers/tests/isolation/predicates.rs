@@ -180,8 +180,8 @@ fn extends<'a>(
     for (next, &txn) in left.iter().enumerate().filter(|(_, txn)| txn.end != End::Fail) {
         let rest = [&left[..next], &left[next + 1..]].concat();
         let precedes = |it: &Txn| has_real_time && it.end == End::Ok && it.completed < txn.invoked;
-        // The reads of a transaction with unknown outcome are not used, so each of its deletes may
-        // have found a row or not.
+        // A delete with unknown outcome removes the row that it finds. Without a row it may still
+        // count as a write, as one does whose answer names no value.
         let guesses = if txn.end == End::Info { 1 << txn.statements.len() } else { 1 };
         let oldest = if has_old_snapshots { 0 } else { order.len() };
         for (seen, guess) in
@@ -191,8 +191,8 @@ fn extends<'a>(
             let mut is_right = true;
             for (place, statement) in txn.statements.iter().enumerate() {
                 match (txn.end, *statement) {
-                    (End::Info, Statement::Delete(key)) => {
-                        changes.extend((guess >> place & 1 == 1).then_some((key, None)));
+                    (End::Info, Statement::Delete(key)) if guess >> place & 1 == 1 => {
+                        changes.insert(key, None);
                     }
                     _ => {
                         let rows = execute(*statement, &snapshot, &mut changes);
@@ -224,12 +224,27 @@ fn judged(txns: &[Txn], name: &str) -> Vec<Finding> {
     findings(checker(false, level(name)), &record(&log(txns)))
 }
 
+/// Lets some writers crash with a further delete, which the table has not applied.
+fn crash_with_deletes(txns: &mut [Txn], random: &mut Random) {
+    for txn in txns {
+        if txn.statements.iter().any(|it| matches!(it, Statement::Write(..))) && random.chance(1, 2)
+        {
+            let place = random.below(txn.statements.len() as u64 + 1) as usize;
+            txn.statements.insert(place, Statement::Delete(random.below(3)));
+            txn.end = End::Info;
+        }
+    }
+}
+
 fn compare(count: u64) {
     let mut counts = [[0; 2]; LEVELS.len()];
     for number in 0..count {
         let random = &mut Seed(number).random();
         let isolation = [Isolation::Statements, Isolation::Snapshots][number as usize % 2];
         let mut txns = run(isolation, (random.between(2, 5) as usize, 9), random);
+        if number % 4 >= 2 {
+            crash_with_deletes(&mut txns, random);
+        }
         // A result loses a row.
         let chosen = random.below(2 * txns.len() as u64) as usize;
         txns.get_mut(chosen).and_then(|txn| txn.results.iter_mut().find_map(Vec::pop));
@@ -307,4 +322,35 @@ fn a_transaction_sees_its_delete_before_it_writes_again() {
     let history = record(&crate::golden::log(script));
     let found = findings(checker(false, level("serializable")), &history);
     assert_eq!(found[0].verdict, Verdict::Valid, "{found:#?}");
+}
+
+#[test]
+fn a_crashed_transaction_that_committed_has_removed_the_row_that_it_saw() {
+    for (rows, name, verdict) in [
+        ("[3 7] [4 8]", "strict-serializable", Verdict::Invalid),
+        ("[3 7] [4 8]", "strong-snapshot-isolation", Verdict::Invalid),
+        ("[3 7] [4 8]", "serializable", Verdict::Valid),
+        ("[3 7]", "strict-serializable", Verdict::Valid),
+        ("[4 8]", "strict-serializable", Verdict::Valid),
+    ] {
+        let log = format!(
+            "0 :invoke :txn [[insert 3 7]]\n0 :ok :txn [[insert 3 7]]\n\
+             1 :invoke :txn [[insert 4 8] [delete 3 nil]]\n\
+             2 :invoke :txn [[rp true nil]]\n2 :ok :txn [[rp true [{rows}]]]\n"
+        );
+        let found = findings(checker(false, level(name)), &record(&log));
+        assert_eq!(found[0].verdict, verdict, "{rows}, {name}: {found:#?}");
+    }
+}
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn correct_tables_with_crashes_are_valid_at_all_their_levels() {
+    for seed in 0..40 {
+        let txns = run(Isolation::Snapshots, (200, 6), &mut Seed(seed).random());
+        for name in ["read-atomic", "causal", "prefix", "strong-snapshot-isolation"] {
+            let found = judged(&txns, name);
+            assert_eq!(found[0].verdict, Verdict::Valid, "{seed}, {name}: {found:#?}");
+        }
+    }
 }

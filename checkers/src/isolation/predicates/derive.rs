@@ -1,6 +1,6 @@
 //! Derives reads and writes of single keys from predicate reads, inserts and deletes.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
 use tribunal_history::collect::{CollectVec, PushAll};
@@ -8,6 +8,7 @@ use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
 use super::predicate::{FORMS, Predicate};
+use super::unsure_deletes::settle_deletes;
 use crate::Malformed;
 use crate::isolation::decide::{Meter, Obstacle, TRANSACTION_BYTES};
 use crate::isolation::transactions::{Ending, Origin, Step, Transactions};
@@ -21,12 +22,13 @@ const STEP_FORMS: &str = concat!(
 /// Memory in bytes for each derived step.
 const STEP_BYTES: u64 = 96;
 
-/// Read that did not find a key.
+/// Read that did not find a key, or a delete with unknown outcome that may not have found it. Such
+/// a delete has two steps, a read and then a write, of which at most one happened.
 pub(super) struct Absence {
     /// Position among the derived steps.
     step: usize,
     /// Values that explain it, the likeliest first. Nil is the initial state. Empty if every
-    /// version does, so that the read says nothing.
+    /// version does, so that the read says nothing. A delete's own value means that it found a row.
     pub candidates: Vec<ValueId>,
 }
 
@@ -83,7 +85,18 @@ impl<'a> Derived<'a> {
         let (mut steps, mut conditions, every_row) = (Vec::new(), Vec::new(), Predicate::default());
         for (txn, (call, given)) in (0..).zip(calls.iter().zip(&given)) {
             let ending = ending_of(call);
+            let mut unsure = unsure_deletes(given, ending);
             for given in given {
+                if let Given::Delete(key, _) = given
+                    && let Some(is_first) = unsure.get_mut(key)
+                {
+                    if !std::mem::take(is_first) {
+                        continue;
+                    }
+                    let (key, value, origin) = (numbers[key], ValueId::NIL, Origin::Absence);
+                    steps.push(Step { txn, key, value, is_write: false, ending, origin });
+                    meter.reserve(STEP_BYTES)?;
+                }
                 let before = steps.len();
                 let mut add = |key: u32, value, is_write: bool, origin| {
                     if is_write || ending == Ending::Ok {
@@ -170,7 +183,7 @@ impl<'a> Derived<'a> {
                     Some(own) if hides(own.value, own.origin == Origin::Delete) => vec![own.value],
                     // Every version explains it.
                     None if hiding.len() == of_key.len() => Vec::new(),
-                    _ => self.candidates((step.txn, earlier), of_key, &hiding),
+                    _ => self.candidates((step, earlier), of_key, &hiding),
                 };
                 meter.reserve(size_of_val(&candidates[..]) as u64)?;
                 step.value = candidates.first().copied().unwrap_or(ValueId::NIL);
@@ -178,13 +191,15 @@ impl<'a> Derived<'a> {
             }
             *last = [if step.is_write { Some(step) } else { written }, Some(step)];
         }
+        // The search blames the first choice that fails, and those of deletes are the least sure.
+        self.absences.sort_by_key(|absence| self.steps[absence.step].ending);
         Ok(())
     }
 
-    /// Nil and the values of `hiding`, the likeliest first for a transaction after its step `own`.
+    /// Nil and the values of `hiding`, the likeliest first for an absence after the step `own`.
     fn candidates(
         &self,
-        (txn, own): (u32, Option<Step>),
+        (Step { txn, ending, .. }, own): (Step, Option<Step>),
         versions: &[Version],
         hiding: &[Version],
     ) -> Vec<ValueId> {
@@ -196,34 +211,53 @@ impl<'a> Derived<'a> {
         let rank = |value: ValueId, writer: Option<&Call>| match writer {
             _ if own.is_some_and(|own| own.value == value) => 0,
             _ if value == newest => 1,
+            // A delete with unknown outcome has no end, so all later writes would be concurrent.
+            Some(it) if ending == Ending::Info => 2 + u8::from(it.invoked != reader.invoked),
             Some(it) if it.invoked < reader.completed && reader.invoked < it.completed => 2,
             _ => 3,
         };
-        let hiding = hiding.iter().filter(|version| version.txn != txn);
+        let hiding = hiding.iter().filter(|version| version.txn != txn || ending == Ending::Info);
         let mut ranked = vec![(rank(ValueId::NIL, None), ValueId::NIL)];
         ranked.push_all(hiding.map(|it| (rank(it.value, Some(call(it))), it.value)));
         ranked.sort_on_cached(|(rank, _)| *rank);
         ranked.into_iter().map(|(_, value)| value).collect_sized()
     }
 
+    /// Whether it is open if a delete found a row.
+    pub(super) fn has_unsure_deletes(&self) -> bool {
+        self.absences.iter().any(|absence| self.steps[absence.step].ending == Ending::Info)
+    }
+
     /// Plain transactions in which each absence saw the candidate with this number, or is left out.
     pub(super) fn transactions(&self, choices: &[Option<usize>]) -> Transactions<'_> {
         let mut steps: Vec<Option<Step>> = self.steps.iter().copied().map(Some).collect_sized();
-        let mut seen = HashSet::with_hasher(FixedState::default());
+        let mut deletes = Vec::new();
         for (absence, choice) in self.absences.iter().zip(choices) {
+            let read = self.steps[absence.step];
             let value = choice.and_then(|choice| absence.candidates.get(choice).copied());
-            steps[absence.step] = value.map(|value| Step { value, ..self.steps[absence.step] });
-            seen.extend(value);
+            steps[absence.step] = value.map(|value| Step { value, ..read });
+            deletes.extend((read.ending == Ending::Info).then_some(absence.step));
         }
-        // A delete with unknown outcome may have found no row, even if its transaction committed.
-        let is_real = |step: &Step| {
-            (step.origin, step.ending) != (Origin::Delete, Ending::Info)
-                || seen.contains(&step.value)
-        };
-        let steps = steps.into_iter().flatten().filter(is_real).collect_vec();
+        settle_deletes(&mut steps, &deletes);
+        let steps = steps.into_iter().flatten().collect_vec();
         let values = (self.history, &self.values);
         Transactions::of_steps(values, self.calls.clone(), self.keys.clone(), steps)
     }
+}
+
+/// Keys that a transaction with unknown outcome deletes and does not write otherwise, each with
+/// `true`. Only for these does it matter whether the first delete found a row.
+fn unsure_deletes(steps: &[Given], ending: Ending) -> BTreeMap<ValueId, bool> {
+    let mut keys = BTreeMap::new();
+    for step in steps.iter().filter(|_| ending == Ending::Info) {
+        match *step {
+            Given::Delete(key, _) => _ = keys.entry(key).or_insert(true),
+            Given::Write(key, _) => _ = keys.insert(key, false),
+            Given::Read(..) | Given::Select(..) => {}
+        }
+    }
+    keys.retain(|_, is_unsure| *is_unsure);
+    keys
 }
 
 impl Given {
@@ -267,7 +301,8 @@ fn steps_of(call: &Call, values: &Values) -> Result<Vec<Given>, Malformed> {
         Ok(match (values.text(*name), rest) {
             (Some("r" | "read"), [] | [_]) => Given::Read(*subject, found.unwrap_or(ValueId::NIL)),
             (Some("w" | "write" | "insert" | "overwrite"), [value]) if !value.is_nil() => {
-                let is_repeated = asked == answered;
+                // Equal steps need not have equal ids.
+                let is_repeated = answer == Some(rest);
                 is_repeated.then_some(Given::Write(*subject, *value)).ok_or_else(bad_result)?
             }
             (Some("delete"), [] | [_]) => Given::Delete(*subject, found),
