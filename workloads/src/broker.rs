@@ -1,10 +1,17 @@
 //! Workload `broker`: producers, one consumer group with committed offsets, and transactions.
 
+mod commits;
+
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::final_polls::{FinalPolls, messages};
 use crate::{Generator, GeneratorOptions};
+use commits::Commits;
+
+/// Number of failures after which the final `committed` is given up, because a client may answer
+/// it only on a connection that has subscribed. The last one of the load is then judged.
+const FAILED_LISTS_MAX: u32 = 10;
 
 /// Generator of the operations of the model `log`, in a group. Every client produces and consumes.
 #[derive(Clone, Debug)]
@@ -13,6 +20,9 @@ pub(crate) struct GroupMembers {
     members: Vec<Member>,
     last_message: i64,
     final_polls: FinalPolls,
+    commits: Commits,
+    /// Number of calls of `committed` that did not end `ok` since the load made an operation.
+    failed_lists: u32,
 }
 
 #[derive(Clone, Debug)]
@@ -35,6 +45,8 @@ impl GroupMembers {
             members: (0..options.concurrency).map(member).collect_vec(),
             last_message: 0,
             final_polls: FinalPolls::default(),
+            commits: Commits::default(),
+            failed_lists: 0,
         }
     }
 }
@@ -58,6 +70,7 @@ fn last_offsets(polled: &Value) -> Vec<Value> {
 
 impl Generator for GroupMembers {
     fn next(&mut self, thread: u32, _node: NodeId) -> Option<Operation> {
+        self.failed_lists = 0;
         let Member { random, is_subscribed, uncommitted } =
             self.members.get_mut(thread as usize)?;
         let partitions = list((0..self.partitions as i64).map(Value::Int));
@@ -65,6 +78,7 @@ impl Generator for GroupMembers {
             return Some(of_group("subscribe", partitions));
         }
         if !uncommitted.is_empty() {
+            self.commits.begin(thread);
             return Some(of_group("commit", list(uncommitted.drain(..))));
         }
         let kind = random.below(40);
@@ -94,6 +108,11 @@ impl Generator for GroupMembers {
         if let Value::Int(partition) = operation.key {
             self.final_polls.completed(thread, partition, operation, outcome);
         }
+        match (operation.function.as_str(), outcome) {
+            ("commit", _) => self.commits.end(thread, &operation.value, outcome),
+            ("committed", Outcome::Fail(_) | Outcome::Info(_)) => self.failed_lists += 1,
+            _ => {}
+        }
         let Some(member) = self.members.get_mut(thread as usize) else { return };
         match (operation.function, outcome) {
             // The client may go on with a new connection.
@@ -122,11 +141,21 @@ impl Generator for GroupMembers {
 
     fn final_reads(&self) -> Vec<Operation> {
         let poll = |partition| Operation::new(Function::Poll, partition, Value::Nil);
-        (0..self.partitions as i64).map(poll).collect_vec()
+        let partitions = 0..self.partitions as i64;
+        let committed = of_group("committed", list(partitions.clone().map(Value::Int)));
+        partitions.map(poll).chain([committed]).collect()
     }
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {
-        self.final_polls.next_part(read, result)
+        match read.function.as_str() {
+            "committed" => (!self.commits.are_in(result)).then(|| read.clone()),
+            _ => self.final_polls.next_part(read, result),
+        }
+    }
+
+    fn after_failure(&self, read: &Operation) -> Operation {
+        let gives_up = read.function != Function::Poll && self.failed_lists >= FAILED_LISTS_MAX;
+        if gives_up { self.probe() } else { read.clone() }
     }
 
     fn probe(&self) -> Operation {

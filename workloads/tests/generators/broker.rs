@@ -21,6 +21,12 @@ enum Defect {
     CommitsOnPoll,
     /// A poll leaves out a message.
     Skips,
+    /// The group moves past a message between two polls.
+    Jumps,
+    /// The group gets no message.
+    Starves,
+    /// The committed offsets are gone after the load.
+    ForgetsCommits,
 }
 
 struct Broker {
@@ -66,7 +72,9 @@ impl Broker {
     fn poll(&mut self) -> Value {
         let partition = self.random.below(self.partitions.len().max(1) as u64) as i64;
         let position = self.positions.get(&partition).copied().unwrap_or(0);
-        let mut messages = self.messages(partition, position, 4);
+        let position = position + i64::from(self.defect == Some(Defect::Jumps));
+        let most = if self.defect == Some(Defect::Starves) { 0 } else { 4 };
+        let mut messages = self.messages(partition, position, most);
         let next = position + messages.len() as i64;
         self.positions.insert(partition, next);
         if messages.len() > 2 && self.has(Defect::Skips) {
@@ -129,6 +137,9 @@ fn finding(defect: Option<Defect>, seed: u64) -> Finding {
         Broker { defect, random: Seed(seed).random(), partitions, positions, committed };
     let (mut history, mut processes) = (History::new(), [0, 1, 2, 3, 4]);
     let mut run = |thread: u32, operation: &Operation, may_crash: bool| {
+        if !may_crash && defect == Some(Defect::ForgetsCommits) {
+            broker.committed.clear();
+        }
         let process = &mut processes[thread as usize];
         history.invoke(Nanos::ZERO, ProcessId(*process), None, operation).unwrap();
         let (outcome, crashes) =
@@ -145,11 +156,11 @@ fn finding(defect: Option<Defect>, seed: u64) -> Finding {
     for first in generator.final_reads() {
         let mut read = Some(first);
         for _ in 0..50 {
-            let Some(poll) = read else { break };
-            assert_eq!(poll.function, Function::Poll);
+            let Some(poll) = read.take() else { break };
             let Outcome::Ok(result) = run(0, &poll, false) else { unreachable!() };
             read = generator.next_part(&poll, &result);
         }
+        assert!(defect.is_some() || read.is_none(), "{read:?} never ends");
     }
     let checker = workload.checker(Promise::NothingLost, Nanos::ZERO).unwrap();
     checker.check(&Record { history, ..Record::default() }, &Budget::DEFAULT).remove(0)
@@ -166,8 +177,35 @@ fn a_correct_broker_is_valid_and_each_defect_is_found() {
             (Defect::KeepsAborted, "aborted read"),
             (Defect::CommitsOnPoll, "committed offset ahead"),
             (Defect::Skips, "internal poll skip"),
+            (Defect::Jumps, "group skip"),
         ] {
             assert_eq!(finding(Some(defect), seed).anomaly, anomaly, "{defect:?}");
         }
     }
+}
+
+#[test]
+fn a_group_without_messages_or_commits_is_not_valid() {
+    for (defect, reason) in
+        [(Defect::Starves, "no poll of the consumer group"), (Defect::ForgetsCommits, "forgotten")]
+    {
+        let found = finding(Some(defect), 1);
+        assert!(found.verdict == Verdict::Unknown && found.summary.contains(reason), "{found:#?}");
+    }
+}
+
+#[test]
+fn the_final_list_waits_for_commits_but_not_for_a_client_that_refuses_it() {
+    let mut generator = (find("broker").unwrap().generator)(&GeneratorOptions::new(Seed(1), 1));
+    let offsets = |offset| list([list([0, offset].map(Value::Int))]);
+    let commit = Operation::new(Function::named("commit"), Value::Nil, offsets(4));
+    generator.completed(0, &commit, &Outcome::Ok(offsets(4)));
+    let read = generator.final_reads().pop().unwrap();
+    let waits = |listed| generator.next_part(&read, &listed).is_some();
+    assert_eq!([list([]), offsets(3), offsets(4)].map(waits), [true, true, false]);
+    for _ in 0..10 {
+        assert_eq!(generator.after_failure(&read), read);
+        generator.completed(0, &read, &Outcome::Fail(ErrorClass::Rejected));
+    }
+    assert_eq!(generator.after_failure(&read), generator.probe());
 }

@@ -23,6 +23,7 @@ pub(super) enum Class {
     InternalNonmonotonicSend,
     NonmonotonicSend,
     CommittedAhead,
+    GroupSkip,
     InternalSendSkip,
     RebalancedNonmonotonicPoll,
     RebalancedPollSkip,
@@ -30,7 +31,7 @@ pub(super) enum Class {
 }
 
 /// Names in findings, in the order of [`Class`].
-const NAMES: [&str; 19] = [
+const NAMES: [&str; 20] = [
     "lost write",
     "inconsistent offsets",
     "duplicate",
@@ -46,6 +47,7 @@ const NAMES: [&str; 19] = [
     "internal nonmonotonic send",
     "nonmonotonic send",
     "committed offset ahead",
+    "group skip",
     "internal send skip (no violation)",
     "nonmonotonic poll after subscribe (no violation)",
     "poll skip after subscribe (no violation)",
@@ -96,6 +98,8 @@ pub(super) enum Case {
     Asked { from: Option<i64>, to: i64 },
     /// `offset` is listed as committed. `commit` has the offset and the call of the highest commit.
     Ahead { offset: i64, commit: Option<(i64, u32)>, skipped: Sighting },
+    /// A member polled the offset `to`, and its group never got an earlier message.
+    Undelivered { skipped: Sighting, to: i64 },
 }
 
 /// One case of an anomaly.

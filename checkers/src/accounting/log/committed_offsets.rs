@@ -1,8 +1,10 @@
 //! Offsets that consumers commit, and that the log lists as committed.
 
-use tribunal_history::Call;
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
+use tribunal_history::{Call, Value};
 
 use super::class::{Case, Class, Tallies};
 use super::slots::Slots;
@@ -15,10 +17,11 @@ const FORM: &str = "[[partition offset] …]";
 /// Offset that a call commits or lists.
 #[derive(Clone, Copy)]
 pub(super) struct Committed {
-    call: u32,
-    partition: u32,
-    offset: i64,
-    is_listed: bool,
+    pub call: u32,
+    pub partition: u32,
+    /// `i64::MIN` if a list lacks a partition that it was asked for.
+    pub offset: i64,
+    pub is_listed: bool,
 }
 
 impl Steps<'_> {
@@ -30,10 +33,22 @@ impl Steps<'_> {
     ) -> Result<(), UnknownReason> {
         let list = if is_listed { call.result() } else { Some(call.argument) };
         let Some(list) = list.filter(|_| !is_fail(call)) else { return Ok(()) };
-        let offsets = self.offsets_in(list).ok_or_else(|| match is_listed {
+        let mut offsets = self.offsets_in(list).ok_or_else(|| match is_listed {
             true => self.key_calls.bad_result(call, FORM),
             false => self.key_calls.bad_argument(call, FORM),
         })?;
+        if is_listed {
+            // The name "3" in a JSON object is read as 3.
+            let values = self.key_calls.values();
+            let plain = |name| match values.get(name) {
+                Value::Int(number) => Value::text(number.to_string()),
+                other => other,
+            };
+            let listed: BTreeSet<Value> = offsets.iter().map(|(name, _)| plain(*name)).collect();
+            let asked = values.list(call.argument).unwrap_or_default().iter().copied();
+            let lacking = asked.filter(|name| !listed.contains(&plain(*name)));
+            offsets.extend(lacking.map(|name| (name, i64::MIN)));
+        }
         for (name, offset) in offsets {
             let partition = self.partition(name)?;
             self.committed.push(Committed { call: number, partition, offset, is_listed });
@@ -73,4 +88,29 @@ pub(super) fn judge_committed(steps: &Steps<'_>, slots: &Slots, tallies: &mut Ta
             }
         }
     }
+}
+
+/// Partitions whose last list is below every commit that can be in force, each with the call of
+/// an acknowledged one. A commit may replace a higher one, and one of unknown outcome may take
+/// effect at any time. O(n log n).
+pub(super) fn unlisted_commits(steps: &Steps<'_>) -> BTreeMap<u32, u32> {
+    let lists = steps.committed.iter().filter(|it| it.is_listed);
+    let mut last_lists = BTreeMap::new();
+    last_lists.extend(lists.map(|it| (it.partition, it)));
+    let commits = steps.committed.iter().filter(|it| !it.is_listed);
+    let commits = commits.filter_map(|it| Some((it, *last_lists.get(&it.partition)?)));
+    let precedes = |one: u32, other: u32| {
+        is_ok(steps.call(one)) && steps.call(one).completed < steps.call(other).invoked
+    };
+    let mut due = BTreeMap::new();
+    for (commit, _) in commits.clone().filter(|(commit, list)| precedes(commit.call, list.call)) {
+        due.insert(commit.partition, commit.call);
+    }
+    for (commit, list) in commits {
+        let is_replaced = due.get(&commit.partition).is_some_and(|it| precedes(commit.call, *it));
+        if commit.offset <= list.offset && !is_replaced && !precedes(list.call, commit.call) {
+            due.remove(&commit.partition);
+        }
+    }
+    due
 }

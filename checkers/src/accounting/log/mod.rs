@@ -4,6 +4,7 @@ mod class;
 mod commit_order;
 mod committed_offsets;
 mod contents;
+mod group;
 mod replay;
 mod senders;
 mod slots;
@@ -17,8 +18,9 @@ use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record, Verdict};
 
 use self::class::{Class, Tallies};
-use self::committed_offsets::judge_committed;
+use self::committed_offsets::{judge_committed, unlisted_commits};
 use self::contents::{Contents, Facts};
+use self::group::{Group, judge_group};
 use self::replay::{Evidence, replay};
 use self::senders::{Best, Senders};
 use self::slots::Slots;
@@ -50,7 +52,8 @@ use crate::{Budget, Checker};
 /// 2. the messages of a process ascend in each partition;
 /// 3. each poll returns consecutive messages, from the place at which it had to begin;
 /// 4. each operation commits while it runs, and after those whose messages it polled;
-/// 5. every message was polled by an operation that did not fail.
+/// 5. a consumer group passes no message that it did not get or commit;
+/// 6. every message was polled by an operation that did not fail.
 ///
 /// A poll may be stale or short. So the verdict is unknown if only the last rule fails, for
 /// messages that no poll had to return. Separate code replays the log before the verdict is valid.
@@ -141,10 +144,11 @@ fn judge_steps(steps: &Steps<'_>) -> Result<KeyResult, UnknownReason> {
     let slots = Slots::of(steps, &mut tallies);
     let walk = walk(steps, &slots, &mut tallies);
     judge_committed(steps, &slots, &mut tallies);
+    let group = judge_group(steps, &slots, &mut tallies);
     let facts = Facts { steps, slots: &slots, walk: &walk };
     let best = Senders::of(facts, &mut tallies).best(facts, &tallies);
     let (Best::Certain(contents) | Best::OneOfAll(contents) | Best::Undecided(contents)) = &best;
-    let (figures, mut lines) = (figures(facts, contents), details(facts, contents));
+    let (figures, mut lines) = (figures(facts, contents), details(facts, contents, &group));
     if matches!(best, Best::OneOfAll(_)) {
         let line = "values repeat; each other way to match polled messages with sends fails too";
         lines.insert(0, line.to_owned());
@@ -172,11 +176,27 @@ fn judge_steps(steps: &Steps<'_>) -> Result<KeyResult, UnknownReason> {
             plural(count, "committed message")
         );
         KeyResult::unknown(reason, figures)
+    } else if let Some(reason) = doubt_about(&group, steps) {
+        KeyResult::unknown(reason, figures)
     } else {
         replay(steps, &evidence(&slots, contents)).map_err(UnknownReason::Defect)?;
         KeyResult::valid(figures)
     };
     Ok(result.with(lines, steps.bytes()))
+}
+
+/// Reason why the history does not show that the group works.
+fn doubt_about(group: &Group, steps: &Steps<'_>) -> Option<String> {
+    if group.is_silent {
+        return Some("no poll of the consumer group returned a message".to_owned());
+    }
+    let (partition, commit) = group.exists.then(|| unlisted_commits(steps))?.pop_first()?;
+    Some(format!(
+        "the last `committed` of partition {} lacks the commit that was acknowledged at event {}, \
+         which may be late or forgotten",
+        steps.key_calls.show(steps.partitions.id(partition as usize)),
+        steps.call(commit).completed
+    ))
 }
 
 fn evidence(slots: &Slots, contents: &Contents) -> Evidence {
@@ -201,7 +221,11 @@ fn figures(Facts { steps, slots, .. }: Facts<'_>, contents: &Contents) -> Figure
     counts.chain(committed).chain(contents.tallies.figures()).collect_vec()
 }
 
-fn details(Facts { steps, walk, .. }: Facts<'_>, contents: &Contents) -> Vec<String> {
+fn details(
+    Facts { steps, walk, .. }: Facts<'_>,
+    contents: &Contents,
+    group: &Group,
+) -> Vec<String> {
     let partition = |number: u32| steps.key_calls.show(steps.partitions.id(number as usize));
     let unseen = contents.unseen.iter().map(|send| {
         let send = &steps.sends[*send as usize];
@@ -217,10 +241,12 @@ fn details(Facts { steps, walk, .. }: Facts<'_>, contents: &Contents) -> Vec<Str
         )
     });
     let has_transactions = steps.sends.windows(2).any(|two| two[0].call == two[1].call);
+    let unreached = format!("{} that the group did not reach", plural(group.unreached, "message"));
     let not_judged = [
         (true, "how fresh and how long polls are, and the order of sends of different processes"),
         (has_transactions, "whether transactions interleave their messages (G0)"),
-        (walk.has_group, "where a consumer group lets its members go on"),
+        (walk.has_group, "how often a consumer group delivers a message"),
+        (group.unreached > 0, unreached.as_str()),
     ];
     let not_judged =
         not_judged.into_iter().filter(|(applies, _)| *applies && !contents.is_invalid());

@@ -94,9 +94,11 @@ pub(super) struct Steps<'a> {
     pub rebalanced: SortedSet<(u32, u32)>,
     /// For each call, the event of its completion, even of an `info`; [`NONE`] without one.
     pub ended: Vec<u32>,
-    /// First invocation of a poll that may have moved a position past messages which the history
-    /// does not show, because its answer is unknown.
-    pub first_blind_poll: u32,
+    /// Invocations of the polls that may have moved a position past messages which the history
+    /// does not show, because their answers are unknown. Ascending.
+    pub blind_polls: Vec<u32>,
+    /// Calls that poll all partitions from positions, whatever their outcome. Ascending.
+    pub consuming: Vec<u32>,
     /// Whether the log has one partition without a name, so that no operation has a key.
     is_unnamed: bool,
 }
@@ -122,7 +124,8 @@ impl<'a> Steps<'a> {
             moves: Vec::new(),
             rebalanced: SortedSet::new(),
             ended: ends(key_calls),
-            first_blind_poll: NONE,
+            blind_polls: Vec::new(),
+            consuming: Vec::new(),
             is_unnamed: key_calls.calls.iter().any(is_unnamed),
         };
         for (number, call) in key_calls.calls.iter().enumerate() {
@@ -261,6 +264,7 @@ impl<'a> Steps<'a> {
             }
         };
         let asked = self.offsets_in(call.argument).unwrap_or_default();
+        self.consuming.extend((is_of_all && asked.is_empty()).then_some(number));
         let Some(result) = call.result() else {
             if origin == Origin::Position && asked.is_empty() {
                 self.note_unanswered_poll(call);
@@ -278,7 +282,7 @@ impl<'a> Steps<'a> {
 
     fn note_unanswered_poll(&mut self, call: &Call) {
         if call.completion == Completion::Info {
-            self.first_blind_poll = self.first_blind_poll.min(call.invoked);
+            self.blind_polls.push(call.invoked);
         }
     }
 
@@ -288,7 +292,8 @@ impl<'a> Steps<'a> {
         let (key_calls, call) = (self.key_calls, self.call(number));
         let completion = key_calls.history.events().get(self.ended[number as usize] as usize);
         let answered = completion.and_then(|event| key_calls.values().list(event.value));
-        let lengths = (self.sends.len(), self.polled.len(), self.moves.len());
+        let lengths =
+            (self.sends.len(), self.polled.len(), self.moves.len(), self.blind_polls.len());
         if let Some(answered) = answered.filter(|answered| answered.len() == asked.len())
             && self.read_micros(number, asked, answered)?
         {
@@ -297,6 +302,7 @@ impl<'a> Steps<'a> {
         self.sends.truncate(lengths.0);
         self.polled.truncate(lengths.1);
         self.moves.truncate(lengths.2);
+        self.blind_polls.truncate(lengths.3);
         if is_ok(call) {
             return Err(key_calls.bad_result(call, ANSWER_FORM).into());
         }
@@ -321,6 +327,7 @@ impl<'a> Steps<'a> {
                 return Ok(false);
             }
             if asked.first().and_then(|name| values.text(*name)) == Some("poll") {
+                self.consuming.push(number);
                 match *answer {
                     [_, batches] if !batches.is_nil() => {
                         if !self.read_batches(number, batches, &[])? {
@@ -414,6 +421,9 @@ impl<'a> Steps<'a> {
                     meant[partition] = twin;
                 }
             }
+        }
+        for offset in &mut self.committed {
+            offset.partition = meant[offset.partition as usize];
         }
         for (call, step) in &mut self.moves {
             if let Move::Poll(batch) = step

@@ -55,6 +55,7 @@ fn calls_of(steps: &Steps<'_>, case: &Case) -> Vec<u32> {
         }
         Case::Step { before, .. } => vec![*before],
         Case::Asked { .. } => Vec::new(),
+        Case::Undelivered { skipped, .. } => vec![skipped.call],
         Case::Ahead { commit, skipped, .. } => {
             commit.iter().map(|(_, call)| *call).chain([skipped.call]).collect_sized()
         }
@@ -112,6 +113,7 @@ impl Speaker<'_> {
             Case::Chain(chain) => self.chain(chain),
             Case::Step { before, from, to } => self.step(*before, *from, *to),
             Case::Ahead { offset, commit, skipped } => self.ahead(*offset, *commit, skipped),
+            Case::Undelivered { skipped, to } => self.undelivered(skipped, *to),
             Case::Asked { from, to } => {
                 let from = from.map_or("the start".to_owned(), |from| format!("offset {from}"));
                 let (end, rule) = match self.example.class {
@@ -156,6 +158,19 @@ impl Speaker<'_> {
                 format!("{highest} commit began before {z} ended"),
                 format!("{a} shows a message at offset {}", skipped.offset),
                 format!("{z} lists offset {offset}, from which a consumer skips that message"),
+            ],
+        )
+    }
+
+    fn undelivered(&self, skipped: &Sighting, to: i64) -> Described {
+        let (a, z) = (self.name(skipped.call), self.name(self.example.culprit));
+        let (value, offset) = (self.steps.key_calls.show(skipped.value), skipped.offset);
+        (
+            format!("the group went on to offset {to}, and never got {value} at offset {offset}"),
+            vec![
+                format!("{a} shows {value} at offset {offset}"),
+                format!("{z} polled offset {to} for the group, before any commit covered {value}"),
+                format!("no member polled {value}, and no unanswered poll can have taken it"),
             ],
         )
     }

@@ -162,7 +162,9 @@ impl Walker<'_, '_> {
         // were polled, unless a poll that the history does not show took them.
         let from = match start.filter(|_| !may_move) {
             Some(start) => start.offset(),
-            None if steps.first_blind_poll > steps.ended[call as usize] => i64::MIN,
+            None if steps.blind_polls.first().is_none_or(|it| *it > steps.ended[call as usize]) => {
+                i64::MIN
+            }
             None => steps.polled[batch.messages.start].offset,
         };
         if from <= highest {

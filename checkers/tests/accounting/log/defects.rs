@@ -11,7 +11,7 @@ type Defect = (&'static str, fn(&mut Vec<Op>, [(i64, i64); 3]));
 
 const CLIENT: u32 = LAST_READER + 1;
 
-pub(crate) const DEFECTS: [Defect; 22] = [
+pub(crate) const DEFECTS: [Defect; 23] = [
     ("lost write", |ops, [a, _, c]| poll(ops, Some(a.0), &[a, c])),
     ("lost write", |ops, [a, b, c]| poll(ops, Some(a.0 - 1), &[b, c])),
     ("lost write", |ops, [_, b, c]| consume(ops, &[&[b, c]])),
@@ -65,6 +65,11 @@ pub(crate) const DEFECTS: [Defect; 22] = [
         poll(ops, Some(a.0), &[a, b, c]);
         consume(ops, &[&[a], &[c]]);
     }),
+    ("group skip", |ops, [a, b, c]| {
+        poll(ops, Some(a.0), &[a, b, c]);
+        push(ops, CLIENT, vec![Step::Subscribe]);
+        consume(ops, &[&[a], &[c]]);
+    }),
     ("internal nonmonotonic send", |ops, [a, b, c]| {
         push(ops, CLIENT + 1, vec![send((0, 1), false), send((0, 2), false)]);
         end_with(ops, EventKind::Info);
@@ -81,7 +86,9 @@ pub(crate) const DEFECTS: [Defect; 22] = [
 pub(crate) fn plant(ops: &mut Vec<Op>, (anomaly, plant): Defect) -> bool {
     // A poll of unknown outcome may have taken the messages that a consumer misses.
     let is_blind = |step: &Step| matches!(step, Step::Poll { asked: None, answer: None });
-    if anomaly == "lost write" && ops.iter().flat_map(|op| &op.steps).any(is_blind) {
+    if matches!(anomaly, "lost write" | "group skip")
+        && ops.iter().flat_map(|op| &op.steps).any(is_blind)
+    {
         return false;
     }
     let last = [(1_000, 11), (1_001, 12), (1_003, 13)];

@@ -2,6 +2,7 @@
 
 mod committed_offsets;
 mod defects;
+mod groups;
 mod operation;
 mod oracle;
 mod world;
@@ -111,12 +112,41 @@ fn small_run(random: &mut Random, is_linearizable: bool) -> Vec<Op> {
     ops
 }
 
+/// Sends to one partition, and polls that return any one message, or lose their answer.
+fn jumping_run(random: &mut Random) -> Vec<Op> {
+    let (mut ops, mut log) = (Vec::new(), Vec::new());
+    for process in 0..9 {
+        let (offset, kind) = (log.len() as i64, random.below(6));
+        let Some(message) = random.pick(&log).copied().filter(|_| kind < 3) else {
+            log.push((offset, 100 + offset));
+            let send = Step::Send { partition: 0, value: 100 + offset, offset: Some(offset) };
+            push(&mut ops, process, vec![send]);
+            continue;
+        };
+        if random.chance(3, 4) {
+            push(&mut ops, process, vec![Step::Subscribe]);
+        }
+        let answer = (kind > 0).then(|| vec![(0, vec![message])]);
+        push(&mut ops, process, vec![Step::Poll { asked: None, answer }]);
+        if kind == 0 && ops.iter().filter(|op| op.outcome == EventKind::Info).count() < 2 {
+            ops.last_mut().unwrap().outcome = EventKind::Info;
+        } else if kind == 0 {
+            ops.last_mut().unwrap().outcome = EventKind::Fail;
+        }
+    }
+    let asked = Some(Asked { partition: 0, from: Some(0), most: None });
+    push(&mut ops, 9, vec![Step::Poll { asked, answer: Some(vec![(0, log)]) }]);
+    ops
+}
+
 /// Returns the number of findings of each anomaly or other verdict.
 fn compare_with_oracle(count: u64) -> BTreeMap<String, u64> {
     let mut met: BTreeMap<String, u64> = BTreeMap::new();
-    for number in 0..count {
+    let all = count + count / 8;
+    for number in 0..all {
         let mut random = Seed(2).child_at("log", number).random();
-        let ops = small_run(&mut random, false);
+        let ops =
+            if number < count { small_run(&mut random, false) } else { jumping_run(&mut random) };
         let (subscribed, resume) = (random.chance(1, 5), random.chance(1, 5));
         let [op, partition] = [ops.len(), PARTITIONS].map(|it| random.below(it as u64) as usize);
         let is_moved = random.chance(1, 3) && !matches!(ops[op].steps[0], Step::Assign(_));
@@ -130,7 +160,7 @@ fn compare_with_oracle(count: u64) -> BTreeMap<String, u64> {
         *met.entry(if is_invalid { finding.anomaly } else { finding.verdict.to_string() })
             .or_default() += 1;
     }
-    report_counts("log", count, met["valid"], count - met["valid"] - met["unknown"]);
+    report_counts("log", all, met["valid"], all - met["valid"] - met["unknown"]);
     for number in 0..count / 4 {
         *met.entry(committed_offsets::compare_with_oracle(number)).or_default() += 1;
     }
@@ -179,9 +209,12 @@ fn a_correct_log_is_valid() {
             let Step::Poll { answer: Some(answer), .. } = step else { return false };
             answer.iter().any(|batch| !batch.1.is_empty())
         });
-        for log in [Log::new(), Log::subscribed()] {
+        for (log, subscribed) in [(Log::new(), false), (Log::subscribed(), true)] {
+            let is_silent =
+                oracle::has_silent_group(&ops, Rules { subscribed, ..Rules::default() });
             let finding = judge(&log, history_of(&ops));
-            let expected = if has_message { Verdict::Valid } else { Verdict::Unknown };
+            let expected =
+                if has_message && !is_silent { Verdict::Valid } else { Verdict::Unknown };
             assert_eq!(finding.verdict, expected, "{number}: {finding:#?}");
         }
     }

@@ -3,7 +3,7 @@
 
 use tribunal_history::{EventKind, Verdict};
 
-use super::operation::{Op, Step};
+use super::operation::{Op, PARTITIONS, Step};
 
 /// Settings of the model, and marks of the history.
 #[derive(Clone, Copy, Debug, Default)]
@@ -31,6 +31,9 @@ struct Read<'a> {
     messages: &'a [(i64, i64)],
     /// Offset from which it must return the messages; `None` if it is free to choose.
     from: Option<i64>,
+    /// Whether it goes on from a position, and whether that is the group's.
+    consumes: bool,
+    is_of_group: bool,
 }
 
 struct Oracle<'a> {
@@ -70,7 +73,23 @@ pub(crate) fn verdict(ops: &[Op], rules: Rules) -> Verdict {
         let sends: Vec<_> = steps.filter(|(_, step)| matches!(step, Step::Send { .. })).collect();
         oracle.place(&sends, &mut Vec::new())
     });
-    best.min().unwrap().max(if polled.is_some() { Verdict::Valid } else { Verdict::Unknown })
+    if (0..PARTITIONS).any(|partition| !oracle.delivers(partition, &mut Vec::new())) {
+        return Verdict::Invalid;
+    }
+    let is_tested = polled.is_some() && !has_silent_group(ops, rules);
+    best.min().unwrap().max(if is_tested { Verdict::Valid } else { Verdict::Unknown })
+}
+
+/// Whether members of the group polled, and got no message.
+pub(crate) fn has_silent_group(ops: &[Op], rules: Rules) -> bool {
+    let mut answered = ops.to_vec();
+    for step in answered.iter_mut().flat_map(|op| &mut op.steps) {
+        if let Step::Poll { answer, .. } = step {
+            answer.get_or_insert_default().push((0, Vec::new()));
+        }
+    }
+    let polls = reads(&answered, rules).into_iter().filter(|read| read.is_of_group);
+    polls.map(|read| read.messages.len()).max() == Some(0)
 }
 
 /// All reads. The position of a process is found by looking back through its steps.
@@ -110,7 +129,9 @@ fn reads(ops: &[Op], rules: Rules) -> Vec<Read<'_>> {
                 Some(None) if !rules.resume => Some(0),
                 _ => position.flatten(),
             };
-            reads.push(Read { op, partition: *partition, messages, from });
+            let consumes = asked.is_none_or(|asked| rules.resume && asked.from.is_none());
+            let is_of_group = asked.is_none() && is_in_group(at);
+            reads.push(Read { op, partition: *partition, messages, from, consumes, is_of_group });
         }
     }
     reads
@@ -134,6 +155,41 @@ fn position_after(step: &Step, partition: usize, rules: Rules) -> Option<Option<
 }
 
 impl Oracle<'_> {
+    /// Whether the group got every polled message that it passed, if the first blind polls took
+    /// effect at `times`, and the others at any.
+    fn delivers(&self, partition: usize, times: &mut Vec<u32>) -> bool {
+        if let Some(invoked) = self.blind.get(times.len()) {
+            return self.ops.iter().filter(|op| op.ended > *invoked).any(|op| {
+                times.push(op.ended);
+                let delivers = self.delivers(partition, times);
+                times.pop();
+                delivers
+            });
+        }
+        let reads = || self.reads.iter().filter(|read| read.partition == partition);
+        let shown = || reads().flat_map(|read| read.messages.iter().map(move |it| (read, *it)));
+        let is_taken = |message: (i64, i64), end: u32| {
+            let sends = |step: &Step| matches!(*step, Step::Send { partition: to, value, .. } if (to, value) == (partition, message.1));
+            let sender = self
+                .ops
+                .iter()
+                .find(|op| op.outcome != EventKind::Fail && op.steps.iter().any(sends));
+            let passes = shown().filter(|(read, it)| read.is_of_group && it.0 > message.0);
+            let sent = passes
+                .map(|(read, _)| self.ops[read.op].ended)
+                .chain(sender.map(|op| op.invoked))
+                .min();
+            times.iter().any(|time| sent <= Some(*time) && *time <= end)
+                || shown().any(|(read, it)| {
+                    it == message
+                        && (read.is_of_group || read.consumes && self.ops[read.op].invoked < end)
+                })
+        };
+        shown().filter(|(read, _)| read.is_of_group).all(|(read, last)| {
+            shown().all(|(_, it)| it.0 >= last.0 || is_taken(it, self.ops[read.op].ended))
+        })
+    }
+
     /// Best verdict of all logs that have the messages of `log` and those of `sends`.
     fn place(&self, sends: &[(usize, &Step)], log: &mut Vec<Message>) -> Verdict {
         let Some((op, Step::Send { partition, value, offset })) = sends.first().copied() else {
