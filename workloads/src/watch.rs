@@ -34,11 +34,19 @@ fn of_store(function: Function, argument: Value) -> Operation {
     Operation::new(function, Value::Nil, argument)
 }
 
-/// Revision of the last event in the result of a poll.
-fn last_revision(result: &Value) -> Option<i64> {
+/// Oldest revision that can be watched, if the result of a poll says that its own is compacted.
+fn oldest_revision(result: &Value) -> Option<i64> {
+    match result.as_pair()? {
+        (word, Value::Int(oldest)) if word.as_text() == Some("compacted") => Some(*oldest),
+        _ => None,
+    }
+}
+
+/// Revision from which a client polls after this result; `None` if it stays where it is.
+fn next_revision(result: &Value) -> Option<i64> {
     let Value::List(events) = result else { return None };
-    let Value::List(event) = events.last()? else { return None };
-    if let Some(Value::Int(revision)) = event.first() { Some(*revision) } else { None }
+    let Value::List(event) = events.last()? else { return oldest_revision(result) };
+    if let Some(Value::Int(last)) = event.first() { Some(last.saturating_add(1)) } else { None }
 }
 
 impl Generator for Watchers {
@@ -74,7 +82,7 @@ impl Generator for Watchers {
         let Outcome::Ok(result) = outcome else { return };
         match (operation.function, result.as_pair(), self.threads.get_mut(thread as usize)) {
             (Function::Poll, _, Some((_, from))) => {
-                *from = last_revision(result).map_or(*from, |last| last.saturating_add(1));
+                *from = next_revision(result).unwrap_or(*from);
             }
             (Function::Put, Some((_, Value::Int(revision))), _)
             | (Function::Delete, Some((Value::Int(1), Value::Int(revision))), _) => {
@@ -90,7 +98,11 @@ impl Generator for Watchers {
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {
         let (Function::Poll, &Value::Int(from)) = (read.function, &read.value) else { return None };
-        let next = last_revision(result).map_or(from, |last| last.saturating_add(1).max(from));
+        // A compaction may remove a delete at its own revision, and no later event would come.
+        if oldest_revision(result) == Some(self.newest) {
+            return None;
+        }
+        let next = next_revision(result).map_or(from, |next| next.max(from));
         (next <= self.newest).then(|| of_store(Function::Poll, Value::Int(next)))
     }
 

@@ -100,7 +100,7 @@ impl Account for CausalReverse {
             newest_writes.push((read, newest));
         }
         if newest_writes.is_empty() {
-            return Ok(KeyResult::unknown("no read returned an element", figures));
+            return Ok(KeyResult::untested("no read returned an element", figures));
         }
         replay::causal_reverse::replay(calls, key_calls.values(), &newest_writes)?;
         Ok(KeyResult::valid(figures).with(Vec::new(), index.bytes()))

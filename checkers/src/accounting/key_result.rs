@@ -33,6 +33,8 @@ pub(crate) struct KeyResult {
     pub misfit: Option<UnsupportedOperation>,
     /// Whether the verdict is *unknown* because the replay of the evidence failed.
     pub is_defect: bool,
+    /// Whether the verdict is *unknown* only unless another key is judged.
+    pub is_untested: bool,
     /// Parts of the history that the model does not judge: their numbers, with singular nouns.
     pub unjudged: Vec<(u64, &'static str)>,
     pub figures: Figures,
@@ -51,6 +53,7 @@ impl KeyResult {
             reason: String::new(),
             misfit: None,
             is_defect: false,
+            is_untested: false,
             unjudged: Vec::new(),
             figures,
             lines: Vec::new(),
@@ -62,6 +65,11 @@ impl KeyResult {
     pub(crate) fn unknown(reason: impl Into<String>, figures: Figures) -> KeyResult {
         let valid = KeyResult::valid(figures);
         KeyResult { verdict: Verdict::Unknown, reason: reason.into(), ..valid }
+    }
+
+    /// Result of a key that is legal, but could not have shown a violation.
+    pub(crate) fn untested(reason: &str, figures: Figures) -> KeyResult {
+        KeyResult { is_untested: true, ..KeyResult::unknown(reason, figures) }
     }
 
     /// Result of a key with a violation.

@@ -126,7 +126,7 @@ fn check_keys(
         calls = with_initial_calls(&calls, &mut groups, start);
     }
     let mut totals = KeyTotals::new(rules, history.values(), operations);
-    let mut from = 0;
+    let (mut from, mut untested) = (0, Vec::new());
     for (key, to) in groups {
         let calls = &calls[std::mem::replace(&mut from, to)..to];
         if rules.failed.leaves_nothing(&calls[start.steps.len()..]) {
@@ -140,6 +140,17 @@ fn check_keys(
             let is_defect = matches!(why, UnknownReason::Defect(_));
             KeyResult { misfit: why.misfit(), is_defect, ..unknown }
         });
+        match result.is_untested {
+            true => untested.push((key, result.reason, result.figures)),
+            false => totals.enter(key, result),
+        }
+    }
+    let is_any_tested = totals.keys > 0;
+    for (key, reason, figures) in untested {
+        let result = match is_any_tested {
+            true => KeyResult::valid(figures).without(1, "untested key"),
+            false => KeyResult::unknown(reason, figures),
+        };
         totals.enter(key, result);
     }
     if totals.keys == 0 {

@@ -33,7 +33,8 @@ const ITEM_BYTES: u64 = 160;
 /// | `read` | nil or `[low high]` | `[revision [[key value revision] …]]` |
 /// | `poll` | `from` or `[from low high]` | events: `[[revision key value] …]` |
 ///
-/// A poll returns the first events from its revision on.
+/// A poll returns the first events from its revision on, or `["compacted" revision]` if the store
+/// keeps events only from that later revision on.
 ///
 /// O(n log n) for n calls, events and rows, and for each range the keys in it.
 #[derive(Clone, Copy, Debug, Default)]
@@ -120,9 +121,7 @@ impl Account for Watch {
                  revisions; end the history with a poll of all events",
                 figures,
             ),
-            Ok(_) if events + ranges == 0 => {
-                KeyResult::unknown("no watch returned an event, and no range was read", figures)
-            }
+            Ok(_) if events == 0 => KeyResult::unknown("no watch returned an event", figures),
             Ok(changes) => {
                 replay::watch::replay(key_calls.calls, key_calls.values(), &changes)?;
                 KeyResult::valid(figures)

@@ -11,6 +11,7 @@ use tribunal_history::{
 };
 
 use crate::oracle_report::report_counts;
+use crate::script::judge_script;
 
 #[derive(Clone, Debug)]
 struct Op {
@@ -96,6 +97,11 @@ fn apply(log: &mut Log, Operation { function, key, value }: &Operation) -> Value
     }
 }
 
+/// Last revision whose event is gone, if this is the result of such a poll.
+fn compacted(result: &Value) -> Option<i64> {
+    if let [Value::Text(_), Value::Int(oldest)] = items(result) { Some(oldest - 1) } else { None }
+}
+
 /// Whether the operations that are `left` can follow those that made `log`, one at a time.
 fn is_linearizable(log: &Log, left: &[&Op], revisions_max: usize) -> bool {
     if left.iter().all(|op| !matches!(op.outcome, Outcome::Ok(_))) {
@@ -105,6 +111,9 @@ fn is_linearizable(log: &Log, left: &[&Op], revisions_max: usize) -> bool {
         let mut log = log.clone();
         let answer = apply(&mut log, &op.operation);
         let fits = match &op.outcome {
+            Outcome::Ok(result) if compacted(result).is_some() => {
+                compacted(result) <= Some(log.len() as i64)
+            }
             Outcome::Ok(events) if op.operation.function == Function::Poll => {
                 items(&answer).starts_with(items(events))
             }
@@ -126,12 +135,18 @@ fn watched_store(random: &mut Random) -> Vec<Op> {
     let op = |number: u64| {
         let key = random.below(2) as i64;
         let bounds = [Value::Int(0), Value::Int(key + 1)];
-        let operation = match random.below(8) {
+        // Only a history with an event can be valid, so each begins with a put and a poll.
+        let kind = match number {
+            0 => 0,
+            1 => 7,
+            _ => random.below(8),
+        };
+        let operation = match kind {
             0..3 => Operation::new(Function::Put, key, Value::Int(number as i64)),
             3 | 4 => Operation::new(Function::Delete, key, Value::Nil),
             5 => Operation::new(Function::Read, Value::Nil, list(bounds)),
             _ => {
-                let from = Value::Int(random.between(1, 3) as i64);
+                let from = Value::Int(random.between(1, number.min(3)) as i64);
                 Operation::new(Function::Poll, Value::Nil, list([from].into_iter().chain(bounds)))
             }
         };
@@ -146,6 +161,10 @@ fn watched_store(random: &mut Random) -> Vec<Op> {
             let dropped = random.below(3) as usize;
             let events = items(&result).iter().enumerate().filter(|(at, _)| *at != dropped);
             result = list(events.map(|(_, event)| event.clone()));
+        } else if let [Value::Int(from), _, _] = items(&operation.value)
+            && random.chance(1, 6)
+        {
+            result = Value::pair(Value::text("compacted"), Value::Int(from + 1));
         }
         let outcome = match random.below(24) {
             0 => Outcome::Fail(ErrorClass::NoLeader),
@@ -154,7 +173,7 @@ fn watched_store(random: &mut Random) -> Vec<Op> {
         };
         Op { operation, outcome, span: span(number, random) }
     };
-    (0..7).map(op).collect()
+    (0..8).map(op).collect()
 }
 
 /// Operations on a table whose reads lack some of the rows.
@@ -224,6 +243,9 @@ fn compare(
 fn compare_both(count: u64) {
     compare(&Watch, count, watched_store, |ops| {
         let revision = |op: &Op| match (&op.outcome, op.operation.function) {
+            (Outcome::Ok(result), _) if compacted(result).is_some() => {
+                compacted(result).map(Value::Int)
+            }
             (Outcome::Ok(result), Function::Poll) => {
                 items(result).last().map(|it| items(it)[0].clone())
             }
@@ -248,4 +270,23 @@ fn watches_and_inserts_agree_with_their_oracles() {
 #[ignore = "takes minutes; see .ci/oracles"]
 fn many_watches_and_inserts_agree_with_their_oracles() {
     compare_both(300_000);
+}
+
+#[test]
+fn only_an_event_tests_a_watch() {
+    let verdict = |result: &str| {
+        let put = "0 invoke put@1 a\n0 ok put@1 [a 4]\n0 invoke read\n0 ok read [4 [[1 a 4]]]";
+        judge_script(&Watch, &format!("{put}\n0 invoke poll 2\n0 ok poll {result}")).verdict
+    };
+    let expected = [Verdict::Unknown, Verdict::Unknown, Verdict::Valid];
+    assert_eq!(["[]", "[compacted 4]", "[[4 1 a]]"].map(verdict), expected);
+}
+
+#[test]
+fn an_unread_key_is_unknown_only_if_no_other_one_is_read() {
+    let writes = "0 invoke write@1 a\n0 ok write@1 a\n0 invoke write@2 a\n0 ok write@2 a\n";
+    assert_eq!(judge_script(&CausalReverse, writes).verdict, Verdict::Unknown);
+    let found = judge_script(&CausalReverse, &format!("{writes}0 invoke read@1\n0 ok read@1 [a]"));
+    assert_eq!(found.verdict, Verdict::Valid);
+    assert!(found.details.contains(&"not judged: 1 untested key".to_owned()), "{found:#?}");
 }

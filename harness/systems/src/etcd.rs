@@ -59,7 +59,7 @@ impl Caller for EtcdCaller {
             if self.has_watches && operation.function == Function::Poll {
                 return match watch::poll(self.watch.take(), self.endpoint, &operation.value).await {
                     Ok((watch, events)) => {
-                        self.watch = Some(watch);
+                        self.watch = watch;
                         Outcome::Ok(events)
                     }
                     Err(error) => {

@@ -433,4 +433,10 @@ fn a_watcher_resumes_and_the_last_poll_reaches_every_change() {
     assert_eq!(generator.next_part(&poll(1), &events(89)), Some(poll(90)));
     assert_eq!(generator.next_part(&poll(90), &Value::List([].into())), Some(poll(90)));
     assert_eq!(generator.next_part(&poll(90), &events(90)), None);
+    let compacted = |oldest| Value::pair(Value::text("compacted"), Value::Int(oldest));
+    assert_eq!(generator.next_part(&poll(1), &compacted(80)), Some(poll(80)));
+    assert_eq!(generator.next_part(&poll(1), &compacted(90)), None);
+    generator.completed(0, &poll(71), &Outcome::Ok(compacted(80)));
+    let mut later = std::iter::from_fn(|| generator.next(0, NodeId(1)));
+    assert_eq!(later.find(|it| it.function == Function::Poll), Some(poll(80)));
 }

@@ -44,6 +44,7 @@ pub(crate) fn replay(
     for (number, call) in calls.iter().enumerate() {
         let Some(result) = call.result().map(|result| values.get(result)) else { continue };
         shown[number] = match (call.function, items(&result)) {
+            (Function::Poll, [Value::Text(_), Value::Int(oldest)]) => oldest.checked_sub(1),
             (Function::Poll, events) => replay_poll(&values.get(call.argument), events, &log)?,
             (Function::Read, [Value::Int(revision), _])
             | (Function::Delete, [Value::Int(0), Value::Int(revision)]) => {

@@ -46,7 +46,7 @@ impl<'a> Changes<'a> {
                 Operation::Range { rows, .. } => {
                     rows.iter().try_for_each(|row| changes.add(*row, None, call))?;
                 }
-                Operation::Write { .. } | Operation::Unanswered => {}
+                Operation::Write { .. } | Operation::Compacted { .. } | Operation::Unanswered => {}
             }
         }
         for (call, operation) in numbered() {
@@ -55,7 +55,7 @@ impl<'a> Changes<'a> {
                     changes.check_complete(call, (keys, from), events)?;
                 }
                 Operation::Range { revision, .. } => check_fresh(operations, call, revision)?,
-                Operation::Write { .. } | Operation::Unanswered => {}
+                Operation::Write { .. } | Operation::Compacted { .. } | Operation::Unanswered => {}
             }
         }
         Ok(changes)

@@ -38,6 +38,10 @@ pub(super) enum Operation {
         from: i64,
         events: Vec<Change>,
     },
+    /// Poll whose events are gone up to this revision.
+    Compacted {
+        last: i64,
+    },
     Unanswered,
 }
 
@@ -146,6 +150,15 @@ impl<'a> Operations<'a> {
                 let wanted = "a revision or [revision low high], and no key";
                 let (from, keys) = start.ok_or_else(|| key_calls.bad_argument(call, wanted))?;
                 let Some(result) = call.result() else { return Ok(Operation::Unanswered) };
+                if let Some((word, oldest)) = values.pair(result)
+                    && values.text(word) == Some("compacted")
+                {
+                    let wanted = "[\"compacted\" revision] with a later revision than it asks for";
+                    return match number(oldest, wanted)? {
+                        oldest if oldest > from => Ok(Operation::Compacted { last: oldest - 1 }),
+                        _ => Err(key_calls.bad_result(call, wanted)),
+                    };
+                }
                 let events = self.changes(result, [0, 1, 2]);
                 let wanted = "a list of events [revision key value]";
                 Operation::Poll {
@@ -228,6 +241,7 @@ impl Operation {
             Operation::Write { revision, .. } => *revision,
             Operation::Range { revision, .. } => Some(*revision),
             Operation::Poll { events, .. } => events.iter().map(|event| event.revision).max(),
+            Operation::Compacted { last } => Some(*last),
             Operation::Unanswered => None,
         }
     }

@@ -38,6 +38,23 @@ fn a_client_that_drops_an_event_at_a_reconnect_is_found() {
 }
 
 #[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn watches_go_on_after_a_compaction() {
+    if !has_program("etcd") {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let system = SYSTEM.replace("\"--name", "\"--auto-compaction-retention=1s\", \"--name");
+    let file = tribunal.file("system.toml", &system);
+    let ended = run(&tribunal, &format!("--system {}", file.parent().unwrap().display()));
+    // Old versions of etcd drop a delete at the compacted revision.
+    let drops_delete = ["missed event", "the delete of"].iter().all(|it| ended.stdout.contains(it));
+    ended.exits(drops_delete.into());
+    let history = std::fs::read_to_string(tribunal.store().join("latest/history.jsonl")).unwrap();
+    assert!(history.contains("[\"compacted\","));
+}
+
+#[test]
 fn a_system_serves_ranges_only_if_its_folder_names_them() {
     for workload in ["watch", "predicate"] {
         let args = ["run", "--system", "raft", "--workload", workload, "--dry-run"];

@@ -116,15 +116,16 @@ pub(super) fn outcome(operation: &Operation, answer: &[u8]) -> Outcome {
 }
 
 /// Returns the events that arrive soon, as etcd sent them, and the watch for the next poll. If
-/// `watch` is not at the revision that `argument` asks for, a new one begins there.
+/// `watch` is not at the revision that `argument` asks for, a new one begins there. If etcd has
+/// compacted that revision, the result names the oldest one that can be watched.
 ///
 /// # Errors
-/// If the stream breaks or etcd cancels it, as after a compaction.
+/// If the stream breaks or etcd cancels it for another reason.
 pub(super) async fn poll(
     watch: Option<Watch>,
     endpoint: SocketAddr,
     argument: &Value,
-) -> std::io::Result<(Watch, Value)> {
+) -> std::io::Result<(Option<Watch>, Value)> {
     let start = match parts(argument) {
         [Value::Int(from @ 1..), bounds @ ..] => keys(bounds).map(|keys| (*from, keys)),
         _ => None,
@@ -146,6 +147,14 @@ pub(super) async fn poll(
         && let Ok(line) = timeout(wait, watch.lines.next()).await
     {
         let message: Json = serde_json::from_slice(&line?).map_err(Error::other)?;
+        if let Some(oldest) = number(&message["result"]["compact_revision"]).filter(|it| *it > from)
+        {
+            let compacted = Value::pair(Value::text("compacted"), Value::Int(oldest));
+            return Ok((
+                None,
+                if events.is_empty() { compacted } else { Value::List(events.into()) },
+            ));
+        }
         if !message["result"].is_object() || message["result"]["canceled"] == true {
             return Err(Error::other(format!("the watch has ended: {message}")));
         }
@@ -158,5 +167,5 @@ pub(super) async fn poll(
             wait = FURTHER_WAIT;
         }
     }
-    Ok((watch, Value::List(events.into())))
+    Ok((Some(watch), Value::List(events.into())))
 }
