@@ -6,6 +6,7 @@
 mod answers;
 mod shrink;
 mod state_sets;
+mod successes;
 
 use std::sync::Arc;
 
@@ -22,6 +23,7 @@ use crate::{Budget, Checker, Linearizable};
 use answers::{Answers, Trouble};
 pub(crate) use state_sets::StateSets;
 use state_sets::label;
+use successes::lack_of_successes;
 
 /// Behaviour of one key of an object, with values as states. Equal questions must get equal
 /// answers.
@@ -78,12 +80,22 @@ impl Next {
 /// The checker `linearizable` with an [`OwnModel`]. If the model fails or contradicts itself, the
 /// finding is *unknown* with the anomaly [`Finding::BROKEN`].
 #[derive(Clone)]
-pub struct OwnLinearizable(Arc<dyn OwnModel>);
+pub struct OwnLinearizable {
+    model: Arc<dyn OwnModel>,
+    needs_successes: bool,
+}
 
 impl OwnLinearizable {
     /// Judges each key by this model.
     pub fn new(model: Arc<dyn OwnModel>) -> OwnLinearizable {
-        OwnLinearizable(model)
+        OwnLinearizable { model, needs_successes: false }
+    }
+
+    /// The same checker, for which a legal history is *unknown* if no change or no read succeeded.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn needing_successes(self) -> OwnLinearizable {
+        OwnLinearizable { needs_successes: true, ..self }
     }
 }
 
@@ -97,10 +109,18 @@ impl Checker for OwnLinearizable {
     }
 
     fn check(&self, record: &Record, budget: &Budget) -> Vec<Finding> {
-        let answers = Arc::new(Answers::new(Arc::clone(&self.0)));
+        let answers = Arc::new(Answers::new(Arc::clone(&self.model)));
         let stop = || answers.trouble().is_some() || (budget.stop)();
         let model = StateSets::new(Arc::clone(&answers));
-        let found = Linearizable::new(model).check(record, &Budget { stop: &stop, ..*budget });
+        let mut found = Linearizable::new(model).check(record, &Budget { stop: &stop, ..*budget });
+        if self.needs_successes
+            && found.iter().all(|it| it.verdict == Verdict::Valid)
+            && let Some(lack) = lack_of_successes(&record.history, &answers)
+        {
+            found
+                .iter_mut()
+                .for_each(|it| (it.verdict, it.summary) = (Verdict::Unknown, lack.clone()));
+        }
         answers.ask_again(found.iter().any(|it| it.verdict == Verdict::Invalid), &stop);
         let (anomaly, why) = match answers.trouble() {
             None => return found,

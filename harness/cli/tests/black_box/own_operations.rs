@@ -213,3 +213,27 @@ fn keys_that_do_not_fit_together_are_refused() {
             .prints(why);
     }
 }
+
+#[test]
+fn a_model_program_needs_a_change_and_a_read() {
+    if !has_program("python3") {
+        return;
+    }
+    let model = fs::read_to_string(Path::new(SEATS).join("model.py")).unwrap();
+    let unnamed = model.replace("reads =", "unused =");
+    let held = "{:by 0 :sold false}";
+    for (hold, look, seen, code) in [
+        ("fail", "ok", "nil", 2),
+        ("info", "ok", "nil", 2),
+        ("ok", "fail", "nil", 2),
+        ("info", "ok", held, 0),
+    ] {
+        let history = format!(
+            "[0 :invoke :hold {{:by 0}}] [0 :{hold} :hold true]\n\
+             [1 :invoke :look nil] [1 :{look} :look {seen}]\n"
+        );
+        for model in [&model, &unnamed] {
+            check(&history, "model", (model, "")).exits(code);
+        }
+    }
+}

@@ -76,7 +76,7 @@ fn search(model: &Arc<Started>, record: &Record, budget: &Budget) -> Vec<Finding
             while goes_on_for(STOP_INTERVAL) && !(budget.stop)() {}
             model.is_stopped.store(goes_on_for(GRACE), Ordering::Relaxed);
         });
-        OwnLinearizable::new(model.clone()).check(record, budget)
+        OwnLinearizable::new(model.clone()).needing_successes().check(record, budget)
     })
 }
 
