@@ -8,6 +8,7 @@ mod guess;
 mod infer;
 mod jepsen;
 mod judge;
+mod missing_end;
 mod parts;
 mod programs;
 mod recorded;

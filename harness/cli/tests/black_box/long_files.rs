@@ -131,3 +131,43 @@ fn independent_transactions_are_dropped_with_their_keys() {
     let flags = "--window 100 --keys-finish --keyed --consistency-model serializable";
     check(&(0..1_000).map(round).collect::<String>(), flags).exits(0).prints("were dropped");
 }
+
+#[test]
+fn an_early_anomaly_of_transactions_ends_the_reading_unless_the_rest_can_explain_it() {
+    let flags = "--window 100 --keys-finish --consistency-model serializable";
+    check(&lists(500, 11), flags).exits(1).prints("G-single");
+    let read = "1 :invoke :txn [[:r :x nil]]\n1 :ok :txn [[:r :x [1]]]\n".to_owned();
+    let append = "2 :invoke :txn [[:append :x 1]]\n2 :ok :txn [[:append :x 1]]\n";
+    check(&(read + &lists(500, u32::MAX) + append), &format!("{flags} --initial nil")).exits(0);
+}
+
+/// Forty operations in which `N` is their number.
+fn repeated(function: &str, argument: &str, (end, result): (&str, &str)) -> String {
+    let lines = format!("0 :invoke :{function} {argument}\n0 :{end} :{function} {result}\n");
+    (1..=40).map(|number| lines.replace('N', &number.to_string())).collect()
+}
+
+#[test]
+fn parts_have_the_verdict_of_the_whole_file() {
+    let write = |value, end| repeated("write", value, (end, value));
+    let read = |end| repeated("read", "[0 nil]", end);
+    let append = |steps, end| repeated("txn", steps, (end, steps));
+    for (history, flags, code) in [
+        (write("[0 N]", "fail") + &read(("ok", "[0 nil]")), "--keyed", 2),
+        (read(("fail", "nil")) + &write("[0 N]", "ok"), "--keyed", 2),
+        (read(("ok", "[0 nil]")) + &write("[0 N]", "ok") + &read(("fail", "nil")), "", 0),
+        (read(("ok", "[0 nil]")) + &write("[0 N]", "ok"), "", 0),
+        (write("[0 N]", "ok") + &read(("ok", "[0 40]")), "", 0),
+        (write("N", "ok") + &write("[N 1]", "ok"), "", 0),
+        (write("aN", "ok") + &repeated("append", "bN", ("ok", "bN")), "", 0),
+        (
+            append("[[:append N 1]]", "ok") + &append("[[:append 10N 1]]", "fail"),
+            "--keys-finish",
+            0,
+        ),
+    ] {
+        for window in [0, 7, 16] {
+            check(&history, format!("--window {window} {flags}").trim_end()).exits(code);
+        }
+    }
+}

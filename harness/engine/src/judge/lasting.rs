@@ -15,9 +15,24 @@ pub(super) fn lasting_anomalies(
     checker: &dyn Checker,
     has_unique_values: bool,
 ) -> Vec<&'static str> {
-    let passing: &[&str] = match checker.name() {
+    let passing = passing_anomalies(checker.name(), has_unique_values);
+    let mut anomalies = checker.anomalies();
+    anomalies.retain(|anomaly| passing.is_some_and(|passing| !passing.contains(anomaly)));
+    anomalies
+}
+
+/// Whether a violation lasts in a history of whose end nothing is known.
+pub fn outlasts_cut(violation: &Finding) -> bool {
+    let Finding { checker, anomaly, .. } = violation;
+    !measures_time(checker)
+        && passing_anomalies(checker, false).is_some_and(|it| !it.contains(&anomaly.as_str()))
+}
+
+/// Anomalies of a checker that do not last; `None` for all.
+fn passing_anomalies(checker: &str, has_unique_values: bool) -> Option<&'static [&'static str]> {
+    Some(match checker {
         "linearizable" | "regular" | "bounded-staleness" | "agreement" | "validity" => &[],
-        "all-or-nothing" | "bank" | "counter" | "echo" | "log" | "nothing-invented" => &[],
+        "all-or-nothing" | "bank" | "counter" | "echo" | "nothing-invented" => &[],
         "unique-ids" | "catalog" | "exclusive" | "fenced" | "non-blocking" | "dead-workers" => &[],
         "no-crash" | "one-leader" | "one-at-a-time" | "ends-within" => &[],
         "watch" | "causal-reverse" => &[],
@@ -35,16 +50,14 @@ pub(super) fn lasting_anomalies(
         }
         // The element may still arrive.
         "total-queue" | "set-full" => &["lost element"],
+        "log" => &["group skip"],
         // A later fault gives the job more time.
         "word-count" => &["job never ends"],
         // These are shares of the whole run.
         "failure-detector" => &["wrong suspicions"],
         "listings" => &["living instance removed", "black hole"],
-        _ => return Vec::new(),
-    };
-    let mut anomalies = checker.anomalies();
-    anomalies.retain(|anomaly| !passing.contains(anomaly));
-    anomalies
+        _ => return None,
+    })
 }
 
 /// Whether the checker reports this anomaly in the whole record under the same name, whatever else

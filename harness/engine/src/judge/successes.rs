@@ -1,6 +1,7 @@
 //! Gates for a history without a run: enough of its operations succeeded to show a violation.
 
-use tribunal_history::collect::CollectVec;
+use std::collections::BTreeSet;
+
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, Event, EventKind, Function, History, Value, ValueId, Values};
 
@@ -45,56 +46,97 @@ impl Access {
     }
 }
 
-/// Failed gates if writes, or reads, were tried and none succeeded. A write of unknown outcome
-/// succeeded if reads show a change. O(events).
-pub fn success_gates(history: &History) -> Vec<Check> {
-    if history.has_own_object() {
-        return Vec::new();
-    }
-    let values = history.values();
-    let mut tried = [0u64; 2];
-    let (mut has_write, mut has_read, mut has_failed_read) = (false, false, false);
-    for event in history.events() {
-        let access = Access::of(event, values);
-        match event.kind {
-            EventKind::Invoke => {
-                tried[0] += u64::from(access.writes);
-                tried[1] += u64::from(access.reads);
-            }
-            EventKind::Ok => {
-                has_write |= access.writes;
-                has_read |= access.reads;
-            }
-            EventKind::Fail => has_failed_read |= access.reads,
-            EventKind::Info => {}
-        }
-        if has_write && has_read {
-            return Vec::new();
-        }
-    }
-    let gate = |what: &str, tried: u64| Check {
-        name: format!("{what} that ended ok"),
-        passed: Some(false),
-        figure: format!("none of {tried}"),
-        remedy: format!("check a history with successful {what}"),
-        shared: false,
-    };
-    let lacks_writes = tried[0] > 0 && !has_write && !shows_uncertain_write(history);
-    // One read without an answer leaves a history of writes, like one in which no read was tried.
-    let lacks_reads = !has_read && (tried[1] > 1 || has_failed_read);
-    let gates = [(lacks_writes, "writes", tried[0]), (lacks_reads, "reads", tried[1])];
-    gates.into_iter().filter(|it| it.0).map(|(_, what, tried)| gate(what, tried)).collect_vec()
+/// Counts of the operations of a history, which may be added in parts.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Successes {
+    operations: u64,
+    has_ok: bool,
+    writes: Tries,
+    reads: Tries,
+    /// Whether a read shows that something was written.
+    shows_write: bool,
 }
 
-/// Whether a write has an unknown outcome, and a read shows that something was written.
-fn shows_uncertain_write(history: &History) -> bool {
-    let (events, values) = (history.events(), history.values());
-    let count = |kind: EventKind| {
-        events.iter().filter(|it| it.kind == kind && Access::of(it, values).writes).count()
-    };
-    if count(EventKind::Invoke) <= count(EventKind::Fail) {
-        return false;
+#[derive(Clone, Copy, Debug, Default)]
+struct Tries {
+    invoked: u64,
+    failed: u64,
+    has_ok: bool,
+}
+
+impl Successes {
+    /// Adds a part. `is_last` gets the position of an invocation, and tells whether no later part
+    /// has this operation again. O(events × log processes).
+    pub fn add(&mut self, history: &History, is_last: &dyn Fn(usize) -> bool) {
+        let mut counted = BTreeSet::new();
+        for (position, event) in history.events().iter().enumerate() {
+            // The counts matter only without successes.
+            if self.writes.has_ok && self.reads.has_ok {
+                return;
+            }
+            let count = u64::from(match event.kind {
+                EventKind::Invoke => is_last(position) && counted.insert(event.process),
+                _ => counted.remove(&event.process),
+            });
+            self.operations += if event.kind == EventKind::Invoke { count } else { 0 };
+            self.has_ok |= event.kind == EventKind::Ok;
+            // Only its model knows what the functions of a user's object do.
+            if history.has_own_object() {
+                continue;
+            }
+            let access = Access::of(event, history.values());
+            let used = [
+                access.writes.then_some(&mut self.writes),
+                access.reads.then_some(&mut self.reads),
+            ];
+            for tries in used.into_iter().flatten() {
+                match event.kind {
+                    EventKind::Invoke => tries.invoked += count,
+                    EventKind::Ok => tries.has_ok = true,
+                    EventKind::Fail => tries.failed += count,
+                    EventKind::Info => {}
+                }
+            }
+        }
+        self.shows_write = self.shows_write || shows_write(history);
     }
+
+    /// Number of operations, if none of them ended `ok`.
+    pub const fn count_without_ok(&self) -> Option<u64> {
+        if self.has_ok { None } else { Some(self.operations) }
+    }
+
+    /// As [`success_gates`], for all parts.
+    pub fn gates(&self) -> Vec<Check> {
+        let Successes { writes, reads, shows_write, .. } = *self;
+        let gate = |what: &str, tries: Tries| Check {
+            name: format!("{what} that ended ok"),
+            passed: Some(false),
+            figure: format!("none of {}", tries.invoked),
+            remedy: format!("check a history with successful {what}"),
+            shared: false,
+        };
+        let has_write = writes.has_ok || shows_write && writes.invoked > writes.failed;
+        let lacks_writes = writes.invoked > 0 && !has_write;
+        // One read without an answer leaves a history like one in which no read was tried.
+        let lacks_reads = !reads.has_ok && (reads.invoked > 1 || reads.failed > 0);
+        let gates = [(lacks_writes, "writes", writes), (lacks_reads, "reads", reads)];
+        gates.into_iter().filter(|it| it.0).map(|(_, what, tries)| gate(what, tries)).collect()
+    }
+}
+
+/// Failed gates if writes, or reads, were tried and none succeeded. A write of unknown outcome
+/// succeeded if reads show a change. O(events × log processes).
+pub fn success_gates(history: &History) -> Vec<Check> {
+    let mut successes = Successes::default();
+    successes.add(history, &|_| true);
+    successes.gates()
+}
+
+/// Whether a read shows that something was written.
+fn shows_write(history: &History) -> bool {
+    let (events, values) = (history.events(), history.values());
     // A bank is never empty, so only reads that differ show a transfer.
     let is_bank = events.iter().any(|event| event.function == Function::Transfer);
     let mut first_reads = SortedMap::new();

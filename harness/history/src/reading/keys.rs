@@ -36,6 +36,12 @@ impl KeysInValues {
         };
         let found = match first_without_key(history) {
             None if showing.next().is_some() => KeysInValues::Shown,
+            None if events
+                .iter()
+                .all(|it| it.function.is_read() && values.pair(it.value).is_none()) =>
+            {
+                KeysInValues::Absent
+            }
             None => KeysInValues::Possible,
             // A read that returns a whole collection: its elements may be pairs.
             Some(position) if is_collection(&events[position as usize]) => KeysInValues::Absent,
@@ -94,7 +100,8 @@ fn shows_key(event: &Event, values: &Values) -> bool {
     !key.is_nil() && ((has_no_argument(event.function) && argument.is_nil()) || is_transaction())
 }
 
-/// Position of the first event whose value is not a pair that begins with its operation's key.
+/// Position of the first event whose value is not a pair that begins with its operation's key. A
+/// read without a result tells nothing, so it needs no key.
 fn first_without_key(history: &History) -> Option<u32> {
     let values = history.values();
     let mut keys: ByProcess<ValueId> = ByProcess::default();
@@ -115,7 +122,18 @@ fn first_without_key(history: &History) -> Option<u32> {
         (EventKind::Ok, None) => event.value.is_nil() || repeats_its_argument(event.function),
         (EventKind::Fail | EventKind::Info, _) => true,
     };
-    history.events().iter().position(|event| !has_key(event)).map(|position| position as u32)
+    let mut bare_reads: ByProcess<u32> = ByProcess::default();
+    for (position, event) in (0..).zip(history.events()) {
+        match (event.kind, bare_reads.remove(&event.process)) {
+            (EventKind::Invoke, _) if event.function.is_read() && event.value.is_nil() => {
+                bare_reads.insert(event.process, position);
+            }
+            (EventKind::Ok, Some(invoked)) => return Some(invoked),
+            _ if !has_key(event) => return Some(position),
+            _ => {}
+        }
+    }
+    None
 }
 
 /// Returns true for functions without an argument except the key.

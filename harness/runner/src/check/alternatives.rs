@@ -4,13 +4,15 @@ use tribunal_checkers::{Budget, Named};
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Finding, History, Record, Verdict};
 
-use super::dialect::{Dialect, drop_crashes, rename_broadcasts, rename_transactions};
+use super::dialect::{
+    Dialect, drop_bare_reads, drop_crashes, rename_broadcasts, rename_transactions,
+};
 use super::guess::{Alternative, Guess, Topic, doubted, worst};
 use super::infer::other_objects;
 use super::judge::{Judge, Model};
 use super::start::{accepted, other_start};
 use super::subject::{Hints, Subject};
-use super::values::{ValueGuess, guess_field, guess_keys, guess_written};
+use super::values::{Shown, ValueGuess, guess_field, guess_keys, guess_written};
 
 /// Guesses about a history before its model is chosen.
 #[derive(Default)]
@@ -27,7 +29,8 @@ impl Reading {
 }
 
 impl Judge<'_> {
-    /// Gives the functions and values of another tool's history their likeliest meaning.
+    /// Gives the functions and values of another tool's history their likeliest meaning, and
+    /// adds to [`Subject::shown`].
     pub(super) fn interpret(&self, subject: &mut Subject) -> Reading {
         if !subject.is_foreign {
             return Reading::default();
@@ -37,20 +40,27 @@ impl Judge<'_> {
         let is_broadcast = rename_broadcasts(history);
         let lines = subject.lines.as_deref().unwrap_or_default();
         let is_stated = self.options.keyed || self.is_unkeyed;
-        let keys = if is_stated { None } else { guess_keys(history, lines) };
+        let keys = if is_stated { None } else { guess_keys(history, lines, &mut subject.shown) };
+        drop_bare_reads(subject);
+        let history = &mut subject.record.history;
         let has_labels = rename_transactions(history, self.model);
-        let values =
-            keys.into_iter().chain(self.guess_written(history, subject.hints)).collect_vec();
+        let written = self.guess_written(history, subject.hints, &mut subject.shown);
+        let values = keys.into_iter().chain(written).collect_vec();
         Reading { dialect: Dialect { is_broadcast, has_labels, is_no_fork_test: false }, values }
     }
 
-    fn guess_written(&self, history: &mut History, hints: Hints) -> Option<ValueGuess> {
+    fn guess_written(
+        &self,
+        history: &mut History,
+        hints: Hints,
+        shown: &mut Shown,
+    ) -> Option<ValueGuess> {
         if !hints.has_other_answers {
             return None;
         }
         let has_revisions =
             self.model.is_none_or(|it| it.name.starts_with("versioned") || it.name == "watch");
-        guess_written(history, self.written, has_revisions)
+        guess_written(history, self.written, has_revisions, shown)
     }
 
     /// Judges the alternatives of all guesses. Returns the guesses, and the findings, which are
@@ -71,7 +81,7 @@ impl Judge<'_> {
                 // Other keys make other answers, so they are guessed again.
                 let is_about_keys = guess.about == Topic::Keys;
                 let written = is_about_keys
-                    .then(|| self.guess_written(&mut history, subject.hints))
+                    .then(|| self.guess_written(&mut history, subject.hints, &mut Shown::default()))
                     .flatten();
                 let reading = Reading { dialect, values: written.into_iter().collect_vec() };
                 let record = Record { history, ..Record::default() };

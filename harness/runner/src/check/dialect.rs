@@ -48,6 +48,24 @@ pub(super) fn drop_crashes(subject: &mut Subject) {
     subject.notes.push("operations named crash are ignored: they only end a client".into());
 }
 
+/// Removes the reads without key and result from a history whose other operations all have keys.
+/// They would be an object of their own, about which nothing is known.
+pub(super) fn drop_bare_reads(subject: &mut Subject) {
+    let history = &subject.record.history;
+    let events = history.events();
+    let mut bare = events.iter().filter(|event| event.key.is_nil()).peekable();
+    let are_futile =
+        bare.peek().is_some() && bare.all(|it| it.function.is_read() && it.kind != EventKind::Ok);
+    // If no read succeeded, the gates must count these.
+    if are_futile && events.iter().any(|it| it.function.is_read() && it.kind == EventKind::Ok) {
+        let is_bare = |event: u32| events[event as usize].key.is_nil();
+        let amended =
+            history.amended(|it| if is_bare(it) { Amendment::Drop } else { Amendment::Keep });
+        subject.replace_history(amended);
+        subject.notes.push("reads without a key and without a result are ignored".into());
+    }
+}
+
 /// Reads Maelstrom's `broadcast` as `add`, and returns true if the history has this function.
 pub(super) fn rename_broadcasts(history: &mut History) -> bool {
     let broadcast = function_named("broadcast", history);

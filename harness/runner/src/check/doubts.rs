@@ -3,25 +3,8 @@
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Check, Finding, Verdict};
 
-/// Checkers for which a violation in a prefix of a history is a violation in the whole history. The
-/// others judge the end of a history (lost elements, diverging copies), or let a read return a
-/// value that is written later.
-const PREFIX_CHECKERS: [&str; 14] = [
-    "watch",
-    "causal-reverse",
-    "agreement",
-    "validity",
-    "linearizable",
-    "regular",
-    "bank",
-    "counter",
-    "unique-ids",
-    "long-fork",
-    "all-or-nothing",
-    "ends-within",
-    "no-crash",
-    "invariants",
-];
+use super::missing_end::MissingEnd;
+
 /// Checkers that rely on complete polls, or on the last read of each process.
 const LAST_ANSWER_CHECKERS: [&str; 2] = ["log", "convergence"];
 /// Models of locks that belong to a process. If a process continues under another number, these
@@ -46,6 +29,8 @@ pub(super) enum Cut {
 pub(super) struct Losses {
     /// Reason why the end of the history is missing; `None` if it is complete.
     pub cut: Option<Cut>,
+    /// What the end could explain if it is missing.
+    pub end: MissingEnd,
     /// Number of entries and operations left out. Any of them may explain a violation.
     pub left_out: u64,
     /// Number of operations whose answer was replaced by an unknown outcome. This change keeps a
@@ -91,16 +76,15 @@ impl Losses {
         gates
     }
 
-    /// Reason why a violation found by this checker may be wrong; `None` if the violation is
-    /// proven.
-    fn excuse(&self, checker: &str, model: &str) -> Option<&'static str> {
+    /// Reason why a violation may be wrong; `None` if it is proven.
+    fn excuse(&self, found: &Finding, model: &str) -> Option<&'static str> {
         if self.left_out > 0 {
             Some("an entry that was left out may explain it")
         } else if self.is_changed {
             Some("the history was changed since the run")
-        } else if self.cut.is_some() && !PREFIX_CHECKERS.contains(&checker) {
+        } else if self.cut.is_some() && self.end.may_explain(found) {
             Some("the missing end of the history may explain it")
-        } else if self.opened > 0 && LAST_ANSWER_CHECKERS.contains(&checker) {
+        } else if self.opened > 0 && LAST_ANSWER_CHECKERS.contains(&found.checker.as_str()) {
             Some("an answer that could not be used may explain it")
         } else if self.renamed > 0 && PROCESS_LOCK_MODELS.contains(&model) {
             Some(
@@ -117,7 +101,7 @@ impl Losses {
         if found.verdict != Verdict::Invalid {
             return found;
         }
-        match self.excuse(&found.checker, model) {
+        match self.excuse(&found, model) {
             None => found,
             Some(excuse) => Finding {
                 verdict: Verdict::Unknown,
@@ -153,7 +137,6 @@ mod tests {
     #[test]
     fn prefixes_of_valid_histories_are_never_invalid() {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures/histories/models");
-        let losses = Losses { cut: Some(Cut::File), ..Losses::default() };
         let mut judged = 0;
         for named in CHECKERS {
             let file = format!("{folder}/{}.valid.log", named.name);
@@ -165,6 +148,8 @@ mod tests {
                     continue;
                 };
                 let record = Record { history: parsed.history, ..Record::default() };
+                let end = MissingEnd::of(&record.history, true);
+                let losses = Losses { cut: Some(Cut::File), end, ..Losses::default() };
                 for found in (named.make)().check(&record, &Budget::DEFAULT) {
                     let qualified = losses.qualify(found, named.name);
                     assert_ne!(qualified.verdict, Verdict::Invalid, "{beginning}{qualified:?}");
@@ -180,7 +165,7 @@ mod tests {
         let invalid = |checker: &str| Finding {
             checker: checker.into(),
             verdict: Verdict::Invalid,
-            anomaly: "stale read".into(),
+            anomaly: if checker == "total-queue" { "lost element" } else { "stale read" }.into(),
             subject: String::new(),
             summary: "it is wrong".into(),
             details: Vec::new(),

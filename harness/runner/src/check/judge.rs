@@ -14,6 +14,7 @@ use tribunal_workloads::{Workload, user_workload};
 use super::dialect::Dialect;
 use super::guess::{Guess, worst};
 use super::infer::{Evidence, infer};
+use super::missing_end::MissingEnd;
 use super::parts::{Earlier, Parts, Window};
 use super::programs::Programs;
 use super::row::Row;
@@ -85,18 +86,23 @@ impl Judge<'_> {
     pub fn row(&self, target: &Target) -> (Result<Judged, Failure>, Row) {
         let began = Instant::now();
         let mut warnings = Warnings::about(target.name(), self.context);
-        let outcome = self.judge(target, &mut warnings);
+        let outcome = self.judge(target, (began, self.window.operations), &mut warnings);
         let row = Row::of(target, &outcome, warnings.into_texts(), began.elapsed().into());
         (outcome, row)
     }
 
     /// Reads and checks a history. For the history of a run, keeps the run's other findings.
-    fn judge(&self, target: &Target, warnings: &mut Warnings<'_>) -> Result<Judged, Failure> {
-        let began = Instant::now();
+    /// Reads a file in parts of `window` operations, and once more as a whole if they misled.
+    fn judge(
+        &self,
+        target: &Target,
+        (began, window): (Instant, u64),
+        warnings: &mut Warnings<'_>,
+    ) -> Result<Judged, Failure> {
         let limit = TimeLimit { began, length: self.limit.to_duration() };
         let stop = move || limit.is_over();
         let budget = Budget { states: self.states, bytes: self.bytes, stop: &stop };
-        let mut parts = Parts::new(self, &budget);
+        let mut parts = Parts::new(self, &budget, window);
         let (options, is_for_programs) = (&self.options, self.programs.are_given());
         let record = &|folder: &RunFolder, trial: &Trial| match self.window_of(trial) {
             // A part that is not judged would stay in memory, and so would all later ones.
@@ -109,14 +115,25 @@ impl Judge<'_> {
         let mut subject = Subject::read(target, self.context, reading, warnings)?;
         let (mut model, mut found) = (None, Vec::new());
         if !subject.record.history.is_empty() {
+            let checked = self.check(&mut subject, parts.earlier(), &budget, warnings);
+            let fits = subject.losses.left_out + subject.losses.opened == 0
+                && checked.as_ref().is_ok_and(|(_, all)| all.iter().all(|it| it.misfit.is_none()));
+            parts.check_assumptions(&subject, fits);
+            if parts.needs_whole_file() && matches!(target, Target::File(path) if path.is_file()) {
+                drop((subject, parts));
+                return self.judge(target, (began, 0), warnings);
+            }
             let name;
-            (name, found) = self.check(&mut subject, parts.earlier(), &budget, warnings)?;
-            parts.conclude(&mut subject, &mut found)?;
+            (name, found) = parts.refusal(&subject.trial.run_id).map_or(checked, Err)?;
+            parts.conclude(&mut subject, &mut found);
             if let Some(folder) = &subject.folder {
                 record_recheck(folder, &found, warnings);
             }
             model = Some(name.to_owned());
         }
+        // The levels of a run are those of its claim, not of the flags.
+        let hides_future = subject.folder.is_none() && self.flags.hides_future();
+        subject.losses.end = MissingEnd::of(&subject.record.history, hides_future);
         conclude(&mut subject, found, model.as_deref().unwrap_or_default());
         subject.trial.timings.push(("check".into(), began.elapsed().into()));
         let status = Status::of_trial(&subject.trial);
@@ -298,6 +315,7 @@ impl Judge<'_> {
         if subject.hints.has_only_completions && needs_real_time(self.model, &self.flags) {
             return Err(without_invocations(subject));
         }
+        subject.shown = earlier.map(|it| it.shown).unwrap_or_default();
         let mut reading = self.interpret(subject);
         let may_have_keys = reading.may_have_keys();
         let with_keys = |mut failure: Failure| {

@@ -4,17 +4,20 @@ use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use tribunal_checkers::{Budget, Isolation, Named, superseded};
-use tribunal_engine::success_gates;
+use tribunal_engine::Successes;
 use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{AfterPart, Part, PartJudge, Written};
 use tribunal_history::{
     Event, EventKind, Finding, History, Status, Value, ValueId, Verdict, with_thousands,
 };
 
+use super::dialect::Dialect;
 use super::doubts::Cut;
-use super::guess::{Guess, Topic, worst};
+use super::guess::worst;
 use super::judge::{Judge, Model};
+use super::missing_end::MissingEnd;
 use super::subject::Subject;
+use super::values::Shown;
 use crate::failure::Failure;
 
 /// Models whose operations [`superseded`] knows.
@@ -35,23 +38,31 @@ pub(super) struct Earlier {
     pub named: &'static Named,
     /// Note that the model was inferred.
     pub note: Option<String>,
-    /// Flags that state the guesses about values.
-    meanings: Vec<(Topic, String)>,
-    /// Whether both reads and writes succeeded among the operations so far.
-    pub has_successes: bool,
+    pub shown: Shown,
+    successes: Successes,
+}
+
+/// Way in which a file contradicts the assumptions under which operations were dropped.
+enum Mistake {
+    /// A late operation gives the values another meaning, or the file another model.
+    LateForm,
+    /// This key was dropped as finished.
+    KeyReturns(String),
 }
 
 /// Judge of the parts of one file.
 pub(super) struct Parts<'a> {
     judge: &'a Judge<'a>,
     budget: &'a Budget<'a>,
+    /// [`Window::operations`] for this reading.
+    operations: u64,
     earlier: Option<Earlier>,
     /// Hashes of the keys that were dropped as a whole.
     finished: HashSet<u64>,
     /// Reason why the reading ended early.
     cut: Option<Cut>,
-    /// Reason why the operations that remain must not be judged, and a remedy.
-    mistake: Option<(String, &'static str)>,
+    /// Reason why the operations that remain must not be judged.
+    mistake: Option<Mistake>,
     /// Whether the model judges transactions, which are dropped only with their keys.
     has_transactions: bool,
     /// Number of events whose transactions were measured, and the memory that their check needs.
@@ -80,7 +91,7 @@ enum Droppable {
 
 impl PartJudge for Parts<'_> {
     fn first_length(&self) -> usize {
-        match self.judge.window.operations {
+        match self.operations {
             0 => usize::MAX,
             operations => usize::try_from(operations.saturating_mul(2)).unwrap_or(usize::MAX),
         }
@@ -120,10 +131,11 @@ impl PartJudge for Parts<'_> {
 }
 
 impl<'a> Parts<'a> {
-    pub(super) fn new(judge: &'a Judge<'a>, budget: &'a Budget<'a>) -> Parts<'a> {
+    pub(super) fn new(judge: &'a Judge<'a>, budget: &'a Budget<'a>, operations: u64) -> Parts<'a> {
         Parts {
             judge,
             budget,
+            operations,
             earlier: None,
             finished: HashSet::new(),
             cut: None,
@@ -155,7 +167,9 @@ impl<'a> Parts<'a> {
     fn droppable(&mut self, mut subject: Subject) -> Option<Marks> {
         let (judge, length) = (self.judge, subject.record.history.len());
         let is_whole = subject.losses.left_out == 0 && !subject.hints.has_only_completions;
+        subject.shown = self.earlier.as_ref().map(|it| it.shown).unwrap_or_default();
         let reading = judge.interpret(&mut subject);
+        let may_have_keys = reading.may_have_keys();
         let model = judge.model_after(&subject, self.earlier.as_ref(), reading.dialect).ok()?;
         let history = &subject.record.history;
         self.has_transactions = model.checker.name() == "isolation";
@@ -168,20 +182,24 @@ impl<'a> Parts<'a> {
         let fits = found.iter().all(|finding| finding.misfit.is_none());
         let (found, guesses) =
             judge.weigh((&subject, &subject.record), (reading, &model), found, self.budget);
-        self.check_assumptions(&subject, &guesses);
+        self.check_assumptions(&subject, fits);
         // If an answer can tell what was written, a read may show it before the write has ended.
         let are_acknowledgements = judge.written == Some(Written::Argument)
-            || guesses.iter().any(|guess| guess.flag == "--written argument");
+            || subject.shown.written == Some(Written::Argument);
         if subject.hints.has_other_answers && !are_acknowledgements {
             return None;
         }
+        // The reading goes on if the rest of the file may explain the violation.
+        subject.losses.cut = Some(Cut::Violation);
+        subject.losses.end = MissingEnd::of(history, judge.flags.hides_future());
         let qualify = |it| subject.losses.qualify(it, model.named.name);
         if worst(&found.into_iter().map(qualify).collect_vec()) == Verdict::Invalid {
             self.cut = Some(Cut::Violation);
         }
         let is_plain = guesses.iter().all(|guess| guess.alternatives.is_empty());
         if !is_legal || !fits || !is_plain || self.mistake.is_some() {
-            return (fits && is_plain).then(Marks::default);
+            // A later operation may still show whether the values contain keys.
+            return (fits && (is_plain || may_have_keys)).then(Marks::default);
         }
         let Marks { is_dropped: is_marked, opened } = match droppable {
             Droppable::Lists => self.cut_lists(history),
@@ -190,20 +208,11 @@ impl<'a> Parts<'a> {
                 Marks { is_dropped, opened: Vec::new() }
             }
         };
-        let has_ok = |is_read: bool| {
-            let mut events = history.events().iter();
-            events.any(|it| it.kind == EventKind::Ok && it.function.is_read() == is_read)
-        };
-        let has_successes = (has_ok(true) || self.has_transactions)
-            && has_ok(false)
-            && success_gates(history).is_empty();
         if is_marked.contains(&true) {
             let Model { named, note, .. } = model;
-            let new = Earlier { named, note, meanings: Vec::new(), has_successes };
-            let earlier = self.earlier.get_or_insert(new);
-            earlier.has_successes |= has_successes;
-            let new = meanings(&guesses).filter(|it| !earlier.meanings.contains(it)).collect_vec();
-            earlier.meanings.extend(new);
+            let mut successes = self.earlier.as_ref().map(|it| it.successes).unwrap_or_default();
+            successes.add(history, &|position| is_marked.get(position) == Some(&true));
+            self.earlier = Some(Earlier { named, note, shown: subject.shown, successes });
         }
         // The lines of a part are the positions that its events had before it was interpreted.
         let (mut is_dropped, positions) = (vec![false; length], subject.lines?);
@@ -237,7 +246,8 @@ impl<'a> Parts<'a> {
 
     /// Marks the transactions of a legal history whose lists are finished.
     fn cut_lists(&mut self, history: &History) -> Marks {
-        let cut = tribunal_checkers::Cut::of(history, history.len() as u32 / 2).unwrap_or_default();
+        let recent = last_success(history).min(history.len() / 2) as u32;
+        let cut = tribunal_checkers::Cut::of(history, recent).unwrap_or_default();
         let count = cut.is_dropped.iter().filter(|it| **it).count();
         if count > 0 {
             self.finished.extend(cut.keys.iter().map(|key| hash(*key, history)));
@@ -257,6 +267,12 @@ impl<'a> Parts<'a> {
             true => superseded(history, initial.unwrap_or(ValueId::NIL), recent),
             false => vec![false; length],
         };
+        let kept = last_success(history);
+        // An empty rest would look like a file without operations.
+        let last = history.events().iter().rposition(|it| it.kind == EventKind::Invoke);
+        if let Some(last) = last.filter(|_| kept == usize::MAX) {
+            is_marked[last] = false;
+        }
         if !self.judge.window.keys_finish {
             return is_marked;
         }
@@ -264,7 +280,8 @@ impl<'a> Parts<'a> {
         let mut is_in_use: HashMap<ValueId, bool> = HashMap::new();
         for (position, event) in events.iter().enumerate() {
             let is_open = history.outstanding(event.process) == Some(position as u32);
-            *is_in_use.entry(event.key).or_default() |= is_open || position >= length / 2;
+            *is_in_use.entry(event.key).or_default() |=
+                is_open || position >= length / 2 || position == kept;
         }
         for (event, is_marked) in events.iter().zip(&mut is_marked) {
             *is_marked |= event.kind == EventKind::Invoke && !is_in_use[&event.key];
@@ -275,18 +292,19 @@ impl<'a> Parts<'a> {
     }
 
     /// Records it if these operations contradict an assumption under which others were dropped.
-    fn check_assumptions(&mut self, subject: &Subject, guesses: &[Guess]) {
+    /// `fits` tells whether the model took them all.
+    pub(super) fn check_assumptions(&mut self, subject: &Subject, fits: bool) {
         let Some(earlier) = &self.earlier else { return };
-        let (history, now): (_, Vec<_>) =
-            (&subject.record.history, meanings(guesses).collect_vec());
-        let keys = |all: &[(Topic, String)]| all.iter().find(|it| it.0 == Topic::Keys).cloned();
-        let differs = |(topic, flag): &(Topic, String)| {
-            earlier.meanings.iter().any(|it| it.0 == *topic && it.1 != *flag)
+        let history = &subject.record.history;
+        let infers_other = || {
+            let model = self.judge.model_of((subject, history), None, Dialect::default());
+            model.is_ok_and(|model| model.named.name != earlier.named.name)
         };
-        if keys(&now) != keys(&earlier.meanings) || now.iter().any(differs) {
-            let reason = "its values change their form after earlier operations were dropped";
-            let help = "state their form with --keyed, --no-keyed or --written, or give --window 0";
-            self.mistake = Some((reason.to_owned(), help));
+        if !subject.shown.agrees_with(earlier.shown)
+            || !fits && earlier.note.is_some() && infers_other()
+        {
+            self.mistake = Some(Mistake::LateForm);
+            return;
         }
         let invocations = history.events().iter().filter(|it| it.kind == EventKind::Invoke);
         let values = history.values();
@@ -299,10 +317,28 @@ impl<'a> Parts<'a> {
         if !self.finished.is_empty()
             && let Some(key) = used.find(|key| self.finished.contains(&hash(*key, history)))
         {
-            let key = values.show(key);
-            let reason = format!("key {key} is used again after --keys-finish has dropped it");
-            self.mistake = Some((reason, "leave that flag out, or give a larger --window"));
+            self.mistake = Some(Mistake::KeyReturns(values.show(key)));
         }
+    }
+
+    /// Whether only a reading that drops nothing can judge the file.
+    pub(super) const fn needs_whole_file(&self) -> bool {
+        matches!(self.mistake, Some(Mistake::LateForm))
+    }
+
+    /// Error if the file contradicts an assumption under which operations were dropped.
+    pub(super) fn refusal(&self, name: &str) -> Option<Failure> {
+        let (reason, help) = match self.mistake.as_ref()? {
+            Mistake::LateForm => (
+                "its operations change their form after earlier ones were dropped".to_owned(),
+                "state their form with --model, --keyed, --no-keyed or --written, or give --window 0",
+            ),
+            Mistake::KeyReturns(key) => (
+                format!("key {key} is used again after --keys-finish has dropped it"),
+                "leave that flag out, or give a larger --window",
+            ),
+        };
+        Some(Failure::new(Status::History, format!("{name}: {reason}"), help))
     }
 
     /// Assumptions under which operations were dropped; `None` if none were.
@@ -311,22 +347,10 @@ impl<'a> Parts<'a> {
     }
 
     /// Adds the dropped operations to the result for those that remained.
-    ///
-    /// # Errors
-    /// If the file contradicts an assumption under which operations were dropped.
-    pub(super) fn conclude(
-        mut self,
-        subject: &mut Subject,
-        found: &mut [Finding],
-    ) -> Result<(), Failure> {
-        self.check_assumptions(subject, &subject.guesses);
-        if let Some((reason, help)) = self.mistake {
-            let message = format!("{}: {reason}", subject.trial.run_id);
-            return Err(Failure::new(Status::History, message, help));
-        }
+    pub(super) fn conclude(self, subject: &mut Subject, found: &mut [Finding]) {
         subject.losses.cut = self.cut.or(subject.losses.cut);
-        let Some(earlier) = self.earlier else { return Ok(()) };
-        subject.had_successes = earlier.has_successes;
+        let Some(earlier) = self.earlier else { return };
+        subject.successes = earlier.successes;
         let count = with_thousands(subject.dropped);
         subject.notes.push(format!(
             "{count} operations were legal and were dropped while the file was read, so tables and \
@@ -339,13 +363,17 @@ impl<'a> Parts<'a> {
                 finding.summary += &format!(", and {count} operations before them");
             }
         }
-        Ok(())
     }
 }
 
-fn meanings(guesses: &[Guess]) -> impl Iterator<Item = (Topic, String)> {
-    let about_values = guesses.iter().filter(|it| matches!(it.about, Topic::Keys | Topic::Written));
-    about_values.map(|guess| (guess.about, guess.flag.clone()))
+/// Position of the invocation that ended `ok` last; `usize::MAX` if none did. Its keys stay, because
+/// a checker needs a success to call the rest valid.
+fn last_success(history: &History) -> usize {
+    let events = history.events();
+    let end = events.iter().rposition(|event| event.kind == EventKind::Ok);
+    let invoked =
+        |end: usize| events[..end].iter().rposition(|it| it.process == events[end].process);
+    end.and_then(invoked).unwrap_or(usize::MAX)
 }
 
 fn hash(key: ValueId, history: &History) -> u64 {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde::de::IgnoredAny;
-use tribunal_checkers::{Inference, IsolationLevels, Named, Settings};
+use tribunal_checkers::{Inference, IsolationLevel, IsolationLevels, Named, Settings};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{Format, ReadOptions, read};
 use tribunal_history::{Status, Value};
@@ -76,6 +76,14 @@ impl ModelFlags {
         let inference = self.options.get(INFER).and_then(|names| Inference::named(names));
         levels.is_none_or(|levels| levels.iter().any(|it| it.needs_real_time()))
             || inference.is_some_and(|it| it.needs_real_time())
+    }
+
+    /// Whether every level forbids a transaction to see one that began after its end.
+    pub(super) fn hides_future(&self) -> bool {
+        let levels = self.options.get(LEVEL).and_then(|names| IsolationLevels::named(names).ok());
+        let hides =
+            |it: IsolationLevel| it.needs_real_time() && it.implies(IsolationLevel::READ_COMMITTED);
+        levels.is_none_or(|levels| levels.iter().all(hides))
     }
 
     /// Whether `--initial` was given.

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::{ErrorKind, Read};
 use std::path::Path;
 
-use tribunal_engine::{RunFolder, StoreError};
+use tribunal_engine::{RunFolder, StoreError, Successes};
 use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{Format, Parsed, PartJudge, ReadError, ReadOptions};
 use tribunal_history::{
@@ -19,6 +19,7 @@ use super::jepsen::RESULTS_FILE;
 use super::recorded;
 use super::recorded::Recorded;
 use super::targets::Target;
+use super::values::Shown;
 use super::warnings::Warnings;
 use crate::context::Context;
 use crate::failure::Failure;
@@ -66,14 +67,16 @@ pub struct Subject {
     pub(super) hints: Hints,
     /// Assumptions that neither the file nor a flag stated.
     pub(super) guesses: Vec<Guess>,
+    /// Meanings of values that the history shows, including its dropped operations.
+    pub(super) shown: Shown,
     /// Differences between the recorded events and the history.
     pub(super) losses: Losses,
     /// Gates that failed before the check.
     pub doubts: Vec<Check>,
     /// Number of operations that were judged while the file was read, and are not in the record.
     pub(super) dropped: u64,
-    /// Whether both reads and writes succeeded among those operations.
-    pub(super) had_successes: bool,
+    /// Outcomes of those operations.
+    pub(super) successes: Successes,
 }
 
 /// Observations of the reader on which the check depends; see [`reading::Notes`].
@@ -98,10 +101,11 @@ impl Subject {
             is_foreign: false,
             hints: Hints::default(),
             guesses: Vec::new(),
+            shown: Shown::default(),
             losses: Losses::default(),
             doubts: Vec::new(),
             dropped: 0,
-            had_successes: false,
+            successes: Successes::default(),
         }
     }
 
@@ -111,9 +115,8 @@ impl Subject {
         let losses = Losses {
             cut: parsed.is_cut.then_some(Cut::File),
             left_out: notes.lost,
-            opened: 0,
             renamed: notes.resumed,
-            is_changed: false,
+            ..Losses::default()
         };
         let (format, is_foreign) = (notes.format, !parsed.is_ours);
         let reading::Notes {

@@ -12,17 +12,48 @@ pub(super) struct ValueGuess {
     pub other: Option<(Alternative, History)>,
 }
 
+/// Meanings of values that a history shows beyond doubt.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Shown {
+    /// Whether values contain keys.
+    has_keys: Option<bool>,
+    /// What writes wrote.
+    pub written: Option<Written>,
+}
+
+impl Shown {
+    /// Whether all that an earlier part of the history showed still holds.
+    pub(super) fn agrees_with(self, earlier: Shown) -> bool {
+        self.has_keys == earlier.has_keys
+            && earlier.written.is_none_or(|it| self.written == Some(it))
+    }
+}
+
 fn alternative(assumed: &str, flag: &str) -> Alternative {
     Alternative::new(assumed, flag, Verdict::Unknown)
 }
 
 /// Splits the values of a history if it shows keys. `lines` are those of its events. `None` if the
-/// values cannot contain keys.
-pub(super) fn guess_keys(history: &mut History, lines: &[u32]) -> Option<ValueGuess> {
+/// values cannot contain keys. Updates `shown`, which decides where the history does not.
+pub(super) fn guess_keys(
+    history: &mut History,
+    lines: &[u32],
+    shown: &mut Shown,
+) -> Option<ValueGuess> {
     const WHOLE: &str = "values are not split into key and value";
     let mut guess = Guess::new(Topic::Keys, WHOLE, "--no-keyed");
     let mut other = None;
-    match KeysInValues::of(history) {
+    let keys = match (KeysInValues::of(history), shown.has_keys) {
+        (KeysInValues::Possible, Some(true)) => KeysInValues::Shown,
+        (KeysInValues::Possible, Some(false)) => KeysInValues::Absent,
+        (keys, _) => keys,
+    };
+    shown.has_keys = match keys {
+        KeysInValues::Shown => Some(true),
+        KeysInValues::Absent => Some(false),
+        _ => None,
+    };
+    match keys {
         KeysInValues::Shown => {
             split_keys(history);
             let split = "values are split into key and value, because operations show that they \
@@ -52,15 +83,19 @@ pub(super) fn guess_field(name: &str) -> Guess {
 }
 
 /// Makes the argument of each write the value that it wrote: by `stated`, or else by a guess.
-/// `has_revisions` is as in [`Answers::of`]. `None` if no guess was needed.
+/// `has_revisions` is as in [`Answers::of`]. `None` if no guess was needed. Uses `shown` as
+/// [`guess_keys`] does.
 pub(super) fn guess_written(
     history: &mut History,
     stated: Option<Written>,
     has_revisions: bool,
+    shown: &mut Shown,
 ) -> Option<ValueGuess> {
     fill_in_elements(history);
     let answers = Answers::of(history, has_revisions && stated.is_none())?;
     let (written, is_plain) = stated.map_or_else(|| answers.meaning(history), |it| (it, true));
+    shown.written = is_plain.then_some(written).or(shown.written);
+    let (written, is_plain) = (shown.written.unwrap_or(written), shown.written.is_some());
     let mut other = (!is_plain).then(|| history.clone());
     let argument = ("writes wrote their arguments", "--written argument");
     let answer = ("writes wrote the values that they answered", "--written answer");

@@ -1,9 +1,9 @@
 //! Verdict of a check: combines its findings, those of the run, and the failed gates.
 
-use tribunal_engine::{claim_gate_if_failed, doubt_after_loss, give_verdict, success_gates};
+use tribunal_engine::{Successes, claim_gate_if_failed, doubt_after_loss, give_verdict};
 use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
-use tribunal_history::{Check, EventKind, Finding, Record, RunState, Status, Verdict};
+use tribunal_history::{Check, Finding, RunState, Status, Verdict};
 
 use super::doubts::gate;
 use super::subject::Subject;
@@ -11,7 +11,8 @@ use super::subject::Subject;
 /// Stores the findings and the verdict in the subject. For a run, keeps the run's findings that are
 /// more severe than those of this check, so the verdict is never better than that of the run.
 pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) {
-    let had_successes = subject.had_successes;
+    let mut successes = subject.successes;
+    successes.add(&subject.record.history, &|_| true);
     let Subject { trial, record, losses, doubts, folder, lines, notes, status, .. } = subject;
     let mut found: Vec<Finding> =
         found.into_iter().map(|it| losses.qualify(it, model)).collect_vec();
@@ -23,11 +24,10 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
         notes.push(format!("the run itself found: {}", checkers.join(", ")));
     }
     trial.findings = [found, kept].concat();
-    match no_success_gate(record, lines.is_some()) {
-        _ if had_successes => {}
+    match no_success_gate(&successes, lines.is_some()) {
         Some(gate) => trial.gates.push(gate),
         // A run has gates of its own for this.
-        None if folder.is_none() => trial.gates.extend(success_gates(&record.history)),
+        None if folder.is_none() => trial.gates.extend(successes.gates()),
         None => {}
     }
     trial.gates.extend(losses.gates());
@@ -59,12 +59,8 @@ fn kept_run_findings(found: &[Finding], of_run: Vec<Finding>) -> Vec<Finding> {
 }
 
 /// Failed gate if no operation ended `ok`, because such a history cannot show a violation.
-fn no_success_gate(record: &Record, is_file: bool) -> Option<Check> {
-    let events = record.history.events();
-    if events.iter().any(|event| event.kind == EventKind::Ok) {
-        return None;
-    }
-    let figure = match events.iter().filter(|event| event.kind == EventKind::Invoke).count() {
+fn no_success_gate(successes: &Successes, is_file: bool) -> Option<Check> {
+    let figure = match successes.count_without_ok()? {
         // The reader refuses files without entries, so this file has entries, but none of a client.
         0 if is_file => "no usable entry belongs to a client".to_owned(),
         0 => "there are no operations".to_owned(),

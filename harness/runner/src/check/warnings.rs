@@ -16,8 +16,11 @@ impl<'a> Warnings<'a> {
         Warnings { name, context, texts: Vec::new() }
     }
 
-    /// Passes on and keeps a warning.
+    /// Passes on and keeps a warning, unless an earlier reading of the history gave it.
     pub(super) fn add(&mut self, text: String) {
+        if self.texts.contains(&text) {
+            return;
+        }
         self.context.say(format!("warning: {}: {text}", self.name));
         self.texts.push(text);
     }

@@ -328,3 +328,38 @@ fn the_time_limit_ends_the_wait_for_a_silent_writer() {
     let row: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!((output.status.code(), &row["verdict"]), (Some(2), &json!("unknown")));
 }
+
+#[test]
+fn a_read_needs_its_key_only_if_it_has_a_result() {
+    for flags in ["", "--keyed"] {
+        for (bare, seen, code) in [("fail", 3, 0), ("info", 3, 0), ("fail", 4, 1)] {
+            let (bare, read) =
+                (format!("2 read nil => {bare} nil"), format!("1 read [1 nil] => ok [1 {seen}]"));
+            check(&[&bare, "0 write [1 4]", "0 write [1 3]", &read], flags).exits(code);
+        }
+    }
+    let answered = ["0 write [1 3]", "2 read nil", "1 read [1 nil] => ok [1 3]"];
+    check(&answered, "").exits(2).prints("line 3 lacks its key");
+    check(&answered, "--keyed").exits(65).prints("line 3");
+    let set = ["0 add [1 3]", "2 read nil => fail nil", "1 read [1 nil] => ok [1 [3]]"];
+    check(&set, "--model set").exits(0);
+}
+
+#[test]
+fn plain_writes_stand_beside_predicates() {
+    let steps = ["0 txn [[:w 2 6]]", "1 txn [[:rp true nil]] => ok [[:rp true [[2 6]]]]"];
+    check(&steps, "--consistency-model serializable").exits(0);
+}
+
+#[test]
+fn a_cut_file_is_invalid_unless_its_end_can_explain_the_anomaly() {
+    let fractured = "1 txn [[:r 1 nil] [:r 2 nil]] => ok [[:r 1 5] [:r 2 nil]]";
+    let early = "1 txn [[:r 1 nil]] => ok [[:r 1 9]]";
+    let missed = "1 txn [[:rp true nil]] => ok [[:rp true [[1 5]]]]";
+    for (read, without_real_time) in [(fractured, 1), (early, 2), (missed, 2)] {
+        let text = history(&["0 txn [[:w 1 5] [:w 2 6]]", read]) + "{:process 0 :ty";
+        check_text(&text, "--initial nil --consistency-model serializable")
+            .exits(without_real_time);
+        check_text(&text, "--initial nil --consistency-model strict-serializable").exits(1);
+    }
+}

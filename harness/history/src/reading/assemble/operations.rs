@@ -7,6 +7,8 @@ use crate::reading::entry::{Entry, Kind};
 use crate::reading::steps::asked;
 use crate::{Event, EventKind, Function, HistoryError, Nanos, ProcessId, ValueId};
 
+const NO_PAIR: &str = "the value is not a pair of key and value; omit the option keyed";
+
 impl Assembler {
     /// Handles an entry of unknown type. If its process has an outstanding operation, the operation
     /// ends with `info`.
@@ -113,7 +115,13 @@ impl Assembler {
         let invocation = self.history.events()[position as usize];
         self.mark(position, entry);
         let function = entry.function.unwrap_or(invocation.function);
+        let is_bare = self.options.keyed && invocation.key.is_nil() && function.is_read();
         let split = match self.split(entry) {
+            _ if is_bare && kind != EventKind::Ok => Ok((invocation.key, None)),
+            split if is_bare && !matches!(split, Ok((Some(ValueId::NIL), _))) => {
+                self.reject(self.lines[position as usize].into(), None, &NO_PAIR)?;
+                return self.end_with_info(time, position, line);
+            }
             Ok((key, value)) => Ok((key.unwrap_or(invocation.key), value)),
             Err(reason) => Err(reason),
         };
@@ -259,6 +267,8 @@ impl Assembler {
             || entry.function.is_some_and(|it| self.history.function_name(it) == "crash");
         match entry.value.filter(|value| !value.is_nil()) {
             None if !is_invocation || is_crash() => Ok((None, None)),
+            // A read needs its key only if it ends `ok`.
+            None if entry.function.is_some_and(Function::is_read) => Ok((None, None)),
             value => match value.and_then(|value| self.history.values().pair(value)) {
                 Some((key, value)) => Ok((Some(key), Some(value))),
                 // An error or an acknowledgement, such as "OK", need not repeat the key.
@@ -266,7 +276,7 @@ impl Assembler {
                 None if is_ok && entry.function.is_some_and(|it| self.repeats_its_argument(it)) => {
                     Ok((None, value))
                 }
-                None => Err("the value is not a pair of key and value; omit the option keyed"),
+                None => Err(NO_PAIR),
             },
         }
     }
