@@ -24,6 +24,18 @@ pub trait Checker: Send + Sync {
         worst(&self.check(record, budget))
     }
 
+    /// As [`Checker::check`], but shows one of the `wanted` anomalies if the record has any. `None`
+    /// if the checker cannot choose.
+    #[doc(hidden)]
+    fn check_for(
+        &self,
+        _wanted: &[&str],
+        _record: &Record,
+        _budget: &Budget,
+    ) -> Option<Vec<Finding>> {
+        None
+    }
+
     /// Every anomaly that this checker can report, as [`Finding::anomaly`] names it. A claim's
     /// `allows` is compared with these names.
     fn anomalies(&self) -> Vec<&'static str> {

@@ -63,6 +63,18 @@ impl Class {
     }
 }
 
+/// Set of classes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Classes([bool; NAMES.len()]);
+
+impl Classes {
+    pub(super) const NONE: Classes = Classes([false; NAMES.len()]);
+
+    pub(super) fn named(names: &[&str]) -> Classes {
+        Classes(NAMES.map(|name| names.contains(&name)))
+    }
+}
+
 /// A call that shows a value at an offset.
 #[derive(Clone, Copy)]
 pub(super) struct Sighting {
@@ -140,6 +152,11 @@ impl Tallies {
     /// Name and count of each class that has a case.
     pub(super) fn figures(&self) -> impl Iterator<Item = (&'static str, u64)> {
         NAMES.into_iter().zip(self.counts).filter(|(_, count)| *count > 0)
+    }
+
+    /// First case of the most severe violation among these classes.
+    pub(super) fn gravest_of(&self, classes: Classes) -> Option<&Example> {
+        self.first.iter().flatten().find(|example| classes.0[example.class as usize])
     }
 
     /// First case of the most severe violation.

@@ -17,7 +17,7 @@ mod walk;
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record, Verdict};
 
-use self::class::{Class, Tallies};
+use self::class::{Class, Classes, Tallies};
 use self::committed_offsets::{judge_committed, unlisted_commits};
 use self::contents::{Contents, Facts};
 use self::group::{Group, judge_group};
@@ -66,6 +66,8 @@ pub struct Log {
     subscribed: bool,
     /// [`Rules::resumes`]; `None` if the user did not say.
     resumes: Option<bool>,
+    /// Classes that a finding shows rather than more severe ones.
+    preferred: Classes,
 }
 
 /// Rules for the place at which a poll begins.
@@ -81,13 +83,13 @@ impl Log {
     /// Checker which expects that a poll of all partitions continues from the last positions of its
     /// process, unless an operation such as `subscribe` moves them.
     pub const fn new() -> Log {
-        Log { subscribed: false, resumes: None }
+        Log { subscribed: false, resumes: None, preferred: Classes::NONE }
     }
 
     /// Checker for processes that all belong to consumer groups, which may move their positions at
     /// any time. A poll of one partition still begins where it asks to.
     pub const fn subscribed() -> Log {
-        Log { subscribed: true, resumes: None }
+        Log { subscribed: true, resumes: None, preferred: Classes::NONE }
     }
 
     /// Sets whether a poll with a key and no offset continues from the position of its process,
@@ -104,6 +106,15 @@ impl Checker for Log {
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         check(self, record, budget)
+    }
+
+    fn check_for(
+        &self,
+        wanted: &[&str],
+        record: &Record,
+        budget: &Budget<'_>,
+    ) -> Option<Vec<Finding>> {
+        Some(check(&Log { preferred: Classes::named(wanted), ..*self }, record, budget))
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
@@ -123,12 +134,15 @@ impl Account for Log {
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         let rules = Rules { subscribed: self.subscribed, resumes: self.resumes == Some(true) };
         let steps = Steps::read(key_calls, rules)?;
-        let result = judge_steps(&steps)?;
+        let result = judge_steps(&steps, self.preferred)?;
         if result.verdict != Verdict::Invalid || self.resumes.is_some() || !may_resume(&steps) {
             return Ok(result);
         }
         drop(steps);
-        let resumed = judge_steps(&Steps::read(key_calls, Rules { resumes: true, ..rules })?)?;
+        let resumed = judge_steps(
+            &Steps::read(key_calls, Rules { resumes: true, ..rules })?,
+            self.preferred,
+        )?;
         if resumed.verdict == Verdict::Invalid {
             return Ok(result);
         }
@@ -139,7 +153,7 @@ impl Account for Log {
     }
 }
 
-fn judge_steps(steps: &Steps<'_>) -> Result<KeyResult, UnknownReason> {
+fn judge_steps(steps: &Steps<'_>, preferred: Classes) -> Result<KeyResult, UnknownReason> {
     let mut tallies = Tallies::default();
     let slots = Slots::of(steps, &mut tallies);
     let walk = walk(steps, &slots, &mut tallies);
@@ -153,7 +167,8 @@ fn judge_steps(steps: &Steps<'_>) -> Result<KeyResult, UnknownReason> {
         let line = "values repeat; each other way to match polled messages with sends fails too";
         lines.insert(0, line.to_owned());
     }
-    let result = if let Some(example) = contents.tallies.gravest() {
+    let shown = contents.tallies.gravest_of(preferred).or(contents.tallies.gravest());
+    let result = if let Some(example) = shown {
         let count = contents.tallies.count(example.class);
         KeyResult::invalid(violation(steps, example, count), figures)
     } else if matches!(best, Best::Undecided(_)) {

@@ -91,12 +91,21 @@ impl<'a> HiddenSearch<'a> {
                 }
             });
         }
-        result.or_else(|| match name {
-            _ if !hides => Hidden::Nothing,
+        if hides { result.or_else(|| self.in_parts()) } else { result }
+    }
+
+    /// Searches in the way that suits the checker.
+    fn in_parts(&self) -> Hidden {
+        let Search { checker, budget, .. } = *self.search;
+        if let Some(found) = checker.check_for(&self.wanted, self.record, budget) {
+            return self.first_wanted(found);
+        }
+        match checker.name() {
             _ if !self.search.is_ours() => Hidden::NotJudged,
             NO_CRASH => self.of_other_nodes(),
             LINEARIZABLE | "regular" | "set" | "set-full" | "total-queue" => self.in_each_key(),
             "bank"
+            | "watch"
             | "sequential-consistency"
             | "sequential-per-key"
             | "causal-consistency"
@@ -106,7 +115,11 @@ impl<'a> HiddenSearch<'a> {
             | "bounded-staleness" => self.take_answers_back(Excerpt::of(self.record, |_| true)),
             _ if self.left_to_the_search().is_empty() => Hidden::Nothing,
             _ => Hidden::NotJudged,
-        })
+        }
+    }
+
+    fn first_wanted(&self, found: Vec<Finding>) -> Hidden {
+        found.into_iter().find(|it| self.is_wanted(it)).map_or(Hidden::Nothing, Hidden::Violation)
     }
 
     /// An invented value, if such values are wanted. One pass finds it behind any number of other
@@ -161,7 +174,7 @@ impl<'a> HiddenSearch<'a> {
             .search
             .checker
             .check(&Record { log_matches, ..Record::default() }, self.search.budget);
-        found.into_iter().find(|it| self.is_wanted(it)).map_or(Hidden::Nothing, Hidden::Violation)
+        self.first_wanted(found)
     }
 
     fn in_each_key(&self) -> Hidden {
@@ -212,7 +225,7 @@ impl<'a> HiddenSearch<'a> {
             if self.ignores_staleness && !has_read && found.anomaly == STALE_READ {
                 found.anomaly = LOST_WRITE.to_owned();
                 found.summary = format!(
-                    "{} lost an acknowledged write: a later change found an older state",
+                    "{} was changed as if an acknowledged write had not happened",
                     found.subject
                 );
             }

@@ -13,8 +13,11 @@ pub(super) fn record(calls: &str) -> Record {
         let [function, key, value] = call.splitn(3, ' ').collect::<Vec<_>>()[..] else { panic!() };
         let (function, node) = function.split_once('@').unwrap_or((function, "1"));
         nodes.push(NodeId(node.parse().unwrap()));
-        let argument =
-            if ["read", "get", "dequeue", "drain"].contains(&function) { "null" } else { value };
+        let argument = if ["read", "get", "dequeue", "drain", "poll"].contains(&function) {
+            "null"
+        } else {
+            value
+        };
         for (kind, value) in [("invoke", argument), ("ok", value)] {
             let fields = format!(r#""type":"{kind}","f":"{function}","key":{key},"value":{value}"#);
             text += &format!("{{\"process\":0,{fields}}}\n");

@@ -58,6 +58,13 @@ fn other_objects_hide_no_class_behind_an_allowed_one() {
     let appends = r#"append 0 "a,"; get 0 null; get 0 "a,"; append 0 "b,"; get 0 "a,b,b," |"#;
     for (workload, promise, allowed, calls, hidden) in [
         ("kv-append", "linearizable", "stale read", appends, "duplicate append"),
+        (
+            "log",
+            "nothing-lost",
+            "duplicate",
+            "send 0 0 | poll 0 [[0,0],[1,0],[2,7]]",
+            "value from nowhere",
+        ),
         ("set", "at-least-once", "lost element", "add 0 1 | read 0 [7]", "unexpected element"),
         (
             "counter",
@@ -76,6 +83,7 @@ fn other_objects_hide_no_class_behind_an_allowed_one() {
     ] {
         let sorted = judged(workload, level(promise, &[], &[allowed]), calls);
         assert_eq!(failures(&sorted), [hidden], "{workload}: {sorted:?}");
+        assert!(workload != "log" || sorted.findings[0].checker == "log");
         let sorted = judged(workload, level(promise, &[], &[allowed, hidden]), calls);
         assert_eq!(failures(&sorted), [""; 0], "{workload}");
     }
