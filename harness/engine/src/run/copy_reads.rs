@@ -7,11 +7,13 @@ use std::collections::BTreeMap;
 
 use tribunal_cluster::Command;
 use tribunal_history::{Nanos, NodeId, Object, Operation, Outcome, Value};
+use tribunal_workloads::Generator;
 
 use super::Run;
 use super::phases::FINAL_READ_TIME;
 
-/// Number of keys that every node is asked for. A longer run takes its last keys.
+/// Number of keys that every node is asked for. A longer run takes the keys that lack an awaited
+/// write, and its last ones.
 const KEYS_MAX: usize = 1_000;
 /// Number of failures in a row after which a node is not asked again.
 const FAILURES_MAX: u32 = 5;
@@ -53,11 +55,15 @@ impl CopyReads {
         }
     }
 
-    /// Keeps for the next round the keys whose answers differ or are missing.
-    fn end_round(&mut self, now: Nanos) {
+    /// Keeps for the next round the keys whose answers differ, are missing, or lack an awaited write.
+    fn end_round(&mut self, now: Nanos, generator: &dyn Generator) {
         let is_open = |index: &usize| {
             let mut answers = self.readers.values().map(|reader| &reader.answers[*index]);
-            answers.next().is_some_and(|first| first.is_none() || answers.any(|it| it != first))
+            answers.next().is_some_and(|first| {
+                first.is_none()
+                    || answers.any(|it| it != first)
+                    || generator.awaits_write(&self.reads[*index])
+            })
         };
         self.reads =
             (0..self.reads.len()).filter(is_open).map(|at| self.reads[at].clone()).collect();
@@ -78,7 +84,7 @@ impl Run {
         }
         let copies = self.phases.copies.as_mut()?;
         if copies.readers.values().all(|reader| reader.answers.len() == copies.reads.len()) {
-            copies.end_round(now);
+            copies.end_round(now, &*self.generator);
             if copies.reads.is_empty() || self.interrupted {
                 return None;
             }
@@ -100,10 +106,10 @@ impl Run {
     fn plan_copy_reads(&self, now: Nanos) -> Option<CopyReads> {
         let applies = self.has_foreign_nodes()
             && matches!(self.object, Object::Register | Object::Map)
-            && self.phases.recovered.len() > 1
             && !self.generator.limits_final_reads();
         let mut reads = applies.then(|| self.generator.final_reads())?;
         reads.retain(|read| read.function.is_read());
+        reads.sort_by_key(|read| self.generator.awaits_write(read));
         reads.drain(..reads.len().saturating_sub(KEYS_MAX));
         let readers = self.phases.recovered.keys().map(|node| (*node, Reader::default())).collect();
         Some(CopyReads { reads, readers, round_at: now, pause: PAUSE_MIN })
