@@ -12,7 +12,7 @@ use crate::Check;
 const INSTALLED: &str = " faults installed";
 const THRESHOLD: &str = "threshold: ";
 
-/// What a gate requires of a run. Faults are named by their family, or by the name of an own fault.
+/// Requirement of a gate. Faults are named by their family, or by the name of an own fault.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum GateKind {

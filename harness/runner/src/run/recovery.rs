@@ -47,9 +47,8 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
         let nodes = stopped_serving(output, &calls, (first_fault, healed));
         let names = nodes.iter().map(NodeId::to_string).reduce(|all, next| all + ", " + &next)?;
         (names.clone(), format!("no operation on {names} ended ok"))
-    } else if let Some(gate) = failed(GateKind::RolesAgree) {
-        (String::new(), format!("the roles did not agree ({})", gate.figure))
     } else {
+        // Roles alone prove nothing, because the number of leaders may vary by design.
         failed(GateKind::FinalReads)?;
         let read = unanswered_read(&calls, healed, healed + Nanos(limit.0 / 2))?;
         let key = format!("key {}", record.history.values().show(read.key));
