@@ -113,7 +113,9 @@ fn stored_plans_schedules_and_counterexamples_work() {
                 .stdout;
             serde_json::from_str(&outcome).expect("a plan")
         };
-        let (stored, schedule) = (json(&run.join("plan.json")), json(&run.join("schedule.json")));
+        let stored = json(&run.join("plan.json"));
+        // `schedule.json` has the same faults, but also the names of own ones.
+        let schedule = stored["schedule"].clone();
         assert!(!schedule["faults"].as_array().expect("faults").is_empty());
         assert_eq!(plan(&["--plan", &file("plan.json")])["schedule"], schedule);
         assert_eq!(plan(&["--plan", release.process])["seed"], stored["seed"]);
@@ -146,7 +148,9 @@ fn stored_batches_and_log_lines_are_listed() {
         }
         let outcome = place.call(&["index", "--format", "json"]).exits(0);
         let index: Value = serde_json::from_str(&outcome.stdout).expect("JSON");
-        assert_eq!(index["runs"].as_array().expect("runs").len(), log.lines().count());
+        // A hunt also logs a line with its totals.
+        let runs = log.lines().filter(|line| !line.contains("\"tribunal_passed\""));
+        assert_eq!(index["runs"].as_array().expect("runs").len(), runs.count());
     }
 }
 
