@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass, replace
 from enum import Enum
+from itertools import dropwhile
 
 from cells import Cell, Claim, Command, Defect, Disturbance, Timing
 from record import Run
@@ -45,6 +46,13 @@ def was_cut_short(cell: Cell, outcome: Outcome) -> bool:
     )
 
 
+def was_repeated_in_vain(cell: Cell, runs: list[Run]) -> bool:
+    """Whether runs followed the only stall, but the defect showed in none of them."""
+    later = list(dropwhile(lambda run: not run.is_disturbed, runs))[1:]
+    has_defect = any(run.has(cell.defect) for run in later)
+    return cell.timing is Timing.ONCE and bool(later) and not has_defect
+
+
 def is_inexcusable(cell: Cell, runs: list[Run]) -> bool:
     if cell.disturbance is Disturbance.NONE or cell.timing is Timing.ONCE:
         return True
@@ -73,6 +81,8 @@ def broken_alone(cell: Cell, outcome: Outcome) -> Rule | None:
     if not cell.is_forbidden and code == INVALID:
         return Rule.ACCUSED
     if not is_confirmed(cell, runs) and not was_cut_short(cell, outcome):
+        return Rule.UNTESTED
+    if code == UNKNOWN and has_violation and was_repeated_in_vain(cell, runs):
         return Rule.UNTESTED
     if code == UNKNOWN and has_violation and is_inexcusable(cell, runs):
         return Rule.EXCUSED
