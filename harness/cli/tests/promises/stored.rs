@@ -148,8 +148,8 @@ fn stored_batches_and_log_lines_are_listed() {
         }
         let outcome = place.call(&["index", "--format", "json"]).exits(0);
         let index: Value = serde_json::from_str(&outcome.stdout).expect("JSON");
-        // A hunt also logs a line with its totals.
-        let runs = log.lines().filter(|line| !line.contains("\"tribunal_passed\""));
+        // The line for the passed runs of a batch has no row if it counts none.
+        let runs = log.lines().filter(|line| !line.contains("\"runs\":0,"));
         assert_eq!(index["runs"].as_array().expect("runs").len(), runs.count());
     }
 }
