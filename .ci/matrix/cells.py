@@ -91,7 +91,9 @@ class Cell:
 
     @property
     def is_forbidden(self) -> bool:
-        is_allowed = self.defect is Defect.STALE_READ and self.claim is Claim.ALLOWS_STALE
+        # Only the promise `convergent` forbids staleness that lasts.
+        is_stale = self.defect in (Defect.STALE_READ, Defect.STALE_REPLICA)
+        is_allowed = is_stale and self.claim is Claim.ALLOWS_STALE
         return self.defect is not Defect.NONE and not is_allowed
 
     @property

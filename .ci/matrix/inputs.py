@@ -55,6 +55,7 @@ def switches(cell: Cell) -> list[str]:
         "warm-up": cell.command is Command.BATCH,
         "stale-read-first": cell.adds_allowed,
         "disturbance-first": cell.timing is not Timing.LATE,
+        "disturbed-once": cell.timing is Timing.ONCE,
         "timestamps": cell.disturbance is Disturbance.GAP,
         "pauses": cell.disturbance is Disturbance.UNCOVERED,
     }

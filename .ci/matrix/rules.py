@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import dropwhile
 
-from cells import Cell, Claim, Command, Defect, Disturbance, Timing
+from cells import Cell, Command, Defect, Disturbance, Timing
 from record import Run
 
 VALID, INVALID, UNKNOWN = 0, 1, 2
@@ -60,10 +60,8 @@ def is_inexcusable(cell: Cell, runs: list[Run]) -> bool:
     invents = cell.defect in (Defect.INVENTION_SAME_KEY, Defect.INVENTION_OTHER_KEY)
     if invents and cell.disturbance is not Disturbance.UNCOVERED:
         return True
-    # These violate the claim only by lasting to the end, which follows every disturbance.
+    # It violates the claim only by lasting to the end, which follows every disturbance.
     if cell.defect is Defect.NO_RECOVERY:
-        return False
-    if cell.defect is Defect.STALE_REPLICA and cell.claim is Claim.ALLOWS_STALE:
         return False
     return any(run.showed_early(cell.defect) for run in runs)
 

@@ -225,6 +225,8 @@ def main() -> None:
     path, run, node, host, port, first, last, *switches = sys.argv[1:]
     log = Log(path, run, node)
     with log:
+        if "disturbed-once" in switches and len(log.runs) > int(first):
+            switches.remove("disturbance-first")
         replica = Replica(log, set(switches if int(first) <= len(log.runs) <= int(last) else ()))
         replica.start()
     if "pauses" in switches:
