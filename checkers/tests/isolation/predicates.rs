@@ -325,7 +325,7 @@ fn a_transaction_sees_its_delete_before_it_writes_again() {
 }
 
 #[test]
-fn a_crashed_transaction_that_committed_has_removed_the_row_that_it_saw() {
+fn a_crashed_delete_commits_with_its_transaction() {
     for (rows, name, verdict) in [
         ("[3 7] [4 8]", "strict-serializable", Verdict::Invalid),
         ("[3 7] [4 8]", "strong-snapshot-isolation", Verdict::Invalid),

@@ -195,7 +195,7 @@ fn a_group_without_messages_or_commits_is_not_valid() {
 }
 
 #[test]
-fn the_final_list_waits_for_commits_but_not_for_a_client_that_refuses_it() {
+fn the_final_list_waits_for_commits_unless_refused() {
     let mut generator = (find("broker").unwrap().generator)(&GeneratorOptions::new(Seed(1), 1));
     let offsets = |offset| list([list([0, offset].map(Value::Int))]);
     let commit = Operation::new(Function::named("commit"), Value::Nil, offsets(4));

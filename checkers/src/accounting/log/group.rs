@@ -9,7 +9,7 @@ use super::slots::Slots;
 use super::steps::{Move, NONE, Origin, Steps};
 use crate::accounting::key_calls::is_fail;
 
-/// What the history shows of the group.
+/// Evidence about the group.
 #[derive(Default)]
 pub(super) struct Group {
     /// Whether a process subscribed, or polled as a member.

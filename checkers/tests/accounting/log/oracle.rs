@@ -169,7 +169,10 @@ impl Oracle<'_> {
         let reads = || self.reads.iter().filter(|read| read.partition == partition);
         let shown = || reads().flat_map(|read| read.messages.iter().map(move |it| (read, *it)));
         let is_taken = |message: (i64, i64), end: u32| {
-            let sends = |step: &Step| matches!(*step, Step::Send { partition: to, value, .. } if (to, value) == (partition, message.1));
+            let sends = |step: &Step| match *step {
+                Step::Send { partition: to, value, .. } => (to, value) == (partition, message.1),
+                _ => false,
+            };
             let sender = self
                 .ops
                 .iter()

@@ -133,7 +133,7 @@ fn independent_transactions_are_dropped_with_their_keys() {
 }
 
 #[test]
-fn an_early_anomaly_of_transactions_ends_the_reading_unless_the_rest_can_explain_it() {
+fn only_a_lasting_anomaly_ends_the_reading() {
     let flags = "--window 100 --keys-finish --consistency-model serializable";
     check(&lists(500, 11), flags).exits(1).prints("G-single");
     let read = "1 :invoke :txn [[:r :x nil]]\n1 :ok :txn [[:r :x [1]]]\n".to_owned();

@@ -92,7 +92,7 @@ impl Judge<'_> {
     }
 
     /// Reads and checks a history. For the history of a run, keeps the run's other findings.
-    /// Reads a file in parts of `window` operations, and once more as a whole if they misled.
+    /// Reads a file in parts of `window` operations, and again as a whole if they misled.
     fn judge(
         &self,
         target: &Target,

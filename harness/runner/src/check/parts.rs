@@ -331,7 +331,7 @@ impl<'a> Parts<'a> {
         let (reason, help) = match self.mistake.as_ref()? {
             Mistake::LateForm => (
                 "its operations change their form after earlier ones were dropped".to_owned(),
-                "state their form with --model, --keyed, --no-keyed or --written, or give --window 0",
+                "state it with --model, --keyed, --no-keyed or --written, or give --window 0",
             ),
             Mistake::KeyReturns(key) => (
                 format!("key {key} is used again after --keys-finish has dropped it"),
@@ -366,8 +366,8 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// Position of the invocation that ended `ok` last; `usize::MAX` if none did. Its keys stay, because
-/// a checker needs a success to call the rest valid.
+/// Position of the invocation that ended `ok` last; `usize::MAX` if none did. Its keys stay,
+/// because a checker needs a success to call the rest valid.
 fn last_success(history: &History) -> usize {
     let events = history.events();
     let end = events.iter().rposition(|event| event.kind == EventKind::Ok);
