@@ -57,7 +57,7 @@ pub fn judge_run(
         if disturbances.stalls.is_empty() {
             disturbances.stalls.extend(evidence.stall);
         }
-        let circumstances = Circumstances::new(&trial.phases, disturbances);
+        let circumstances = Circumstances::new(trial, disturbances);
         let mut sorted = obligations.check_run(record, &circumstances, budget);
         sorted.add(observed.into_iter().map(|it| obligations.observed(it, record, &circumstances)));
         amend_gates(trial, record, obligations, &sorted, &circumstances.disturbances);

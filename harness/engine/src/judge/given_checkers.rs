@@ -49,8 +49,8 @@ impl JudgeContext<'_> {
 /// Judges a record. `checkers` must check the promises that [`Claim::promises`] returns for the
 /// effective faults.
 ///
-/// A violation gives the verdict *invalid*, a failed gate gives *unknown*. After a fault outside the
-/// claim, a violation also gives only *unknown*, unless bugs were planted.
+/// A violation gives the verdict *invalid*, a failed gate gives *unknown*. After a fault outside
+/// the claim, a violation also gives only *unknown*, unless bugs were planted.
 pub fn judge(
     record: &Record,
     checkers: &[Box<dyn Checker>],

@@ -1,6 +1,8 @@
 //! Decides what one violation means for its run.
 
-use tribunal_history::{Claim, FaultFamily, Finding, Nanos, Phase, PhaseSpan, Promise, Record};
+use tribunal_history::{
+    Claim, FaultFamily, Finding, Nanos, Phase, Promise, Record, RunState, Trial,
+};
 
 use super::allowance::{allowed_by, as_of};
 use super::disturbances::Disturbances;
@@ -10,14 +12,16 @@ use super::lasting::NOTHING_INVENTED;
 #[derive(Clone, Debug, Default)]
 pub struct Circumstances {
     pub(super) disturbances: Disturbances,
-    /// Beginning of the final reads; `None` if the run did not get there.
+    /// Beginning of the final reads; `None` if the run did not complete them.
     pub(super) final_reads: Option<Nanos>,
 }
 
 impl Circumstances {
-    /// Circumstances of a run with these phases.
-    pub fn new(phases: &[PhaseSpan], disturbances: Disturbances) -> Circumstances {
-        let final_reads = phases.iter().find(|span| span.phase == Phase::FinalReads);
+    /// Circumstances of a run that has ended.
+    pub fn new(trial: &Trial, disturbances: Disturbances) -> Circumstances {
+        let final_reads = trial.phases.iter().find(|span| span.phase == Phase::FinalReads);
+        // An interrupted run has not waited for late writes.
+        let final_reads = final_reads.filter(|_| trial.state == RunState::Finished);
         Circumstances { disturbances, final_reads: final_reads.map(|span| span.began) }
     }
 }

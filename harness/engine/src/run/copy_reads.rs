@@ -55,7 +55,7 @@ impl CopyReads {
         }
     }
 
-    /// Keeps for the next round the keys whose answers differ, are missing, or lack an awaited write.
+    /// Keeps the keys whose answers differ, are missing, or lack an awaited write.
     fn end_round(&mut self, now: Nanos, generator: &dyn Generator) {
         let is_open = |index: &usize| {
             let mut answers = self.readers.values().map(|reader| &reader.answers[*index]);

@@ -297,7 +297,7 @@ impl Judge<'_> {
         let faults = FaultProfile::recorded(&record.faults);
         let obligations = judges.obligations(&trial.plan, trial.claim.clone(), workload, faults);
         let disturbances = subject.folder.as_ref().and_then(RunFolder::disturbances);
-        let circumstances = Circumstances::new(&trial.phases, disturbances.unwrap_or_default());
+        let circumstances = Circumstances::new(trial, disturbances.unwrap_or_default());
         let check = |record: &Record| obligations.check_run(record, &circumstances, budget);
         let sorted = self.findings(subject, &check, warnings)?;
         subject.trial.expected = sorted.expected;

@@ -62,7 +62,7 @@ fn a_system_that_again_does_not_recover_is_invalid() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_crash_at_the_start_is_a_finding_only_if_another_start_works() {
+fn a_crash_at_the_start_counts_only_if_another_start_works() {
     if has_program("python3") {
         let toy = Toy::claiming(&[CLAIM]);
         let marker = toy.folder.join("started");

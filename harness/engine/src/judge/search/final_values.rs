@@ -133,7 +133,10 @@ impl FinalValues {
 
 fn loss_summary(key: &str, count: usize) -> String {
     let others = if count > 1 { format!(" ({count} keys lost one)") } else { String::new() };
-    format!("{key} lost an acknowledged write, which no node shows after the recovery{others}")
+    format!(
+        "{key} is not linearizable: it lost an acknowledged write, which no node shows after the \
+         recovery{others}"
+    )
 }
 
 fn final_reads(history: &History, since: Nanos) -> Vec<Call> {

@@ -47,7 +47,7 @@ fn an_allowed_stale_read_hides_no_other_class_on_any_key() {
 }
 
 #[test]
-fn a_hidden_counterexample_names_operations_of_the_whole_history() {
+fn a_hidden_counterexample_has_positions_of_the_whole_history() {
     let sorted = with_stale_reads(&format!("{STALE}; write 1 5; read 1 77 |"));
     let witness = sorted.findings[0].witness.as_ref().unwrap();
     assert_eq!(witness.operations.last().unwrap().index, 10);
