@@ -24,8 +24,8 @@ pub trait Checker: Send + Sync {
         worst(&self.check(record, budget))
     }
 
-    /// As [`Checker::check`], but shows one of the `wanted` anomalies if the record has any. `None`
-    /// if the checker cannot choose.
+    /// Findings that show one of the `wanted` anomalies, if the record has any.
+    /// `None` if the checker cannot choose.
     #[doc(hidden)]
     fn check_for(
         &self,

@@ -25,6 +25,7 @@ pub(crate) mod final_reads;
 mod fork_text;
 mod forks;
 mod index;
+mod invented_messages;
 pub(crate) mod key_calls;
 pub(crate) mod key_result;
 pub(crate) mod key_totals;
@@ -58,6 +59,8 @@ pub use causal_reverse::CausalReverse;
 pub use converged_set::ConvergedSet;
 pub use counter_bounds::CounterBounds;
 pub use echo::Echo;
+#[doc(hidden)]
+pub use invented_messages::InventedMessages;
 pub use log::Log;
 pub use long_fork::LongFork;
 pub use nothing_invented::NothingInvented;

@@ -37,6 +37,17 @@ use crate::{Budget, Checker};
 pub struct Convergence {
     settle: Nanos,
     rule: FinalReads,
+    /// `None` if both halves of the guarantee are judged.
+    only: Option<Half>,
+}
+
+/// Half of the guarantee.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Half {
+    /// The copies agree.
+    Agreement,
+    /// Their values are those of last writers.
+    LastWriter,
 }
 
 impl Convergence {
@@ -48,7 +59,7 @@ impl Convergence {
 
     /// Checker that requires agreement after an additional time of `settle`.
     pub const fn after(settle: Nanos) -> Convergence {
-        Convergence { settle, rule: FinalReads::Guessed }
+        Convergence { settle, rule: FinalReads::Guessed, only: None }
     }
 
     /// The checker with another rule for final reads.
@@ -64,6 +75,11 @@ impl Checker for Convergence {
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
         self.check_from(record, &Start::NOTHING, budget)
+    }
+
+    fn check_for(&self, _: &[&str], record: &Record, budget: &Budget<'_>) -> Option<Vec<Finding>> {
+        let check = |half| Convergence { only: Some(half), ..*self }.check(record, budget);
+        Some([Half::Agreement, Half::LastWriter].into_iter().flat_map(check).collect())
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
@@ -96,7 +112,7 @@ impl Begins for Convergence {
         let parts = full_trace.by_key();
         let mut outcomes: Vec<(&Trace<'_>, Outcome)> = parts
             .iter()
-            .map(|part| (part, outcome(part, &ending, last_heal, self.settle)))
+            .map(|part| (part, outcome(part, &ending, last_heal, *self)))
             .collect_sized();
         outcomes.sort_on_cached(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
         let mut finding = self.finding(&outcomes, &meter);
@@ -224,18 +240,21 @@ impl<'a> Writes<'a> {
     }
 
     /// Judges `finals` as the final reads, which `observers` processes made.
-    fn judge(&self, finals: &[usize], observers: u64) -> Outcome {
+    fn judge(&self, finals: &[usize], observers: u64, only: Option<Half>) -> Outcome {
         let part = self.part;
         let last_begin = self.acknowledged.iter().map(|write| part.call(*write).invoked).max();
         let is_last = |write: &usize| Some(part.call(*write).completed) >= last_begin;
         let lasts: Vec<usize> = self.acknowledged.iter().copied().filter(is_last).collect_vec();
-        if let Some(lost) = self.unexplained(finals, &lasts, lasts.is_empty()) {
+        if only != Some(Half::Agreement)
+            && let Some(lost) = self.unexplained(finals, &lasts, lasts.is_empty())
+        {
             return Outcome::Lost(lost, lasts);
         }
         let value = |read: &usize| part.accesses[*read].reads;
         let written = |write: &usize| part.accesses[*write].writes;
         let Some(first) = finals.first() else { return Outcome::Unobserved(0) };
-        let Some(other) = finals.iter().find(|read| value(read) != value(first)) else {
+        let other = finals.iter().find(|read| value(read) != value(first));
+        let Some(other) = other.filter(|_| only != Some(Half::LastWriter)) else {
             return if observers < 2 { Outcome::Unobserved(1) } else { Outcome::Agree(observers) };
         };
         // Copies that agree can explain different reads only if all values except one come from
@@ -256,7 +275,7 @@ fn outcome(
     part: &Trace<'_>,
     ending: &Ending<'_>,
     last_heal: Option<Nanos>,
-    settle: Nanos,
+    Convergence { settle, only, .. }: Convergence,
 ) -> Outcome {
     let writes = Writes::of(part);
     let has_read = |at: &usize| part.accesses[*at].reads.is_some() && !part.accesses[*at].pending;
@@ -287,9 +306,9 @@ fn outcome(
         finals.iter().map(|read| holder(part.call(read.position))).collect();
     let observers = late.iter().filter(|(_, read)| holders.contains(&holder(read)));
     let observers = observers.map(|(_, read)| read.process).collect::<SortedSet<_>>().len() as u64;
-    let outcome = writes.judge(&positions(&finals, true), observers);
+    let outcome = writes.judge(&positions(&finals, true), observers, only);
     let (Outcome::Lost(read, _) | Outcome::Differ(_, read)) = outcome else { return outcome };
-    let undisputed = writes.judge(&positions(&finals, false), observers);
+    let undisputed = writes.judge(&positions(&finals, false), observers, only);
     if undisputed.verdict() == Verdict::Invalid { undisputed } else { Outcome::Disputed(read) }
 }
 

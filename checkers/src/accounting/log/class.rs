@@ -64,12 +64,10 @@ impl Class {
 }
 
 /// Set of classes.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub(super) struct Classes([bool; NAMES.len()]);
 
 impl Classes {
-    pub(super) const NONE: Classes = Classes([false; NAMES.len()]);
-
     pub(super) fn named(names: &[&str]) -> Classes {
         Classes(NAMES.map(|name| names.contains(&name)))
     }

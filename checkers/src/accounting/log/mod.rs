@@ -66,8 +66,8 @@ pub struct Log {
     subscribed: bool,
     /// [`Rules::resumes`]; `None` if the user did not say.
     resumes: Option<bool>,
-    /// Classes that a finding shows rather than more severe ones.
-    preferred: Classes,
+    /// Classes that count as violations; `None` for all.
+    wanted: Option<Classes>,
 }
 
 /// Rules for the place at which a poll begins.
@@ -83,13 +83,18 @@ impl Log {
     /// Checker which expects that a poll of all partitions continues from the last positions of its
     /// process, unless an operation such as `subscribe` moves them.
     pub const fn new() -> Log {
-        Log { subscribed: false, resumes: None, preferred: Classes::NONE }
+        Log { subscribed: false, resumes: None, wanted: None }
     }
 
     /// Checker for processes that all belong to consumer groups, which may move their positions at
     /// any time. A poll of one partition still begins where it asks to.
     pub const fn subscribed() -> Log {
-        Log { subscribed: true, resumes: None, preferred: Classes::NONE }
+        Log { subscribed: true, resumes: None, wanted: None }
+    }
+
+    /// The checker for these anomalies alone.
+    pub(super) fn only(self, anomalies: &[&str]) -> Log {
+        Log { wanted: Some(Classes::named(anomalies)), ..self }
     }
 
     /// Sets whether a poll with a key and no offset continues from the position of its process,
@@ -114,7 +119,7 @@ impl Checker for Log {
         record: &Record,
         budget: &Budget<'_>,
     ) -> Option<Vec<Finding>> {
-        Some(check(&Log { preferred: Classes::named(wanted), ..*self }, record, budget))
+        Some(check(&self.only(wanted), record, budget))
     }
 
     fn anomalies(&self) -> Vec<&'static str> {
@@ -134,15 +139,13 @@ impl Account for Log {
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         let rules = Rules { subscribed: self.subscribed, resumes: self.resumes == Some(true) };
         let steps = Steps::read(key_calls, rules)?;
-        let result = judge_steps(&steps, self.preferred)?;
+        let result = judge_steps(&steps, self.wanted)?;
         if result.verdict != Verdict::Invalid || self.resumes.is_some() || !may_resume(&steps) {
             return Ok(result);
         }
         drop(steps);
-        let resumed = judge_steps(
-            &Steps::read(key_calls, Rules { resumes: true, ..rules })?,
-            self.preferred,
-        )?;
+        let resumed =
+            judge_steps(&Steps::read(key_calls, Rules { resumes: true, ..rules })?, self.wanted)?;
         if resumed.verdict == Verdict::Invalid {
             return Ok(result);
         }
@@ -153,7 +156,7 @@ impl Account for Log {
     }
 }
 
-fn judge_steps(steps: &Steps<'_>, preferred: Classes) -> Result<KeyResult, UnknownReason> {
+fn judge_steps(steps: &Steps<'_>, wanted: Option<Classes>) -> Result<KeyResult, UnknownReason> {
     let mut tallies = Tallies::default();
     let slots = Slots::of(steps, &mut tallies);
     let walk = walk(steps, &slots, &mut tallies);
@@ -167,7 +170,7 @@ fn judge_steps(steps: &Steps<'_>, preferred: Classes) -> Result<KeyResult, Unkno
         let line = "values repeat; each other way to match polled messages with sends fails too";
         lines.insert(0, line.to_owned());
     }
-    let shown = contents.tallies.gravest_of(preferred).or(contents.tallies.gravest());
+    let shown = wanted.map_or(contents.tallies.gravest(), |it| contents.tallies.gravest_of(it));
     let result = if let Some(example) = shown {
         let count = contents.tallies.count(example.class);
         KeyResult::invalid(violation(steps, example, count), figures)
@@ -177,6 +180,8 @@ fn judge_steps(steps: &Steps<'_>, preferred: Classes) -> Result<KeyResult, Unkno
     } else if steps.polled.is_empty() {
         let any = steps.key_calls.calls.iter().any(is_ok);
         KeyResult::unknown(if any { "nothing was polled" } else { "nothing ended ok" }, figures)
+    } else if wanted.is_some() {
+        KeyResult::valid(figures)
     } else if !contents.unseen.is_empty() {
         let reason = format!(
             "no poll shows {}, which may be late or lost; end the history with polls of each \

@@ -121,7 +121,8 @@ impl<'a> Flow<'a> {
                 Function::Enqueue if call.argument.is_nil() => {
                     return Err(key_calls.bad_argument(call, "an element").into());
                 }
-                Function::Enqueue => {}
+                // A peek delivers nothing.
+                Function::Enqueue | Function::Peek => {}
                 Function::Dequeue => {
                     flow.crashed_dequeues += crashed;
                     match call.result() {

@@ -13,7 +13,7 @@ pub(super) fn record(calls: &str) -> Record {
         let [function, key, value] = call.splitn(3, ' ').collect::<Vec<_>>()[..] else { panic!() };
         let (function, node) = function.split_once('@').unwrap_or((function, "1"));
         nodes.push(NodeId(node.parse().unwrap()));
-        let argument = if ["read", "get", "dequeue", "drain", "poll"].contains(&function) {
+        let argument = if ["read", "get", "dequeue", "peek", "drain", "poll"].contains(&function) {
             "null"
         } else {
             value

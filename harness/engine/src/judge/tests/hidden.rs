@@ -65,6 +65,13 @@ fn other_objects_hide_no_class_behind_an_allowed_one() {
             "send 0 0 | poll 0 [[0,0],[1,0],[2,7]]",
             "value from nowhere",
         ),
+        (
+            "register",
+            "convergent",
+            "lost write",
+            "write 0 1; write 0 2 | read 0 2; read@2 0 1",
+            "copies differ in the end",
+        ),
         ("set", "at-least-once", "lost element", "add 0 1 | read 0 [7]", "unexpected element"),
         (
             "counter",
@@ -77,7 +84,7 @@ fn other_objects_hide_no_class_behind_an_allowed_one() {
             "queue",
             "exactly-once",
             "lost element",
-            "enqueue 0 1; enqueue 0 2; dequeue 0 2 | drain 0 [2]",
+            "enqueue 0 1; enqueue 0 2; peek 0 2; dequeue 0 2 | drain 0 [2]",
             "duplicate element",
         ),
     ] {
@@ -186,4 +193,15 @@ fn stalls_and_wrong_clocks_excuse_no_invented_value() {
     let calls = format!("write 1 5 | {STALE}; read 1 77");
     assert!(is_proven(Doubt::Stall, &[], &calls) && is_proven(Doubt::Gap, &[], &calls));
     assert!(!is_proven(Doubt::UncoveredFault, &[], &calls));
+}
+
+#[test]
+fn a_broker_that_invents_nothing_may_lose_and_repeat_messages() {
+    for (messages, anomalies) in
+        [("[0,0],[2,0]", &[][..]), ("[0,0],[2,7]", &["value from nowhere"])]
+    {
+        let calls = format!("send 0 0; send 0 1 | poll null [[0,[{messages}]]]");
+        let sorted = judged("broker", level("nothing-invented", &[], &[]), &calls);
+        assert_eq!(failures(&sorted), anomalies, "{sorted:?}");
+    }
 }
