@@ -1,9 +1,9 @@
-//! Load on registers or maps in which a lost write cannot pass for a stale read.
+//! Load on registers, maps, sets or counters that tells lost writes from stale reads.
 //!
 //! The next write of a key erases the evidence of a loss. So some writes go to keys of their own,
 //! and the final reads wait for the last write of every key.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{Function, Nanos, NodeId, Operation, Outcome, Value};
 
@@ -44,6 +44,11 @@ struct KeyState {
     values: Vec<(Value, Option<u64>)>,
     /// Acknowledged appends that began after all these acknowledgements.
     appended: Vec<Value>,
+    /// Arguments of the acknowledged adds.
+    added: Vec<Value>,
+    removed: BTreeSet<Value>,
+    /// Arguments of the adds of unknown outcome.
+    perhaps_added: Vec<Value>,
     was_outdated: bool,
 }
 
@@ -95,7 +100,30 @@ impl KeyState {
         self.values.iter().filter_map(|(_, at)| *at).max()
     }
 
+    /// Whether a set or a counter lacks an acknowledged add.
+    fn lacks_adds(&self, answer: &Value) -> bool {
+        let sum = |amounts: &[Value], counts: fn(i64) -> bool| -> i128 {
+            let amount = |it: &Value| if let Value::Int(it) = it { *it } else { 0 };
+            amounts.iter().map(amount).filter(|it| counts(*it)).map(i128::from).sum()
+        };
+        match answer {
+            Value::Int(count) => {
+                let unsure = &self.perhaps_added;
+                let rest = i128::from(*count) - sum(&self.added, |_| true);
+                !(sum(unsure, i64::is_negative)..=sum(unsure, i64::is_positive)).contains(&rest)
+            }
+            Value::List(elements) => {
+                let shown: BTreeSet<&Value> = elements.iter().chain(&self.removed).collect();
+                !self.added.iter().all(|it| shown.contains(it))
+            }
+            _ => true,
+        }
+    }
+
     fn is_outdated(&self, answer: &Value) -> bool {
+        if !self.added.is_empty() {
+            return self.lacks_adds(answer);
+        }
         let shows = |value: &Value| match (answer, value) {
             (Value::Text(whole), Value::Text(part)) => whole.contains(&**part),
             // Appends after a delete make a new text.
@@ -134,7 +162,8 @@ impl Generator for LastWrites {
 
     fn completed(&mut self, thread: u32, operation: &Operation, outcome: &Outcome) {
         self.inner.completed(thread, operation, outcome);
-        let invoked = self.invoked.remove(&thread).unwrap_or(self.invocations);
+        let of_load = self.invoked.remove(&thread);
+        let invoked = of_load.unwrap_or(self.invocations);
         let answer = match outcome {
             Outcome::Ok(answer) => Some(answer),
             Outcome::Info(_) => None,
@@ -143,10 +172,13 @@ impl Generator for LastWrites {
         let key = self.keys.entry(operation.key.clone()).or_default();
         let (value, ended) = (&operation.value, answer.map(|_| self.invocations));
         match (operation.function, answer) {
-            (Function::Read | Function::Get, Some(answer)) => {
+            (Function::Read | Function::Get, Some(answer)) if of_load.is_none() => {
                 key.was_outdated = key.is_outdated(answer)
             }
             (Function::Write | Function::Put, _) => key.written(value.clone(), invoked, ended),
+            (Function::Add, Some(_)) => key.added.push(value.clone()),
+            (Function::Add, None) => key.perhaps_added.push(value.clone()),
+            (Function::Remove, _) => _ = key.removed.insert(value.clone()),
             (Function::Delete, _) => key.written(Value::Nil, invoked, ended),
             (Function::Append, Some(_)) if key.last_acknowledgement() < Some(invoked) => {
                 key.appended.push(value.clone());
@@ -168,8 +200,8 @@ impl Generator for LastWrites {
         self.inner.final_reads().into_iter().chain(singles).collect()
     }
 
-    fn awaits_write(&self, read: &Operation) -> bool {
-        self.keys.get(&read.key).is_some_and(|key| key.was_outdated)
+    fn awaits_write(&self, read: &Operation) -> Option<bool> {
+        Some(self.keys.get(&read.key).is_some_and(|key| key.was_outdated))
     }
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {
@@ -252,6 +284,15 @@ mod tests {
     }
 
     #[test]
+    fn sets_and_counters_await_only_acknowledged_adds() {
+        let (added, perhaps_added) = (vec![Value::Int(1), Value::Int(2)], vec![Value::Int(4)]);
+        let key = KeyState { added, perhaps_added, ..KeyState::default() };
+        assert_eq!([2, 3, 7].map(|sum| key.is_outdated(&Value::Int(sum))), [true, false, false]);
+        let set = |other| Value::pair(Value::Int(other), Value::Int(1));
+        assert_eq!([4, 2].map(|other| key.is_outdated(&set(other))), [true, false]);
+    }
+
+    #[test]
     fn a_final_read_awaits_exactly_the_last_write() {
         for workload in ["register", "kv-append"] {
             let (mut load, store) = loaded(workload);
@@ -259,7 +300,11 @@ mod tests {
                 let read = Operation { key, ..load.probe() };
                 for value in &values {
                     load.completed(0, &read, &Outcome::Ok(value.clone()));
-                    assert_eq!(load.awaits_write(&read), Some(value) != values.last(), "{read:?}");
+                    assert_eq!(
+                        load.awaits_write(&read),
+                        Some(Some(value) != values.last()),
+                        "{read:?}"
+                    );
                 }
             }
         }

@@ -49,6 +49,9 @@ pub struct Load {
     /// stay the last of their keys, and the final reads must wait for them.
     #[doc(hidden)]
     pub proves_losses: bool,
+    /// Whether a level promises only that changes arrive in the end, so the final reads must wait.
+    #[doc(hidden)]
+    pub awaits_changes: bool,
 }
 
 impl Obligations {
@@ -137,6 +140,7 @@ impl Obligations {
             has_one_key: is_never_exact && has_copies,
             has_stale_polls: has_agreement && workload.object == Object::Log,
             has_agreement,
+            awaits_changes: has_copies && claim.rungs.iter().any(|it| is_at_end(it.promise)),
             proves_losses: matches!(workload.object, Object::Register | Object::Map)
                 && allows_only_staleness(claim),
         }

@@ -1,4 +1,4 @@
-//! Last final reads of registers, which ask every serving node.
+//! Last final reads, which ask every serving node.
 //!
 //! One read of a key cannot tell a lost write from a stale copy. A copy may also be only late, so
 //! keys whose copies differ are read again until the recovery limit.
@@ -10,6 +10,7 @@ use tribunal_history::{Nanos, NodeId, Object, Operation, Outcome, Value};
 use tribunal_workloads::Generator;
 
 use super::Run;
+use super::last_answers::comparable;
 use super::phases::FINAL_READ_TIME;
 
 /// Number of keys that every node is asked for. A longer run takes the keys that lack an awaited
@@ -23,6 +24,7 @@ const PAUSE_MAX: Nanos = Nanos::from_secs(2);
 
 /// Rounds in which each node reads the keys that are still open, one at a time.
 pub(super) struct CopyReads {
+    object: Object,
     /// Reads of this round.
     reads: Vec<Operation>,
     readers: BTreeMap<NodeId, Reader>,
@@ -47,7 +49,11 @@ impl CopyReads {
         if reader.thread.take_if(|it| *it == thread).is_none() {
             return;
         }
-        let answer = if let Outcome::Ok(value) = outcome { Some(value.clone()) } else { None };
+        let answer = if let Outcome::Ok(value) = outcome {
+            Some(comparable(self.object, value))
+        } else {
+            None
+        };
         reader.failures = if answer.is_some() { 0 } else { reader.failures + 1 };
         reader.answers.push(answer);
         if reader.failures >= FAILURES_MAX {
@@ -62,7 +68,7 @@ impl CopyReads {
             answers.next().is_some_and(|first| {
                 first.is_none()
                     || answers.any(|it| it != first)
-                    || generator.awaits_write(&self.reads[*index])
+                    || generator.awaits_write(&self.reads[*index]) == Some(true)
             })
         };
         self.reads =
@@ -105,13 +111,14 @@ impl Run {
 
     fn plan_copy_reads(&self, now: Nanos) -> Option<CopyReads> {
         let applies = self.has_foreign_nodes()
-            && matches!(self.object, Object::Register | Object::Map)
+            && (matches!(self.object, Object::Register | Object::Map)
+                || self.generator.awaits_write(&self.probe).is_some())
             && !self.generator.limits_final_reads();
         let mut reads = applies.then(|| self.generator.final_reads())?;
         reads.retain(|read| read.function.is_read());
         reads.sort_by_key(|read| self.generator.awaits_write(read));
         reads.drain(..reads.len().saturating_sub(KEYS_MAX));
         let readers = self.phases.recovered.keys().map(|node| (*node, Reader::default())).collect();
-        Some(CopyReads { reads, readers, round_at: now, pause: PAUSE_MIN })
+        Some(CopyReads { object: self.object, reads, readers, round_at: now, pause: PAUSE_MIN })
     }
 }

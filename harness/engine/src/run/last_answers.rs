@@ -58,15 +58,7 @@ impl LastAnswers {
 
     pub(super) fn note(&mut self, now: Nanos, node: NodeId, answer: &Value) {
         let Some(answers) = &mut self.answers else { return };
-        let answer = match answer {
-            // The elements of a set have no order.
-            Value::List(elements) if self.object == Object::Set => {
-                let mut elements = elements.to_vec();
-                elements.sort_with(Ord::cmp);
-                Value::List(elements.into())
-            }
-            other => other.clone(),
-        };
+        let answer = comparable(self.object, answer);
         self.answered.insert(node, now);
         if answers.get(&node) != Some(&answer) {
             answers.insert(node, answer);
@@ -84,6 +76,19 @@ impl LastAnswers {
         let mut answers = answers.values();
         let first = answers.next();
         is_stable && self.are_current() && answers.all(|answer| Some(answer) == first)
+    }
+}
+
+/// An answer in a form that is equal for equal copies.
+pub(super) fn comparable(object: Object, answer: &Value) -> Value {
+    match answer {
+        // The elements of a set have no order.
+        Value::List(elements) if object == Object::Set => {
+            let mut elements = elements.to_vec();
+            elements.sort_with(Ord::cmp);
+            Value::List(elements.into())
+        }
+        other => other.clone(),
     }
 }
 

@@ -29,16 +29,16 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     if prepared.system.programs().is_some() {
         generator.expect_waiting();
     }
-    if load.proves_losses && prepared.system.programs().is_some() && prepared.timetable.is_none() {
-        let has_fixed_keys = load.has_one_key
+    // The generators for Maelstrom programs have their own way to wait.
+    let has_servers = prepared.system.programs().is_some_and(|it| it.messages().is_none());
+    if (load.proves_losses || load.awaits_changes) && has_servers && prepared.timetable.is_none() {
+        let keeps_keys = !load.proves_losses
+            || load.has_one_key
             || plan.mix.as_ref().is_some_and(|mix| mix.operations == 0)
             || prepared.own_workload().is_some();
         let awaited = LastWrites::new(generator);
-        generator = Box::new(if has_fixed_keys {
-            awaited
-        } else {
-            awaited.with_single_keys(plan.time_limit)
-        });
+        generator =
+            Box::new(if keeps_keys { awaited } else { awaited.with_single_keys(plan.time_limit) });
     }
     if let Some(timetable) = &prepared.timetable {
         let is_built_in = prepared.own_workload().is_none();

@@ -76,3 +76,19 @@ fn a_crash_at_the_start_counts_only_if_another_start_works() {
         toy.run("--nodes 1 --time-limit 1s").exits(3).prints("did not start");
     }
 }
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn replicas_that_are_all_late_have_lost_nothing() {
+    if has_program("python3") {
+        let eventual = CLAIM.replace("linearizable", "convergent");
+        for levels in [[eventual.as_str(), ""], [CLAIM, ALLOWS_STALE]] {
+            let toy = Toy::claiming(&levels);
+            toy.replace("server.py", "class Store:", "OLD = {}\nclass Store:");
+            toy.replace("server.py", "return seen\n", "return OLD.get(key)\n");
+            let later = "threading.Timer(2, lambda: OLD.update({key: self.values[key]})).start()";
+            toy.replace("server.py", "[key] = value\n", &format!("[key] = value; {later}\n"));
+            toy.run("--time-limit 1s --rate 100").exits(0);
+        }
+    }
+}
