@@ -28,6 +28,10 @@ pub enum GateKind {
     Healed,
     /// Every node served after the last heal.
     Recovery,
+    /// A write succeeded after the last heal.
+    Writes,
+    /// A repetition confirmed that the system does not recover.
+    Repeated,
     /// The nodes agreed on their roles before the final reads.
     RolesAgree,
     /// Every key was read at the end.
@@ -52,11 +56,13 @@ pub enum GateKind {
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 12] = [
+    const FIXED: [GateKind; 14] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
         GateKind::Recovery,
+        GateKind::Writes,
+        GateKind::Repeated,
         GateKind::RolesAgree,
         GateKind::FinalReads,
         GateKind::Claim,
@@ -91,7 +97,10 @@ impl GateKind {
 
     /// Whether the system must pass the gate within the recovery limit.
     pub const fn is_of_recovery(&self) -> bool {
-        matches!(self, GateKind::Recovery | GateKind::RolesAgree | GateKind::FinalReads)
+        matches!(
+            self,
+            GateKind::Recovery | GateKind::Writes | GateKind::RolesAgree | GateKind::FinalReads
+        )
     }
 
     /// Kind of a stored gate with this name.
@@ -117,6 +126,8 @@ impl GateKind {
             GateKind::Failover => ["leader replaced", ""],
             GateKind::Healed => ["every fault healed", ""],
             GateKind::Recovery => [Check::RECOVERY, ""],
+            GateKind::Writes => ["a write ok after the last heal", ""],
+            GateKind::Repeated => ["failure repeated", ""],
             GateKind::RolesAgree => ["roles agree after the last heal", ""],
             GateKind::FinalReads => [Check::FINAL_READS, ""],
             GateKind::Claim => ["faults inside the claim", ""],

@@ -87,6 +87,8 @@ pub struct FinishedRun {
     pub unverified: Option<Failure>,
     /// Real time of the run, including the checkers and the report.
     pub took: Nanos,
+    /// Missing recovery, which counts only if more time does not explain it.
+    pub(crate) unrecovered: Option<tribunal_history::Finding>,
 }
 
 impl FinishedRun {

@@ -52,7 +52,10 @@ impl Grounds<'_> {
         let mut failed = self.gates.iter().filter(|gate| gate.passed == Some(false));
         // These gates fail only if every violation may have another cause than the system.
         let is_doubted = failed.clone().any(|gate| {
-            matches!(gate.kind(), GateKind::Claim | GateKind::NoStall | GateKind::CallsFollowed)
+            matches!(
+                gate.kind(),
+                GateKind::Claim | GateKind::NoStall | GateKind::Repeated | GateKind::CallsFollowed
+            )
         });
         // A missing right is a violation whatever the faults, and so is what a planted bug does.
         let counts = |it: &Finding| !is_doubted || self.is_planted || it.checker == RIGHTS;

@@ -11,6 +11,7 @@ use tribunal_history::{
 
 use super::Run;
 use super::copy_reads::CopyReads;
+use super::refused_writes::RefusedWrites;
 use super::settling::Settling;
 
 /// Time limit for preparing the clients.
@@ -47,6 +48,7 @@ pub(super) struct Phases {
     /// End of the heal phase. All faults are then healed, unless the time limit for healing has
     /// passed.
     pub(super) healed_at: Option<Nanos>,
+    pub(super) writes: RefusedWrites,
     pub(super) settling: Settling,
     /// `None` until every key has had one final read.
     pub(super) copies: Option<CopyReads>,
@@ -76,6 +78,7 @@ impl Phases {
             spans: Vec::new(),
             load_began: None,
             healed_at: None,
+            writes: RefusedWrites::default(),
             settling: Settling::Skipped,
             copies: None,
             recovered: SortedMap::new(),
@@ -258,6 +261,11 @@ impl Run {
         let known = (self.roles.roles(), self.node_mapping.as_ref());
         self.faults.begin_due(now, began, known, out);
         self.faults.heal_due(now, out);
+        self.invoke_due(now, out);
+    }
+
+    /// Starts the operations of the load that are due.
+    pub(super) fn invoke_due(&mut self, now: Nanos, out: &mut Vec<Command>) {
         self.generator.advance(now);
         for index in self.threads.due(now) {
             let node = self.threads.all[index as usize].node;
@@ -268,7 +276,9 @@ impl Run {
             match operation {
                 Some(operation) => {
                     let lag = now - self.threads.all[index as usize].due;
-                    self.counts.count_lag(lag);
+                    if self.phases.current == Phase::Load {
+                        self.counts.count_lag(lag);
+                    }
                     if let Some(node_mapping) = &self.node_mapping {
                         self.threads.move_to_mapped_node(index, node_mapping);
                     }
@@ -293,6 +303,9 @@ impl Run {
         if self.threads.is_scripted() {
             self.phases.healed_at = Some(now);
             return self.finish(now, out);
+        }
+        if self.faults.all_done() && self.await_write(now, out) {
+            return;
         }
         self.phases.enter(now, Phase::Recovery);
         self.phases.healed_at = Some(now);
@@ -430,6 +443,9 @@ impl Run {
 
     fn next_wake(&self) -> Nanos {
         let phase = match self.phases.current {
+            Phase::Heal if self.phases.writes.deadline.is_some() => {
+                self.phases.deadline.min(self.threads.next_due().unwrap_or(Nanos::MAX))
+            }
             Phase::SetUp | Phase::Heal => self.phases.deadline,
             Phase::Load => {
                 let threads = self.threads.next_due().unwrap_or(Nanos::MAX);

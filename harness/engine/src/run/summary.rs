@@ -163,6 +163,9 @@ impl Run {
         gates.extend(healing_gate(self.faults.entries()));
         if !is_scripted {
             gates.push(self.recovery_gate());
+            gates.extend(self.phases.writes.in_vain().map(|count| {
+                self.gate_after_heal(GateKind::Writes, false, format!("none of {count}"), None)
+            }));
             gates.extend(self.roles_gate());
             gates.push(self.final_reads_gate());
         }

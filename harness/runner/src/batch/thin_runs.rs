@@ -114,6 +114,7 @@ impl RunningBatch<'_> {
             failure: None,
             unverified: None,
             took: run.line.duration,
+            unrecovered: None,
         };
         done.write_again(&folder)?;
         Ok(self.line_and_step(run.number, &done))

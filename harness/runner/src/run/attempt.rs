@@ -170,10 +170,8 @@ fn perform(
                     write_inputs(folder, &begun, prepared.test()).err().map(|it| it.message),
                 );
             }
-            if patience == Patience::Extended {
-                let failure = no_recovery(&run_output, patience.limit(&prepared.plan));
-                run_output.findings.extend(failure);
-            }
+            let mut unrecovered = no_recovery(&run_output, patience.limit(&prepared.plan));
+            run_output.findings.extend(unrecovered.take_if(|_| patience == Patience::Extended));
             let done = post_run::conclude(
                 begun,
                 folder,
@@ -182,7 +180,7 @@ fn perform(
                 stall,
                 counter.interrupts(),
             );
-            bundled(done, folder, &prepared, None)
+            bundled(FinishedRun { unrecovered, ..done }, folder, &prepared, None)
         }
         Err(error) => post_run::not_set_up(begun, folder, &error),
     };

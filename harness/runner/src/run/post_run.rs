@@ -166,6 +166,7 @@ pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> Fini
         failure: None,
         unverified: None,
         took: Nanos::ZERO,
+        unrecovered: None,
     }
 }
 
@@ -250,6 +251,7 @@ pub(super) fn panicked(
                 failure,
                 unverified: None,
                 took: Nanos::ZERO,
+                unrecovered: None,
             }
         }
     }

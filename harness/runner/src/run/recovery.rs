@@ -1,4 +1,4 @@
-//! Finding for a live system that does not recover from its faults, although it got more time.
+//! Finding for a live system that does not recover from its faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,6 +47,8 @@ pub(super) fn no_recovery(output: &RunOutput, limit: Nanos) -> Option<Finding> {
         let nodes = stopped_serving(output, &calls, (first_fault, healed));
         let names = nodes.iter().map(NodeId::to_string).reduce(|all, next| all + ", " + &next)?;
         (names.clone(), format!("no operation on {names} ended ok"))
+    } else if failed(GateKind::Writes).is_some() {
+        (String::new(), "no write ended ok".to_owned())
     } else {
         // Roles alone prove nothing, because the number of leaders may vary by design.
         failed(GateKind::FinalReads)?;

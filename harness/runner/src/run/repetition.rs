@@ -153,6 +153,12 @@ fn repeating(
     if question == Question::Start && is_answered {
         blame_for_start(&mut runs[0]);
     }
+    if question == Question::Recovery
+        && !is_answered
+        && runs.iter().any(|it| it.status_in_batch() == Status::Valid)
+    {
+        doubt_recovery(&mut runs[0]);
+    }
     Ok(conclude(context, settings, runs, is_answered, &reason))
 }
 
@@ -222,6 +228,23 @@ fn blame_for_start(crashed: &mut FinishedRun) {
     }
 }
 
+/// Makes a missing recovery an unconfirmed violation, because the system can recover quickly.
+fn doubt_recovery(stuck: &mut FinishedRun) {
+    let FinishedRun { trial, record, unrecovered, .. } = stuck;
+    let (forbidden, _) =
+        set_expected_apart(Vec::from_iter(unrecovered.take()), record, &trial.claim, false);
+    if !forbidden.is_empty() {
+        trial.findings.extend(forbidden);
+        let remedy = "read the logs of the nodes in this run";
+        trial.gates.push(GateKind::Repeated.check(
+            false,
+            "the repetitions recovered quickly",
+            remedy,
+        ));
+        give_verdict(trial, Verdict::Valid);
+    }
+}
+
 /// Exit of a node that neither the harness nor the host has caused.
 fn crash_of(record: &Record) -> Option<Finding> {
     let exits = Record { node_events: record.node_events.clone(), ..Record::default() };
@@ -236,9 +259,9 @@ fn has_violation(done: &FinishedRun) -> bool {
     done.trial.forbidden_violations().next().is_some()
 }
 
-/// Time from the last heal to the end of the final reads.
+/// Time from the end of the load to the end of the final reads.
 fn recovery_time(trial: &Trial) -> Nanos {
-    let healed = trial.phases.iter().find(|span| span.phase == Phase::Recovery);
+    let healed = trial.phases.iter().find(|span| span.phase == Phase::Heal);
     let ended = trial.phases.last().and_then(|span| span.ended);
     ended.zip(healed).map_or(Nanos::ZERO, |(ended, healed)| ended.since(healed.began))
 }

@@ -318,6 +318,7 @@ mod tests {
             failure: None,
             unverified: None,
             took: Nanos::ZERO,
+            unrecovered: None,
         }
     }
 

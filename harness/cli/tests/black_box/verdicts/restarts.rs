@@ -92,3 +92,32 @@ fn replicas_that_are_all_late_have_lost_nothing() {
         }
     }
 }
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn a_system_that_once_does_not_recover_never_passes() {
+    if has_program("python3") {
+        let toy = refusing_for(1_000);
+        let marker = toy.folder.join("stuck");
+        let once = format!(
+            "* (os.path.exists(FILE) and not os.path.exists({marker:?}) \
+             and bool(open({marker:?}, 'w')))"
+        );
+        toy.replace("server.py", "* os.path.exists(FILE)", &once);
+        run_with_restart(&toy, "--nodes 1 --recovery-limit 6s --fail-on invalid")
+            .exits(2)
+            .prints("the system did not recover");
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn a_system_that_recovers_only_its_reads_is_invalid() {
+    if has_program("python3") {
+        let toy = refusing_for(1_000);
+        toy.replace("server.py", "< UNTIL:", "< UNTIL and b'read' not in body:");
+        run_with_restart(&toy, "--nodes 1 --recovery-limit 1s")
+            .exits(1)
+            .prints("no write ended ok");
+    }
+}
