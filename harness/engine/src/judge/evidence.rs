@@ -8,7 +8,7 @@ use tribunal_history::{
 use tribunal_systems::RIGHTS;
 
 use super::disturbances::Disturbances;
-use super::gates::{judged_claim_gate, stall_gate};
+use super::gates::{idle_bank_gate, judged_claim_gate, stall_gate};
 use super::losses::doubt_after_loss;
 use super::obligations::Obligations;
 use super::sorted::Sorted;
@@ -93,6 +93,7 @@ fn amend_gates(
             }
         }
     }
+    trial.gates.extend(idle_bank_gate(&record.history));
     let injected = match disturbances.stalls.is_empty() {
         true => &obligations.faults,
         false => &FaultProfile::recorded(&record.faults),

@@ -1,11 +1,15 @@
-//! Gates that fail if something other than the system may have caused a violation.
+//! Gates that follow from the record of a run and its findings.
 
 use tribunal_history::collect::CollectVec;
 use tribunal_history::{
-    Check, Claim, FaultFamily, FaultProfile, GateKind, Record, TestFile, Trial,
+    Check, Claim, EventKind, FaultFamily, FaultProfile, Function, GateKind, History, Record,
+    TestFile, Trial,
 };
 
 use super::disturbances::Disturbances;
+
+/// Number of transfers that do not cancel each other out by chance.
+const TRANSFERS_MIN: usize = 20;
 
 /// Failed gate of the claim for a run that ended before it was judged; `None` if the run has this
 /// gate already, or its claim covers its faults.
@@ -72,4 +76,21 @@ fn outside(claim: &Claim, families: &[FaultFamily]) -> Vec<FaultFamily> {
     let is_outside = |family: &FaultFamily| !widest.is_some_and(|all| all.contains(family));
     let outside = families.iter().copied().filter(is_outside).collect_vec();
     if outside.is_empty() { families.to_vec() } else { outside }
+}
+
+/// Failed gate for a bank that acknowledged transfers and never showed one. It keeps its total
+/// trivially, which is all that its checker judges.
+pub(super) fn idle_bank_gate(history: &History) -> Option<Check> {
+    let answers = |function| {
+        let events = history.events().iter();
+        events.filter(move |it| it.kind == EventKind::Ok && it.function == function)
+    };
+    let transfers = answers(Function::Transfer).count();
+    let moved = answers(Function::Transfer).nth(TRANSFERS_MIN - 1)?.time;
+    let last = answers(Function::Read).next_back().filter(|it| it.time > moved)?;
+    let is_idle = answers(Function::Read).next()?.time < moved
+        && answers(Function::Read).all(|it| it.value == last.value);
+    let figure = format!("never, after {transfers} transfers");
+    let remedy = "check that the client and the servers commit a transfer";
+    is_idle.then(|| GateKind::Other("balances changed".into()).check(false, figure, remedy))
 }

@@ -163,3 +163,12 @@ fn a_stall_matters_unless_a_pause_or_alarm_came_first() {
         assert_eq!(stall.matters(&record, None), matters);
     }
 }
+
+#[test]
+fn a_bank_whose_balances_never_change_fails_a_gate() {
+    for (last, fails) in [("[50,50]", true), ("[30,70]", false)] {
+        let transfers = "transfer null [0,1,1];".repeat(20);
+        let record = earlier::record(&format!("read null [50,50]; {transfers} | read null {last}"));
+        assert_eq!(gates::idle_bank_gate(&record.history).is_some(), fails);
+    }
+}
