@@ -141,7 +141,7 @@ impl Obligations {
             has_stale_polls: has_agreement && workload.object == Object::Log,
             has_agreement,
             awaits_changes: has_copies && claim.rungs.iter().any(|it| is_at_end(it.promise)),
-            proves_losses: matches!(workload.object, Object::Register | Object::Map)
+            proves_losses: matches!(workload.object, Object::Register | Object::Map | Object::Log)
                 && allows_only_staleness(claim),
         }
     }

@@ -22,7 +22,7 @@ use super::lasting::{
 use super::sorted::Judged;
 use super::standing::{Excuses, Standing};
 use super::window::in_whole_run;
-use final_values::FinalValues;
+use final_values::{FinalValues, name_stale};
 use hidden::{Hidden, HiddenSearch};
 
 const STALE_READ: &str = "stale read";
@@ -73,9 +73,17 @@ impl Search<'_> {
     /// Lets the final reads decide whether writes were lost, or only read too early.
     fn tell_lost_from_stale(&self, all: &mut Vec<Judged>) {
         let (record, since) = (self.excuses.record, self.excuses.circumstances.final_reads);
-        let Some(since) = since.filter(|_| self.is_ours() && judges_cells(self.checker)) else {
+        if !self.is_ours() || !judges_cells(self.checker) {
             return;
-        };
+        }
+        if self.excuses.circumstances.is_cut_short && all[0].0.anomaly == LOST_WRITE {
+            let mut stale = all[0].0.clone();
+            name_stale(&mut stale);
+            if let allowed @ (_, Some(Standing::Allowed(_))) = self.judged(stale) {
+                all[0] = allowed;
+            }
+        }
+        let Some(since) = since else { return };
         let mut values = FinalValues::of(record, since, self.checker, self.budget);
         let (mut shown, _) = all.remove(0);
         values.describe_staleness(&mut shown, &record.history);

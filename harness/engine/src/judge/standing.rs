@@ -14,15 +14,21 @@ pub struct Circumstances {
     pub(super) disturbances: Disturbances,
     /// Beginning of the final reads; `None` if the run did not complete them.
     pub(super) final_reads: Option<Nanos>,
+    /// Whether the run ended before it had waited for late writes.
+    pub(super) is_cut_short: bool,
 }
 
 impl Circumstances {
     /// Circumstances of a run that has ended.
     pub fn new(trial: &Trial, disturbances: Disturbances) -> Circumstances {
         let final_reads = trial.phases.iter().find(|span| span.phase == Phase::FinalReads);
-        // An interrupted run has not waited for late writes.
-        let final_reads = final_reads.filter(|_| trial.state == RunState::Finished);
-        Circumstances { disturbances, final_reads: final_reads.map(|span| span.began) }
+        let is_cut_short = trial.state != RunState::Finished;
+        let final_reads = final_reads.filter(|_| !is_cut_short);
+        Circumstances {
+            disturbances,
+            is_cut_short,
+            final_reads: final_reads.map(|span| span.began),
+        }
     }
 }
 

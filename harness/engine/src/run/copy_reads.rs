@@ -91,7 +91,9 @@ impl Run {
         let copies = self.phases.copies.as_mut()?;
         if copies.readers.values().all(|reader| reader.answers.len() == copies.reads.len()) {
             copies.end_round(now, &*self.generator);
-            if copies.reads.is_empty() || self.interrupted {
+            // Where the verdict depends on the wait, only a second interrupt ends it.
+            let may_end = self.interrupted && self.generator.awaits_write(&self.probe).is_none();
+            if copies.reads.is_empty() || may_end {
                 return None;
             }
         }

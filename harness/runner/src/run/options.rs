@@ -1,6 +1,7 @@
 //! Options of the engine for a prepared plan.
 
 use tribunal_engine::{Load, Obligations, RunOptions, SetUp};
+use tribunal_history::Object;
 use tribunal_systems::{Foreign, has_maelstrom_rules};
 use tribunal_workloads::{GeneratorOptions, LastWrites, maelstrom_generator};
 
@@ -15,7 +16,10 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     let load =
         Obligations::load(&prepared.claim(), &prepared.judges().workload(&prepared.workload));
     options.has_one_key = load.has_one_key;
-    options.has_stale_polls = load.has_stale_polls;
+    // The generators for Maelstrom programs have their own way to wait.
+    let has_servers = prepared.system.programs().is_some_and(|it| it.messages().is_none());
+    let is_log = prepared.workload.object == Object::Log;
+    options.has_stale_polls = load.has_stale_polls || is_log && load.proves_losses && has_servers;
     let mut generator = match prepared.own_workload() {
         Some(own) => own.generator(&options),
         None => prepared
@@ -29,9 +33,10 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     if prepared.system.programs().is_some() {
         generator.expect_waiting();
     }
-    // The generators for Maelstrom programs have their own way to wait.
-    let has_servers = prepared.system.programs().is_some_and(|it| it.messages().is_none());
-    if (load.proves_losses || load.awaits_changes) && has_servers && prepared.timetable.is_none() {
+    if (load.proves_losses && !is_log || load.awaits_changes)
+        && has_servers
+        && prepared.timetable.is_none()
+    {
         let keeps_keys = !load.proves_losses
             || load.has_one_key
             || plan.mix.as_ref().is_some_and(|mix| mix.operations == 0)

@@ -104,9 +104,7 @@ impl FinalValues {
         if shown.anomaly == LOST_WRITE
             && key_of(shown, history).is_some_and(|it| self.kept.contains(&it))
         {
-            shown.anomaly = STALE_READ.to_owned();
-            shown.summary =
-                format!("{} is not linearizable: it showed an older state", shown.subject);
+            name_stale(shown);
         }
         if shown.anomaly == STALE_READ && !self.behind.is_empty() {
             let nodes: Vec<String> = self.behind.iter().map(NodeId::to_string).collect();
@@ -129,6 +127,12 @@ impl FinalValues {
             shown.summary += &format!("; {keys} lost an acknowledged write");
         }
     }
+}
+
+/// Renames a lost write that may only be late.
+pub(super) fn name_stale(shown: &mut Finding) {
+    shown.anomaly = STALE_READ.to_owned();
+    shown.summary = format!("{} is not linearizable: it showed an older state", shown.subject);
 }
 
 fn loss_summary(key: &str, count: usize) -> String {

@@ -17,6 +17,8 @@ use crate::judge::lasting::{LINEARIZABLE, NO_CRASH, NOTHING_INVENTED, names_all}
 const WORK_MAX: u64 = 2_000_000;
 /// Names that checkers give to a value which no operation wrote.
 const INVENTIONS: [&str; 3] = ["value from nowhere", "element from nowhere", "unexpected element"];
+/// Names that an invented value of a counter can get.
+const WRONG_COUNTS: [&str; 2] = ["count too low", "count too high"];
 
 /// Result of a search.
 pub(super) enum Hidden {
@@ -125,7 +127,9 @@ impl<'a> HiddenSearch<'a> {
     /// An invented value, if such values are wanted. One pass finds it behind any number of other
     /// violations.
     pub(super) fn invention(&self) -> Option<Finding> {
-        let anomaly = self.wanted.iter().find(|it| INVENTIONS.contains(it))?;
+        let of_counter = WRONG_COUNTS.iter().all(|it| self.wanted.contains(it));
+        let named = self.wanted.iter().find(|it| INVENTIONS.contains(it));
+        let anomaly = named.or(of_counter.then_some(&INVENTIONS[0]))?;
         let applies = self.search.is_ours() && self.search.checker.name() != NOTHING_INVENTED;
         let found =
             self.search.inventions.filter(|_| applies)?.check(self.record, self.search.budget);

@@ -205,3 +205,34 @@ fn a_broker_that_invents_nothing_may_lose_and_repeat_messages() {
         assert_eq!(failures(&sorted), anomalies, "{sorted:?}");
     }
 }
+
+#[test]
+fn a_stall_excuses_no_count_above_all_adds() {
+    let claim = Claim { rungs: vec![level("linearizable", &[], &[])] };
+    let mut circumstances = Circumstances::default();
+    circumstances.disturbances.note_delay(Nanos::ZERO, Nanos::from_secs(1));
+    for (count, is_proven) in [(0, false), (77, true)] {
+        let record = Record { faults: Vec::new(), ..record(&format!("add 0 1 | read 0 {count}")) };
+        let sorted = obligations("counter", &claim, &record).check_run(
+            &record,
+            &circumstances,
+            &Budget::DEFAULT,
+        );
+        assert_eq!(sorted.has_proof, is_proven);
+    }
+}
+
+#[test]
+fn a_run_that_was_cut_short_calls_no_late_write_lost() {
+    let claim = Claim { rungs: vec![level("linearizable", FaultFamily::ALL, &["stale read"])] };
+    let record = record("write 0 1; write 0 2 | read 0 1; read 0 1");
+    for is_cut_short in [false, true] {
+        let circumstances = Circumstances { is_cut_short, ..Circumstances::default() };
+        let sorted = obligations("register", &claim, &record).check_run(
+            &record,
+            &circumstances,
+            &Budget::DEFAULT,
+        );
+        assert_eq!(sorted.has_proof, !is_cut_short);
+    }
+}
