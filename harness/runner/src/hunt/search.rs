@@ -22,7 +22,7 @@ pub(crate) use memory::Memory;
 pub(crate) use reach::Reach;
 pub(crate) use scope::{Scope, Target};
 
-use tribunal_history::{Random, Seed};
+use tribunal_history::{FaultProfile, Random, Seed};
 
 use crate::clusters::SIM;
 use crate::context::Context;
@@ -95,7 +95,16 @@ impl Search {
     /// If no draw fits the user's settings.
     pub(crate) fn propose(&self, number: u64) -> Result<(Candidate, PreparedTest), Failure> {
         let mut random = self.seed.child_at("run", number).random();
-        first_that_fits(|| self.draw(number, &mut random))
+        let mut draw = || self.draw(number, &mut random);
+        let claimed = (0..DRAWS_MAX).find_map(|_| draw().ok().filter(|it| self.may_choose(&it.1)));
+        claimed.map_or_else(|| first_that_fits(draw), Ok)
+    }
+
+    /// Whether the claim covers the faults of a test, or the user has named them. Drawn faults can
+    /// exceed a limit of their level, and a violation there would fail a correct system.
+    fn may_choose(&self, test: &PreparedTest) -> bool {
+        let faults = FaultProfile::planned(&test.plan.schedule.faults);
+        self.given.nemesis.is_some() || test.claim().rung(&faults).is_some()
     }
 
     /// As [`Search::propose`], for a targeted run. These have numbers of their own.

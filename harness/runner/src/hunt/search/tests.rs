@@ -174,3 +174,13 @@ fn nodes_that_run_already_get_only_named_faults() {
     let refusal = Search::new(&context, &settings, Seed(1), Memory::default()).err().unwrap();
     assert!(refusal.message.starts_with("these nodes run already"), "{refusal}");
 }
+
+#[test]
+fn drawn_faults_stay_within_the_limits_of_the_claim() {
+    // Locks have no weaker level for clocks that leases do not survive.
+    let search = search("--system raft --workload lock --option reads=lease", Memory::default());
+    for number in 0..200 {
+        let (_, test) = search.propose(number).unwrap();
+        assert!(test.claim().rung(&FaultProfile::planned(&test.plan.schedule.faults)).is_some());
+    }
+}
