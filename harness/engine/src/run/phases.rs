@@ -443,7 +443,7 @@ impl Run {
 
     fn next_wake(&self) -> Nanos {
         let phase = match self.phases.current {
-            Phase::Heal if self.phases.writes.deadline.is_some() => {
+            Phase::Heal if self.phases.writes.since.is_some() => {
                 self.phases.deadline.min(self.threads.next_due().unwrap_or(Nanos::MAX))
             }
             Phase::SetUp | Phase::Heal => self.phases.deadline,

@@ -9,6 +9,8 @@ use super::Run;
 
 /// Number of writes in a row that must have failed.
 const FAILURES_MIN: u64 = 10;
+/// Longest wait for a system that answers no reads either. The recovery then waits for it.
+const SILENCE_MAX: Nanos = Nanos::from_secs(2);
 
 /// Writes since the last one that succeeded.
 #[derive(Default)]
@@ -17,8 +19,10 @@ pub(super) struct RefusedWrites {
     failures: Option<u64>,
     /// Whether another operation succeeded after [`FAILURES_MIN`] of them.
     serves_reads: bool,
-    /// End of the wait; `None` unless it has begun.
-    pub(super) deadline: Option<Nanos>,
+    /// Beginning of the wait; `None` unless it has begun.
+    pub(super) since: Option<Nanos>,
+    /// Whether the wait has lasted for the whole recovery limit.
+    has_given_up: bool,
 }
 
 impl RefusedWrites {
@@ -36,7 +40,7 @@ impl RefusedWrites {
 
     /// Number of failed writes, if the wait ended without a success.
     pub(super) fn in_vain(&self) -> Option<u64> {
-        self.failures.filter(|_| self.deadline.is_some() && self.serves_reads)
+        self.failures.filter(|_| self.has_given_up && self.serves_reads)
     }
 }
 
@@ -44,13 +48,16 @@ impl Run {
     /// Continues the load until a write succeeds, for the recovery limit at most. Returns whether
     /// the run still waits.
     pub(super) fn await_write(&mut self, now: Nanos, out: &mut Vec<Command>) -> bool {
-        let is_needed = self.has_foreign_nodes() && self.phases.writes.serves_reads;
+        let is_needed =
+            self.has_foreign_nodes() && self.phases.writes.failures >= Some(FAILURES_MIN);
+        let (writes, limit) = (&mut self.phases.writes, self.plan.recovery_limit);
         if !is_needed || self.interrupted || self.enough {
-            self.phases.writes.deadline = None;
+            writes.since = None;
             return false;
         }
-        self.phases.deadline =
-            *self.phases.writes.deadline.get_or_insert(now + self.plan.recovery_limit);
+        let time = if writes.serves_reads { limit } else { limit.min(SILENCE_MAX) };
+        self.phases.deadline = *writes.since.get_or_insert(now) + time;
+        writes.has_given_up = writes.serves_reads && now >= self.phases.deadline;
         let waits = now < self.phases.deadline;
         if waits {
             self.invoke_due(now, out);
