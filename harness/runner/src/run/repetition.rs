@@ -3,13 +3,15 @@
 //! A repetition can prove a bug, or show that a system only needs more time. It never replaces a
 //! violation by a pass.
 
+use std::collections::BTreeMap;
+
 use tribunal_checkers::{Budget, Checker, NoCrash};
 use tribunal_engine::{RunFolder, give_verdict, set_expected_apart};
 use tribunal_history::{
     Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict,
 };
 
-use super::recovery::{Patience, is_obstacle};
+use super::recovery::{Patience, RECOVERY, is_obstacle};
 use super::{FinishedRun, attempt_once};
 use crate::batch::kept_folders::discard;
 use crate::clusters::SIM;
@@ -71,14 +73,19 @@ impl Question {
     }
 
     /// Whether this repetition makes further ones needless.
-    fn is_answered_by(self, again: &FinishedRun) -> bool {
+    fn is_answered_by(self, first: &FinishedRun, again: &FinishedRun) -> bool {
         match self {
             Question::Stall => again.status() == Status::Invalid,
             Question::Start => has_load(&again.trial),
             // After a quick recovery, time was not what the first run lacked.
             Question::Recovery => {
+                // The end of a run also waits for roles and copies, which is no lack of service.
+                let took = match first.unrecovered {
+                    Some(_) => time_without_service(again),
+                    None => recovery_time(&again.trial),
+                };
                 again.status() == Status::Invalid
-                    || recovery_time(&again.trial).times(2) >= again.trial.plan.recovery_limit
+                    || took.times(2) >= again.trial.plan.recovery_limit
                         && Question::of(again) != Some(Question::Stall)
             }
         }
@@ -141,7 +148,7 @@ fn repeating(
         ));
         match attempt_once(prepared.clone(), position, settings, patience) {
             Ok(again) => {
-                is_answered = question.is_answered_by(&again);
+                is_answered = question.is_answered_by(&runs[0], &again);
                 runs.push(again);
             }
             Err(failure) => {
@@ -264,4 +271,26 @@ fn recovery_time(trial: &Trial) -> Nanos {
     let healed = trial.phases.iter().find(|span| span.phase == Phase::Heal);
     let ended = trial.phases.last().and_then(|span| span.ended);
     ended.zip(healed).map_or(Nanos::ZERO, |(ended, healed)| ended.since(healed.began))
+}
+
+/// Time from the last heal until the nodes that serve had answered, and no longer failed. If none
+/// serves, the time to the end of the run.
+fn time_without_service(done: &FinishedRun) -> Nanos {
+    let heal = done.trial.phases.iter().find(|span| span.phase == Phase::Heal);
+    let heals = done.record.faults.iter().filter_map(|fault| fault.healed);
+    let healed = heals.chain(heal.map(|span| span.began)).max().unwrap_or_default();
+    let mut calls = done.record.history.calls();
+    calls.retain(|call| call.invoked_at >= healed);
+    let mut first_answers = BTreeMap::new();
+    for call in calls.iter().filter(|call| call.result().is_some()) {
+        first_answers.entry(call.node).or_insert(call.completed_at);
+    }
+    calls.retain(|call| call.result().is_none() && first_answers.contains_key(&call.node));
+    let ends = calls.iter().map(|call| call.completed_at).chain(first_answers.into_values());
+    // A run in which the claim allows that some node stays silent has waited in full.
+    let is_excused = done.trial.expected.iter().any(|it| it.finding.checker == RECOVERY);
+    match ends.flatten().max() {
+        Some(last) if !is_excused => last.since(healed),
+        _ => recovery_time(&done.trial),
+    }
 }
