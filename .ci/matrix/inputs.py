@@ -44,7 +44,9 @@ def defective_runs(cell: Cell) -> range:
     Where possible the runs before and after are correct, because their passes must not outweigh
     the defect. A defect stays if Tribunal may have to repeat the run to be sure of it.
     """
-    first = 1 if cell.command is Command.RUN else RUNS
+    # The second run of a hunt aims at the claimed faults, and may lack the uncovered one.
+    is_aimed = cell.command is Command.HUNT and cell.disturbance is Disturbance.UNCOVERED
+    first = 1 if cell.command is Command.RUN or is_aimed else RUNS
     stays = not cell.covers_pauses or cell.defect is Defect.NO_RECOVERY
     return range(first, ALL_RUNS if stays else first + 1)
 

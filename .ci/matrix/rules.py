@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from itertools import dropwhile
 
-from cells import Cell, Command, Defect, Disturbance, Timing
+from cells import Cell, Claim, Command, Defect, Disturbance, Timing
 from record import Run
 
 VALID, INVALID, UNKNOWN = 0, 1, 2
@@ -62,6 +62,9 @@ def is_inexcusable(cell: Cell, runs: list[Run]) -> bool:
         return True
     # It violates the claim only by lasting to the end, which follows every disturbance.
     if cell.defect is Defect.NO_RECOVERY:
+        return False
+    # So does a loss where reads may be stale: until the end, the write may only be late.
+    if cell.defect is Defect.DATA_LOSS and cell.claim is Claim.ALLOWS_STALE:
         return False
     return any(run.showed_early(cell.defect) for run in runs)
 
