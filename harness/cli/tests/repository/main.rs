@@ -1,6 +1,5 @@
 //! Rules for the files of the repository.
 
-mod compiler_wrapper;
 mod crate_dependencies;
 mod plain_words;
 mod sources;
