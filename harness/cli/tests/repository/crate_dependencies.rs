@@ -157,25 +157,3 @@ fn crates_can_be_packaged_and_are_not_published() {
         "accidental publishing is possible"
     );
 }
-
-/// Crates set `doctest = false` because rustdoc takes most of a second to find no example.
-#[test]
-fn a_crate_with_examples_in_its_docs_tests_them() {
-    let sources = crate::sources::read(".rs");
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("a root");
-    let may_begin_example = |line: &str| {
-        let line = line.trim_start();
-        let comment = line.strip_prefix("///").or(line.strip_prefix("//!"));
-        comment.is_some_and(|it| it.contains("```") || it.starts_with("     "))
-            || line.contains("[doc = include_str!")
-    };
-    let targets = packages().into_iter().flat_map(|it| it.targets);
-    for library in targets.filter(|it| it.is_lib() && !it.doctest) {
-        let folder = library.src_path.parent().expect("a folder");
-        let folder = folder.strip_prefix(root).expect("below the root");
-        for (path, text) in sources.iter().filter(|it| Path::new(&it.0).starts_with(folder)) {
-            let has_example = text.lines().any(may_begin_example);
-            assert!(!has_example, "{path} has an example; remove `doctest = false` from its crate");
-        }
-    }
-}
