@@ -1,6 +1,5 @@
 //! Text of a long list that keeps the elements which a counterexample is about.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{ValueId, Values};
 
 use crate::count::with_thousands;
@@ -20,7 +19,7 @@ pub(crate) fn excerpt(
     values: &Values,
 ) -> Option<String> {
     let wanted: Vec<usize> =
-        (0..list.len()).filter(|at| is_wanted(*at)).take(WANTED_MAX + 1).collect_vec();
+        (0..list.len()).filter(|at| is_wanted(*at)).take(WANTED_MAX + 1).collect();
     let is_useful = list.len() > WHOLE_MAX && (1..=WANTED_MAX).contains(&wanted.len());
     is_useful.then(|| around(list, &wanted, values))
 }
@@ -30,7 +29,7 @@ pub(crate) fn excerpt(
 pub(crate) fn set_excerpt(list: &[ValueId], about: &[ValueId], values: &Values) -> String {
     let (mut wanted, mut missing) = (Vec::new(), String::new());
     for element in about.iter().take(WANTED_MAX) {
-        wanted.push_all((0..list.len()).filter(|at| list[*at] == *element).take(2));
+        wanted.extend((0..list.len()).filter(|at| list[*at] == *element).take(2));
         if !list.contains(element) {
             missing += &format!(", {} is missing", show(*element, values));
         }

@@ -4,7 +4,6 @@ mod record;
 
 use std::sync::Arc;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Random, Seed, ValueId};
 
 use crate::linearizability::interval::{Interval, NEVER, moment};
@@ -102,12 +101,12 @@ impl Generator {
                 store.apply(handle);
             }
             let client = random.below(u64::from(self.clients)) as usize;
-            crashed.push_all(run.turn(client, &mut random, &mut store));
+            crashed.extend(run.turn(client, &mut random, &mut store));
         }
         if self.stale_read {
             store.make_one_read_stale(self.operations / 10 * 9);
         }
-        store.keys.into_iter().map(|key| key.operations).collect_sized()
+        store.keys.into_iter().map(|key| key.operations).collect()
     }
 
     fn input(&self, random: &mut Random, number: u32, state: &Datum) -> CellInput {
@@ -224,7 +223,7 @@ impl Store {
             effects: Vec::new(),
             changes: Vec::new(),
         };
-        Store { keys: (0..keys).map(|_| key()).collect_sized() }
+        Store { keys: (0..keys).map(|_| key()).collect() }
     }
 
     fn begin(&mut self, key: usize, input: CellInput, begin: u64, call: usize) -> Handle {

@@ -49,7 +49,6 @@ pub use inference::Inference;
 pub use level::IsolationLevel;
 pub use levels::IsolationLevels;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Event, EventKind, Finding, Record, Values};
 
 use crate::start::{Begins, Start};
@@ -138,7 +137,7 @@ impl Checker for Isolation {
 
     fn anomalies(&self) -> Vec<&'static str> {
         let cycles = proof::NAMES.as_flattened().iter().chain(&proof::PREDICATE_NAMES);
-        anomaly::NAMES.iter().chain(cycles).copied().collect_vec()
+        anomaly::NAMES.iter().chain(cycles).copied().collect()
     }
 }
 

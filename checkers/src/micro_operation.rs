@@ -1,6 +1,5 @@
 //! Micro-operations: the steps of a transaction, as histories write them.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{ValueId, Values};
 
 /// Effect of a micro-operation on its key.
@@ -52,7 +51,7 @@ impl Micro {
 
     /// Reads a list of steps on registers; `None` for any other value.
     pub(crate) fn of_registers(steps: ValueId, values: &Values) -> Option<Vec<Micro>> {
-        values.list(steps)?.iter().map(|step| Micro::of_register(*step, values)).collect_some()
+        values.list(steps)?.iter().map(|step| Micro::of_register(*step, values)).collect()
     }
 
     /// Whether the step changes its key.

@@ -10,7 +10,6 @@ mod successes;
 
 use std::sync::Arc;
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{
     Call, Cost, Finding, History, Record, Value, Verdict, Witness, WitnessRole,
 };
@@ -145,7 +144,7 @@ pub fn own_witness(history: &History, calls: &[Call], argument: &str) -> Witness
         words.push(introduction(&Witness::name(place), &label, "", call, history.clock()));
         operations.push(entry(call, label, WitnessRole::Waiting));
     }
-    words.push_all(["Then:".to_owned(), format!("  {argument}")]);
+    words.extend(["Then:".to_owned(), format!("  {argument}")]);
     Witness {
         operations,
         core: calls.len() as u64,

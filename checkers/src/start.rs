@@ -9,7 +9,6 @@ mod remove_start;
 
 use std::borrow::Cow;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Call, Completion, Finding, Function, Nanos, ProcessId, Record, Value, ValueId, Verdict,
 };
@@ -77,7 +76,7 @@ impl Start {
             .iter()
             .map(|(function, argument, result)| (*function, number(argument), number(result)));
         let start = Start {
-            steps: steps.collect_sized(),
+            steps: steps.collect(),
             value: number(value),
             shown: crate::models::text::shorten(&value.to_string()),
         };

@@ -4,7 +4,6 @@ use std::net::{Ipv4Addr, SocketAddr};
 
 use tribunal_cluster::{Addresses, NamedPort, PortAddress, SystemPorts};
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use crate::containers::{ADMIN_PORT, CLIENT_PORT, PEER_PORT};
 use crate::links::LinkPorts;
@@ -28,13 +27,13 @@ pub fn addresses(
     let peers = NodeId::all(nodes).filter(|peer| *peer != node);
     let named = ports.iter().flat_map(|ports| &ports.numbers).map(|(name, number)| {
         let both = |node| PortAddress { listen: at(node, *number), address: at(node, *number) };
-        NamedPort { name: name.clone(), nodes: NodeId::all(nodes).map(both).collect_vec() }
+        NamedPort { name: name.clone(), nodes: NodeId::all(nodes).map(both).collect() }
     });
     Addresses {
         peer: at(node, PEER_PORT),
         client: at(node, link_ports(ports).client),
         admin: at(node, ADMIN_PORT),
-        peers: peers.map(|peer| (peer, at(peer, PEER_PORT))).collect_vec(),
-        ports: named.collect_vec(),
+        peers: peers.map(|peer| (peer, at(peer, PEER_PORT))).collect(),
+        ports: named.collect(),
     }
 }

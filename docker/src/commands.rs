@@ -12,7 +12,6 @@ use bollard::query_parameters::AttachContainerOptionsBuilder;
 use tokio::time::sleep;
 use tribunal_cluster::commands::{CommandHost, NodeCommand};
 use tribunal_cluster::{BoxFuture, End, Ledger, LogCapture, NodeContext, tasks};
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::disk_keeper::DISK_KEEPER_COMMAND;
 use crate::engine::queries::Container;
@@ -32,7 +31,7 @@ const KILL_SCRIPT: &str =
 
 /// Makes volumes of the folders that commands need while the container is stopped.
 pub(crate) fn share_folders(body: &mut ContainerCreateBody, data: &str) {
-    body.volumes.get_or_insert_default().push_all([data, "/system", ROOT].map(String::from));
+    body.volumes.get_or_insert_default().extend([data, "/system", ROOT].map(String::from));
 }
 
 /// Runs the commands of one node.
@@ -107,7 +106,7 @@ impl ContainerCommands {
             entrypoint: Some([entry, job.words].concat()),
             env: Some([config.env.unwrap_or_default(), job.env].concat()),
             host_config: Some(HostConfig {
-                volumes_from: Some(node.id.into_iter().collect_vec()),
+                volumes_from: Some(node.id.into_iter().collect::<Vec<_>>()),
                 mounts: None,
                 binds: None,
                 ..node.host_config.unwrap_or_default()
@@ -171,11 +170,7 @@ impl CommandHost for ContainerCommands {
             let job = Job {
                 name: format!("{name}-command-{}", self.count.fetch_add(1, Ordering::Relaxed)),
                 words: [vec![command.program.display().to_string()], command.args.clone()].concat(),
-                env: command
-                    .env
-                    .iter()
-                    .map(|(name, value)| format!("{name}={value}"))
-                    .collect_vec(),
+                env: command.env.iter().map(|(name, value)| format!("{name}={value}")).collect(),
                 output,
             };
             let code = match node.state.as_ref().and_then(|it| it.running) {

@@ -16,7 +16,6 @@ use futures_util::StreamExt;
 use tokio::time::{Duration, timeout};
 use tribunal_cluster::{ClusterError, Ledger, LedgerEntry, NodeSpec};
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use crate::commands::share_folders;
 use crate::engine::{Engine, error_text, status};
@@ -124,7 +123,8 @@ impl ContainerMaker<'_> {
             Some(_) => spec.program.display().to_string(),
             None => PROGRAM.into(),
         };
-        let mut env = spec.env.iter().map(|(name, value)| format!("{name}={value}")).collect_vec();
+        let mut env: Vec<_> =
+            spec.env.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let lacks = |variable| !spec.env.iter().any(|(name, _)| name == variable);
         if self.user_image.is_none() && lacks("LD_LIBRARY_PATH") {
             env.push(library_path());

@@ -13,7 +13,6 @@ use tribunal_cluster::{
     BoxFuture, ClusterError, Host, HostSetup, Ledger, LedgerEntry, LiveCluster, LiveOptions, Logs,
     NodePlacement, SystemImage, SystemPorts, Unsupported,
 };
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Fault, Nanos, NodeId, Seed};
 
 use crate::addresses::{addresses, link_ports};
@@ -159,7 +158,7 @@ impl DockerHost {
         // Wait for all agents even if one fails, because the sweep cannot remove containers that
         // are still being created.
         let agents: Vec<_> = join_all(agents).await;
-        let agents: Vec<Agent> = agents.into_iter().collect_ok()?;
+        let agents: Vec<Agent> = agents.into_iter().collect::<Result<Vec<_>, _>>()?;
         self.record_step("start the agents", began);
         self.abilities = supported::common_abilities(agents.iter().map(|agent| &agent.abilities));
         let ports = link_ports(self.options.ports.as_ref());
@@ -220,7 +219,7 @@ impl DockerHost {
         let failed = |reason: String| ClusterError::Start { node, reason };
         let client_port = self.published_port(node);
         let ledger = &self.options.ledger;
-        let settings = self.containers.iter().map(|it| it.settings.as_ref()).collect_vec();
+        let settings: Vec<_> = self.containers.iter().map(|it| it.settings.as_ref()).collect();
         let place = (network, &HostNames::of(node, network.subnet, &settings));
         let maker =
             ContainerMaker { engine, ledger, image: &image.name, client_port, user_image: None };
@@ -334,10 +333,10 @@ impl Host for DockerHost {
         let facts = [
             ("docker engine", format!("{}, API {}", engine.version, engine.api)),
             ("container kernel", engine.kernel.clone()),
-            ("container limits", without_repeats(limits.collect_vec())),
-            ("container image", without_repeats(images.collect_vec())),
+            ("container limits", without_repeats(limits.collect::<Vec<_>>())),
+            ("container image", without_repeats(images.collect::<Vec<_>>())),
         ];
-        facts.into_iter().filter(|it| !it.1.is_empty()).map(|it| (it.0.into(), it.1)).collect_vec()
+        facts.into_iter().filter(|it| !it.1.is_empty()).map(|it| (it.0.into(), it.1)).collect()
     }
 
     fn timings(&self) -> Vec<(String, Nanos)> {

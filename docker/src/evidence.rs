@@ -3,7 +3,6 @@
 use std::ops::{Add, Sub};
 
 use tribunal_cluster::{LinkCounters, named_links, quantity};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultKind, Link, LinkFault};
 
 use crate::protocol::{ImpairmentCounters, LinkFigures};
@@ -135,7 +134,7 @@ pub(crate) fn during(links: &[Link], kind: FaultKind, effect: EffectCounters) ->
         .iter()
         .filter(|(count, _, _)| *count > 0)
         .map(|(count, noun, how)| format!("{} {how}", quantity(*count, noun)))
-        .collect_vec();
+        .collect();
     if parts.is_empty() {
         parts.push("nothing was sent meanwhile".into());
         if effect.harmed.seen > 0 && matches!(kind, FaultKind::Link(LinkFault::Packet(_))) {

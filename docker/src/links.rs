@@ -7,7 +7,6 @@ use std::sync::Arc;
 use tokio::time::Instant;
 use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, LinkGate, LinkState, Links};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Fault, FaultId, Link, LinkEnd, LinkHeal, NodeId, Seed};
 
@@ -116,7 +115,7 @@ impl AgentLinks {
             let from = self.states.insert(*link, *to).unwrap_or_default();
             // Reset the connections even if another fault still holds the link.
             if from.hold == Some(LinkHeal::Reset) && to.hold != Some(LinkHeal::Reset) {
-                self.breaks.push_all(self.path(*link));
+                self.breaks.extend(self.path(*link));
             }
             self.set_gate(*link, *to);
         }
@@ -135,7 +134,7 @@ impl AgentLinks {
         let mut agent_requests: SortedMap<NodeId, AgentRequest> = SortedMap::new();
         for node in nodes {
             let mine = |path: &&Path| enforcing_node(path.link) == Some(*node);
-            let breaks = self.breaks.iter().filter(mine).copied().collect_vec();
+            let breaks: Vec<_> = self.breaks.iter().filter(mine).copied().collect();
             agent_requests.insert(*node, AgentRequest { wanted: self.wanted(*node), breaks });
         }
         let asked = self.agents.iter().filter_map(|(node, agent)| {
@@ -279,9 +278,10 @@ impl Links for AgentLinks {
 
     fn clear(&mut self, by: Instant) -> BoxFuture<'_, Result<(), String>> {
         Box::pin(async move {
-            let held = self.states.keys().map(|link| (*link, LinkState::default())).collect_vec();
+            let held: Vec<_> =
+                self.states.keys().map(|link| (*link, LinkState::default())).collect();
             self.before.clear();
-            let all: Vec<Link> = self.agents.keys().map(|node| Link::requests(*node)).collect_vec();
+            let all: Vec<Link> = self.agents.keys().map(|node| Link::requests(*node)).collect();
             self.change(&held, &all, by).await.map(|_| ())
         })
     }

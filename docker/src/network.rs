@@ -4,7 +4,6 @@ use std::net::Ipv4Addr;
 
 use bollard::models::{Ipam, IpamConfig, NetworkCreateRequest};
 use tribunal_cluster::{ClusterError, Ledger, LedgerEntry};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, Seed};
 
 use crate::engine::{Engine, cannot, error_text, status};
@@ -158,7 +157,7 @@ async fn used_blocks(engine: &Engine) -> Result<Vec<Block>, ClusterError> {
     let configs = networks.into_iter().filter_map(|network| network.ipam?.config).flatten();
     let of_engine = configs.filter_map(|config| Block::parse(&config.subnet?));
     let routes = std::fs::read_to_string("/proc/net/route").unwrap_or_default();
-    Ok(of_engine.chain(routed(&routes)).collect_vec())
+    Ok(of_engine.chain(routed(&routes)).collect::<Vec<_>>())
 }
 
 /// Parses a table in the format of `/proc/net/route`, where addresses are hexadecimal in the
@@ -171,7 +170,7 @@ fn routed(table: &str) -> Vec<Block> {
         let mask = number(fields.nth(5)?)?;
         (mask != 0).then_some(Block { address, bits: mask.leading_ones() })
     };
-    table.lines().skip(1).filter_map(route).collect_vec()
+    table.lines().skip(1).filter_map(route).collect()
 }
 
 /// Removes a network. Succeeds if it no longer exists.

@@ -4,7 +4,6 @@ use bollard::models::{ContainerCreateBody, ResourcesUlimits};
 use tribunal_cluster::NodeSpec;
 use tribunal_cluster::container::{CAPABILITIES, ContainerSettings};
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use crate::image::UserImage;
 use crate::network::Subnet;
@@ -30,7 +29,7 @@ pub(crate) fn apply(image: &UserImage, spec: &NodeSpec, body: &mut ContainerCrea
         soft: Some(*soft),
         hard: Some(*hard),
     };
-    host.ulimits = Some(settings.ulimits.iter().map(limit).collect_vec());
+    host.ulimits = Some(settings.ulimits.iter().map(limit).collect::<Vec<_>>());
 }
 
 /// Names of the nodes, as one of them sees them.

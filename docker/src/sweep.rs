@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use tokio::time::{Duration, Instant, sleep};
 use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{CleanReport, ClusterError, Liveness, RunOwner};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use crate::engine::{Engine, cannot};
@@ -38,7 +37,7 @@ pub(crate) async fn remove_run(engine: &Engine, mark: &RunOwner) -> Vec<String> 
             Ok(found) => {
                 let refused = remove_all(engine, &found).await;
                 match refused.is_empty() {
-                    true => found.into_iter().map(|one| one.name).collect_vec(),
+                    true => found.into_iter().map(|one| one.name).collect::<Vec<_>>(),
                     false => refused,
                 }
             }
@@ -71,7 +70,7 @@ async fn objects_of(engine: &Engine, mark: &RunOwner) -> Result<Vec<Found>, Clus
 /// If there is no engine, or if the engine does not list its containers and networks.
 pub async fn left_of(mark: &RunOwner) -> Result<Vec<String>, ClusterError> {
     let engine = Engine::connect().await?;
-    Ok(objects_of(&engine, mark).await?.into_iter().map(|one| one.name).collect_vec())
+    Ok(objects_of(&engine, mark).await?.into_iter().map(|one| one.name).collect::<Vec<_>>())
 }
 
 /// Removes the containers and networks of dead runs, in all stores.
@@ -101,7 +100,7 @@ pub async fn clean(engine: &Engine) -> Result<CleanReport, ClusterError> {
             Ok(Liveness::Live) => report.live.push(mark.run_id),
             Ok(Liveness::Dead) => clean_run(engine, &mark, &found, &mut report).await,
             Ok(Liveness::Elsewhere) => {
-                let names = found.iter().map(|one| one.name.as_str()).collect_vec();
+                let names: Vec<_> = found.iter().map(|one| one.name.as_str()).collect();
                 report.left.push(format!(
                     "{}: run {} was started on another machine, in another container or before a \
                      restart, and its ledger {} is not visible here; if the run is over, \
@@ -145,7 +144,7 @@ async fn remove_all(engine: &Engine, found: &[Found]) -> Vec<String> {
         let gone = containers::remove(engine, &one.id).await;
         gone.err().map(|why| format!("{}: {why}", one.name))
     });
-    let mut left: Vec<String> = join_all(removed).await.into_iter().flatten().collect_vec();
+    let mut left: Vec<String> = join_all(removed).await.into_iter().flatten().collect();
     for one in found.iter().filter(|one| one.is_network) {
         if let Err(why) = network::remove(engine, &one.id).await {
             left.push(format!("{}: {why}", one.name));
@@ -175,7 +174,7 @@ async fn find(engine: &Engine, label: &str) -> Result<Vec<Found>, ClusterError> 
         name: one.name.unwrap_or_default(),
         labels: one.labels.unwrap_or_default(),
     });
-    let mut found: Vec<Found> = containers.chain(networks).collect_vec();
+    let mut found: Vec<Found> = containers.chain(networks).collect();
     found.sort_with(|one, other| one.name.cmp(&other.name));
     Ok(found)
 }

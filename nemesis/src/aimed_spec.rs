@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultAim, FaultFamily, FaultNames, OwnFault, Targets};
 
 use crate::fault_template::{Drawn, FaultTemplate, TargetChoice};
@@ -152,14 +151,14 @@ impl AimedNemesis {
 
 impl From<&Spec> for AimedSpec {
     fn from(spec: &Spec) -> AimedSpec {
-        AimedSpec { items: spec.items().iter().copied().map(AimedNemesis::plain).collect_vec() }
+        AimedSpec { items: spec.items().iter().copied().map(AimedNemesis::plain).collect() }
     }
 }
 
 /// Format that `--nemesis` accepts.
 impl fmt::Display for AimedSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let names: Vec<&str> = self.items.iter().map(|item| item.name.as_str()).collect_vec();
+        let names: Vec<&str> = self.items.iter().map(|item| item.name.as_str()).collect();
         if names.is_empty() { f.write_str("none") } else { f.write_str(&names.join(",")) }
     }
 }

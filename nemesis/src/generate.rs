@@ -1,6 +1,5 @@
 //! Generation of a fault schedule from a seed.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{At, FaultAim, FaultId, Nanos, PlannedFault, Random, Schedule, Seed};
 
@@ -132,8 +131,8 @@ impl AimedSpec {
         let items = positions.iter().map(|position| &self.items[*position]);
         (
             schedule,
-            items.clone().map(|it| it.info).collect_vec(),
-            items.map(|it| it.aim.clone()).collect_vec(),
+            items.clone().map(|it| it.info).collect::<Vec<_>>(),
+            items.map(|it| it.aim.clone()).collect::<Vec<_>>(),
         )
     }
 }
@@ -168,7 +167,7 @@ impl Planner {
             return;
         }
         let slots = |index: usize| std::iter::repeat_n(index, spec.items[index].slots);
-        let mut order: Vec<usize> = (0..count).flat_map(slots).collect_vec();
+        let mut order: Vec<usize> = (0..count).flat_map(slots).collect();
         let round = slot / order.len() as u64;
         self.seed.child_at("round", round).random().shuffle(&mut order);
         self.fill_slot(spec, order[(slot % order.len() as u64) as usize], slot);
@@ -193,8 +192,7 @@ impl Planner {
             if item.template.is_swizzle() {
                 let drawn = item.template.draw(turn, medium, &mut random);
                 let clogs = swizzle(&drawn, begins, step, &mut random);
-                self.planned
-                    .push_all(clogs.into_iter().map(|(at, lasts, it)| (at, Some(lasts), it)));
+                self.planned.extend(clogs.into_iter().map(|(at, lasts, it)| (at, Some(lasts), it)));
                 continue;
             }
             let time = |random: &mut Random| {
@@ -218,7 +216,7 @@ impl Planner {
                         None => vec![template.draw(turn, medium, &mut random)],
                     };
                     let (at, lasts) = time(&mut random);
-                    self.planned.push_all(drawn.into_iter().map(|it| (at, Some(lasts), it)));
+                    self.planned.extend(drawn.into_iter().map(|it| (at, Some(lasts), it)));
                 }
             }
         }
@@ -226,9 +224,9 @@ impl Planner {
     }
 
     fn into_schedule(self) -> (Schedule, Vec<usize>) {
-        let mut all = self.planned.into_iter().zip(self.nemeses).collect_vec();
+        let mut all: Vec<_> = self.planned.into_iter().zip(self.nemeses).collect();
         all.sort_on_cached(|((at, ..), _)| *at);
-        let nemeses = all.iter().map(|(_, nemesis)| *nemesis).collect_vec();
+        let nemeses: Vec<_> = all.iter().map(|(_, nemesis)| *nemesis).collect();
         let numbered = all.into_iter().zip(1..);
         let faults = numbered.map(|(((at, lasts, drawn), _), number)| PlannedFault {
             id: FaultId(number),
@@ -238,6 +236,6 @@ impl Planner {
             at: At::Time(at),
             lasts,
         });
-        (Schedule::new(faults.collect_vec()), nemeses)
+        (Schedule::new(faults.collect::<Vec<_>>()), nemeses)
     }
 }

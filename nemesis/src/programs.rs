@@ -1,6 +1,5 @@
 //! Faults of clocks, power and disks for unmodified programs.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     ClockKind, DiskFault, Nanos, PlannedFault, PlannedKind, Random, Seed, Targets,
 };
@@ -106,5 +105,5 @@ fn clock(form: Option<ClockForm>, turn: u64, random: &mut Random) -> Vec<Drawn> 
     }
     let other = of_wall_clock(drawn.kind).filter(|_| ends_leases || random.chance(1, 2));
     let other = other.map(|kind| Drawn { kind, ..drawn.clone() });
-    [drawn].into_iter().chain(other).collect_vec()
+    [drawn].into_iter().chain(other).collect()
 }

@@ -4,7 +4,6 @@ mod pool;
 
 use std::collections::BTreeSet;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Direction, DiskFault, Fault, FaultKind, Group, Link, LinkEnd, LinkFault, LinkHeal, NodeId,
     PacketFault, PartitionShape, PlannedFault, PlannedKind, Random, Roles, Seed, Targets, Topology,
@@ -91,7 +90,7 @@ pub fn resolve_in(
         && must_leave_majority(planned, nodes)
         && survives_alone()
     {
-        return Err(Skip::NoMajority(down.iter().copied().collect_vec()));
+        return Err(Skip::NoMajority(down.iter().copied().collect::<Vec<_>>()));
     }
     let fault =
         Fault { id: planned.id, kind: effect.kind, links: effect.links, nodes: effect.nodes };
@@ -149,13 +148,13 @@ impl Effect {
     fn of_links(fault: LinkFault, links: BTreeSet<Link>) -> Effect {
         let kind = FaultKind::Link(fault);
         let cut = if fault.severs() { links.clone() } else { BTreeSet::new() };
-        let links = links.into_iter().collect_vec();
+        let links: Vec<_> = links.into_iter().collect();
         Effect { kind, nodes: Vec::new(), links, cut, stopped: BTreeSet::new() }
     }
 
     fn of_nodes(kind: FaultKind, nodes: BTreeSet<NodeId>) -> Effect {
         let stopped = if kind.stops_nodes() { nodes.clone() } else { BTreeSet::new() };
-        let nodes = nodes.into_iter().collect_vec();
+        let nodes: Vec<_> = nodes.into_iter().collect();
         Effect { kind, nodes, links: Vec::new(), cut: BTreeSet::new(), stopped }
     }
 }
@@ -219,7 +218,7 @@ impl Resolver<'_> {
             0 | 1 if self.down.is_empty() => {
                 Err(Skip::TooFewNodes { least: SWAP_NODES_MIN, nodes: self.nodes })
             }
-            0 | 1 => Err(Skip::NoNodeLeft(self.down.iter().copied().collect_vec())),
+            0 | 1 => Err(Skip::NoNodeLeft(self.down.iter().copied().collect::<Vec<_>>())),
             _ => Ok(Effect::of_nodes(FaultKind::Disk(DiskFault::Swap), members)),
         }
     }
@@ -283,7 +282,7 @@ impl Resolver<'_> {
     fn seats(&self) -> Vec<NodeId> {
         match self.pool.nodes.len() >= 3 && self.pool.votes {
             true => self.pool.nodes.clone(),
-            false => NodeId::all(self.nodes).collect_vec(),
+            false => NodeId::all(self.nodes).collect::<Vec<_>>(),
         }
     }
 
@@ -320,7 +319,7 @@ impl Resolver<'_> {
         if side.len() < usize::from(self.nodes) {
             return Ok(side);
         }
-        let held = || self.down.iter().copied().collect_vec();
+        let held = || self.down.iter().copied().collect::<Vec<_>>();
         Err(if leaves_majority { Skip::NoMajority(held()) } else { self.unsuitable_targets() })
     }
 
@@ -385,7 +384,7 @@ impl Resolver<'_> {
     }
 
     fn running_nodes(&self) -> Vec<NodeId> {
-        self.pool.nodes.iter().copied().filter(|node| !self.down.contains(node)).collect_vec()
+        self.pool.nodes.iter().copied().filter(|node| !self.down.contains(node)).collect()
     }
 
     fn running_leader(&self) -> Option<NodeId> {
@@ -395,7 +394,7 @@ impl Resolver<'_> {
     fn random_running_node(&mut self, excluded: Option<NodeId>) -> Result<NodeId, Skip> {
         let mut free = self.running_nodes();
         free.retain(|node| Some(*node) != excluded);
-        let none_left = || Skip::NoNodeLeft(self.down.iter().copied().collect_vec());
+        let none_left = || Skip::NoNodeLeft(self.down.iter().copied().collect::<Vec<_>>());
         self.random.pick(&free).copied().ok_or_else(none_left)
     }
 

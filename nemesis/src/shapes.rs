@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Direction, Link, NodeId, Random};
 
 use crate::ring::ring;
@@ -57,7 +56,7 @@ pub(crate) fn touching(
 /// Links to cut so that only `bridge` connects the two parts of the other nodes. The second part
 /// has one node more if the sizes cannot be equal.
 pub(crate) fn bridge(nodes: &[NodeId], bridge: NodeId, random: &mut Random) -> Links {
-    let mut others = nodes.iter().copied().filter(|node| *node != bridge).collect_vec();
+    let mut others: Vec<_> = nodes.iter().copied().filter(|node| *node != bridge).collect();
     random.shuffle(&mut others);
     let (few, many) = others.split_at(others.len() / 2);
     let mut links = Links::new();

@@ -1,7 +1,6 @@
 //! Reasons for skipping a planned fault.
 
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 /// Reason for skipping a fault that was due. The run's record contains it.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -39,7 +38,7 @@ pub enum Skip {
 }
 
 fn names(nodes: &[NodeId]) -> String {
-    let names = nodes.iter().map(NodeId::to_string).collect_vec();
+    let names: Vec<_> = nodes.iter().map(NodeId::to_string).collect();
     names.join(", ")
 }
 

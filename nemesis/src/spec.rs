@@ -4,7 +4,6 @@ use std::fmt;
 use std::str::FromStr;
 
 use tribunal_history::FaultFamily;
-use tribunal_history::collect::CollectVec;
 
 use crate::{NEMESES, NemesisInfo};
 
@@ -35,7 +34,7 @@ pub enum SpecError {
 }
 
 fn nemesis_names() -> String {
-    let names = NEMESES.iter().map(|nemesis| nemesis.name).collect_vec();
+    let names: Vec<_> = NEMESES.iter().map(|nemesis| nemesis.name).collect();
     names.join(", ")
 }
 
@@ -56,7 +55,7 @@ impl Spec {
     /// Families of the nemeses, in the order of reports.
     pub fn families(&self) -> Vec<FaultFamily> {
         let named = |family: &FaultFamily| self.items.iter().any(|item| item.family == *family);
-        FaultFamily::ALL.iter().copied().filter(named).collect_vec()
+        FaultFamily::ALL.iter().copied().filter(named).collect()
     }
 }
 
@@ -91,7 +90,7 @@ impl fmt::Display for Spec {
         if self.is_none() {
             return f.write_str("none");
         }
-        let names = self.items.iter().map(|item| item.name).collect_vec();
+        let names: Vec<_> = self.items.iter().map(|item| item.name).collect();
         f.write_str(&names.join(","))
     }
 }
@@ -102,7 +101,7 @@ pub fn describe(spec: &Spec) -> String {
         return "none: no faults".to_owned();
     }
     let line = |item: &&NemesisInfo| format!("{}: {}", item.name, item.about);
-    spec.items.iter().map(line).collect_vec().join("\n")
+    spec.items.iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
 #[cfg(test)]

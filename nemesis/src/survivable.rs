@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Link, LinkEnd, NodeId, Topology};
 
 use crate::clique::{Conflicts, coverable};
@@ -16,7 +15,7 @@ use crate::clique::{Conflicts, coverable};
 /// it. `down` contains the nodes that are killed or paused, `cut` the links that carry nothing,
 /// including those of clients.
 pub fn survivable(nodes: u16, down: &BTreeSet<NodeId>, cut: &BTreeSet<Link>) -> bool {
-    let up: Vec<NodeId> = NodeId::all(nodes).filter(|node| !down.contains(node)).collect_vec();
+    let up: Vec<NodeId> = NodeId::all(nodes).filter(|node| !down.contains(node)).collect();
     let majority = usize::from(nodes / 2 + 1);
     let Some(spare) = up.len().checked_sub(majority) else { return false };
     if !up.iter().any(|node| is_reachable(*node, cut)) {
@@ -45,7 +44,7 @@ pub fn survivable_in(topology: &Topology, down: &BTreeSet<NodeId>, cut: &BTreeSe
     let is_cut = |a, b| cut.contains(&Link::between(a, b)) || cut.contains(&Link::between(b, a));
     let can_serve = |entry: NodeId| {
         let is_near = |node: &NodeId| !down.contains(node) && !is_cut(entry, *node);
-        let mut part: Vec<NodeId> = NodeId::all(topology.nodes()).filter(is_near).collect_vec();
+        let mut part: Vec<NodeId> = NodeId::all(topology.nodes()).filter(is_near).collect();
         while topology.has_quorum_in(&part) {
             let cuts = |node: NodeId| part.iter().filter(|other| is_cut(node, **other)).count();
             match part.iter().map(|node| (cuts(*node), *node)).max() {

@@ -1,6 +1,5 @@
 //! Overlapping faults that begin one after the other and end in a different order.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Random, Targets};
 
 use crate::fault_template::Drawn;
@@ -23,7 +22,7 @@ pub(crate) fn swizzle(
 ) -> Vec<(Nanos, Nanos, Drawn)> {
     let first = random.below(1_000) as u32;
     let count = random.between(2, MEMBERS_MAX) as u32;
-    let mut members: Vec<u32> = (first..first + count).collect_vec();
+    let mut members: Vec<u32> = (first..first + count).collect();
     random.shuffle(&mut members);
     let one = |member: u32| {
         let start = random.between(slot.0 / 20, slot.0 / 4);
@@ -31,5 +30,5 @@ pub(crate) fn swizzle(
         let drawn = Drawn { targets: Targets::Turn(member), ..drawn.clone() };
         (begins + Nanos(start), Nanos(end - start), drawn)
     };
-    members.into_iter().map(one).collect_vec()
+    members.into_iter().map(one).collect()
 }

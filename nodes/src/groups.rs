@@ -8,7 +8,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{NodeId, Note, Seed, Value};
 
 use crate::digest::chain;
@@ -79,7 +78,7 @@ impl<C: Core> Core for Groups<C> {
             Ok(Group { core, out: Effects::new(), writes: VecDeque::new(), disk })
         };
         let disks = split_by_group(disk, usize::from(Self::groups(config)))?;
-        let groups = disks.into_iter().zip(0..).map(recover).collect_ok()?;
+        let groups = disks.into_iter().zip(0..).map(recover).collect::<Result<Vec<_>, _>>()?;
         Ok(Groups { groups, drops_others: config.bugs.has(DROPS_OTHERS) })
     }
 
@@ -159,16 +158,15 @@ impl<C: Core> Groups<C> {
         for effect in std::mem::take(&mut group.out.effects) {
             self.forward_effect(index, effect, out);
         }
-        out.notes
-            .push_all(notes.into_iter().filter(|it| index == 0 || matches!(it, Note::Mark(_))));
+        out.notes.extend(notes.into_iter().filter(|it| index == 0 || matches!(it, Note::Mark(_))));
     }
 
     fn forward_effect(&mut self, index: usize, effect: Effect<C>, out: &mut Effects<Groups<C>>) {
         let group = index as u16;
         match effect {
             Effect::Write { id, ops } => {
-                let ops =
-                    ops.into_iter().map(|op| self.convert_operation(index, op)).collect_sized();
+                let ops: Vec<_> =
+                    ops.into_iter().map(|op| self.convert_operation(index, op)).collect();
                 self.groups[index].writes.push_back((id, out.write(ops)));
             }
             Effect::Send { to, message, after } => {
@@ -209,7 +207,7 @@ impl<C: Core> Groups<C> {
     /// the whole content of the disk.
     fn checkpoint(&self, by: usize) -> WriteOp<OfGroup<C::Record>> {
         let snapshots: Vec<Option<&[u8]>> =
-            self.groups.iter().map(|group| group.disk.snapshot.as_deref()).collect_sized();
+            self.groups.iter().map(|group| group.disk.snapshot.as_deref()).collect();
         let of_group = |(index, group): (usize, &Group<C>)| {
             let records = group.disk.records.clone().into_iter();
             records.map(move |inner| OfGroup { group: index as u16, inner })
@@ -217,7 +215,7 @@ impl<C: Core> Groups<C> {
         let kept = self.groups.iter().enumerate().filter(|(it, _)| !self.drops_others || *it == by);
         WriteOp::Checkpoint {
             snapshot: encode(&snapshots).into(),
-            tail: kept.flat_map(of_group).collect_vec(),
+            tail: kept.flat_map(of_group).collect(),
         }
     }
 }
@@ -256,7 +254,7 @@ fn split_by_group<R: Clone>(
         let snapshot: Option<Arc<[u8]>> = snapshot.map(Into::into);
         Recovered { snapshot, records: Vec::new(), repaired: disk.repaired }
     };
-    let mut disks: Vec<Recovered<R>> = snapshots.into_iter().map(alone).collect_sized();
+    let mut disks: Vec<Recovered<R>> = snapshots.into_iter().map(alone).collect();
     for OfGroup { group, inner } in disk.records {
         let Some(disk) = disks.get_mut(usize::from(group)) else {
             return Err(refused(format!("the disk holds a record of group {group}")));

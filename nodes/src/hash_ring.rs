@@ -1,7 +1,6 @@
 //! Consistent hashing with virtual nodes (Karger et al. 1997; DeCandia et al. 2007, §4.2).
 
 use tribunal_history::Seed;
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 
 /// Ring on which each member has several points. A position belongs to the member of the next
@@ -18,7 +17,7 @@ impl HashRing {
         let mut points = Vec::new();
         for member in members {
             let mut random = Seed(member.into()).child("points").random();
-            points.push_all((0..virtual_nodes).map(|_| (random.bits(), member)));
+            points.extend((0..virtual_nodes).map(|_| (random.bits(), member)));
         }
         points.sort_ascending();
         HashRing { points }

@@ -1,6 +1,5 @@
 //! Levels of claims under which acknowledged changes may be lost.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Claim, ClaimLevel, FaultFamily, Promise};
 
 use crate::Invariant;
@@ -54,7 +53,7 @@ pub(crate) const STOPPED_NODES: [&str; 2] = ["unasked exit", "progress"];
 /// Level of a claim under which changes may be lost, but none is invented.
 pub(crate) fn nothing_invented(faults: Vec<FaultFamily>) -> ClaimLevel {
     ClaimLevel {
-        allows: LOSSES.iter().map(|anomaly| (*anomaly).to_owned()).collect_vec(),
+        allows: LOSSES.iter().map(|anomaly| (*anomaly).to_owned()).collect(),
         ..ClaimLevel::new(faults, Promise::NothingInvented)
     }
 }
@@ -72,10 +71,10 @@ pub(crate) fn linearizable_while_disks_keep_data(faults: Vec<FaultFamily>) -> Cl
 /// Level of a claim for `faults` together with disks that lose synced data.
 pub(crate) fn after_data_loss(faults: &[FaultFamily]) -> ClaimLevel {
     let mut level =
-        nothing_invented(faults.iter().copied().chain([FaultFamily::DiskLoss]).collect_sized());
-    level.allows.push_all(FORGOTTEN_ENTRIES.map(|invariant| invariant.as_str().to_owned()));
+        nothing_invented(faults.iter().copied().chain([FaultFamily::DiskLoss]).collect::<Vec<_>>());
+    level.allows.extend(FORGOTTEN_ENTRIES.map(|invariant| invariant.as_str().to_owned()));
     // The name of *election safety* when a checker sees it in the reported roles.
     level.allows.push("two leaders in one term".to_owned());
-    level.allows.push_all(STOPPED_NODES.map(str::to_owned));
+    level.allows.extend(STOPPED_NODES.map(str::to_owned));
     level
 }

@@ -1,7 +1,5 @@
 //! A core inside another core, which uses it as a replicated log.
 
-use tribunal_history::collect::CollectVec;
-
 use crate::{
     ClientId, Core, Effect, Effects, Event, EventContext, Request, RequestBody, Response, TimerId,
     WriteOp,
@@ -42,7 +40,7 @@ impl<Inner: Core, Outer: Core> Nesting<Inner, Outer> {
         for effect in own.effects {
             match effect {
                 Effect::Write { ops, .. } => {
-                    out.write(ops.into_iter().map(|op| self.operation(op)).collect_sized());
+                    out.write(ops.into_iter().map(|op| self.operation(op)).collect::<Vec<_>>());
                 }
                 Effect::Send { to, message, after } => {
                     out.send_after(to, (self.message)(message), after);
@@ -65,8 +63,8 @@ impl<Inner: Core, Outer: Core> Nesting<Inner, Outer> {
         match op {
             WriteOp::Record(record) => WriteOp::Record((self.record)(record)),
             WriteOp::Checkpoint { snapshot, tail } => {
-                let tail =
-                    tail.into_iter().map(self.record).chain(self.kept.clone()).collect_sized();
+                let tail: Vec<_> =
+                    tail.into_iter().map(self.record).chain(self.kept.clone()).collect();
                 WriteOp::Checkpoint { snapshot, tail }
             }
         }

@@ -10,7 +10,6 @@ pub(crate) mod value_page;
 mod value_paths;
 
 use serde_json::Value as Json;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, distinct};
 use tribunal_history::{Call, Check, Function, History, Message, Nanos, Phase, Record, Trial};
 
@@ -145,7 +144,7 @@ fn graded_calls(mut calls: Vec<Call>, load_ended: Nanos) -> Vec<Call> {
             *kept = position;
         }
     }
-    calls.push_all(distinct(best.into_values().collect_vec()).into_iter().map(|at| later[at]));
+    calls.extend(distinct(best.into_values().collect::<Vec<_>>()).into_iter().map(|at| later[at]));
     calls
 }
 

@@ -12,7 +12,6 @@ pub use night::Night;
 pub use not_reached::NotReached;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Nanos, RunLine, Seed, Status};
 
 use crate::batches::batch::{Batch, BatchRun, Gap, Passed};
@@ -144,7 +143,7 @@ impl HuntReport {
         let HuntReport { operations, faults, .. } = *self;
         Batch {
             title: self.title.clone(),
-            runs: lines.map(|line| BatchRun { line, report: None }).collect_vec(),
+            runs: lines.map(|line| BatchRun { line, report: None }).collect(),
             passed: Passed { runs: self.runs.valid, operations, faults, took: time(self.seconds) },
             coverage: self.coverage.clone(),
             gap: self.missing.clone().map(|words| Gap { words, is_failure }),

@@ -4,7 +4,6 @@
 //! The templates of pages escape by themselves. Markdown is escaped in [`crate::run::markdown`].
 
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 pub(crate) use tribunal_history::with_thousands as thousands;
 
 /// Minimum number of characters that a cut removes: about the length of the note about the cut.
@@ -80,7 +79,7 @@ pub(crate) fn shortened(text: &str, most: usize) -> String {
 /// `client 3 via n1`. Quoted values stay as they are.
 pub(crate) fn with_clients(line: &str) -> String {
     let rename = |text: &str| {
-        let mut words: Vec<&str> = text.split(' ').collect_vec();
+        let mut words: Vec<&str> = text.split(' ').collect();
         for position in 1..words.len() {
             let is_number = words[position].starts_with(|c: char| c.is_ascii_digit());
             if words[position - 1] == "process" && is_number {
@@ -93,7 +92,7 @@ pub(crate) fn with_clients(line: &str) -> String {
     };
     let parts = line.split('"').enumerate();
     let parts = parts.map(|(at, part)| if at % 2 == 0 { rename(part) } else { part.to_owned() });
-    parts.collect_vec().join("\"")
+    parts.collect::<Vec<_>>().join("\"")
 }
 
 /// A number with its noun: `1 fault`, `2 faults`.

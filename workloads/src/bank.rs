@@ -1,6 +1,5 @@
 //! Workload `bank`: transfers between accounts, and reads of all balances.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Object, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -18,7 +17,7 @@ impl Transfers {
     /// A generator with these options.
     pub fn new(options: &GeneratorOptions) -> Transfers {
         let random = |index| options.random_of(index);
-        Transfers { randoms: (0..options.concurrency).map(random).collect_vec() }
+        Transfers { randoms: (0..options.concurrency).map(random).collect() }
     }
 }
 

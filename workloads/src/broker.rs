@@ -2,7 +2,6 @@
 
 mod commits;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::final_polls::{FinalPolls, messages};
@@ -42,7 +41,7 @@ impl GroupMembers {
         };
         GroupMembers {
             partitions: options.active_keys().into(),
-            members: (0..options.concurrency).map(member).collect_vec(),
+            members: (0..options.concurrency).map(member).collect(),
             last_message: 0,
             final_polls: FinalPolls::default(),
             commits: Commits::default(),
@@ -65,7 +64,7 @@ fn last_offsets(polled: &Value) -> Vec<Value> {
         let offset = messages(log).map(|(offset, _)| offset).max()?;
         Some(Value::pair(Value::Int(partition), Value::Int(offset)))
     };
-    messages(polled).filter_map(last).collect_vec()
+    messages(polled).filter_map(last).collect()
 }
 
 impl Generator for GroupMembers {

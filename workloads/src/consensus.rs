@@ -1,6 +1,5 @@
 //! Workload `consensus`: clients propose different values for the same keys.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::key_slots::{KeySlots, UNUSED_KEY};
@@ -45,7 +44,7 @@ impl Proposers {
         };
         let keys = KeySlots::new(keys);
         Proposers {
-            threads: (0..options.concurrency).map(thread).collect_vec(),
+            threads: (0..options.concurrency).map(thread).collect(),
             touched: vec![false; keys.count()],
             keys,
         }
@@ -83,9 +82,7 @@ impl Generator for Proposers {
 
     fn final_reads(&self) -> Vec<Operation> {
         let used = self.keys.used(|slot| self.touched[slot]);
-        used.into_iter()
-            .map(|key| Operation::new(Function::Read, key as i64, Value::Nil))
-            .collect_vec()
+        used.into_iter().map(|key| Operation::new(Function::Read, key as i64, Value::Nil)).collect()
     }
 
     fn probe(&self) -> Operation {

@@ -1,6 +1,5 @@
 //! Workload `discovery`: instances of a service start and die while clients send them requests.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Operation, Outcome, Random, Value};
 
@@ -50,7 +49,7 @@ impl ServiceClients {
     pub fn new(options: &GeneratorOptions) -> ServiceClients {
         let thread =
             |index| Thread { random: options.random_of(index), watched: None, changes: None };
-        let threads = (0..options.concurrency).map(thread).collect_vec();
+        let threads: Vec<_> = (0..options.concurrency).map(thread).collect();
         ServiceClients { threads, nodes: SortedMap::new(), last_id: 0, now: Nanos::ZERO }
     }
 }

@@ -1,7 +1,6 @@
 //! Workloads for objects of which each node has a copy. Each uses one key, so that the last answers
 //! of the nodes can be compared.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -45,7 +44,7 @@ impl EventualMix {
         let thread = |index| (options.random_of(index), None);
         EventualMix {
             changes,
-            threads: (0..options.concurrency).map(thread).collect_vec(),
+            threads: (0..options.concurrency).map(thread).collect(),
             last_value: 0,
             sums: (0, 0),
         }

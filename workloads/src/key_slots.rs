@@ -1,7 +1,6 @@
 //! Set of keys that a workload uses at the same time. Each key is replaced after a limited number
 //! of uses.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 
 /// Key that no slot ever uses.
@@ -68,7 +67,7 @@ impl KeySlots {
         let mut keys: Vec<u64> = Vec::new();
         for (index, slot) in self.slots.iter().enumerate() {
             let current = u64::from(touched(index));
-            keys.push_all((0..slot.generation + current).map(|turn| turn * count + index as u64));
+            keys.extend((0..slot.generation + current).map(|turn| turn * count + index as u64));
         }
         keys.sort_ascending();
         keys

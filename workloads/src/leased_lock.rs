@@ -1,6 +1,5 @@
 //! Workload `leased-lock`: clients update files under locks, and some sleep past their leases.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, Nanos, NodeId, Operation, Outcome, Random, Value};
 
 use crate::key_slots::UNUSED_KEY;
@@ -59,7 +58,7 @@ impl LeasedLockHolders {
             has_slept: false,
             lingers: (Nanos::ZERO, Nanos::ZERO),
         };
-        let threads = (0..options.concurrency).map(thread).collect_vec();
+        let threads: Vec<_> = (0..options.concurrency).map(thread).collect();
         LeasedLockHolders { threads, keys: options.active_keys(), now: Nanos::ZERO }
     }
 }

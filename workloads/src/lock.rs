@@ -1,6 +1,5 @@
 //! Workload `lock`: clients hold locks, some for longer than an operation may take.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
@@ -59,7 +58,7 @@ impl LockHolders {
         let thread = |index| Thread { random: options.random_of(index), held: None, wanted: None };
         let keys = KeySlots::new(options.active_keys());
         LockHolders {
-            threads: (0..options.concurrency).map(thread).collect_vec(),
+            threads: (0..options.concurrency).map(thread).collect(),
             touched: vec![false; keys.count()],
             keys,
             may_wait: false,
@@ -137,7 +136,7 @@ impl Generator for LockHolders {
             let read = Operation::new(Function::Acquire, key as i64, Value::Nil);
             if self.may_be_held(key as i64) { self.after_failure(&read) } else { read }
         };
-        used.into_iter().map(acquire).collect_vec()
+        used.into_iter().map(acquire).collect()
     }
 
     fn after_failure(&self, read: &Operation) -> Operation {

@@ -2,7 +2,6 @@
 
 use std::borrow::Cow;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::final_polls::FinalPolls;
@@ -111,7 +110,7 @@ impl MixGenerator {
         let keys = KeySlots::new(if mix.uses.is_some() { options.active_keys() } else { 1 });
         MixGenerator {
             mix,
-            threads: (0..options.concurrency).map(thread).collect_vec(),
+            threads: (0..options.concurrency).map(thread).collect(),
             touched: vec![false; keys.count()],
             seen: vec![None; keys.count()],
             final_polls: options.has_stale_polls.then(FinalPolls::default),
@@ -171,7 +170,7 @@ impl Generator for MixGenerator {
     fn final_reads(&self) -> Vec<Operation> {
         let used = self.keys.used(|slot| self.touched[slot]);
         let last = |key| Operation::new(self.mix.last, key as i64, Value::Nil);
-        used.into_iter().map(last).collect_vec()
+        used.into_iter().map(last).collect()
     }
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {

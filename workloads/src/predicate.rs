@@ -1,6 +1,5 @@
 //! Workload `predicate`: transactions that read ranges and conditions, insert and delete.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -27,8 +26,8 @@ impl Phantoms {
     pub(crate) fn new(options: &GeneratorOptions) -> Phantoms {
         let count = i64::from(options.keys.map_or(GROUPS, |_| options.active_keys()));
         Phantoms {
-            randoms: (0..options.concurrency).map(|thread| options.random_of(thread)).collect_vec(),
-            groups: (0..count).map(|group| (group * GROUP_KEYS, 0)).collect_vec(),
+            randoms: (0..options.concurrency).map(|thread| options.random_of(thread)).collect(),
+            groups: (0..count).map(|group| (group * GROUP_KEYS, 0)).collect(),
             unused: count * GROUP_KEYS,
         }
     }
@@ -86,7 +85,7 @@ impl Generator for Phantoms {
     fn final_reads(&self) -> Vec<Operation> {
         let length = FINAL_GROUPS * GROUP_KEYS;
         let read = |low: i64| transaction(vec![step("rp", keys(low, low + length), Value::Nil)]);
-        (0..self.unused).step_by(length as usize).map(read).collect_vec()
+        (0..self.unused).step_by(length as usize).map(read).collect()
     }
 
     fn probe(&self) -> Operation {

@@ -1,7 +1,6 @@
 //! Workloads of transactions over several keys: `list-append`, `rw-register`, `write-skew`,
 //! `long-fork` and `monotonic`.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
@@ -65,9 +64,9 @@ impl Transactions {
         Transactions {
             pattern,
             shape,
-            randoms: (0..options.concurrency).map(random).collect_vec(),
+            randoms: (0..options.concurrency).map(random).collect(),
             slots: KeySlots::new(count),
-            weight_sums: sums.collect_vec(),
+            weight_sums: sums.collect(),
             written: SortedSet::new(),
         }
     }
@@ -114,7 +113,7 @@ impl Transactions {
                     let key = self.slots.key(slot);
                     if random.chance(1, 2) { read(key) } else { self.write(slot, key, limit) }
                 };
-                (0..length).map(any_step).collect_vec()
+                (0..length).map(any_step).collect::<Vec<_>>()
             }
             TransactionPattern::WriteSkew => {
                 let write = self.write(slot, 2 * key + random.below(2), SKEW_WRITES);
@@ -126,15 +125,15 @@ impl Transactions {
                     let next = first + u64::from(self.slots.uses(slot));
                     return vec![self.write(slot, next, FORK_KEYS)];
                 }
-                let mut keys: Vec<u64> = (first..first + u64::from(FORK_KEYS)).collect_vec();
+                let mut keys: Vec<u64> = (first..first + u64::from(FORK_KEYS)).collect();
                 random.shuffle(&mut keys);
-                keys.into_iter().map(read).collect_vec()
+                keys.into_iter().map(read).collect::<Vec<_>>()
             }
             TransactionPattern::Monotonic if random.chance(1, 2) => {
                 vec![read(key), self.write(slot, key, limit)]
             }
             TransactionPattern::Monotonic => {
-                (0..length).map(|_| read(self.slots.key(self.slot(random)))).collect_vec()
+                (0..length).map(|_| read(self.slots.key(self.slot(random)))).collect::<Vec<_>>()
             }
         }
     }
@@ -163,8 +162,8 @@ impl Generator for Transactions {
     fn completed(&mut self, _thread: u32, _operation: &Operation, _outcome: &Outcome) {}
 
     fn final_reads(&self) -> Vec<Operation> {
-        let reads: Vec<Value> = self.written.iter().copied().map(read).collect_vec();
-        reads.chunks(FINAL_READS_MAX).map(|reads| transaction(reads.to_vec())).collect_vec()
+        let reads: Vec<Value> = self.written.iter().copied().map(read).collect();
+        reads.chunks(FINAL_READS_MAX).map(|reads| transaction(reads.to_vec())).collect()
     }
 
     fn probe(&self) -> Operation {

@@ -1,7 +1,6 @@
 //! Workloads that a system's folder defines: an object, and the share of each of its functions.
 
 use tribunal_checkers::find_checker;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, Object, UserMix, Value};
 
 use crate::{
@@ -84,7 +83,7 @@ pub fn user_workload(name: &str, mix: &UserMix) -> Result<&'static Workload, Mix
         return Err(MixError::Function(object, *function));
     }
     let functions: Vec<Function> =
-        mix.functions.iter().filter(|(_, share)| **share > 0).map(|(name, _)| *name).collect_vec();
+        mix.functions.iter().filter(|(_, share)| **share > 0).map(|(name, _)| *name).collect();
     if functions.is_empty() {
         return Err(MixError::Empty);
     }
@@ -108,7 +107,7 @@ pub fn user_workload(name: &str, mix: &UserMix) -> Result<&'static Workload, Mix
 fn generator(options: &GeneratorOptions) -> Box<dyn Generator> {
     let mix = options.mix.as_ref().expect("invariant: the plan has the workload's definition");
     let base = base_mix(mix.object).expect("invariant: `user_workload` checked the object");
-    let shares = mix.functions.iter().map(|(name, share)| (*name, *share)).collect_vec();
+    let shares: Vec<_> = mix.functions.iter().map(|(name, share)| (*name, *share)).collect();
     let uses = base.uses.and((mix.operations > 0).then_some(mix.operations));
     let mix = Mix { shares: shares.into(), uses, values: mix.values, ..base };
     Box::new(MixGenerator::new(mix, options).with_partial_polls())

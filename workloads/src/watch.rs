@@ -1,6 +1,5 @@
 //! Workload `watch`: puts, deletes and ranges, while every client watches the keys.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -26,7 +25,7 @@ impl Watchers {
     pub(crate) fn new(options: &GeneratorOptions) -> Watchers {
         let threads = (0..options.concurrency).map(|thread| (options.random_of(thread), 1));
         let keys = options.active_keys().into();
-        Watchers { keys, threads: threads.collect_vec(), last_value: 0, newest: 0 }
+        Watchers { keys, threads: threads.collect(), last_value: 0, newest: 0 }
     }
 }
 

@@ -1,6 +1,5 @@
 //! Workload `word-count`: clients submit jobs that count words, and watch their progress.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::key_slots::UNUSED_KEY;
@@ -29,7 +28,7 @@ impl WordCounts {
     pub fn new(options: &GeneratorOptions) -> WordCounts {
         let random = |index| options.random_of(index);
         WordCounts {
-            randoms: (0..options.concurrency).map(random).collect_vec(),
+            randoms: (0..options.concurrency).map(random).collect(),
             unfinished: Vec::new(),
             unsure: Vec::new(),
             last_key: 0,
@@ -50,7 +49,7 @@ impl Generator for WordCounts {
         for _ in 0..random.between(1, PARTS_MAX) {
             let words =
                 (0..random.between(1, PART_WORDS_MAX)).filter_map(|_| random.pick(&WORDS).copied());
-            parts.push(Value::text(words.collect_vec().join(" ")));
+            parts.push(Value::text(words.collect::<Vec<_>>().join(" ")));
         }
         self.last_key += 1;
         self.unfinished.push((self.last_key, parts.len() + 1));
@@ -80,7 +79,7 @@ impl Generator for WordCounts {
         self.unfinished
             .iter()
             .map(|job| Operation::new(Function::Poll, job.0, Value::Nil))
-            .collect_vec()
+            .collect()
     }
 
     fn probe(&self) -> Operation {

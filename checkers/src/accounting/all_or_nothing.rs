@@ -6,7 +6,6 @@ mod text;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Function, Record, ValueId};
 
@@ -334,10 +333,8 @@ impl<'a> Store<'a> {
                 Source::Ambiguous => results.ambiguous += 1,
             }
         }
-        let mut writers: Vec<(u32, u32)> = sources
-            .iter()
-            .filter_map(|(register, writer)| Some(((*writer)?, *register)))
-            .collect_vec();
+        let mut writers: Vec<(u32, u32)> =
+            sources.iter().filter_map(|(register, writer)| Some(((*writer)?, *register))).collect();
         writers.sort_ascending();
         writers.dedup_by_key(|(writer, _)| *writer);
         for (writer, seen) in writers {
@@ -386,7 +383,7 @@ impl<'a> Store<'a> {
             .iter()
             .filter(|precedence| matches!(precedence.reason, Reason::Read { .. }))
             .copied()
-            .collect_vec();
+            .collect();
         let count = self.transactions.len();
         let cycle = short_cycle(count, &reads).or_else(|| short_cycle(count, precedences));
         cycle.map(Violation::Cycle)

@@ -1,6 +1,5 @@
 //! The checker `bank`: transfers keep the sum of all balances.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, Finding, Function, Record, Value, ValueId, Values};
 
@@ -167,7 +166,7 @@ impl Account for Bank {
             }
         }
         let mut figures = vec![("reads", reads), ("transfers", transfers)];
-        figures.push_all(Error::CLASSES.iter().zip(tallies).map(|(name, one)| (*name, one.count)));
+        figures.extend(Error::CLASSES.iter().zip(tallies).map(|(name, one)| (*name, one.count)));
         let result = match (first, &expected) {
             (Some((position, error)), Some(expected)) => {
                 let all = tallies.iter().map(|tally| tally.count).sum();
@@ -187,7 +186,7 @@ impl Account for Bank {
                 KeyResult::unknown(reason, figures)
             }
             (_, Some(expected)) => {
-                let accounts = expected.accounts.iter().copied().collect_sized();
+                let accounts: Vec<_> = expected.accounts.iter().copied().collect();
                 let (total, allows_debts) = (expected.total.unwrap_or_default(), self.negative);
                 Books { accounts, total, allows_debts }
                     .replay(key_calls.calls, key_calls.values())?;
@@ -254,7 +253,8 @@ impl Expected {
             for call in key_calls.calls.iter().filter(|call| call.function == Function::Transfer) {
                 named.extend(parties(key_calls, call)?);
             }
-            let twins = named.iter().filter_map(|it| twin(*it, key_calls.values())).collect_vec();
+            let twins: Vec<_> =
+                named.iter().filter_map(|it| twin(*it, key_calls.values())).collect();
             self.accounts.extend(named.into_iter().chain(twins));
         }
         if let Some(Error::Unexpected { account, .. }) = statement.unexpected(&self.accounts, false)

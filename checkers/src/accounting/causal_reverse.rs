@@ -1,6 +1,5 @@
 //! The checker `causal-reverse`: no read shows a write without those that ended before it began.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Function, Record};
 
@@ -57,8 +56,8 @@ impl Account for CausalReverse {
             match call.function {
                 Function::Write | Function::Add => {
                     let number = index.number(call.argument)?;
-                    first_writes.push_all((number == first_writes.len()).then_some(position));
-                    acknowledged.push_all(is_ok(call).then_some((position, number)));
+                    first_writes.extend((number == first_writes.len()).then_some(position));
+                    acknowledged.extend(is_ok(call).then_some((position, number)));
                 }
                 Function::Read => {}
                 _ => return Err(key_calls.unsupported(call, "table of inserts").into()),

@@ -5,7 +5,6 @@
 //! *disputed*: its client went on to an operation of unknown outcome, so it may have read on under
 //! another number; or a change of unknown outcome or a fault had not ended when it began.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Call, Completion, ErrorClass, EventKind, Function, History, Nanos, NodeId, ProcessId, Record,
@@ -144,7 +143,7 @@ impl<'a> Ending<'a> {
             let marked = reads.iter().filter(|(_, read)| self.admits(read));
             return marked
                 .map(|&(position, _)| FinalRead { position, is_disputed: false })
-                .collect_vec();
+                .collect::<Vec<_>>();
         }
         let mut lasts: SortedMap<Observer, (usize, &Call)> = SortedMap::new();
         for &(position, read) in reads {
@@ -172,7 +171,7 @@ impl<'a> Ending<'a> {
                 FinalReads::Undisputed => (!is_disputed, false),
                 FinalReads::OfRun => (read.invoked_at >= self.healed, false),
             };
-            finals.push_all(is_final.then_some(FinalRead { position, is_disputed }));
+            finals.extend(is_final.then_some(FinalRead { position, is_disputed }));
         }
         finals.sort_on(|read| read.position);
         finals
@@ -189,12 +188,11 @@ impl<'a> Ending<'a> {
         let calls = key_calls.calls;
         let adds = || calls.iter().filter(|call| call.function == Function::Add && !is_fail(call));
         let quiet = adds().map(|add| if is_ok(add) { add.completed } else { add.invoked }).max();
-        let open: Vec<&Call> =
-            adds().filter(|add| add.completion == Completion::Info).collect_vec();
+        let open: Vec<&Call> = adds().filter(|add| add.completion == Completion::Info).collect();
         let reads = || {
             calls.iter().enumerate().filter(|(_, it)| it.function == Function::Read && is_ok(it))
         };
-        let late = reads().filter(|(_, read)| Some(read.invoked) > quiet).collect_vec();
+        let late: Vec<_> = reads().filter(|(_, read)| Some(read.invoked) > quiet).collect();
         let mut finals = self.select(&late, &open, Nanos::ZERO);
         let mut doubt = format!("{DISPUTE}; {remedy}");
         if self.rule == FinalReads::OfRun && !self.is_marked() {
@@ -217,7 +215,7 @@ impl<'a> Ending<'a> {
                 KeyResult::unknown(reason, result.figures)
             };
         }
-        result.lines.push_all(self.guess().map(str::to_owned));
+        result.lines.extend(self.guess().map(str::to_owned));
         Ok(result.without((reads().count() - finals.len()) as u64, "earlier read"))
     }
 }
@@ -225,5 +223,5 @@ impl<'a> Ending<'a> {
 /// Positions of the final reads, with or without the disputed ones.
 pub(crate) fn positions(finals: &[FinalRead], with_disputed: bool) -> Vec<usize> {
     let reads = finals.iter().filter(|read| with_disputed || !read.is_disputed);
-    reads.map(|read| read.position).collect_vec()
+    reads.map(|read| read.position).collect()
 }

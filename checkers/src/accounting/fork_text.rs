@@ -1,7 +1,6 @@
 //! Texts of the violations that the checker `long-fork` reports.
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::PushAll;
 
 use super::forks::{Backward, Fork};
 use super::index::Index;
@@ -47,7 +46,7 @@ impl ForkText<'_> {
         let culprit = if ended(one) > ended(other) { one } else { other };
         let mut shown = vec![one, other];
         for (read, key) in [(one, x), (other, x), (one, y), (other, y)] {
-            shown.push_all(self.writers(key, self.saw(read, key)).take(4));
+            shown.extend(self.writers(key, self.saw(read, key)).take(4));
         }
         let proof = Proof::new(self.key_calls, culprit, shown);
         let (a, b) = (proof.name(one), proof.name(other));

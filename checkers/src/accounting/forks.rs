@@ -5,7 +5,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::key_calls::KeyCalls;
@@ -110,7 +109,7 @@ impl Forks {
         };
         let groups = self.groups();
         let mut order: Vec<usize> =
-            (0..self.snapshots.len()).filter(|at| !self.snapshots[*at].from_nowhere).collect_vec();
+            (0..self.snapshots.len()).filter(|at| !self.snapshots[*at].from_nowhere).collect();
         order.sort_on_cached(|at| (groups[*at], sum(&self.snapshots[*at])));
         let (mut count, mut first): (u64, Option<(u32, Fork)>) = (0, None);
         for two in order.windows(2) {
@@ -138,7 +137,7 @@ impl Forks {
         for snapshot in &self.snapshots {
             let next = numbers.len() as u32;
             let keys = snapshot.key_versions.iter().map(|(key, _)| *key);
-            groups.push(*numbers.entry(keys.collect_sized()).or_insert(next));
+            groups.push(*numbers.entry(keys.collect::<Vec<_>>()).or_insert(next));
         }
         groups
     }

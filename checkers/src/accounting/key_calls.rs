@@ -2,7 +2,6 @@
 
 use std::fmt::Write as _;
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
@@ -59,7 +58,7 @@ impl<'a> KeyCalls<'a> {
         let mut calls = vec![u32::MAX; events];
         points.drain(..).for_each(|point| calls[point.event as usize] = point.call);
         let used = (0..).zip(calls).filter(|(_, call)| *call != u32::MAX);
-        points.push_all(used.map(|(event, call)| CallPoint { event, call }));
+        points.extend(used.map(|(event, call)| CallPoint { event, call }));
         points
     }
 

@@ -1,6 +1,5 @@
 //! Result of the check of one key.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Nanos, UnsupportedOperation, Verdict, Witness};
 
 /// A violation and its proof.
@@ -80,7 +79,7 @@ impl KeyResult {
 
     /// Notes that the model did not judge `count` of `noun`, such as `earlier read`.
     pub(crate) fn without(mut self, count: u64, noun: &'static str) -> KeyResult {
-        self.unjudged.push_all((count > 0).then_some((count, noun)));
+        self.unjudged.extend((count > 0).then_some((count, noun)));
         self
     }
 

@@ -4,7 +4,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
@@ -167,8 +166,8 @@ fn with_initial_calls(calls: &[Call], groups: &mut [(ValueId, usize)], start: &S
     let mut all = Vec::with_capacity(calls.len() + groups.len() * start.steps.len());
     let mut from = 0;
     for (key, to) in groups {
-        all.push_all(start.calls(*key));
-        all.push_all(calls[from..*to].iter().map(|call| start.after_steps(*call)));
+        all.extend(start.calls(*key));
+        all.extend(calls[from..*to].iter().map(|call| start.after_steps(*call)));
         from = std::mem::replace(to, all.len());
     }
     all
@@ -286,14 +285,14 @@ impl<'a> KeyTotals<'a> {
         if result.verdict != Verdict::Invalid && self.misfit.is_none() {
             let counted = self.unjudged.iter().map(|(noun, count)| plural(*count, noun));
             let parts = counted.chain(self.rules.not_judged.iter().copied().map(str::to_owned));
-            details.push_all(parts.map(|part| format!("{}{part}", Finding::NOT_JUDGED)));
+            details.extend(parts.map(|part| format!("{}{part}", Finding::NOT_JUDGED)));
         }
         if !self.figures.is_empty() {
             let figures: Vec<String> = self
                 .figures
                 .iter()
                 .map(|(name, count)| format!("{name}: {}", with_thousands(*count)))
-                .collect_vec();
+                .collect();
             let all = if self.keys > 1 { "in all keys: " } else { "" };
             details.push(format!("{all}{}", figures.join(", ")));
         }

@@ -1,7 +1,5 @@
 //! Counts and lists as text.
 
-use tribunal_history::collect::CollectVec;
-
 use crate::count::with_thousands;
 
 /// Maximum number of members that a list names.
@@ -24,7 +22,7 @@ pub(crate) fn listed(
     names: impl Iterator<Item = String>,
     total: u64,
 ) -> Option<String> {
-    let named: Vec<String> = names.take(NAMED_MAX).collect_vec();
+    let named: Vec<String> = names.take(NAMED_MAX).collect();
     if named.is_empty() {
         return None;
     }

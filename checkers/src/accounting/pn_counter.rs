@@ -1,6 +1,5 @@
 //! The checker `pn-counter`: the final reads are possible sums of the adds.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Finding, Function, Record};
 
@@ -137,7 +136,7 @@ impl<'a> Adds<'a> {
         let mut bad = Vec::new();
         for position in finals {
             let seen = sum_read(*key_calls, &key_calls.calls[*position])?;
-            bad.push_all((sums.contains(i128::from(seen)) == Membership::No).then_some(*position));
+            bad.extend((sums.contains(i128::from(seen)) == Membership::No).then_some(*position));
         }
         let figures = vec![
             ("final reads", finals.len() as u64),
@@ -166,7 +165,7 @@ impl<'a> Adds<'a> {
     fn replay(&self, finals: &[usize], origins: &Origins) -> Result<(), UnknownReason> {
         let key_calls = self.key_calls;
         let sum = FinalSum::new(key_calls.calls, key_calls.values())?;
-        let mut reads = finals.iter().map(|read| &key_calls.calls[*read]).collect_sized();
+        let mut reads: Vec<_> = finals.iter().map(|read| &key_calls.calls[*read]).collect();
         reads.sort_on(|read| read.completed);
         let mut replayed = SortedSet::new();
         for read in reads.into_iter().filter(|read| replayed.insert(read.result())) {
@@ -174,7 +173,7 @@ impl<'a> Adds<'a> {
                 return Err(UnknownReason::Stopped);
             }
             let subset = origins.subset(i128::from(sum_read(key_calls, read)?));
-            let applied: Vec<u32> = subset.into_iter().map(|at| self.open[at]).collect_sized();
+            let applied: Vec<u32> = subset.into_iter().map(|at| self.open[at]).collect();
             sum.replay(read, &applied)?;
         }
         Ok(())

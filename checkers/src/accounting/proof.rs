@@ -1,6 +1,5 @@
 //! Witness of a violation: the operations that prove it, and the argument.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{
     Call, Completion, Function, ValueId, Witness, WitnessOperation, WitnessRole,
@@ -71,14 +70,15 @@ impl<'a> Proof<'a> {
     /// ends in a contradiction. `reason` states briefly why the culprit is impossible.
     pub(crate) fn witness(self, reason: impl Into<String>, argument: Vec<String>) -> Witness {
         let mut words = vec!["Let:".to_owned()];
-        words.push_all(self.shown.iter().map(|position| self.definition(*position)));
+        words.extend(self.shown.iter().map(|position| self.definition(*position)));
         words.push("Then:".to_owned());
         let last = argument.len().saturating_sub(1);
-        words.push_all(argument.into_iter().enumerate().map(|(number, line)| {
+        words.extend(argument.into_iter().enumerate().map(|(number, line)| {
             let end = if number == last { ": a contradiction" } else { ";" };
             format!("  {line}{end}")
         }));
-        let operations = self.shown.iter().map(|position| self.operation(*position)).collect_vec();
+        let operations: Vec<_> =
+            self.shown.iter().map(|position| self.operation(*position)).collect();
         let place = self.shown.iter().position(|at| *at == self.culprit).unwrap_or_default();
         Witness {
             operations,

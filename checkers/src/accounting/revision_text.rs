@@ -1,7 +1,5 @@
 //! Texts of the violations that the checker `versioned-store` reports.
 
-use tribunal_history::collect::CollectVec;
-
 use super::key_calls::KeyCalls;
 use super::key_result::KeyViolation;
 use super::proof::Proof;
@@ -20,10 +18,10 @@ pub(crate) fn violation(
         | OrderConflict::Missed { cas: one, other, .. } => (one.max(other), vec![one, other]),
         OrderConflict::ImpossibleResult(one) => (one, Vec::new()),
         OrderConflict::Unmade { witness, later, .. } => {
-            (witness, later.into_iter().collect_sized())
+            (witness, later.into_iter().collect::<Vec<_>>())
         }
         OrderConflict::Back { newer, older, replaced } => {
-            (older, [newer].into_iter().chain(replaced).collect_sized())
+            (older, [newer].into_iter().chain(replaced).collect::<Vec<_>>())
         }
     };
     let key = key_calls.calls[culprit].key;
@@ -120,7 +118,7 @@ impl ConflictText<'_> {
                     format!("no write can have made revision {revision} before {seen} saw it");
                 (
                     "no write can have made this revision",
-                    later.into_iter().chain([unmade]).collect_vec(),
+                    later.into_iter().chain([unmade]).collect::<Vec<_>>(),
                 )
             }
             OrderConflict::Back { newer, older, replaced } => (

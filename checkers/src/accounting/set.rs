@@ -1,6 +1,5 @@
 //! The checker `set`: the last read contains every acknowledged element.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Finding, Function, Record, Values, Verdict};
 
 use super::final_reads::{Ending, FinalReads};
@@ -275,7 +274,7 @@ impl<'a> ElementTable<'a> {
 
     fn evidence(&self, sources: Vec<u32>) -> FinalContents {
         let sightings = self.added.iter().map(|number| self.elements[*number as usize].sighting);
-        FinalContents { read: self.read, sources, sightings: sightings.collect_sized() }
+        FinalContents { read: self.read, sources, sightings: sightings.collect() }
     }
 
     fn count(&self, is: impl Fn(&Element) -> bool) -> u64 {
@@ -323,7 +322,8 @@ impl<'a> ElementTable<'a> {
             listed("recovered", self.names(Element::is_recovered), recovered),
             listed("acknowledged too late", self.names(Element::is_unexamined), unexamined),
         ];
-        let result = result.with(lines.into_iter().flatten().collect_vec(), self.index.bytes());
+        let result =
+            result.with(lines.into_iter().flatten().collect::<Vec<_>>(), self.index.bytes());
         result.without(self.repeated, "repeated element")
     }
 

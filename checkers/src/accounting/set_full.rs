@@ -1,6 +1,5 @@
 //! The checker `set-full`: follows every element of a set through all reads.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Finding, Function, Record, Verdict};
 
@@ -319,7 +318,7 @@ impl<'a> Lifetimes<'a> {
         ]
         .into_iter()
         .flatten()
-        .collect_vec()
+        .collect()
     }
 
     /// Nanoseconds from the time the element was known to the last read that lacks it; 0 if no read
@@ -412,7 +411,7 @@ impl Lifetimes<'_> {
         };
         let reads = self.reads.iter().map(|read| *read as usize);
         let ending: Vec<usize> =
-            reads.filter(|read| calls[*read].completed > calls[last].invoked).collect_vec();
+            reads.filter(|read| calls[*read].completed > calls[last].invoked).collect();
         if ending.iter().any(is_whole) {
             return None;
         }

@@ -1,6 +1,5 @@
 //! The checker `versioned-store`: one revision counts the writes of a whole store.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Finding, Function, Record, ValueId};
 
 use super::key_calls::{KeyCalls, is_fail, is_ok};
@@ -116,8 +115,11 @@ impl Account for StoreRevisions {
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        let observations =
-            key_calls.calls.iter().map(|call| observation(key_calls, call)).collect_ok()?;
+        let observations = key_calls
+            .calls
+            .iter()
+            .map(|call| observation(key_calls, call))
+            .collect::<Result<Vec<_>, _>>()?;
         let ended = key_calls.calls.iter().filter(|call| is_ok(call)).count() as u64;
         let written =
             observations.iter().filter(|it| matches!(it, Observation::Made { .. })).count() as u64;

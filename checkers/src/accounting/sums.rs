@@ -1,6 +1,5 @@
 //! All sums of a fixed number and subsets of other numbers, as a union of intervals.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 /// Maximum number of intervals in a union.
@@ -63,7 +62,7 @@ impl Sums {
     /// is limited by [`INTERVALS_MAX`] and [`STEPS_MAX`], because the subset sum problem is
     /// NP-complete.
     pub(crate) fn new(base: i128, deltas: Vec<i64>) -> Sums {
-        let mut order: Vec<usize> = (0..deltas.len()).filter(|at| deltas[*at] != 0).collect_vec();
+        let mut order: Vec<usize> = (0..deltas.len()).filter(|at| deltas[*at] != 0).collect();
         order.sort_on(|at| (deltas[*at].unsigned_abs(), deltas[*at]));
         let (mut parts, parts_max) = (Vec::new(), PARTS_MAX + 2 * deltas.len());
         let mut union = vec![(base, base)];
@@ -132,7 +131,7 @@ impl Sums {
                         true => low.to_string(),
                         false => format!("{low} to {high}"),
                     })
-                    .collect_vec();
+                    .collect();
                 if union.len() > parts.len() {
                     parts.push(format!("… up to {}", union[union.len() - 1].1));
                 }

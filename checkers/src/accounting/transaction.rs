@@ -1,6 +1,5 @@
 //! Transactions of the long-fork workload: one write, or reads of several keys.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId, Values};
 
@@ -54,7 +53,7 @@ impl Transaction {
         let malformed = || UnknownReason::from(key_calls.bad_result(call, MICROS_FORM));
         let answered = key_calls.result_list(call, MICROS_FORM)?;
         let seen: Option<Vec<Micro>> =
-            answered.iter().map(|one| Micro::of_register(*one, values)).collect_some();
+            answered.iter().map(|one| Micro::of_register(*one, values)).collect();
         let mut seen = seen.ok_or_else(malformed)?;
         seen.sort_on(|one| one.key);
         asked.sort_on(|one| one.key);
@@ -63,6 +62,6 @@ impl Transaction {
         if !same || twice || seen.iter().any(|one| one.writes()) {
             return Err(malformed());
         }
-        Ok(Transaction::Read(seen.into_iter().map(|one| (one.key, one.value)).collect_sized()))
+        Ok(Transaction::Read(seen.into_iter().map(|one| (one.key, one.value)).collect::<Vec<_>>()))
     }
 }

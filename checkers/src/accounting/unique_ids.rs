@@ -1,6 +1,5 @@
 //! The checker `unique-ids`: no id is generated twice.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Finding, Function, Record};
 
 use super::index::Index;
@@ -94,8 +93,8 @@ impl Account for UniqueIds {
             format!("{} ({})", key_calls.show(index.id(number)), times(u64::from(*count)))
         });
         let mut lines: Vec<String> =
-            listed("given more than once", names, repeated).into_iter().collect_vec();
-        lines.push_all(range(key_calls, &index));
+            listed("given more than once", names, repeated).into_iter().collect();
+        lines.extend(range(key_calls, &index));
         Ok(result.with(lines, index.bytes()))
     }
 }
@@ -103,7 +102,7 @@ impl Account for UniqueIds {
 /// Text with the lowest and highest id, if all ids are integers.
 fn range(key_calls: KeyCalls<'_>, index: &Index) -> Option<String> {
     let numbers: Option<Vec<i64>> =
-        (0..index.len()).map(|number| key_calls.int(index.id(number))).collect_some();
+        (0..index.len()).map(|number| key_calls.int(index.id(number))).collect();
     let numbers = numbers?;
     let (low, high) = (numbers.iter().min()?, numbers.iter().max()?);
     Some(format!("ids from {low} to {high}"))

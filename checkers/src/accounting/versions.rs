@@ -1,7 +1,6 @@
 //! Versions of one key, and whether their order is known.
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::key_calls::KeyCalls;
@@ -50,7 +49,7 @@ impl Key {
         let begin = |write: &Write| key_calls.calls[write.call as usize].invoked;
         let overlap = possible.windows(2).any(|two| end(&two[0]) > begin(&two[1]));
         let written = possible.iter().map(|write| write.value);
-        let mut values: Vec<ValueId> = written.chain([key_calls.first]).collect_sized();
+        let mut values: Vec<ValueId> = written.chain([key_calls.first]).collect();
         values.sort_ascending();
         self.unordered = overlap || values.windows(2).any(|two| two[0] == two[1]);
     }

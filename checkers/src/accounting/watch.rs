@@ -7,7 +7,6 @@ mod changes;
 mod operations;
 mod states;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record};
 
 use super::key_calls::KeyCalls;
@@ -63,7 +62,7 @@ fn breach<T>(
     calls: &[usize],
     argument: &[&str],
 ) -> Result<T, Stop> {
-    let argument = argument.iter().map(|line| (*line).to_owned()).collect_vec();
+    let argument: Vec<_> = argument.iter().map(|line| (*line).to_owned()).collect();
     Err(Stop::Breach(Breach { anomaly, revision, calls: calls.to_vec(), argument }))
 }
 

@@ -2,7 +2,6 @@
 
 use std::sync::LazyLock;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{
     Function, History, HistoryError, Nanos, Operation, Outcome, ProcessId, Seed, Value, Values,
@@ -38,7 +37,7 @@ impl Generator {
         events.sort_ascending();
         let mut processes = Processes::default();
         let mut process_of: Vec<Vec<ProcessId>> =
-            keys.iter().map(|operations| vec![ProcessId(0); operations.len()]).collect_sized();
+            keys.iter().map(|operations| vec![ProcessId(0); operations.len()]).collect();
         let mut history = History::new();
         for (position, (_, ends, key, index)) in events.into_iter().enumerate() {
             let (time, operation) = (Nanos(position as u64 * STEP.0), &keys[key][index]);

@@ -2,7 +2,6 @@
 //!
 //! The proof is in `docs/checkers/online.md`, under *Dropping transactions*.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{History, ValueId};
 
@@ -46,7 +45,7 @@ impl Cut {
             let seen = steps.clone().filter(is_of_rest).filter(|step| !all.step(*step).is_write);
             let longest = seen.map(|read| all.list(read).len()).max().unwrap_or(0);
             let mut of_past = steps.filter(|step| !is_of_rest(step)).peekable();
-            cut.keys.push_all(of_past.peek().map(|_| *key));
+            cut.keys.extend(of_past.peek().map(|_| *key));
             for append in of_past.filter(|it| (reads.position[*it as usize] as usize) < longest) {
                 is_read[all.txn(append) as usize] = true;
             }
@@ -83,11 +82,11 @@ fn rest(all: &Transactions<'_>, reads: &Reads, recent: u32) -> Vec<bool> {
             waiting.push(txn);
         }
     }
-    waiting.push_all(all.each_step().filter(|it| is_in_use[it.key as usize]).map(|it| it.txn));
+    waiting.extend(all.each_step().filter(|it| is_in_use[it.key as usize]).map(|it| it.txn));
     // For each key, rank and transaction of the steps that are not yet known to be of the rest.
     let mut ranked = vec![Vec::new(); all.keys.len()];
     for (number, step) in (0..).zip(all.each_step()).filter(|(_, it)| !is_in_use[it.key as usize]) {
-        ranked[step.key as usize].push_all(rank(all, reads, number).map(|rank| (rank, step.txn)));
+        ranked[step.key as usize].extend(rank(all, reads, number).map(|rank| (rank, step.txn)));
     }
     ranked.iter_mut().for_each(|steps: &mut Vec<(u32, u32)>| steps.sort_ascending());
     let (mut is_in_rest, mut first_later) = (vec![false; all.calls.len()], all.len());
@@ -103,7 +102,7 @@ fn rest(all: &Transactions<'_>, reads: &Reads, recent: u32) -> Vec<bool> {
             let Some(own) = rank(all, reads, step) else { continue };
             let of_key = &mut ranked[all.step(step).key as usize];
             let earlier = of_key.partition_point(|(rank, _)| *rank <= own && *rank != UNORDERED);
-            waiting.push_all(of_key.drain(earlier..).map(|(_, txn)| txn));
+            waiting.extend(of_key.drain(earlier..).map(|(_, txn)| txn));
         }
     }
     is_in_rest

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::groups::{Groups, NONE};
@@ -17,7 +16,7 @@ const ROUNDS_MAX: u64 = 4;
 /// positions in `edges`. Each edge is source, target and weight, and must be part of a cycle.
 /// O(edges × log edges).
 pub(super) fn shortest_cycle(vertices: usize, edges: &[(u32, u32, u32)]) -> Vec<u32> {
-    let sources: Vec<(u32, u32)> = edges.iter().map(|edge| edge.0).zip(0..).collect_sized();
+    let sources: Vec<(u32, u32)> = edges.iter().map(|edge| edge.0).zip(0..).collect();
     let mut search = Search {
         edges,
         leaving: Groups::of(vertices, &sources),
@@ -25,7 +24,7 @@ pub(super) fn shortest_cycle(vertices: usize, edges: &[(u32, u32, u32)]) -> Vec<
         followed: 0,
     };
     // Every cycle has an edge to a lower vertex.
-    let mut starts: Vec<u32> = edges.iter().filter(|it| it.1 <= it.0).map(|it| it.1).collect_vec();
+    let mut starts: Vec<u32> = edges.iter().filter(|it| it.1 <= it.0).map(|it| it.1).collect();
     starts.sort_ascending();
     starts.dedup();
     let (mut best, mut weight) = (Vec::new(), u64::MAX);

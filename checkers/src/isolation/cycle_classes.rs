@@ -3,8 +3,6 @@
 //! Each edge that can begin a cycle of the class starts a breadth-first search for a way back. A
 //! small automaton admits only the kinds of edges that the class has.
 
-use tribunal_history::collect::CollectVec;
-
 use super::decide::{Analysis, Meter, Obstacle, graph_of, on_cycles};
 use super::dependencies::{Dependencies, Hop, Link};
 use super::groups::{Groups, NONE};
@@ -42,7 +40,7 @@ pub(super) fn complete(
                     && !cycles.has(class.name(Order::None))
                     && !cycles.has(class.name(order))
             };
-            let wanted: Vec<Class> = classes.iter().copied().filter(is_wanted).collect_vec();
+            let wanted: Vec<Class> = classes.iter().copied().filter(is_wanted).collect();
             if !wanted.is_empty() {
                 let dependencies = Dependencies::new(analysis, asked.with(base, order));
                 let refuted = if base == without_rw { dependencies.level } else { asked };
@@ -226,7 +224,7 @@ struct Search<'a> {
 
 impl<'a> Search<'a> {
     fn new(dependencies: &'a Dependencies<'a>, class: Class, hops: Vec<Hop>) -> Search<'a> {
-        let sources: Vec<(u32, u32)> = hops.iter().map(|hop| hop.from).zip(0..).collect_sized();
+        let sources: Vec<(u32, u32)> = hops.iter().map(|hop| hop.from).zip(0..).collect();
         let leaving = Groups::of(dependencies.vertices(), &sources);
         let states = vec![0; dependencies.vertices()];
         Search { dependencies, class, hops, leaving, states, reached: Vec::new(), followed: 0 }
@@ -281,7 +279,7 @@ impl<'a> Search<'a> {
                 };
                 if edge.to == self.hops[start].from {
                     if state == ends(self.class).1 {
-                        let mut cycle: Vec<Hop> = self.way_back(place).collect_vec();
+                        let mut cycle: Vec<Hop> = self.way_back(place).collect();
                         cycle.reverse();
                         cycle.push(edge);
                         return Some(cycle);

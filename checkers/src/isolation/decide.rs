@@ -2,7 +2,6 @@
 
 use std::cell::{Cell, OnceCell};
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, History, ValueId};
 
 use super::cycle::shortest_cycle;
@@ -176,7 +175,7 @@ impl<'a> Analysis<'a> {
         meter.poll()?;
         let dependencies = Dependencies::new(self, level);
         let sorted = match level.base {
-            Base::NothingInvented => Ok((0..self.all.len()).collect_sized()),
+            Base::NothingInvented => Ok((0..self.all.len()).collect::<Vec<_>>()),
             _ => sort_level(&dependencies, meter)?,
         };
         Ok(sorted.map(|order| Execution::of(&dependencies, &order)).map_err(|mut proof| {
@@ -242,7 +241,7 @@ pub(super) fn graph_of(dependencies: &Dependencies<'_>, edges: Edges<'_>) -> Gra
 /// lower vertices hold together.
 pub(super) fn graph_of_knots(dependencies: &Dependencies<'_>, edges: Edges<'_>) -> Graph {
     // For each vertex, the highest one with an edge to it; later the end of its knot.
-    let mut ends: Vec<u32> = (0..dependencies.vertices() as u32).collect_sized();
+    let mut ends: Vec<u32> = (0..dependencies.vertices() as u32).collect();
     let mut has_knots = false;
     edges(&mut |hop| {
         if hop.from > hop.to {
@@ -299,9 +298,9 @@ pub(super) fn sort(
 ) -> Result<Vec<u32>, Vec<Edge>> {
     graph.sorted().map_err(|component| {
         let inside = on_cycles(&component, edges);
-        let weighted = inside.iter().map(|it| (it.from, it.to, it.link.weight())).collect_sized();
+        let weighted: Vec<_> = inside.iter().map(|it| (it.from, it.to, it.link.weight())).collect();
         let cycle = shortest_cycle(graph.len(), &weighted);
-        let hops: Vec<Hop> = cycle.into_iter().map(|place| inside[place as usize]).collect_sized();
+        let hops: Vec<Hop> = cycle.into_iter().map(|place| inside[place as usize]).collect();
         dependencies.edges(&hops)
     })
 }

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::decide::Analysis;
@@ -327,14 +326,14 @@ pub(super) fn process_predecessors(analysis: &Analysis<'_>) -> Vec<u32> {
         true => last.insert(analysis.all.call(txn).process, txn).unwrap_or(NONE),
         false => NONE,
     };
-    (0..analysis.all.len()).map(before).collect_sized()
+    (0..analysis.all.len()).map(before).collect()
 }
 
 /// [`Dependencies::moments_of`], and the number of moments.
 fn moments(analysis: &Analysis<'_>) -> (Vec<(u32, u32)>, u32) {
     let all = &analysis.all;
     let ok = all.calls.iter().zip(0_u32..).filter(|(call, _)| call.result().is_some());
-    let mut ends: Vec<(u32, u32)> = ok.map(|(call, txn)| (call.completed, txn)).collect_vec();
+    let mut ends: Vec<(u32, u32)> = ok.map(|(call, txn)| (call.completed, txn)).collect();
     ends.sort_ascending();
     let mut ends = ends.into_iter().peekable();
     let mut moments_of = vec![(NONE, NONE); all.calls.len()];

@@ -3,7 +3,6 @@
 mod cycles;
 mod direct;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, ValueId, Witness, WitnessRole};
 
@@ -130,12 +129,12 @@ impl<'a> Speaker<'a> {
     /// Text such as `keys 3, 4`.
     fn keys(&self, steps: &[u32]) -> String {
         let all = &self.analysis.all;
-        let mut keys: Vec<u32> = steps.iter().map(|step| all.step(*step).key).collect_sized();
+        let mut keys: Vec<u32> = steps.iter().map(|step| all.step(*step).key).collect();
         keys.sort_ascending();
         keys.dedup();
-        let mut names =
-            keys.iter().take(4).map(|it| self.show(all.keys[*it as usize])).collect_vec();
-        names.push_all((keys.len() > 4).then(|| "…".to_owned()));
+        let mut names: Vec<_> =
+            keys.iter().take(4).map(|it| self.show(all.keys[*it as usize])).collect();
+        names.extend((keys.len() > 4).then(|| "…".to_owned()));
         format!("key{} {}", if keys.len() == 1 { "" } else { "s" }, names.join(", "))
     }
 
@@ -164,7 +163,7 @@ impl<'a> Speaker<'a> {
             }
             skipped = list.len().saturating_sub(2 * ELEMENTS_MAX);
         }
-        let elements: Vec<String> = list[skipped..].iter().map(|it| self.show(*it)).collect_vec();
+        let elements: Vec<String> = list[skipped..].iter().map(|it| self.show(*it)).collect();
         format!("[{}{}]", if skipped > 0 { "… " } else { "" }, elements.join(" "))
     }
 
@@ -248,11 +247,11 @@ impl<'a> Speaker<'a> {
             let steps = all.values.list(call.result().unwrap_or(call.argument)).unwrap_or_default();
             let parts = |step: &ValueId| {
                 let parts = all.values.list(*step).unwrap_or_default().iter();
-                parts.map(|it| self.show(*it).replace('"', "")).collect_vec().join(" ")
+                parts.map(|it| self.show(*it).replace('"', "")).collect::<Vec<_>>().join(" ")
             };
-            steps.iter().take(STEPS_MAX + 1).map(parts).collect_vec()
+            steps.iter().take(STEPS_MAX + 1).map(parts).collect::<Vec<_>>()
         } else {
-            all.steps_of(txn).take(STEPS_MAX + 1).map(|it| self.step(it)).collect_vec()
+            all.steps_of(txn).take(STEPS_MAX + 1).map(|it| self.step(it)).collect::<Vec<_>>()
         };
         texts.iter_mut().skip(STEPS_MAX).for_each(|text| *text = "…".to_owned());
         format!("txn {}", texts.join(", "))
@@ -270,8 +269,8 @@ impl<'a> Speaker<'a> {
             let role = if txn == *culprit { WitnessRole::Refused } else { WitnessRole::Waiting };
             operations.push(entry(call, label, role));
         }
-        words.push_all((!argument.cycle.is_empty()).then(|| Witness::CYCLE.to_owned()));
-        words.push_all(argument.cycle.iter().cloned());
+        words.extend((!argument.cycle.is_empty()).then(|| Witness::CYCLE.to_owned()));
+        words.extend(argument.cycle.iter().cloned());
         words.push("Then:".to_owned());
         for (number, line) in (1..).zip(&argument.lines) {
             let end = if number == argument.lines.len() { ": a contradiction" } else { ";" };

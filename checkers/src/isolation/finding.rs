@@ -1,6 +1,5 @@
 //! Findings of a check: the verdict on the level, each anomaly, and which other levels hold.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
 
 use super::decide::{Analysis, Meter, Obstacle};
@@ -46,7 +45,7 @@ pub(super) fn judged(
         false => Analysis::of(checker, calls, initial, &meter)
             .and_then(|analysis| judge(&analysis, checker, &meter, &mut judged)),
     };
-    judged.findings.push_all(result.err().map(|obstacle| undecided(checker, obstacle)));
+    judged.findings.extend(result.err().map(|obstacle| undecided(checker, obstacle)));
     (judged.cost.states, judged.cost.bytes) = (meter.states.get(), meter.bytes.get());
     judged
 }
@@ -63,7 +62,7 @@ pub(super) fn summarised(checker: &Isolation, judged: Judged) -> Vec<Finding> {
         let mut finding = plain_finding(checker.name(), verdict, summary, cost);
         if verdict == Verdict::Valid {
             finding.details = not_judged(checker.level);
-            finding.details.push_all(allows_phantoms.then(|| {
+            finding.details.extend(allows_phantoms.then(|| {
                 format!("{}phantoms: the keys that a read did not find", Finding::NOT_JUDGED)
             }));
             // Another level of the list may forbid what this one allows.
@@ -124,11 +123,7 @@ fn not_judged(level: IsolationLevel) -> Vec<String> {
         Order::Process => Some("real time between processes"),
         Order::Realtime => None,
     };
-    reads
-        .into_iter()
-        .chain(order)
-        .map(|what| format!("{}{what}", Finding::NOT_JUDGED))
-        .collect_vec()
+    reads.into_iter().chain(order).map(|what| format!("{}{what}", Finding::NOT_JUDGED)).collect()
 }
 
 /// Adds the violations of the level to `judged`, or else the number of committed transactions.
@@ -182,11 +177,11 @@ pub(super) fn judge(
         }
         if let Violation::Cycle(proof) = violation {
             let name = proof.name_in_elle(&analysis.all, *refuted);
-            finding.details.push_all(name.map(|name| format!("name in Elle: {name}")));
+            finding.details.extend(name.map(|name| format!("name in Elle: {name}")));
         }
         // Terminal and Markdown show only the witness.
         let mut witness = explanation.witness;
-        witness.words.push_all(finding.details.iter().cloned());
+        witness.words.extend(finding.details.iter().cloned());
         finding.witness = Some(witness);
         judged.findings.push(finding);
     }
@@ -202,17 +197,16 @@ pub(super) fn judge(
 /// Lines about the anomalies that `level` forbids, and about the other levels.
 fn details(analysis: &Analysis<'_>, level: IsolationLevel, all: &Violations<'_>) -> Vec<String> {
     let direct = analysis.reads.anomalies.forbidden_by(level.base);
-    let mut anomalies: Vec<String> = direct
-        .map(|(it, count)| format!("{} ({})", it.name(), with_thousands(*count)))
-        .collect_vec();
+    let mut anomalies: Vec<String> =
+        direct.map(|(it, count)| format!("{} ({})", it.name(), with_thousands(*count))).collect();
     let cycles = all.found.iter().filter(|(_, it)| matches!(it, Violation::Cycle(_)));
-    anomalies.push_all(cycles.map(|(refuted, it)| it.name(analysis, *refuted).to_owned()));
+    anomalies.extend(cycles.map(|(refuted, it)| it.name(analysis, *refuted).to_owned()));
     // Each level would need its own choice of the versions that predicate reads saw.
     if analysis.all.has_predicates {
         return vec![format!("anomalies: {}", anomalies.join(", "))];
     }
     let names = |levels: &[IsolationLevel]| {
-        levels.iter().map(|level| level.name()).collect_vec().join(", ")
+        levels.iter().map(|level| level.name()).collect::<Vec<_>>().join(", ")
     };
     let holding = if all.holding.is_empty() { "none".to_owned() } else { names(&all.holding) };
     let mut lines = vec![

@@ -1,7 +1,5 @@
 //! Shapes of the cycles that each level forbids.
 
-use tribunal_history::collect::CollectVec;
-
 use super::level::{Base, IsolationLevel, Order};
 use super::proof::{Edge, Reason, count, has_adjacent_rw, with_next};
 use super::transactions::Transactions;
@@ -27,7 +25,7 @@ pub(super) fn is_forbidden(all: &Transactions<'_>, cycle: &[Edge], level: Isolat
 
 /// Whether the reader in a cycle with one anti-dependency must see the write that it missed.
 fn must_be_seen(all: &Transactions<'_>, cycle: &[Edge], base: Base) -> bool {
-    let mut reasons: Vec<Reason> = cycle.iter().map(|edge| edge.reason).collect_sized();
+    let mut reasons: Vec<Reason> = cycle.iter().map(|edge| edge.reason).collect();
     let start = reasons.iter().position(|reason| reason.kind() == "rw");
     reasons.rotate_left(start.unwrap_or(0));
     let [Reason::Rw { read: missing, .. }, ref back @ ..] = reasons[..] else { return false };

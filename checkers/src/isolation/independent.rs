@@ -1,6 +1,5 @@
 //! Independent transactions: those with the same key of the operation are a history of their own.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
 
@@ -22,7 +21,7 @@ pub(super) fn findings(
         return summarised(checker, judged(checker, (history, calls), initial, budget));
     }
     calls.sort_on_cached(|call| call.key);
-    let mut parts: Vec<&[Call]> = calls.chunk_by(|one, other| one.key == other.key).collect_sized();
+    let mut parts: Vec<&[Call]> = calls.chunk_by(|one, other| one.key == other.key).collect();
     parts.sort_on(|part| part[0].invoked);
     let (mut all, mut violated) = (Judged::default(), 0);
     for part in &parts {

@@ -1,7 +1,6 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
 use tribunal_history::ProcessId;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::anomaly::Anomaly;
@@ -109,7 +108,7 @@ pub(super) fn facts(
 
 fn reported(all: &Transactions<'_>, reads: &mut Reads) -> Vec<Fact> {
     let finals = all.reported.iter().filter(|(write, _)| reads.is_final_write(all, *write));
-    let mut writes = finals.map(|&(it, version)| (all.step(it).key, version, it)).collect_vec();
+    let mut writes: Vec<_> = finals.map(|&(it, version)| (all.step(it).key, version, it)).collect();
     writes.sort_ascending();
     let mut facts = Vec::new();
     let mut add = |earlier: u32, later: u32| {
@@ -127,7 +126,7 @@ fn reported(all: &Transactions<'_>, reads: &mut Reads) -> Vec<Fact> {
                 last = Some(write);
                 continue;
             }
-            tied.push_all(same.iter().map(|(.., write)| *write));
+            tied.extend(same.iter().map(|(.., write)| *write));
             for pair in same.windows(2) {
                 reads.anomalies.add(Anomaly::SameVersion { first: pair[0].2, second: pair[1].2 });
             }
@@ -204,11 +203,9 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
     if facts.is_empty() {
         return;
     }
-    let to_initial: Vec<Fact> =
-        facts.iter().copied().filter(|it| it.later == INITIAL).collect_vec();
+    let to_initial: Vec<Fact> = facts.iter().copied().filter(|it| it.later == INITIAL).collect();
     facts.retain(|fact| fact.later != INITIAL);
-    let edges: Vec<(u32, u32)> =
-        facts.iter().map(|fact| (fact.earlier, fact.later)).collect_sized();
+    let edges: Vec<(u32, u32)> = facts.iter().map(|fact| (fact.earlier, fact.later)).collect();
     let mut inside: Vec<Fact> = Vec::new();
     if let Err(component) = Graph::new(all.steps.len(), &edges).sorted() {
         inside.extend(facts.iter().filter(|fact| {
@@ -220,9 +217,9 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
         Some(fact) => vec![*fact],
         None if inside.is_empty() => return,
         None => {
-            let weighted = inside.iter().map(|it| (it.earlier, it.later, 1)).collect_sized();
+            let weighted: Vec<_> = inside.iter().map(|it| (it.earlier, it.later, 1)).collect();
             let cycle = shortest_cycle(all.steps.len(), &weighted);
-            cycle.into_iter().map(|place| inside[place as usize]).collect_sized()
+            cycle.into_iter().map(|place| inside[place as usize]).collect::<Vec<_>>()
         }
     };
     reads.anomalies.add(Anomaly::CyclicVersions { facts: shown });

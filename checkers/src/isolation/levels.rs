@@ -2,8 +2,6 @@
 
 use std::fmt;
 
-use tribunal_history::collect::CollectVec;
-
 use super::level::{IsolationLevel, normalized};
 
 /// Levels of Elle without a checker, then a weaker and a stronger level that have one.
@@ -67,7 +65,7 @@ impl IsolationLevels {
 
 impl fmt::Display for IsolationLevels {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.iter().map(IsolationLevel::name).collect_vec().join(","))
+        f.write_str(&self.iter().map(IsolationLevel::name).collect::<Vec<_>>().join(","))
     }
 }
 

@@ -20,7 +20,6 @@ mod to_proof;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::decide::{Meter, Obstacle, Sorted};
@@ -135,7 +134,7 @@ fn open_chains(dependencies: &Dependencies<'_>) -> Vec<(u32, u32)> {
         let is_read = |it| versions.writes(it).len() > 1 || !versions.last_reads(it).is_empty();
         let matters = dependencies.level.base == Base::Snapshot || chains.clone().any(is_read);
         if chains.len() > 1 && matters {
-            open.push_all(chains.map(|it| (dependencies.commit(all.txn(versions.first(it))), it)));
+            open.extend(chains.map(|it| (dependencies.commit(all.txn(versions.first(it))), it)));
         }
     }
     open
@@ -160,7 +159,7 @@ impl Search<'_> {
             decision,
             read,
         });
-        ([ww], rw.collect_vec())
+        ([ww], rw.collect::<Vec<_>>())
     }
 
     /// Number of positions by which `second` begins too early to follow `first`.
@@ -178,7 +177,7 @@ impl Search<'_> {
             Some(cycle) => Some(cycle),
             None => self.graph.cycle_with(&rw, self.meter)?,
         };
-        Ok(arrows.map(|arrows| arrows.into_iter().map(Part::Arrow).collect_sized()))
+        Ok(arrows.map(|arrows| arrows.into_iter().map(Part::Arrow).collect::<Vec<_>>()))
     }
 
     /// Orders two chains that overlap. Returns a cycle that needs no assumption if that is not
@@ -287,8 +286,7 @@ impl Search<'_> {
             Part::Arrow(arrow) => self.decisions.get(arrow.decision as usize),
             Part::Known(_) => None,
         });
-        let mut all: Vec<u32> =
-            decisions.flat_map(|it| it.assumptions.iter().copied()).collect_vec();
+        let mut all: Vec<u32> = decisions.flat_map(|it| it.assumptions.iter().copied()).collect();
         all.sort_ascending();
         all.dedup();
         all

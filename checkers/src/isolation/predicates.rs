@@ -10,7 +10,6 @@ mod derive;
 mod predicate;
 mod unsure_deletes;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Finding, History, Value, ValueId};
 
 use super::Isolation;
@@ -34,8 +33,7 @@ type Choices = Vec<Option<usize>>;
 /// Whether a transaction has a step that only this module reads. O(1) for most other histories.
 pub(super) fn are_used(checker: &Isolation, history: &History, calls: &[Call]) -> bool {
     let values = history.values();
-    let names: Vec<ValueId> =
-        STEPS.iter().filter_map(|it| values.find(&Value::text(it))).collect_vec();
+    let names: Vec<ValueId> = STEPS.iter().filter_map(|it| values.find(&Value::text(it))).collect();
     let is_named = |step: &ValueId| {
         values.list(*step).and_then(<[_]>::first).is_some_and(|name| names.contains(name))
     };

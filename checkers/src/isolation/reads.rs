@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::anomaly::{Anomalies, Anomaly};
@@ -104,7 +103,7 @@ impl Reads {
     pub(super) fn of(all: &Transactions<'_>) -> Result<Reads, Malformed> {
         let (steps, mut source, mut committed) = (all.steps.len(), Column::default(), Vec::new());
         both(steps, &mut || source = Column::filled(steps, NONE), &mut || {
-            committed = all.calls.iter().map(|call| call.result().is_some()).collect_sized();
+            committed = all.calls.iter().map(|call| call.result().is_some()).collect::<Vec<_>>();
         });
         let appends = if all.datatype == Datatype::List { steps } else { 0 };
         let [position, listed_by] = [appends; 2].map(|it| Column::filled(it, NONE));
@@ -167,7 +166,7 @@ impl Resolver<'_> {
             resolver.key = key;
             resolver.resolve_key(all.by_key.get(number as u32))?;
             resolver.share.keys.push(resolver.key);
-            resolver.share.updates.push_all(std::mem::take(&mut resolver.updated_by));
+            resolver.share.updates.extend(std::mem::take(&mut resolver.updated_by));
         }
         Ok(resolver.share)
     }
@@ -277,7 +276,7 @@ impl Resolver<'_> {
     fn resolve_list(&mut self, read: u32) -> Vec<u32> {
         let all = self.all;
         let writes: Vec<u32> =
-            all.list(read).iter().map(|value| self.resolve_element(read, *value)).collect_sized();
+            all.list(read).iter().map(|value| self.resolve_element(read, *value)).collect();
         let mut aborted = NONE;
         for &write in writes.iter().filter(|write| **write != NONE) {
             if all.step(write).ending == Ending::Fail {
@@ -362,7 +361,7 @@ impl Resolver<'_> {
             NONE => *updated_by = write,
             first => {
                 self.share.anomalies.add(Anomaly::LostUpdate { source, first, second: write });
-                self.share.lost.push_all([(source, first), (source, write)]);
+                self.share.lost.extend([(source, first), (source, write)]);
             }
         }
     }
@@ -443,7 +442,7 @@ impl Resolver<'_> {
         self.final_source(read, writes.last().copied().unwrap_or(NONE));
         // Levels that need these edges are refuted already, so their memory may be bounded.
         let room = (SEEN_PER_STEP * all.steps.len()).saturating_sub(self.share.also_seen.len());
-        self.share.also_seen.push_all(writes.iter().rev().take(room).map(|write| (*write, read)));
+        self.share.also_seen.extend(writes.iter().rev().take(room).map(|write| (*write, read)));
     }
 }
 

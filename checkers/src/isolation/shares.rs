@@ -4,8 +4,6 @@
 use std::ops::Range;
 use std::sync::atomic::{AtomicU32, Ordering};
 
-use tribunal_history::collect::CollectVec;
-
 /// Number of steps from which work is divided.
 const STEPS_MIN: usize = 1 << 16;
 /// Number of shares of a long history.
@@ -14,7 +12,7 @@ const SHARES: usize = 8;
 /// Consecutive parts of `0..count`, at least one, in a history of this many steps.
 pub(super) fn ranges(count: usize, steps: usize) -> Vec<Range<usize>> {
     let shares = if steps < STEPS_MIN { 1 } else { SHARES };
-    (0..shares).map(|share| count * share / shares..count * (share + 1) / shares).collect_sized()
+    (0..shares).map(|share| count * share / shares..count * (share + 1) / shares).collect()
 }
 
 /// Results of `work` for each share, in order.
@@ -23,7 +21,7 @@ pub(super) fn in_parallel<S: Send, T: Send>(
     work: &(dyn Fn(S) -> T + Sync),
 ) -> Vec<T> {
     if shares.len() < 2 {
-        return shares.pop().map(work).into_iter().collect_sized();
+        return shares.pop().map(work).into_iter().collect::<Vec<_>>();
     }
     let later = shares.split_off(shares.len() / 2);
     let (mut first, mut second) =
@@ -48,7 +46,7 @@ pub(super) struct Column(Vec<AtomicU32>);
 
 impl Column {
     pub(super) fn filled(length: usize, number: u32) -> Column {
-        Column(vec![number; length].into_iter().map(AtomicU32::new).collect_sized())
+        Column(vec![number; length].into_iter().map(AtomicU32::new).collect::<Vec<_>>())
     }
 
     #[inline(always)]
@@ -62,7 +60,7 @@ impl Column {
     }
 
     pub(super) fn into_numbers(self) -> Vec<u32> {
-        self.0.into_iter().map(AtomicU32::into_inner).collect_sized()
+        self.0.into_iter().map(AtomicU32::into_inner).collect()
     }
 }
 

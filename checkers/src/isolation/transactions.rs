@@ -5,7 +5,6 @@ mod reading;
 
 use std::ops::Range;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, History, ValueId, Values};
 
 use super::groups::{Groups, NONE};
@@ -92,17 +91,17 @@ impl<'a> Transactions<'a> {
         keys: Vec<ValueId>,
         steps: Vec<Step>,
     ) -> Transactions<'a> {
-        let pairs: Vec<(u32, u32)> = steps.iter().map(|step| step.key).zip(0..).collect_sized();
+        let pairs: Vec<(u32, u32)> = steps.iter().map(|step| step.key).zip(0..).collect();
         let start = |txn: u32| steps.partition_point(|step| step.txn < txn) as u32;
         Transactions {
             history,
             values,
             datatype: Datatype::Register,
             initial: ValueId::NIL,
-            starts: (0..=calls.len() as u32).map(start).collect_sized(),
+            starts: (0..=calls.len() as u32).map(start).collect(),
             by_key: Groups::of(keys.len(), &pairs),
             calls,
-            steps: steps.into_iter().map(Packed::of).collect_sized(),
+            steps: steps.into_iter().map(Packed::of).collect(),
             keys,
             reported: Vec::new(),
             has_predicates: true,

@@ -1,6 +1,5 @@
 //! Committed versions of each key, in the order that reads reveal.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 
 use super::groups::{Groups, NONE};
@@ -99,7 +98,7 @@ impl Versions {
         let appends = all.by_key.get(key).iter().copied().filter(is_committed_append);
         let position = |write: &u32| reads.position[*write as usize];
         let start = self.writes.len();
-        self.writes.push_all(appends.clone().filter(|write| position(write) != NONE));
+        self.writes.extend(appends.clone().filter(|write| position(write) != NONE));
         self.writes[start..].sort_on(position);
         // If lists disagree, an append that the longest one lacks need not come after it.
         if reads.keys[key as usize].fork != NONE {

@@ -2,8 +2,6 @@
 //!
 //! A claim may allow anomalies by their names, so the search does not end with the first one.
 
-use tribunal_history::collect::PushAll;
-
 use super::anomaly::Anomaly;
 use super::cycle_classes;
 use super::decide::{Analysis, Meter, Obstacle};
@@ -150,7 +148,7 @@ impl<'a> Violations<'a> {
             match of_asked.take_if(|_| level == asked).unwrap_or_else(|| search(level)) {
                 Ok(Err(proof)) => {
                     cycles.found.push((level, proof));
-                    self.refuted.push_all(is_open.then_some(level));
+                    self.refuted.extend(is_open.then_some(level));
                 }
                 Ok(Ok(execution)) => {
                     cycles.free.push(level);
@@ -162,7 +160,7 @@ impl<'a> Violations<'a> {
                 }
                 Err(obstacle) => {
                     self.is_stopped |= matches!(obstacle, Obstacle::Stopped);
-                    self.undecided.push_all(is_open.then_some(level));
+                    self.undecided.extend(is_open.then_some(level));
                     cycles.open.extend(asked.implies(level).then_some(level.name()));
                 }
             }

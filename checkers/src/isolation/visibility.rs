@@ -11,7 +11,6 @@ use std::collections::{HashMap, VecDeque};
 use std::mem::replace;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::decide;
@@ -180,7 +179,7 @@ impl Visibility<'_> {
         let mut seen_by = vec![NONE; all.calls.len()];
         for txn in 0..all.len() {
             own.clear();
-            own.push_all(self.reads_of(txn).map(|read| (all.step(read).key, read)));
+            own.extend(self.reads_of(txn).map(|read| (all.step(read).key, read)));
             // One read has every write to its key of the transactions that it saw.
             if own.len() < 2 {
                 continue;
@@ -196,7 +195,7 @@ impl Visibility<'_> {
                 let is_new =
                     |it: &u32| *it != txn && replace(&mut seen_by[*it as usize], txn) != txn;
                 let first = if self.base == Base::MonotonicAtomicView { read + 1 } else { 0 };
-                writers.push_all(recent.filter(is_new).map(|writer| (writer, first)));
+                writers.extend(recent.filter(is_new).map(|writer| (writer, first)));
             }
             // `first` is the first step that must see the writer.
             for &(writer, first) in &writers {
@@ -271,7 +270,7 @@ impl Visibility<'_> {
             let writes = self.writes_by_column(&column, width);
             // Searches read only this array, because looking up each write's transaction is slow.
             let place = |write: &u32| (column(all.txn(*write)) as u32, all.txn(*write));
-            let places: Vec<(u32, u32)> = writes.items().iter().map(place).collect_sized();
+            let places: Vec<(u32, u32)> = writes.items().iter().map(place).collect();
             // For each list, the row of its last append so far. Appends come in their order.
             let mut newest = vec![NONE; all.keys.len()];
             for &txn in &order {
@@ -313,7 +312,7 @@ impl Visibility<'_> {
     /// has its own row, which includes all elements before it.
     fn rows(&self) -> (Vec<u32>, usize) {
         let Analysis { all, reads, .. } = self.analysis;
-        let mut row_of: Vec<u32> = all.each_step().map(|step| step.txn).collect_sized();
+        let mut row_of: Vec<u32> = all.each_step().map(|step| step.txn).collect();
         let mut rows = all.len();
         for (row, _) in row_of.iter_mut().zip(&reads.position).filter(|(_, it)| **it != NONE) {
             *row = rows;
@@ -327,10 +326,10 @@ impl Visibility<'_> {
         let Analysis { all, reads, .. } = self.analysis;
         let finals = (0..all.steps.len() as u32).filter(|step| reads.is_final_write(all, *step));
         let of_column = finals.map(|write| (column(all.txn(write)), write));
-        let pairs =
-            of_column.filter(|it| it.0 < width).map(|(at, it)| (at as u32, it)).collect_vec();
+        let pairs: Vec<_> =
+            of_column.filter(|it| it.0 < width).map(|(at, it)| (at as u32, it)).collect();
         let sorted = Groups::of(width, &pairs);
-        let pairs = sorted.items().iter().map(|it| (all.step(*it).key, *it)).collect_sized();
+        let pairs: Vec<_> = sorted.items().iter().map(|it| (all.step(*it).key, *it)).collect();
         Groups::of(all.keys.len(), &pairs)
     }
 
@@ -393,8 +392,8 @@ impl Visibility<'_> {
         }
         let reason = Reason::Rw { read: hidden.read, later: hidden.write, basis };
         let first = Edge { from: reader, to: writer, reason };
-        let mut cycle =
-            std::iter::successors(Some(first), |it| onward.get(&it.to).copied()).collect_vec();
+        let mut cycle: Vec<_> =
+            std::iter::successors(Some(first), |it| onward.get(&it.to).copied()).collect();
         self.analysis.simplify(&mut cycle);
         cycle
     }

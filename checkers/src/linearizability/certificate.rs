@@ -4,7 +4,6 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, order_by};
 
 use crate::linearizability::interval::NEVER;
@@ -158,7 +157,7 @@ pub(crate) fn is_plain_reduction<M: Model>(
     all: &[Interval<M>],
 ) -> bool {
     let until = conflict.iter().map(|operation| operation.end).filter(|end| *end != NEVER).max();
-    let mut calls: Vec<usize> = conflict.iter().map(|operation| operation.call).collect_sized();
+    let mut calls: Vec<usize> = conflict.iter().map(|operation| operation.call).collect();
     calls.sort_ascending();
     let once = calls.windows(2).all(|pair| pair[0] < pair[1]);
     let mut known = 0;

@@ -7,7 +7,6 @@ use std::collections::HashMap;
 use std::sync::OnceLock;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Finding, Record, TimeBase, ValueId, Values, Verdict};
 
@@ -96,7 +95,7 @@ impl<N: Notation> Linearizable<N> {
 /// Calls `act` once with each position in `sizes`, the largest size first. Uses at most
 /// [`SHARES_MAX`] threads, because each thread judges a key and may use one share of the bytes.
 fn in_parallel(sizes: Vec<usize>, act: &(dyn Fn(usize) + Sync)) {
-    let mut places: Vec<usize> = (0..sizes.len()).collect_sized();
+    let mut places: Vec<usize> = (0..sizes.len()).collect();
     places.sort_on(|place| std::cmp::Reverse(sizes[*place]));
     let each = || share_out(&places, act);
     if rayon_core::current_num_threads() <= SHARES_MAX {
@@ -209,15 +208,15 @@ impl Judge<'_> {
             judgement: KeyJudgement::Postponed,
             ..KeyVerdict::new(*key)
         };
-        let mut verdicts = keys.iter().map(postponed).collect_sized();
-        let mut grounds = keys.iter().map(|_| None).collect_sized();
+        let mut verdicts: Vec<_> = keys.iter().map(postponed).collect();
+        let mut grounds: Vec<_> = keys.iter().map(|_| None).collect();
         for factor in ROUND_FACTORS.into_iter().chain([u64::MAX]) {
             let is_open =
                 |place: &usize| matches!(verdicts[*place].judgement, KeyJudgement::Postponed);
-            let open: Vec<usize> = (0..keys.len()).filter(is_open).collect_vec();
-            let sizes: Vec<usize> = open.iter().map(|place| keys[*place].1.len()).collect_sized();
+            let open: Vec<usize> = (0..keys.len()).filter(is_open).collect();
+            let sizes: Vec<usize> = open.iter().map(|place| keys[*place].1.len()).collect();
             let states = round_states(&sizes, factor, self.budget.states);
-            let judged: Vec<OnceLock<_>> = open.iter().map(|_| OnceLock::new()).collect_sized();
+            let judged: Vec<OnceLock<_>> = open.iter().map(|_| OnceLock::new()).collect();
             let judge = |at: usize| {
                 let (key, members) = &keys[open[at]];
                 let budget = Budget { states: states[at], ..*self.budget };
@@ -314,7 +313,7 @@ impl Judge<'_> {
         finding.summary = verdicts.invalid_summary(bad, explained.headline);
         finding.cost.states += explained.states;
         finding.details.splice(0..0, [caveats, explained.notes].concat());
-        finding.details.push_all(self.ladder(bad, verdicts));
+        finding.details.extend(self.ladder(bad, verdicts));
     }
 
     /// Line about the strongest consistency model that a bad key satisfies; `None` if the key has
@@ -324,7 +323,7 @@ impl Judge<'_> {
             return None;
         }
         let members = &bad.members[self.start.steps.len()..];
-        let calls: Vec<Call> = members.iter().map(|index| self.calls[*index]).collect_sized();
+        let calls: Vec<Call> = members.iter().map(|index| self.calls[*index]).collect();
         let states = LADDER_STATES + bad.cost.states + 2 * calls.len() as u64;
         let budget = Budget { states: states.min(LADDER_STATES_MAX), ..*self.budget };
         let subject = Subject { calls: &calls, values: self.values, first: self.start.value };
@@ -337,10 +336,7 @@ impl Judge<'_> {
 /// delays no other, so it gets all of `most`.
 fn round_states(sizes: &[usize], factor: u64, most: u64) -> Vec<u64> {
     let states = |size: &usize| (FIRST_ROUND_STATES + 2 * *size as u64).saturating_mul(factor);
-    sizes
-        .iter()
-        .map(|size| if sizes.len() == 1 { most } else { states(size).min(most) })
-        .collect_sized()
+    sizes.iter().map(|size| if sizes.len() == 1 { most } else { states(size).min(most) }).collect()
 }
 
 /// Lines that say whether the counterexample may not be the smallest, and whether it is
@@ -352,8 +348,8 @@ fn caveats(operations: u64, is_minimal: bool, confirmation: Confirmation) -> Vec
          the search alone"
     );
     let mut lines = Vec::new();
-    lines.push_all((!is_minimal).then(|| small.to_owned()));
-    lines.push_all((confirmation == Confirmation::TooLarge).then_some(unconfirmed));
+    lines.extend((!is_minimal).then(|| small.to_owned()));
+    lines.extend((confirmation == Confirmation::TooLarge).then_some(unconfirmed));
     lines
 }
 
@@ -371,11 +367,11 @@ fn with_start(
     let count = steps * keys.len();
     let mut all = Vec::with_capacity(count + calls.len());
     for (number, (key, members)) in keys.iter_mut().enumerate() {
-        all.push_all(start.calls(*key));
+        all.extend(start.calls(*key));
         members.iter_mut().for_each(|member| *member += count);
         members.splice(0..0, steps * number..steps * (number + 1));
     }
-    all.push_all(calls.into_iter().map(|call| start.after_steps(call)));
+    all.extend(calls.into_iter().map(|call| start.after_steps(call)));
     (all, keys)
 }
 

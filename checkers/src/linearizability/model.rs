@@ -2,8 +2,6 @@
 
 use std::hash::Hash;
 
-use tribunal_history::collect::CollectVec;
-
 use crate::linearizability::algorithm::Algorithm;
 use crate::linearizability::normal::{Applied, drop_pure};
 use crate::{Interval, Reductions};
@@ -118,7 +116,7 @@ pub trait Model: Sized + Send + Sync {
     /// Each position belongs to exactly one part. Linearizability is local (Herlihy and Wing 1990,
     /// Theorem 1), so operations on different objects form different parts.
     fn parts(&self, operations: &[Interval<Self>]) -> Vec<Vec<usize>> {
-        vec![(0..operations.len()).collect_sized()]
+        vec![(0..operations.len()).collect::<Vec<_>>()]
     }
 
     /// *Portfolio*: reduces crashed operations before the search without changing the verdict, and

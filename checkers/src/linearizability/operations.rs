@@ -7,7 +7,6 @@ use std::borrow::Cow;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 
 use crate::linearizability::engine::{StateTable, States};
 use crate::{Applied, Interval, Model, NEVER, is_linearization};
@@ -105,7 +104,7 @@ pub(crate) trait Operations {
 
 /// Spans of all operations.
 pub(crate) fn spans(operations: &dyn Operations) -> Vec<Span> {
-    (0..operations.len()).map(|at| operations.span(at)).collect_sized()
+    (0..operations.len()).map(|at| operations.span(at)).collect()
 }
 
 /// The [`Operations`] of the model `M`.

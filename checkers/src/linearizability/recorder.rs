@@ -3,8 +3,6 @@
 use std::fmt;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use tribunal_history::collect::CollectVec;
-
 use crate::linearizability::interval::{NEVER, moment};
 use crate::{Interval, Model};
 
@@ -67,7 +65,7 @@ impl<M: Model> Recorder<M> {
     pub fn operations(&self) -> Vec<Interval<M>> {
         let log = self.lock();
         let known = log.operations.iter().zip(&log.failed);
-        known.filter(|(_, failed)| !**failed).map(|(operation, _)| operation.clone()).collect_vec()
+        known.filter(|(_, failed)| !**failed).map(|(operation, _)| operation.clone()).collect()
     }
 
     /// Number of operations invoked.

@@ -3,7 +3,6 @@
 use std::fmt::{self, Debug};
 
 use tribunal_history::Verdict;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::linearizability::decide::{Decided, Doubt, Found, SpacedMoments, decide_spaced};
@@ -139,9 +138,9 @@ impl Counterexample {
         let mut positions: Vec<usize> = conflict
             .iter()
             .filter_map(|kept| all.binary_search_by_key(&kept.call, |one| one.call).ok())
-            .collect_vec();
+            .collect();
         positions.sort_ascending();
-        let shown = positions
+        let shown: Vec<_> = positions
             .iter()
             .map(|position| {
                 let Interval { input, output, begin, end, .. } = &all[*position];
@@ -151,7 +150,7 @@ impl Counterexample {
                 };
                 (shortened(&label), *begin, *end)
             })
-            .collect_vec();
+            .collect();
         let why = why(model, conflict, &positions, all, budget);
         Counterexample { positions, shown, why }
     }
@@ -182,7 +181,7 @@ fn why<M: Model>(
         }
     }
     let mut lines = Vec::new();
-    let names: Vec<String> = stuck.order.iter().map(|index| name(*index)).collect_vec();
+    let names: Vec<String> = stuck.order.iter().map(|index| name(*index)).collect();
     lines.push(match names.len() {
         0 => "no operation can come first:".to_owned(),
         _ => format!("the furthest any order gets is {}:", names.join(", ")),
@@ -230,7 +229,7 @@ impl fmt::Display for Counterexample {
             .iter()
             .flat_map(|(_, begin, end)| [*begin, *end])
             .filter(|moment| *moment != NEVER)
-            .collect_vec();
+            .collect();
         moments.sort_ascending();
         moments.dedup();
         let column = |moment: u64| 3 * moments.partition_point(|at| *at < moment);

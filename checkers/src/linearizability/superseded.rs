@@ -5,7 +5,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, ValueId, Values};
 
@@ -83,7 +82,8 @@ fn mark_blocks(
     horizon: u32,
     mark: &mut dyn FnMut(&Call),
 ) -> Option<()> {
-    let effects: Vec<Effect> = calls.iter().map(|it| effect(it, values)).collect_some()?;
+    let effects: Vec<Effect> =
+        calls.iter().map(|it| effect(it, values)).collect::<Option<Vec<_>>>()?;
     let mut numbers = HashMap::with_hasher(FixedState::with_seed(0x7375_7065));
     numbers.extend([(ValueId::NIL, INITIAL), (initial, INITIAL)]);
     let new = |parent| Cluster {

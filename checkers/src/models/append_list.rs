@@ -4,7 +4,6 @@ mod text;
 
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
@@ -219,7 +218,7 @@ impl Notation for AppendList {
     }
 
     fn describe_state(&self, state: &Chain<ValueId>, values: &Values) -> String {
-        let mut elements: Vec<&ValueId> = state.back_from(state.len()).collect_vec();
+        let mut elements: Vec<&ValueId> = state.back_from(state.len()).collect();
         elements.reverse();
         list_of(elements.into_iter(), values)
     }

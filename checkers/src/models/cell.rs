@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Completion, Function, ValueId, Values};
 
 pub(crate) mod anomaly;
@@ -379,7 +378,7 @@ fn from_nowhere(_: &Cell, operations: &[Interval<Cell>]) -> Attempt<Cell> {
         .filter(|operation| operation.value_written() == seen)
         .min_by_key(|operation| operation.begin)
         .map(as_write);
-    Attempt::Impossible(std::iter::once(operations[reader].clone()).chain(late).collect_sized())
+    Attempt::Impossible(std::iter::once(operations[reader].clone()).chain(late).collect::<Vec<_>>())
 }
 
 /// Turns a cas into a write, so that the conflict need not explain the value that the cas found.

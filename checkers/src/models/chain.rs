@@ -4,7 +4,6 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::rc::Rc;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 
 /// A sequence that grows only at its end. An append adds one link, so a replay of a million appends
 /// takes a million links. Elements are found in O(log n) through links that skip (Myers 1983, *An
@@ -137,7 +136,7 @@ impl<T> Default for Chain<T> {
 
 impl<T: std::fmt::Debug> std::fmt::Debug for Chain<T> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let mut items: Vec<&T> = self.back_from(self.len()).collect_vec();
+        let mut items: Vec<&T> = self.back_from(self.len()).collect();
         items.reverse();
         f.debug_list().entries(items).finish()
     }

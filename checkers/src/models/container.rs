@@ -6,7 +6,6 @@
 use std::fmt::Debug;
 use std::hash::Hash;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 pub(crate) mod anomaly;
@@ -255,7 +254,9 @@ impl<D: Discipline> Container<D> {
             ContainerInput::Drain if result.is_nil() => Ok(ContainerOutput::All(Vec::new())),
             ContainerInput::Drain => values
                 .list(result)
-                .and_then(|list| list.iter().map(|id| element::<D>(*id, values)).collect_some())
+                .and_then(|list| {
+                    list.iter().map(|id| element::<D>(*id, values)).collect::<Option<Vec<_>>>()
+                })
                 .map(ContainerOutput::All)
                 .ok_or_else(|| malformed("a list of elements")),
         }
@@ -363,7 +364,7 @@ impl<D: Discipline> Notation for Container<D> {
             ContainerInput::Put(element) => Some(element),
             _ => None,
         });
-        let extra = text::surplus(all, &put.collect_vec())?;
+        let extra = text::surplus(all, &put.collect::<Vec<_>>())?;
         let list = values.list(call.result()?).filter(|list| list.len() == all.len())?;
         let list = excerpt(list, &|at| all[at] == extra, values)?;
         Some(format!("{} → {list}", super::text::title(call, values)))

@@ -1,7 +1,6 @@
 //! Common parts of the lock models: inputs, outputs, anomaly classes, and the proof that a conflict
 //! made of whole holds is a conflict of the history.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Function};
 
@@ -209,7 +208,7 @@ pub(super) fn reductions<L: Lock>() -> Reductions<L> {
 fn clients<L: Lock>(operations: &[Interval<L>]) -> Vec<u64> {
     let clients: SortedSet<u64> =
         operations.iter().map(|operation| u64::from(operation.input.holder())).collect();
-    clients.into_iter().collect_sized()
+    clients.into_iter().collect()
 }
 
 /// Removes the clients in `units`, and every refused acquire.
@@ -225,7 +224,7 @@ fn without<L: Lock>(_: &L, operations: &[Interval<L>], units: &[u64]) -> Vec<Int
             !(gone || operation.input.is_acquire() && refused)
         })
         .cloned()
-        .collect_vec()
+        .collect()
 }
 
 /// Classifies a conflict by its operations.

@@ -3,7 +3,6 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
@@ -122,10 +121,10 @@ impl<V: Data> Model for IdGenerator<V> {
 
     fn reductions(&self) -> Reductions<Self> {
         Reductions {
-            units: |_, operations| operations.iter().map(|o| o.call as u64).collect_sized(),
+            units: |_, operations| operations.iter().map(|o| o.call as u64).collect::<Vec<_>>(),
             without: |_, operations, units| {
                 let stays = |o: &&Interval<Self>| units.binary_search(&(o.call as u64)).is_err();
-                operations.iter().filter(stays).cloned().collect_vec()
+                operations.iter().filter(stays).cloned().collect::<Vec<_>>()
             },
             ..Reductions::default()
         }

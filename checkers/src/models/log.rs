@@ -5,7 +5,6 @@ mod text;
 
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Completion, Function, ValueId, Values};
 
 use super::chain::Chain;
@@ -275,8 +274,7 @@ impl Notation for Log {
     }
 
     fn describe_state(&self, state: &Chain<Entry>, values: &Values) -> String {
-        let mut last: Vec<Entry> =
-            state.back_from(state.len()).take(SHOWN_MAX).copied().collect_vec();
+        let mut last: Vec<Entry> = state.back_from(state.len()).take(SHOWN_MAX).copied().collect();
         last.reverse();
         entries_of(&last, state.len(), values)
     }
@@ -327,10 +325,8 @@ impl Notation for Log {
 /// Text of the last entries, out of `count` entries in all.
 fn entries_of(entries: &[Entry], count: usize, values: &Values) -> String {
     let last = &entries[entries.len().saturating_sub(SHOWN_MAX)..];
-    let shown: Vec<String> = last
-        .iter()
-        .map(|(offset, value)| format!("{offset}: {}", show(*value, values)))
-        .collect_vec();
+    let shown: Vec<String> =
+        last.iter().map(|(offset, value)| format!("{offset}: {}", show(*value, values))).collect();
     if count > last.len() {
         return format!("[… {}] ({count} messages)", shown.join(", "));
     }

@@ -5,7 +5,6 @@ mod reductions;
 use std::fmt;
 use std::marker::PhantomData;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
@@ -170,13 +169,13 @@ impl Notation for MultiRegister<ValueId, ValueId> {
                 true => MicroOperation::Write(micro.key, not_nil(micro.value)),
                 false => MicroOperation::Read(micro.key),
             })
-            .collect_sized();
+            .collect();
         let Some(result) = answer(call) else { return Ok((input, None)) };
         let wanted = "its steps, with the values that its reads returned";
         let bad = || bad_result(call, values, wanted, result);
         let answered = Micro::of_registers(result, values).filter(|it| answer_all(it, &micros));
         let reads = answered.ok_or_else(bad)?.into_iter().filter(|micro| !micro.writes());
-        let seen = reads.map(|micro| not_nil(micro.value)).collect_vec();
+        let seen: Vec<_> = reads.map(|micro| not_nil(micro.value)).collect();
         Ok((input, Some(seen)))
     }
 
@@ -197,7 +196,7 @@ impl Notation for MultiRegister<ValueId, ValueId> {
                     (false, false) => key,
                 }
             })
-            .collect_vec();
+            .collect();
         text::shorten(&format!("{title} {}", steps.join(", ")))
     }
 
@@ -206,7 +205,7 @@ impl Notation for MultiRegister<ValueId, ValueId> {
         let shown: Vec<String> = entries
             .into_iter()
             .map(|(key, value)| format!("{}: {}", show(*key, values), show(*value, values)))
-            .collect_vec();
+            .collect();
         text::shorten(&format!("{{{}}}", shown.join(", ")))
     }
 }

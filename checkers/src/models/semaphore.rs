@@ -1,6 +1,5 @@
 //! Model of a semaphore: acquire and release permits.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, Values};
 
@@ -130,7 +129,7 @@ impl Sums {
     fn at_end_of(conflict: &[Interval<Semaphore>], all: &[Interval<Semaphore>]) -> Option<Sums> {
         let until = last_end(conflict);
         let mut calls: Vec<(usize, &Interval<Semaphore>)> =
-            conflict.iter().map(|operation| (operation.call, operation)).collect_sized();
+            conflict.iter().map(|operation| (operation.call, operation)).collect();
         calls.sort_on(|(call, _)| *call);
         let once = calls.windows(2).all(|pair| pair[0].0 < pair[1].0);
         let mut sums = Sums::default();

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId, Values};
 
@@ -301,16 +300,16 @@ impl Notation for Set<ValueId> {
         // An element that comes into play only after the read is not missing from it.
         let begun = conflict.partition_point(|other| other.begin <= conflict[position].end);
         let about: Vec<ValueId> =
-            kinds::elements(&conflict[..begun]).into_iter().copied().collect_sized();
+            kinds::elements(&conflict[..begun]).into_iter().copied().collect();
         let list = set_excerpt(values.list(result).unwrap_or_default(), &about, values);
         Some(format!("{} → {list}", title(call, values)))
     }
 
     fn describe_state(&self, state: &SetState<ValueId>, values: &Values) -> String {
-        let mut ids: Vec<ValueId> = state.entries().into_iter().map(|(id, ())| *id).collect_sized();
+        let mut ids: Vec<ValueId> = state.entries().into_iter().map(|(id, ())| *id).collect();
         ids.sort_ascending();
         let mut shown: Vec<String> =
-            ids.iter().take(SHOWN_MAX).map(|id| show(*id, values)).collect_vec();
+            ids.iter().take(SHOWN_MAX).map(|id| show(*id, values)).collect();
         if ids.len() > SHOWN_MAX {
             shown.push(format!("and {} more", ids.len() - SHOWN_MAX));
         }

@@ -1,6 +1,5 @@
 //! Stack: the element that was put on last is taken first.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, ValueId, Values};
 
 use crate::linearizability::algorithm::Algorithm;
@@ -46,7 +45,7 @@ impl Discipline for Lifo {
     }
 
     fn list(contents: &PersistentStack<ValueId>) -> Vec<ValueId> {
-        contents.iter().collect_vec()
+        contents.iter().collect()
     }
 
     fn step(

@@ -1,6 +1,5 @@
 //! The checker `common-leader`: in the end all nodes name the same leader.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, ValueId, Verdict};
 
@@ -71,7 +70,7 @@ impl Checker for CommonLeader {
         vec![Finding {
             anomaly: "different leaders in the end".to_owned(),
             subject: format!("{first} and {other}"),
-            details: last.iter().map(line).collect_vec(),
+            details: last.iter().map(line).collect(),
             at: Some(*at),
             ..plain_finding(self.name(), Verdict::Invalid, summary, Cost::default())
         }]

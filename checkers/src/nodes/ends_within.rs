@@ -1,6 +1,5 @@
 //! The checker `ends-within`: clients do not wait for a key longer than a time limit.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, Completion, Cost, ErrorClass, Finding, History, Nanos, NodeId, Record, ValueId, Verdict,
@@ -79,7 +78,7 @@ impl EndsWithin {
             .iter()
             .filter(|call| is_answered(call, history))
             .filter_map(|call| call.completed_at)
-            .collect_vec();
+            .collect();
         answers.sort_ascending();
         answers.push(end);
         let mut longest: Option<Blocked> = None;
@@ -145,7 +144,7 @@ impl Checker for EndsWithin {
                 let summary = "could not be judged: the check was stopped".to_owned();
                 return vec![plain_finding(self.name(), Verdict::Unknown, summary, cost)];
             }
-            blocked.push_all(self.blocked(&calls[from..to], history, outages.end, &impaired));
+            blocked.extend(self.blocked(&calls[from..to], history, outages.end, &impaired));
             from = to;
         }
         blocked.sort_on_cached(|blocked| blocked.at);
@@ -164,7 +163,7 @@ impl Checker for EndsWithin {
             )
         };
         let mut details: Vec<String> =
-            blocked.iter().skip(1).take(LISTED_MAX).map(describe).collect_vec();
+            blocked.iter().skip(1).take(LISTED_MAX).map(describe).collect();
         if blocked.len() > LISTED_MAX + 1 {
             let more = (blocked.len() - LISTED_MAX - 1) as u64;
             details.push(format!("and {}", plural(more, "more key")));
@@ -223,7 +222,7 @@ fn waits(
         let impaired = impaired.get(&call.node).map_or(&[][..], Vec::as_slice);
         let disturbed = impaired.iter().filter_map(|it| it.overlap(attempt)).map(|it| it.from);
         let until = disturbed.min().unwrap_or(until);
-        waits.push_all((Span { until, ..attempt }).overlap(span));
+        waits.extend((Span { until, ..attempt }).overlap(span));
     }
     waits.sort_ascending();
     let mut apart: Vec<Span> = Vec::with_capacity(waits.len());

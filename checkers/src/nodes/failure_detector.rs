@@ -3,7 +3,6 @@
 
 mod monitoring;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, Verdict};
 
@@ -217,7 +216,7 @@ impl Completeness {
         let before = "of the crashed servers had been suspected before";
         let unjudged = "further crashes were too short, or the monitoring node stopped as well";
         let remarks = [remark(self.suspected_before, before), remark(self.unjudged, unjudged)];
-        remarks.into_iter().flatten().collect_vec()
+        remarks.into_iter().flatten().collect()
     }
 }
 
@@ -231,7 +230,7 @@ impl Accuracy {
             let wrong =
                 monitoring.suspicions().filter(|at| spans.iter().any(|it| it.contains(*at)));
             let Monitoring { monitor, server, .. } = *monitoring;
-            accuracy.mistakes.push_all(wrong.map(|at| Mistake { monitor, server, at }));
+            accuracy.mistakes.extend(wrong.map(|at| Mistake { monitor, server, at }));
         }
         accuracy
     }
@@ -257,7 +256,7 @@ impl Accuracy {
             let (seconds, millis) = (millis / 1_000, millis % 1_000);
             format!("{monitor} suspected {server} at {seconds}.{millis:03} s, wrongly")
         };
-        let mut lines: Vec<String> = self.mistakes.iter().take(LISTED_MAX).map(line).collect_vec();
+        let mut lines: Vec<String> = self.mistakes.iter().take(LISTED_MAX).map(line).collect();
         if self.mistakes.len() > LISTED_MAX {
             lines.push(format!("and {} more times", self.mistakes.len() - LISTED_MAX));
         }

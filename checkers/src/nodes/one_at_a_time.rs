@@ -1,6 +1,5 @@
 //! The checker `one-at-a-time`: reports nodes that led at the same time.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Cost, Finding, Leadership, Nanos, Record, Verdict, leaderships};
 
 use crate::{Budget, Checker};
@@ -52,7 +51,7 @@ impl Checker for OneAtATime {
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
         let overlaps = self.overlaps(record);
         let Some(worst) = overlaps.first() else { return Vec::new() };
-        let mut details: Vec<String> = overlaps.iter().take(LISTED_MAX).map(describe).collect_vec();
+        let mut details: Vec<String> = overlaps.iter().take(LISTED_MAX).map(describe).collect();
         if overlaps.len() > LISTED_MAX {
             details.push(format!("and {} more times", overlaps.len() - LISTED_MAX));
         }

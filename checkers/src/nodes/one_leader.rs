@@ -1,6 +1,5 @@
 //! The checker `one-leader`: reports terms that two nodes led.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, Leadership, Record, Verdict, leaderships};
 
@@ -36,8 +35,7 @@ impl Checker for OneLeader {
         }
         let Some((_, second)) = conflicts.first() else { return Vec::new() };
         let (at, subject) = (Some(second.from), format!("term {}", second.term));
-        let mut details: Vec<String> =
-            conflicts.iter().take(LISTED_MAX).map(sentence).collect_vec();
+        let mut details: Vec<String> = conflicts.iter().take(LISTED_MAX).map(sentence).collect();
         let summary = details[0].clone();
         if conflicts.len() > LISTED_MAX {
             details.push(format!("and {} more", conflicts.len() - LISTED_MAX));

@@ -1,6 +1,5 @@
 //! Times in which nodes did not run or could not reach each other.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     FaultRecord, Group, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
@@ -63,7 +62,7 @@ pub(crate) fn timer_restarts(record: &Record) -> Vec<Nanos> {
     });
     let without_majority = record.faults.iter().filter(|fault| !fault.survivable);
     let outages_of_majority = without_majority.flat_map(|fault| [fault.begun, fault.healed]);
-    let mut restarts: Vec<Nanos> = elections.chain(outages_of_majority.flatten()).collect_vec();
+    let mut restarts: Vec<Nanos> = elections.chain(outages_of_majority.flatten()).collect();
     restarts.sort_ascending();
     restarts
 }
@@ -111,7 +110,7 @@ impl Outages<'_> {
             fault.begun.is_some() && !matches!(fault.injection, Some(Injection::Skipped(_)))
         };
         let in_force = |fault| (in_force(fault, end), fault);
-        let faults = record.faults.iter().filter(was_in_force).map(in_force).collect_vec();
+        let faults: Vec<_> = record.faults.iter().filter(was_in_force).map(in_force).collect();
         Outages { end, crashes, stops, faults, groups: &record.test().groups }
     }
 
@@ -135,7 +134,7 @@ impl Outages<'_> {
         };
         let cuts = self.faults.iter().filter(|(_, fault)| severs(fault)).map(|(span, _)| *span);
         let stops = self.stops(one).iter().chain(self.stops(other)).copied();
-        stops.chain(cuts).map(Span::with_reconnect_time).collect_vec()
+        stops.chain(cuts).map(Span::with_reconnect_time).collect()
     }
 
     /// Times in which the node may be unable to serve clients: it did not run, a fault affected it
@@ -160,12 +159,12 @@ impl Outages<'_> {
         let faults = self.faults.iter().filter(|(_, fault)| hinders(fault)).map(|(span, _)| *span);
         let without_spare = self.groups.iter().filter(|it| it.nodes.len() == it.quorum());
         let needed = without_spare.flat_map(|group| &group.nodes).chain(&node);
-        faults.chain(needed.flat_map(|node| self.stops(*node)).copied()).collect_vec()
+        faults.chain(needed.flat_map(|node| self.stops(*node)).copied()).collect()
     }
 
     /// Times in which any fault was in force, each extended by [`RECONNECT_TIME`].
     pub(crate) fn faults(&self) -> Vec<Span> {
-        self.faults.iter().map(|(span, _)| span.with_reconnect_time()).collect_sized()
+        self.faults.iter().map(|(span, _)| span.with_reconnect_time()).collect()
     }
 }
 
@@ -185,7 +184,7 @@ impl OpenSpans {
         (crashes, stops): (&mut SpansOfNodes, &mut SpansOfNodes),
     ) {
         for (from, spans) in [(self.crashed.take(), crashes), (self.stopped.take(), stops)] {
-            spans.entry(node).or_default().push_all(from.map(|from| Span { from, until }));
+            spans.entry(node).or_default().extend(from.map(|from| Span { from, until }));
         }
     }
 }

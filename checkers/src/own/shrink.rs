@@ -13,7 +13,6 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_history::Value;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::state_sets::{STATES_MAX, StateSets};
@@ -55,7 +54,7 @@ impl Visits {
 
     /// All states that are possible at a moment, and some before it.
     fn states_at(&self, moment: u64) -> Arc<[Value]> {
-        let mut lasts: Vec<u64> = self.states.values().copied().collect_sized();
+        let mut lasts: Vec<u64> = self.states.values().copied().collect();
         lasts.sort_ascending();
         let recent = lasts.get(lasts.len().saturating_sub(RECENT_STATES));
         let since = recent.map_or(moment, |recent| moment.min(*recent));
@@ -139,7 +138,7 @@ impl Judge<'_> {
         let open =
             all.iter().filter(|it| !it.is_pending() && (it.begin..=it.end).contains(&blocked));
         let possible = blocked..=open.map(|it| it.end).max()?;
-        let mut ends: Vec<u64> = all.iter().map(|it| it.end).collect_sized();
+        let mut ends: Vec<u64> = all.iter().map(|it| it.end).collect();
         ends.retain(|end| possible.contains(end));
         ends.sort_ascending();
         let first = ends.partition_point(|end| {
@@ -183,7 +182,7 @@ impl Judge<'_> {
             let stays = |it: &&Operation| {
                 it.begin >= moment || it.end > moment && !visits.changes_nothing(it)
             };
-            let mut rest = prefix.iter().filter(stays).cloned().collect_vec();
+            let mut rest: Vec<_> = prefix.iter().filter(stays).cloned().collect();
             rest.iter_mut().filter(|it| it.begin < moment).for_each(Operation::weaken);
             if self.is_legal(&late, &rest) == Some(false) {
                 return Some((late, rest));
@@ -202,7 +201,8 @@ impl Judge<'_> {
     ) {
         let mut width = usize::MAX;
         while width > 1 {
-            let calls = operations.iter().filter(|it| may_go(it)).map(|it| it.call).collect_vec();
+            let calls: Vec<_> =
+                operations.iter().filter(|it| may_go(it)).map(|it| it.call).collect();
             width = width.div_ceil(2).min(calls.len()).max(1);
             for part in calls.chunks(width) {
                 if self.is_spent() {
@@ -220,7 +220,7 @@ impl Judge<'_> {
 
 /// Operations that began before `until`, with later ends unknown and without reads that lack one.
 fn cut(all: &[Operation], until: u64) -> Vec<Operation> {
-    let mut prefix = all.iter().filter(|it| it.begin < until).cloned().collect_vec();
+    let mut prefix: Vec<_> = all.iter().filter(|it| it.begin < until).cloned().collect();
     prefix.iter_mut().filter(|it| it.end > until).for_each(Operation::weaken);
     prefix.retain(|it| !(it.is_pending() && it.input.is_read));
     prefix

@@ -3,7 +3,6 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Value, Values};
 
@@ -158,7 +157,7 @@ pub(super) fn listed(states: &[Value]) -> String {
     let named = states.iter().take(LISTED_MAX).map(|state| shorten(&state.to_string()));
     match states.len() {
         0 => "no state".to_owned(),
-        1..=LISTED_MAX => named.collect_vec().join(" or "),
+        1..=LISTED_MAX => named.collect::<Vec<_>>().join(" or "),
         count => format!("any of {count} possible ones"),
     }
 }

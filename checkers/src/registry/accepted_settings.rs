@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Value};
 
 use super::begun::{self, Begun, Opening};
@@ -65,7 +64,7 @@ impl AcceptedSettings {
     /// Phrase that lists the options, for an error.
     fn list_options(&self) -> String {
         let options = self.parameters.iter().map(|parameter| parameter.name);
-        let names: Vec<&str> = options.filter(|name| *name != INITIAL).collect_vec();
+        let names: Vec<&str> = options.filter(|name| *name != INITIAL).collect();
         match &names[..] {
             [] => "it has none".to_owned(),
             names => format!("it has {}", names.join(", ")),

@@ -1,6 +1,5 @@
 //! Gives every object of a checker the same initial value.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Finding, Function, History, Record, Value, Verdict};
 
@@ -77,7 +76,7 @@ pub(super) fn versions(value: &Value, _: &History) -> Option<Vec<Step<Value>>> {
     }
     let (held, Value::Int(revision @ 1..=REVISION_MAX)) = value.as_pair()? else { return None };
     let made = |at| (Function::Write, held.clone(), Value::pair(held.clone(), Value::Int(at)));
-    Some((1..=*revision).map(made).collect_sized())
+    Some((1..=*revision).map(made).collect::<Vec<_>>())
 }
 
 /// Addition of the value to 0.
@@ -137,9 +136,9 @@ pub(super) fn sent(value: &Value, _: &History) -> Option<Vec<Step<Value>>> {
 fn each(value: &Value, step: fn(&Value, i64) -> Step<Value>) -> Option<Vec<Step<Value>>> {
     match value {
         Value::Nil => Some(Vec::new()),
-        Value::List(elements) if elements.iter().all(|element| !element.is_nil()) => {
-            Some((0..).zip(elements.iter()).map(|(place, one)| step(one, place)).collect_sized())
-        }
+        Value::List(elements) if elements.iter().all(|element| !element.is_nil()) => Some(
+            (0..).zip(elements.iter()).map(|(place, one)| step(one, place)).collect::<Vec<_>>(),
+        ),
         _ => None,
     }
 }
@@ -168,8 +167,7 @@ pub(super) fn everywhere(value: &Value, history: &History) -> Option<Vec<Step<Va
         return Some(Vec::new());
     }
     let write = |key| [Value::text("w"), values.get(key), value.clone()];
-    let steps: Vec<Value> =
-        keys.into_iter().map(|key| Value::List(write(key).into())).collect_sized();
+    let steps: Vec<Value> = keys.into_iter().map(|key| Value::List(write(key).into())).collect();
     let steps = Value::List(steps.into());
     Some(vec![(Function::Txn, steps.clone(), steps)])
 }

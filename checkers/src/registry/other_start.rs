@@ -1,6 +1,5 @@
 //! Search for an initial value from which an illegal history would be legal.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Completion, Function, Record, Value, ValueId, Values, Verdict};
 
@@ -105,7 +104,7 @@ fn reads_and_writes(call: &Call, values: &Values) -> Vec<ReadWrite> {
     if call.function == Function::Txn || is_steps(call.argument, values) {
         let shown = call.result().unwrap_or(call.argument);
         let steps = values.list(shown).into_iter().flatten();
-        return steps.filter_map(|step| micro(*step, call, values)).collect_vec();
+        return steps.filter_map(|step| micro(*step, call, values)).collect::<Vec<_>>();
     }
     let (seen, written) = match call.function {
         Function::Read | Function::Get => (call.result(), None),
@@ -141,7 +140,7 @@ fn micro(step: ValueId, call: &Call, values: &Values) -> Option<ReadWrite> {
 /// key. Also returns true if a read can be explained only by the initial value. O(n log n).
 fn seen_unwritten(calls: &[Call], values: &Values) -> (Vec<Value>, bool) {
     let mut order: Vec<&Call> =
-        calls.iter().filter(|call| call.completion != Completion::Fail).collect_vec();
+        calls.iter().filter(|call| call.completion != Completion::Fail).collect();
     let mut written: SortedSet<(ValueId, ValueId)> = SortedSet::new();
     for call in &order {
         let reads_and_writes = reads_and_writes(call, values);
@@ -173,7 +172,7 @@ fn seen_unwritten(calls: &[Call], values: &Values) -> (Vec<Value>, bool) {
         }
     }
     match &certain[..] {
-        [] => (possible.into_iter().map(|seen| values.get(seen)).collect_sized(), false),
+        [] => (possible.into_iter().map(|seen| values.get(seen)).collect::<Vec<_>>(), false),
         [only] => (vec![values.get(*only)], true),
         _ => (Vec::new(), false),
     }
@@ -226,7 +225,7 @@ fn seen_first(calls: &[Call], values: &Values) -> Vec<Value> {
             break;
         }
     }
-    candidates.into_iter().map(|seen| values.get(seen)).collect_sized()
+    candidates.into_iter().map(|seen| values.get(seen)).collect()
 }
 
 /// Messages of a log before the first one that an operation sent; `None` if there are none or too

@@ -1,6 +1,5 @@
 //! The checker `versioned`: distinguishes revisions of a key from revisions of a whole store.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Completion, Finding, Record, Value, ValueId, Verdict};
 
@@ -62,7 +61,7 @@ fn unknown_if_store_allows(
     if store.iter().any(|finding| finding.verdict == Verdict::Invalid) {
         return findings;
     }
-    findings.into_iter().map(|finding| as_unknown(finding, &store)).collect_vec()
+    findings.into_iter().map(|finding| as_unknown(finding, &store)).collect()
 }
 
 /// Revisions of a key that the history shows.
@@ -120,7 +119,7 @@ fn as_unknown(finding: Finding, store: &[Finding]) -> Finding {
         anomaly: String::new(),
         subject: String::new(),
         summary: summary.to_owned(),
-        details: found.collect_vec(),
+        details: found.collect(),
         at: None,
         witness: None,
         ..finding

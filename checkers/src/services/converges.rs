@@ -4,7 +4,6 @@ mod elements;
 #[cfg(test)]
 mod tests;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Finding, Function, Nanos, NodeId, Object, Record, ValueId, Verdict};
 
@@ -96,7 +95,7 @@ impl Finals {
             |node| outages.crashes(node).last().is_some_and(|it| it.until == outages.end);
         let are_complete =
             last.iter().all(|(node, read)| read.is_some() || node.is_some_and(has_left));
-        Finals { object, quiet, reads: last.into_values().flatten().collect_vec(), are_complete }
+        Finals { object, quiet, reads: last.into_values().flatten().collect(), are_complete }
     }
 
     /// Time from which each node returned only the final value.

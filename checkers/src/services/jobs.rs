@@ -4,7 +4,6 @@
 //! `[committed-tasks counts attempts]`: task n counts text n, and one more task ends the job. An
 //! attempt is `[task node]`. `poll` is a read that is rejected while the job is unfinished.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, ErrorClass, Finding, Function, Nanos, NodeId, Record, ValueId};
 
@@ -74,9 +73,9 @@ fn progress<'a>(
                 .list(committed)?
                 .iter()
                 .map(|it| key_calls.int(*it))
-                .collect_some()?,
+                .collect::<Option<Vec<_>>>()?,
             counts: values.list(counts)?.iter().map(count).collect::<Option<_>>()?,
-            attempts: values.list(attempts)?.iter().map(attempt).collect_some()?,
+            attempts: values.list(attempts)?.iter().map(attempt).collect::<Option<Vec<_>>>()?,
         })
     };
     Ok(Some(read().ok_or_else(|| key_calls.bad_result(call, "[committed-tasks counts attempts]"))?))

@@ -1,6 +1,5 @@
 //! The checker `non-blocking`: no key stays locked because a transaction's outcome is unknown.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, ErrorClass, Finding, Function, Nanos, Record, ValueId};
 
@@ -68,11 +67,11 @@ impl Account for NonBlocking {
                 } else if is_ok(call) && changes {
                     let next = Block { before: Some(position), ..Block::default() };
                     let ended = Block { after: Some(position), ..std::mem::replace(block, next) };
-                    blocks.push_all((!ended.failures.is_empty()).then_some((key, ended)));
+                    blocks.extend((!ended.failures.is_empty()).then_some((key, ended)));
                 }
             }
         }
-        blocks.push_all(open.into_iter().filter(|(_, block)| !block.failures.is_empty()));
+        blocks.extend(open.into_iter().filter(|(_, block)| !block.failures.is_empty()));
         let worst = blocks.iter().max_by_key(|(key, block)| (!key.is_nil(), block.failures.len()));
         let (key, block) = worst.expect("invariant: every call has a key, and one was blocked");
         Ok(KeyResult::invalid(violation(key_calls, *key, block), figures))
@@ -134,17 +133,17 @@ fn violation(key_calls: KeyCalls<'_>, key: ValueId, block: &Block) -> KeyViolati
     };
     let count = plural(block.failures.len() as u64, "operation");
     let mut argument = Vec::new();
-    argument.push_all(
+    argument.extend(
         block
             .before
             .map(|it| format!("{} is the last change of {name} that succeeded", proof.name(it))),
     );
-    argument.push_all(
+    argument.extend(
         holder.map(|it| {
             format!("{} never learned its outcome, and may hold the lock", proof.name(it))
         }),
     );
-    argument.push_all(
+    argument.extend(
         block.after.map(|it| format!("{} is the next change that succeeded", proof.name(it))),
     );
     argument.push(format!(

@@ -7,7 +7,6 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::rc::Rc;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::PushAll;
 
 /// Maximum number of entries in a leaf that can be split.
 const LEAF_MAX: usize = 8;
@@ -128,7 +127,7 @@ impl<K: Clone + Eq + Hash, V: Clone + Eq + Hash> PersistentMap<K, V> {
         let mut open = vec![&self.root];
         while let Some(node) = open.pop() {
             match &**node {
-                Node::Leaf(entries) => found.push_all(entries.iter().map(|(_, k, v)| (k, v))),
+                Node::Leaf(entries) => found.extend(entries.iter().map(|(_, k, v)| (k, v))),
                 Node::Branch { children, .. } => open.extend(children.iter().flatten()),
             }
         }
@@ -267,7 +266,7 @@ fn remove<K: Clone + Eq, V: Clone>(
                 let mut left = Vec::with_capacity(LEAF_MAX + 1);
                 for node in children.iter().flatten() {
                     if let Node::Leaf(entries) = &**node {
-                        left.push_all(entries.iter().cloned());
+                        left.extend(entries.iter().cloned());
                     }
                 }
                 *node = Rc::new(Node::Leaf(left));

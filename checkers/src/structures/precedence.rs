@@ -2,8 +2,6 @@
 
 use std::collections::VecDeque;
 
-use tribunal_history::collect::CollectVec;
-
 use crate::structures::adjacent::Adjacent;
 
 /// Maximum number of members of a cycle through which a shorter cycle is searched.
@@ -56,7 +54,7 @@ fn unplaced<R>(
         earlier[precedence.to as usize] += 1;
     }
     let mut placed: Vec<u32> =
-        (0..operations as u32).filter(|operation| earlier[*operation as usize] == 0).collect_vec();
+        (0..operations as u32).filter(|operation| earlier[*operation as usize] == 0).collect();
     let mut done = 0;
     while done < placed.len() {
         for number in outgoing.of(placed[done] as usize) {
@@ -68,7 +66,7 @@ fn unplaced<R>(
         }
         done += 1;
     }
-    let is_unplaced = || earlier.iter().map(|count| *count > 0).collect_sized();
+    let is_unplaced = || earlier.iter().map(|count| *count > 0).collect::<Vec<_>>();
     (placed.len() < operations).then(is_unplaced)
 }
 

@@ -1,6 +1,5 @@
 //! Builder of a counterexample: collects the operations and the lines of its argument.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole};
 
@@ -100,9 +99,9 @@ impl<'a> ArgumentBuilder<'a> {
         named.sort_on(|call| self.calls[*call].invoked);
         let mut words = vec!["Let:".to_owned()];
         let names = |call: &usize| named.iter().position(|one| one == call);
-        words.push_all(named.iter().enumerate().map(|(place, call)| self.introduce(place, *call)));
+        words.extend(named.iter().enumerate().map(|(place, call)| self.introduce(place, *call)));
         words.push("Then:".to_owned());
-        words.push_all(self.lines.iter().map(|(line, calls)| {
+        words.extend(self.lines.iter().map(|(line, calls)| {
             let mut calls = calls.iter();
             let mut text = "  ".to_owned();
             for character in line.chars() {
@@ -116,7 +115,7 @@ impl<'a> ArgumentBuilder<'a> {
             text
         }));
         Witness {
-            operations: named.iter().map(|call| self.operation(*call)).collect_vec(),
+            operations: named.iter().map(|call| self.operation(*call)).collect(),
             core: conflict,
             clock: self.clock,
             order: Vec::new(),

@@ -1,6 +1,5 @@
 //! Blocks of one key: groups of operations that every legal order keeps together.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::read_sources::{ReadSources, Source};
@@ -109,7 +108,7 @@ impl Blocks {
             waiting[*to as usize] += 1;
         }
         let mut ready: Vec<u32> =
-            (0..self.count as u32).filter(|block| waiting[*block as usize] == 0).collect_vec();
+            (0..self.count as u32).filter(|block| waiting[*block as usize] == 0).collect();
         let mut done = 0;
         while let Some(block) = ready.pop() {
             done += 1;

@@ -1,6 +1,5 @@
 //! The checkers `causal-consistency` and `causal-convergence`.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record};
 
 use super::clocks::Clocks;
@@ -60,7 +59,7 @@ impl Checker for CausalConsistency {
 
     fn anomalies(&self) -> Vec<&'static str> {
         let orders = self.convergent.then_some("writes in two orders");
-        CAUSAL_ANOMALIES.into_iter().chain(orders).collect_vec()
+        CAUSAL_ANOMALIES.into_iter().chain(orders).collect()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {

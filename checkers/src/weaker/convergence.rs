@@ -1,7 +1,6 @@
 //! The checker `convergence`: in the end all processes read the same value, and it is one of the
 //! last written.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
@@ -110,10 +109,8 @@ impl Begins for Convergence {
             }
         };
         let parts = full_trace.by_key();
-        let mut outcomes: Vec<(&Trace<'_>, Outcome)> = parts
-            .iter()
-            .map(|part| (part, outcome(part, &ending, last_heal, *self)))
-            .collect_sized();
+        let mut outcomes: Vec<(&Trace<'_>, Outcome)> =
+            parts.iter().map(|part| (part, outcome(part, &ending, last_heal, *self))).collect();
         outcomes.sort_on_cached(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
         let mut finding = self.finding(&outcomes, &meter);
         if self.settle > Nanos::ZERO {
@@ -122,7 +119,7 @@ impl Begins for Convergence {
         if let Some(last_heal) = last_heal {
             finding.details.push(format!("the last fault was healed at {}", seconds(last_heal)));
         }
-        finding.details.push_all(ending.guess().map(str::to_owned));
+        finding.details.extend(ending.guess().map(str::to_owned));
         if finding.verdict != Verdict::Invalid {
             let unjudged = "stale reads and the answers of cas before the final reads";
             finding.details.push(format!("{}{unjudged}", Finding::NOT_JUDGED));
@@ -216,7 +213,7 @@ impl<'a> Writes<'a> {
         while let Some(value) = existing.pop() {
             for cas in waiting.remove(&value).unwrap_or_default() {
                 pending.push(cas);
-                existing.push_all(part.accesses[cas].writes);
+                existing.extend(part.accesses[cas].writes);
             }
         }
         pending.sort_ascending();
@@ -244,7 +241,7 @@ impl<'a> Writes<'a> {
         let part = self.part;
         let last_begin = self.acknowledged.iter().map(|write| part.call(*write).invoked).max();
         let is_last = |write: &usize| Some(part.call(*write).completed) >= last_begin;
-        let lasts: Vec<usize> = self.acknowledged.iter().copied().filter(is_last).collect_vec();
+        let lasts: Vec<usize> = self.acknowledged.iter().copied().filter(is_last).collect();
         if only != Some(Half::Agreement)
             && let Some(lost) = self.unexplained(finals, &lasts, lasts.is_empty())
         {
@@ -279,11 +276,11 @@ fn outcome(
 ) -> Outcome {
     let writes = Writes::of(part);
     let has_read = |at: &usize| part.accesses[*at].reads.is_some() && !part.accesses[*at].pending;
-    let reads: Vec<usize> = (0..part.len()).filter(has_read).collect_vec();
+    let reads: Vec<usize> = (0..part.len()).filter(has_read).collect();
     let is_unwritten = writes.acknowledged.is_empty() && writes.pending.is_empty();
     // A client that does not learn the value answers a cas with a stand-in, such as -1.
     let is_exact = |at: &usize| is_unwritten || part.call(*at).function != Function::Cas;
-    let exact: Vec<usize> = reads.iter().copied().filter(is_exact).collect_vec();
+    let exact: Vec<usize> = reads.iter().copied().filter(is_exact).collect();
     if let Some(read) = writes.unexplained(&exact, &writes.acknowledged, true) {
         return Outcome::Lost(read, Vec::new());
     }
@@ -297,8 +294,8 @@ fn outcome(
     let is_late = |(_, read): &(usize, &Call)| {
         Some(read.invoked) > last_end && Some(read.invoked_at) >= quiet && ending.admits(read)
     };
-    let late = reads.iter().map(|at| (*at, part.call(*at))).filter(is_late).collect_vec();
-    let open: Vec<&Call> = writes.pending.iter().map(|write| part.call(*write)).collect_sized();
+    let late: Vec<_> = reads.iter().map(|at| (*at, part.call(*at))).filter(is_late).collect();
+    let open: Vec<&Call> = writes.pending.iter().map(|write| part.call(*write)).collect();
     let finals = ending.select(&late, &open, settle);
     // The last read on a node speaks for all processes that read from it.
     let holder = |read: &Call| read.node.ok_or(read.process);
@@ -424,7 +421,7 @@ fn add_counterexample(part: &Trace<'_>, outcome: &Outcome, finding: &mut Finding
                 .take(3)
                 .filter_map(|last| part.accesses[*last].writes)
                 .map(|value| part.show(value))
-                .collect_vec();
+                .collect();
             let headline =
                 format!("{key} is {}, but {} was written last", seen(*read), listed(&last));
             (*read, line, vec![call(*read)], headline)

@@ -4,7 +4,6 @@ use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::meter::Meter;
@@ -42,7 +41,7 @@ pub(crate) fn interleave(relation: &Relation<'_>, meter: &mut Meter<'_>) -> Inte
     let mut search = Search::of(relation);
     match search.run(meter) {
         Ok(true) => {
-            Interleaving::Order(search.trail.iter().map(|step| step.access).collect_sized())
+            Interleaving::Order(search.trail.iter().map(|step| step.access).collect::<Vec<_>>())
         }
         Ok(false) => Interleaving::Impossible,
         Err(what) => Interleaving::Exhausted(what, search.longest),
@@ -52,8 +51,7 @@ pub(crate) fn interleave(relation: &Relation<'_>, meter: &mut Meter<'_>) -> Inte
 /// Whether `order` is a legal order. This follows the definition and shares no code with the
 /// search.
 pub(crate) fn is_legal(trace: &Trace<'_>, order: &[u32]) -> bool {
-    let mut next: Vec<usize> =
-        (0..trace.sessions.len()).map(|s| trace.session(s).start).collect_sized();
+    let mut next: Vec<usize> = (0..trace.sessions.len()).map(|s| trace.session(s).start).collect();
     let mut state = vec![ValueId::NIL; trace.keys.len()];
     for access in order.iter().map(|access| *access as usize) {
         let Some(member) = trace.accesses.get(access) else { return false };
@@ -136,7 +134,7 @@ impl<'a> Search<'a> {
             *numbers.entry((key, value)).or_insert(fresh)
         };
         let keys = 0..trace.keys.len() as u32;
-        let state: Vec<Version> = keys.map(|key| number(key, ValueId::NIL)).collect_sized();
+        let state: Vec<Version> = keys.map(|key| number(key, ValueId::NIL)).collect();
         let member = |access: &super::trace::Access| Member {
             session: access.session,
             key: access.key,
@@ -144,7 +142,7 @@ impl<'a> Search<'a> {
             writes: access.writes.map_or(NONE, |value| number(access.key, value)),
             pending: access.pending,
         };
-        let members: Vec<Member> = trace.accesses.iter().map(member).collect_sized();
+        let members: Vec<Member> = trace.accesses.iter().map(member).collect();
         let (mut readers, mut writers) = (vec![0; numbers.len()], vec![0; numbers.len()]);
         let mut reads = vec![0; trace.keys.len()];
         for member in &members {

@@ -1,6 +1,5 @@
 //! Strongest consistency model that a key still satisfies.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, Event, EventKind, Function, History, Record, ValueId, Values, Verdict,
@@ -84,7 +83,7 @@ impl Ladder {
     /// linearizable and not sequentially consistent`.
     pub(crate) fn describe(&self) -> String {
         let mut kept: Vec<String> =
-            self.strongest().iter().map(|rung| rung.name().to_owned()).collect_vec();
+            self.strongest().iter().map(|rung| rung.name().to_owned()).collect();
         let branch = self
             .strongest()
             .is_some_and(|rung| rung > ModelRung::Linearizable && rung < ModelRung::Regular);
@@ -93,7 +92,7 @@ impl Ladder {
         }
         let of = |wanted: Verdict, prefix: &str| -> Vec<String> {
             let rungs = self.rungs.iter().filter(|(_, verdict)| *verdict == wanted);
-            rungs.map(|(rung, _)| format!("{prefix}{}", rung.name())).collect_vec()
+            rungs.map(|(rung, _)| format!("{prefix}{}", rung.name())).collect()
         };
         let (broken, unknown) = (of(Verdict::Invalid, "not "), of(Verdict::Unknown, ""));
         let mut parts = Vec::new();
@@ -176,7 +175,7 @@ pub(crate) fn judge_all_models(
 /// Verdict on linearizability for the calls of these accesses, which all belong to one key.
 pub(crate) fn judge_linearizability(trace: &Trace<'_>, budget: &Budget<'_>) -> Verdict {
     let members = trace.accesses.iter().map(|access| trace.calls[access.call as usize]);
-    let Some(history) = history(members.collect_sized(), trace.values) else {
+    let Some(history) = history(members.collect::<Vec<_>>(), trace.values) else {
         return Verdict::Unknown;
     };
     let record = Record { history, ..Record::default() };

@@ -1,6 +1,5 @@
 //! Text for a contradiction between the pairs of a relation.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Nanos, Witness};
 
 use super::argument_builder::ArgumentBuilder;
@@ -77,8 +76,7 @@ impl Proof<'_> {
             Contradiction::Cycle(hops) => self.cycle(&incoming, hops, &mut argument),
         };
         let count = self.read_sources.trace.len();
-        let calls: Vec<usize> =
-            conclusion.1.iter().map(|access| self.call(*access)).collect_sized();
+        let calls: Vec<usize> = conclusion.1.iter().map(|access| self.call(*access)).collect();
         let witness =
             argument.witness((&conclusion.0, &calls), &self.read_sources.trace.initial(), count);
         let subject = match self.contradiction {
@@ -152,7 +150,7 @@ impl Proof<'_> {
             ("causality cycle", "each depend on the one before, in a circle")
         };
         let headline = format!("{} {headline}", plural(hops.len() as u64, "operation"));
-        let calls: Vec<usize> = hops.iter().map(|hop| self.relation.ends(*hop).0).collect_sized();
+        let calls: Vec<usize> = hops.iter().map(|hop| self.relation.ends(*hop).0).collect();
         let names = vec!["@"; calls.len() + 1].join(", then ");
         let mut around = calls.clone();
         around.extend(calls.first());
@@ -175,7 +173,7 @@ impl Proof<'_> {
     /// Adds hops to the argument, each after the hops that justify it. An explicit stack replaces
     /// recursion: it visits the grounds of a pair first, then the pair.
     fn show_hops(&self, incoming: &Adjacent, hops: &[Hop], argument: &mut ArgumentBuilder<'_>) {
-        let mut todo: Vec<(Hop, bool)> = hops.iter().rev().map(|hop| (*hop, false)).collect_sized();
+        let mut todo: Vec<(Hop, bool)> = hops.iter().rev().map(|hop| (*hop, false)).collect();
         while let Some((hop, grounds_shown)) = todo.pop() {
             if argument.is_full() {
                 break;
@@ -198,7 +196,7 @@ impl Proof<'_> {
             let path = grounds.and_then(|(from, to)| {
                 self.relation.path(incoming, from as usize, to as usize, number)
             });
-            todo.push_all(path.into_iter().flatten().rev().map(|hop| (hop, false)));
+            todo.extend(path.into_iter().flatten().rev().map(|hop| (hop, false)));
         }
     }
 

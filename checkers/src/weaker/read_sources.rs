@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 
 use super::phrase::times;
 use super::trace::{Trace, by_number};
@@ -163,9 +162,8 @@ fn writers(full_trace: &Trace<'_>) -> Writers {
 /// Marks the accesses that happened: completed ones, and pending ones whose value an access that
 /// happened has read.
 fn mark_happened(full_trace: &Trace<'_>, writers: &Writers) -> Vec<bool> {
-    let mut kept: Vec<bool> =
-        full_trace.accesses.iter().map(|access| !access.pending).collect_sized();
-    let mut todo: Vec<usize> = (0..full_trace.len()).filter(|index| kept[*index]).collect_vec();
+    let mut kept: Vec<bool> = full_trace.accesses.iter().map(|access| !access.pending).collect();
+    let mut todo: Vec<usize> = (0..full_trace.len()).filter(|index| kept[*index]).collect();
     while let Some(index) = todo.pop() {
         let access = full_trace.accesses[index];
         let Some(value) = access.reads else { continue };

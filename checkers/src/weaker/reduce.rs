@@ -1,7 +1,6 @@
 //! Reduction of a history without a common order to a small part that has none either.
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::meter::Meter;
@@ -29,11 +28,8 @@ pub(crate) fn reduce<'a>(full_trace: &Trace<'a>, meter: &mut Meter<'_>) -> Trace
                 if start >= all.len() {
                     break;
                 }
-                let chosen: Vec<usize> = all[start..(start + size).min(all.len())]
-                    .iter()
-                    .flatten()
-                    .copied()
-                    .collect_vec();
+                let chosen: Vec<usize> =
+                    all[start..(start + size).min(all.len())].iter().flatten().copied().collect();
                 let mut dropped = vec![false; current.len()];
                 chosen.iter().for_each(|access| dropped[*access] = true);
                 let smaller = current.retain(|access| !dropped[access]);
@@ -64,7 +60,7 @@ fn keys(trace: &Trace<'_>) -> Vec<Atom> {
     for (index, access) in trace.accesses.iter().enumerate() {
         atoms.entry(access.key).or_default().push(index);
     }
-    atoms.into_values().collect_sized()
+    atoms.into_values().collect()
 }
 
 /// Accesses of each value of a key. Two values that a cas connects form one atom.
@@ -91,7 +87,7 @@ fn values(trace: &Trace<'_>) -> Vec<Atom> {
             atoms.entry(root(&mut parents, *place)).or_default().push(access);
         }
     }
-    atoms.into_values().collect_sized()
+    atoms.into_values().collect()
 }
 
 fn root(parents: &mut [usize], mut place: usize) -> usize {
@@ -104,5 +100,5 @@ fn root(parents: &mut [usize], mut place: usize) -> usize {
 
 fn reads(trace: &Trace<'_>) -> Vec<Atom> {
     let is_read = |access: &usize| trace.accesses[*access].writes.is_none();
-    (0..trace.len()).filter(is_read).map(|access| vec![access]).collect_vec()
+    (0..trace.len()).filter(is_read).map(|access| vec![access]).collect()
 }

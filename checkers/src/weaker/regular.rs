@@ -1,7 +1,6 @@
 //! The checker `regular`: a read returns no value that was certainly replaced before the read
 //! began.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Record, ValueId, Verdict};
 
@@ -105,8 +104,8 @@ fn interval(trace: &Trace<'_>, access: usize) -> (u32, u32) {
 pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
     let (begin, end) = (|at| interval(trace, at).0, |at| interval(trace, at).1);
     let completed = (0..trace.len()).filter(|access| !trace.accesses[*access].pending);
-    let mut events: Vec<(u32, usize)> = completed.map(|access| (end(access), access)).collect_vec();
-    events.push_all((0..trace.len()).map(|access| (begin(access), access)));
+    let mut events: Vec<(u32, usize)> = completed.map(|access| (end(access), access)).collect();
+    events.extend((0..trace.len()).map(|access| (begin(access), access)));
     events.sort_ascending();
     // For each value, the write that ends last among those offered so far.
     let mut sources = by_number::<ValueId, usize>();
@@ -143,7 +142,7 @@ pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
             if end(*source) < end(access) {
                 *source = access;
             }
-            explained.push_all(waiting.remove(&value).into_iter().flatten().map(|(read, _)| read));
+            explained.extend(waiting.remove(&value).into_iter().flatten().map(|(read, _)| read));
         }
     }
     None

@@ -2,8 +2,6 @@
 
 use std::collections::VecDeque;
 
-use tribunal_history::collect::CollectVec;
-
 use super::read_sources::ReadSources;
 use super::trace::Trace;
 use crate::structures::adjacent::Adjacent;
@@ -60,7 +58,7 @@ impl<'a> Relation<'a> {
             let (from, to) = (writer as u32, reader as u32);
             (!implied).then_some(Pair { from, to, why: Why::ReadsFrom })
         };
-        Relation { trace, pairs: (0..trace.len()).filter_map(pair).collect_vec() }
+        Relation { trace, pairs: (0..trace.len()).filter_map(pair).collect() }
     }
 
     /// Index of the pairs by the access at which they end.
@@ -88,14 +86,13 @@ impl<'a> Relation<'a> {
     pub(crate) fn order(&self) -> Result<Vec<u32>, Vec<Hop>> {
         let count = self.trace.len();
         let outgoing = self.outgoing();
-        let mut waiting: Vec<u32> = (0..count)
-            .map(|access| u32::from(self.trace.previous(access).is_some()))
-            .collect_sized();
+        let mut waiting: Vec<u32> =
+            (0..count).map(|access| u32::from(self.trace.previous(access).is_some())).collect();
         for pair in &self.pairs {
             waiting[pair.to as usize] += 1;
         }
         let mut order: Vec<u32> =
-            (0..count as u32).filter(|access| waiting[*access as usize] == 0).collect_vec();
+            (0..count as u32).filter(|access| waiting[*access as usize] == 0).collect();
         let mut done = 0;
         while done < order.len() {
             let access = order[done] as usize;

@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::PushAll;
 
 use super::clocks::Clocks;
 use super::meter::Meter;
@@ -146,7 +145,7 @@ impl<'a> Saturation<'a> {
         for (key, readers) in last.iter().enumerate() {
             for from in readers {
                 let writes = self.writes.first(key as u32).filter(|to| *to != *from as usize);
-                self.relation.pairs.push_all(writes.map(|to| Pair {
+                self.relation.pairs.extend(writes.map(|to| Pair {
                     from: *from,
                     to: to as u32,
                     why: Why::Unwritten,

@@ -1,7 +1,6 @@
 //! The checker `sequential-consistency`: one order of all operations that keeps the order of each
 //! process.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -273,7 +272,7 @@ fn proof_by_search(full_trace: &Trace<'_>, meter: &mut Meter<'_>) -> Proven {
     let last =
         small.accesses.iter().max_by_key(|access| full_trace.calls[access.call as usize].invoked);
     let at = last.and_then(|access| full_trace.calls[access.call as usize].completed_at);
-    let all: Vec<usize> = small.accesses.iter().map(|access| access.call as usize).collect_sized();
+    let all: Vec<usize> = small.accesses.iter().map(|access| access.call as usize).collect();
     if let Some(last) = last {
         argument.blame(last.call as usize);
     }

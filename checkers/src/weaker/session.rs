@@ -2,7 +2,6 @@
 
 use std::sync::LazyLock;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Record, Verdict};
 
@@ -49,9 +48,9 @@ impl Checker for SessionGuarantees {
                     .filter(move |set| set & one.bit() != 0)
                     .map(move |set| anomaly(one, set))
             };
-            Guarantee::ALL.into_iter().flat_map(sets).collect_vec()
+            Guarantee::ALL.into_iter().flat_map(sets).collect::<Vec<_>>()
         });
-        NAMES.iter().map(String::as_str).chain(["value from nowhere"]).collect_vec()
+        NAMES.iter().map(String::as_str).chain(["value from nowhere"]).collect()
     }
 
     fn check(&self, record: &Record, budget: &Budget<'_>) -> Vec<Finding> {
@@ -66,7 +65,7 @@ impl Begins for SessionGuarantees {
             Ok(full_trace) => full_trace,
             Err(malformed) => {
                 let finding = |one: Guarantee| verdict::malformed(one.slug(), &malformed, &calls);
-                return Guarantee::ALL.into_iter().map(finding).collect_vec();
+                return Guarantee::ALL.into_iter().map(finding).collect::<Vec<_>>();
             }
         };
         let read_sources = ReadSources::of(&full_trace);
@@ -75,7 +74,7 @@ impl Begins for SessionGuarantees {
         let mut findings: Vec<Finding> = Guarantee::ALL
             .into_iter()
             .map(|guarantee| finding(guarantee, &guarantees, &read_sources, &meter))
-            .collect_vec();
+            .collect();
         if let [first, others @ ..] = &mut findings[..] {
             let claim = Guarantee::ReadYourWrites.name();
             settle_doubt(first, claim, (&full_trace, &read_sources), &mut meter);
@@ -127,7 +126,7 @@ fn contradictory(
     if cycle(demands, ALL_BITS).is_none() {
         return Ok(sets);
     }
-    let mut subsets: Vec<u8> = (1..=ALL_BITS).collect_sized();
+    let mut subsets: Vec<u8> = (1..=ALL_BITS).collect();
     subsets.sort_on(|subset| (subset.count_ones(), *subset));
     for subset in subsets {
         if sets.iter().any(|(smaller, _)| smaller & !subset == 0) {
@@ -145,12 +144,8 @@ fn contradictory(
 /// O(demands) without a cycle; with one, the function tries several cycles to find a short one.
 fn cycle(demands: &Demands, guarantees: u8) -> Option<Vec<Demand>> {
     let points = demands.points as usize;
-    let all: Vec<Demand> = demands
-        .all
-        .iter()
-        .filter(|demand| demand.guarantees & !guarantees == 0)
-        .copied()
-        .collect_vec();
+    let all: Vec<Demand> =
+        demands.all.iter().filter(|demand| demand.guarantees & !guarantees == 0).copied().collect();
     let mut starts = vec![0_u32; points + 1];
     let mut waiting = vec![0_u32; points];
     for demand in &all {
@@ -172,7 +167,7 @@ fn cycle(demands: &Demands, guarantees: u8) -> Option<Vec<Demand>> {
         sorted[start as usize..end as usize].iter().map(|number| all[*number as usize])
     };
     let mut ready: Vec<u32> =
-        (0..demands.points).filter(|point| waiting[*point as usize] == 0).collect_vec();
+        (0..demands.points).filter(|point| waiting[*point as usize] == 0).collect();
     let mut done = 0;
     while let Some(point) = ready.pop() {
         done += 1;
@@ -301,7 +296,7 @@ fn finding(
 
 fn names(set: u8) -> Vec<String> {
     let members = Guarantee::ALL.into_iter().filter(|one| set & one.bit() != 0);
-    members.map(|one| one.name().to_owned()).collect_vec()
+    members.map(|one| one.name().to_owned()).collect()
 }
 
 /// Anomaly of a guarantee that belongs to the contradictory `set`.
@@ -341,7 +336,7 @@ fn violated(
         .iter()
         .flatten()
         .map(|write| read_sources.trace.accesses[*write].call as usize)
-        .collect_vec();
+        .collect();
     let witness =
         argument.witness((&line, &calls), &read_sources.trace.initial(), read_sources.trace.len());
     let summary = if alone {

@@ -1,6 +1,5 @@
 //! The checker `bounded-staleness`: measures the age of the values that reads return.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Nanos, Record, TimeBase, Verdict};
 
@@ -208,7 +207,7 @@ pub(crate) fn versions_behind(read_sources: &ReadSources<'_>) -> Option<u32> {
     }
     let blocks = Blocks::of(read_sources).ok()?;
     let mut writes: Vec<usize> =
-        (0..trace.len()).filter(|access| trace.accesses[*access].writes.is_some()).collect_vec();
+        (0..trace.len()).filter(|access| trace.accesses[*access].writes.is_some()).collect();
     let block = |access: usize| blocks.block[access];
     let chain = block(*writes.first()?);
     if writes.iter().any(|write| block(*write) != chain) {
@@ -220,7 +219,7 @@ pub(crate) fn versions_behind(read_sources: &ReadSources<'_>) -> Option<u32> {
         _ => blocks.rank[access] / 2 + u32::from(chain != 0),
     };
     writes.sort_on(|write| trace.call(*write).completed);
-    let ends: Vec<u32> = writes.iter().map(|write| trace.call(*write).completed).collect_sized();
+    let ends: Vec<u32> = writes.iter().map(|write| trace.call(*write).completed).collect();
     let mut newest = Vec::with_capacity(writes.len());
     for write in &writes {
         newest.push(version(*write).max(newest.last().copied().unwrap_or_default()));
@@ -376,7 +375,7 @@ impl BoundedStaleness {
         };
         let mut argument = ArgumentBuilder::of(trace);
         let call = |access: &u32| trace.accesses[*access as usize].call as usize;
-        let calls: Vec<usize> = calls.iter().map(call).collect_sized();
+        let calls: Vec<usize> = calls.iter().map(call).collect();
         let last = calls.iter().copied().max_by_key(|call| trace.calls[*call].invoked);
         if let Some(last) = last {
             argument.blame(last);

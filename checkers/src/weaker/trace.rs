@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Completion, Function, History, ProcessId, TimeBase, ValueId, Values};
 
@@ -97,12 +96,12 @@ impl<'a> Trace<'a> {
             clock: TimeBase::Time,
             accesses: Vec::with_capacity(calls.len()),
             starts: vec![0],
-            sessions: sessions.keys().copied().collect_sized(),
+            sessions: sessions.keys().copied().collect(),
             keys,
         };
         for (session, accesses) in sessions.into_values().enumerate() {
             let session = session as u32;
-            trace.accesses.push_all(accesses.into_iter().map(|one| Access { session, ..one }));
+            trace.accesses.extend(accesses.into_iter().map(|one| Access { session, ..one }));
             trace.starts.push(trace.accesses.len() as u32);
         }
         Ok(trace)
@@ -128,7 +127,7 @@ impl<'a> Trace<'a> {
         let mut starts = vec![0];
         for session in 0..self.sessions.len() {
             let members = self.session(session).filter(|index| keep(*index));
-            accesses.push_all(members.map(|index| self.accesses[index]));
+            accesses.extend(members.map(|index| self.accesses[index]));
             starts.push(accesses.len() as u32);
         }
         let (sessions, keys) = (self.sessions.clone(), self.keys.clone());

@@ -1,6 +1,5 @@
 //! Zones of blocks: decide whether one key with unique values is atomic if its reads may be late.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::blocks::Blocks;
@@ -44,7 +43,7 @@ struct Zone {
 impl<'a> Zones<'a> {
     /// Sorts the accesses. O(n log n).
     pub(crate) fn of(read_sources: &'a ReadSources<'a>, blocks: &'a Blocks) -> Zones<'a> {
-        let mut order: Vec<u32> = (0..read_sources.trace.len() as u32).collect_sized();
+        let mut order: Vec<u32> = (0..read_sources.trace.len() as u32).collect();
         order.sort_on(|access| (blocks.block[*access as usize], blocks.rank[*access as usize]));
         Zones { read_sources, blocks, order }
     }
@@ -112,7 +111,7 @@ fn overlap(zones: &[Zone]) -> Option<ZoneConflict> {
             (other.first_end.1, one.last_begin.1),
         ))
     };
-    let mut forward: Vec<&Zone> = zones.iter().filter(is_forward).collect_vec();
+    let mut forward: Vec<&Zone> = zones.iter().filter(is_forward).collect();
     forward.sort_on(|zone| zone.first_end);
     for pair in forward.windows(2) {
         if pair[1].first_end.0 < pair[0].last_begin.0 {

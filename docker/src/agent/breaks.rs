@@ -6,7 +6,6 @@ use std::time::Duration;
 use netlink_bindings::inet_diag::{ReqV2, Request, Sockid};
 use netlink_bindings::traits::{NetlinkRequest, Protocol};
 use netlink_socket2::{NetlinkSocket, ReplyError};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use super::netlink;
@@ -124,7 +123,7 @@ pub fn callers(port: u16) -> Result<Vec<SocketAddr>, String> {
     let found = find(&mut NetlinkSocket::new(), &|_, local| local == port).map_err(|error| {
         format!("cannot list connections (tcp_diag): {}", netlink::describe(error))
     })?;
-    Ok(found.iter().map(|(family, connection)| remote_end(*family, connection)).collect_vec())
+    Ok(found.iter().map(|(family, connection)| remote_end(*family, connection)).collect::<Vec<_>>())
 }
 
 /// Connections with their address families, chosen by remote end and local port.

@@ -2,7 +2,6 @@
 
 use std::net::IpAddr;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Link, PPM};
 
@@ -144,7 +143,7 @@ impl Namespace {
             let harmed = harmed.get(link).copied().unwrap_or_default();
             LinkFigures { link: *link, cut_packets, cut_bytes, harmed }
         };
-        Ok(self.links.iter().map(figures).collect_vec())
+        Ok(self.links.iter().map(figures).collect::<Vec<_>>())
     }
 
     /// Applies packet faults and cuts, then breaks connections. While connections are being broken,
@@ -159,7 +158,7 @@ impl Namespace {
         if let Ok(cuts) = &mut self.cuts {
             let rule = |cut: &Cut| Rule::all(cut, scope, drops_resets(cut, breaks));
             let ending = ending(&self.wanted.cuts, &wanted.cuts, breaks);
-            cuts.set(&wanted.cuts.iter().chain(ending).flat_map(rule).collect_vec())?;
+            cuts.set(&wanted.cuts.iter().chain(ending).flat_map(rule).collect::<Vec<_>>())?;
         }
         let broken = match &mut self.breaks {
             Ok(breaker) => breaker.apply(&breaks.iter().flat_map(|it| scope.ends(it)).collect())?,
@@ -167,7 +166,7 @@ impl Namespace {
         };
         if let Ok(cuts) = &mut self.cuts {
             let rule = |cut: &Cut| Rule::all(cut, scope, false);
-            cuts.set(&wanted.cuts.iter().flat_map(rule).collect_vec())?;
+            cuts.set(&wanted.cuts.iter().flat_map(rule).collect::<Vec<_>>())?;
         }
         Ok(broken)
     }

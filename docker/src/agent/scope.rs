@@ -4,7 +4,6 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::LinkEnd;
-use tribunal_history::collect::CollectVec;
 
 use crate::protocol::Path;
 
@@ -27,9 +26,13 @@ impl Scope {
     pub(super) fn ends(&self, path: &Path) -> Vec<(IpAddr, u16)> {
         let is_client = [path.link.from, path.link.to].contains(&LinkEnd::Harness);
         if is_client && !self.client_ports.is_empty() {
-            return self.client_ports.iter().map(|port| (path.peer.into(), *port)).collect_vec();
+            return self
+                .client_ports
+                .iter()
+                .map(|port| (path.peer.into(), *port))
+                .collect::<Vec<_>>();
         }
-        self.addresses(path.peer).into_iter().map(|peer| (peer, path.port)).collect_vec()
+        self.addresses(path.peer).into_iter().map(|peer| (peer, path.port)).collect()
     }
 }
 

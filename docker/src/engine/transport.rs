@@ -14,7 +14,6 @@ use hyper_util::rt::TokioIo;
 use tokio::net::{TcpStream, UnixStream};
 use tokio_util::either::Either;
 use tribunal_cluster::tasks;
-use tribunal_history::collect::CollectVec;
 
 /// Socket on which an engine listens.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +30,7 @@ impl Transport {
             true => address.trim_end_matches('/').to_socket_addrs(),
             false => (address, 80).to_socket_addrs(),
         };
-        Ok(Transport::Tcp(addresses?.collect_vec()))
+        Ok(Transport::Tcp(addresses?.collect::<Vec<_>>()))
     }
 
     /// Waits for the head of the answer. The caller limits the time.

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use tar::{Builder, EntryType, Header};
 use tribunal_cluster::ClusterError;
 use tribunal_cluster::container::ContainerSettings;
-use tribunal_history::collect::PushAll;
 
 use super::archive::append;
 
@@ -29,7 +28,7 @@ pub(super) fn pack_copies(settings: &ContainerSettings) -> Result<Vec<u8>, Clust
         let mut waiting = vec![(source, PathBuf::from(target.trim_start_matches('/')))];
         while let Some((source, target)) = waiting.pop() {
             let inner = copy(&mut archive, &source, &target).map_err(|it| failed(&source, it))?;
-            waiting.push_all(inner.iter().map(|name| (source.join(name), target.join(name))));
+            waiting.extend(inner.iter().map(|name| (source.join(name), target.join(name))));
         }
     }
     for (target, text) in &settings.texts {

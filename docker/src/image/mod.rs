@@ -19,7 +19,6 @@ use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 use tribunal_cluster::ClusterError;
 use tribunal_cluster::tasks::spawn_blocking;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 
 use crate::engine::{Engine, cannot, error_text, status};
@@ -130,7 +129,10 @@ pub(crate) fn pack_below(program: &Path, root: &str) -> std::io::Result<(Vec<Str
     let loader = files.iter().find(|file| file.path == PROGRAM).and_then(objects::loader);
     let loader = loader.map(|it| [below(&it), "--library-path".into(), below(objects::LIBRARIES)]);
     files.iter_mut().for_each(|file| file.path = below(&file.path));
-    Ok((loader.into_iter().flatten().chain([below(PROGRAM)]).collect_vec(), archive::pack(&files)?))
+    Ok((
+        loader.into_iter().flatten().chain([below(PROGRAM)]).collect::<Vec<_>>(),
+        archive::pack(&files)?,
+    ))
 }
 
 /// Entry of the environment with which [`PROGRAM`] finds its shared objects.
@@ -143,8 +145,7 @@ async fn import(engine: &Engine, tag: &str, content: Vec<u8>) -> Result<(), Clus
     // The library joins changes with line breaks, and Podman takes them for one instruction. So
     // containers do not rely on the other two.
     if !engine.is_podman {
-        changes
-            .push_all([format!("ENTRYPOINT [\"{PROGRAM}\"]"), format!("ENV {}", library_path())]);
+        changes.extend([format!("ENTRYPOINT [\"{PROGRAM}\"]"), format!("ENV {}", library_path())]);
     }
     let options = CreateImageOptionsBuilder::default()
         .from_src("-")

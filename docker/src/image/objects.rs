@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use elf::ElfBytes;
 use elf::abi::{DT_NEEDED, DT_SONAME, PT_INTERP};
 use elf::endian::AnyEndian;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::PROGRAM;
@@ -99,7 +98,7 @@ pub fn program_files(program: &Path) -> Result<Vec<(String, Vec<u8>)>, String> {
         Some(_) => ("loader".to_owned(), content),
         None => (path.rsplit('/').next().unwrap_or_default().to_owned(), content),
     };
-    Ok(files.into_iter().map(named).collect_vec())
+    Ok(files.into_iter().map(named).collect::<Vec<_>>())
 }
 
 /// Path of the loader of a program; `None` for a static one.

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use bytes::Bytes;
 use tribunal_cluster::container::ContainerSettings;
 use tribunal_cluster::{ClusterError, SystemImage};
-use tribunal_history::collect::CollectVec;
 
 use super::DATA;
 use super::archive::pack_files;
@@ -77,7 +76,7 @@ impl UserImage {
 
     /// Tar files that are unpacked at the root of a new container.
     pub(crate) fn archives(&self) -> Vec<Bytes> {
-        self.files.iter().chain(&self.copies).cloned().collect_vec()
+        self.files.iter().chain(&self.copies).cloned().collect()
     }
 
     /// Data directory of the node.

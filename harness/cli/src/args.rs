@@ -10,7 +10,6 @@ pub(crate) use sites::SiteArgs;
 use std::path::PathBuf;
 
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
-use tribunal_history::collect::CollectVec;
 
 use crate::bench::BenchArgs;
 use crate::campaign::{CampaignArgs, MergeArgs};
@@ -86,7 +85,7 @@ impl Cli {
             };
             return Ok(Cli { command, store, format, verbose });
         }
-        let words = with_maelstrom_words(std::env::args_os().collect_vec())?;
+        let words = with_maelstrom_words(std::env::args_os().collect::<Vec<_>>())?;
         let matches = groups::with_groups(<Cli>::command()).try_get_matches_from(words);
         Cli::from_arg_matches_mut(&mut matches.map_err(tips::with_tip)?)
     }

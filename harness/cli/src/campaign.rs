@@ -6,7 +6,6 @@ mod args;
 pub(crate) use args::{CampaignArgs, MergeArgs};
 
 use serde_json::json;
-use tribunal_history::collect::CollectVec;
 use tribunal_reports::{Style, batch_markdown, batch_table};
 use tribunal_runner::unstable::{
     Campaign, CampaignSettings, EndedCampaign, Threshold, merge, merge_hunts,
@@ -61,7 +60,7 @@ fn dry_run(cli: &Cli, campaign: &Campaign<'_>) {
         let rows = commands.iter().map(|(name, command)| json!({"name": name, "command": command}));
         return output::json(&json!({
             "campaign": campaign.name(),
-            "combinations": rows.collect_vec(),
+            "combinations": rows.collect::<Vec<_>>(),
             "left_out": campaign.left_out(),
         }));
     }

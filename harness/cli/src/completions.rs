@@ -4,7 +4,6 @@ use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Arg, Command, CommandFactory};
 use clap_complete::Shell;
 use tribunal_checkers::{CHECKERS, IsolationLevel};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_nemesis::NEMESES;
 use tribunal_runner::unstable::CLUSTERS;
@@ -86,24 +85,30 @@ fn with_names(command: Command) -> Command {
 fn names(arg: &Arg) -> Option<Vec<PossibleValue>> {
     let value = |name: &'static str, about: &'static str| PossibleValue::new(name).help(about);
     let names = match arg.get_id().as_str() {
-        "system" => SYSTEMS.iter().map(|system| value(system.name, system.about)).collect_vec(),
-        "workload" => WORKLOADS.iter().map(|known| value(known.name, known.about)).collect_vec(),
-        "model" => CHECKERS.iter().map(|named| value(named.name, named.about)).collect_vec(),
-        "cluster" => CLUSTERS.iter().map(|known| value(known.name, known.about)).collect_vec(),
+        "system" => {
+            SYSTEMS.iter().map(|system| value(system.name, system.about)).collect::<Vec<_>>()
+        }
+        "workload" => {
+            WORKLOADS.iter().map(|known| value(known.name, known.about)).collect::<Vec<_>>()
+        }
+        "model" => CHECKERS.iter().map(|named| value(named.name, named.about)).collect::<Vec<_>>(),
+        "cluster" => {
+            CLUSTERS.iter().map(|known| value(known.name, known.about)).collect::<Vec<_>>()
+        }
         "nemesis" => vec![PossibleValue::new(NEMESIS_LIST)],
         "bug" => {
             // Several systems can have the same bug.
             let bugs = SYSTEMS.iter().flat_map(|system| system.bugs());
             let bugs: SortedMap<_, _> = bugs.map(|bug| (bug.name, bug.about)).collect();
-            bugs.into_iter().map(|(name, about)| value(name, about)).collect_vec()
+            bugs.into_iter().map(|(name, about)| value(name, about)).collect::<Vec<_>>()
         }
-        "consistency_model" => {
-            IsolationLevel::with_names().map(|level| PossibleValue::new(level.name())).collect_vec()
-        }
+        "consistency_model" => IsolationLevel::with_names()
+            .map(|level| PossibleValue::new(level.name()))
+            .collect::<Vec<_>>(),
         // The parser's names must be static. The process ends after one script.
         "topic" => {
             let topics = manual::topics().into_iter();
-            topics.map(|(name, about)| value(name.leak(), about.leak())).collect_vec()
+            topics.map(|(name, about)| value(name.leak(), about.leak())).collect::<Vec<_>>()
         }
         "plan" if !arg.is_positional() => vec![PossibleValue::new(LATEST)],
         "run" | "runs" | "targets" if arg.is_positional() => vec![PossibleValue::new(LATEST)],
@@ -119,7 +124,7 @@ fn nemeses() -> impl Iterator<Item = (&'static str, &'static str)> {
 }
 
 fn for_bash(script: &str) -> String {
-    let names = nemeses().map(|(name, _)| name).collect_vec();
+    let names: Vec<_> = nemeses().map(|(name, _)| name).collect();
     let script = script
         .replace(NEMESIS_LIST, &names.join(" "))
         .replace("complete -F _tribunal ", "complete -F _tribunal_lists ");

@@ -15,7 +15,6 @@ use std::path::Path;
 use nix::sys::resource::{Resource, getrlimit};
 use serde::Serialize;
 use tribunal_cluster::tasks::block_on;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_nemesis::{NEMESES, SupportedOn};
 use tribunal_runner::unstable::{Context, Settings, environment, prepare};
 
@@ -74,7 +73,7 @@ pub(crate) fn command(cli: &Cli, args: &DoctorArgs) -> Result<Exit, Failure> {
     let is_unusable = findings.iter().any(|finding| finding.required && !finding.ok);
     let (of_docker, docker) = docker::findings();
     let (of_unmodified, unmodified) = unmodified::findings();
-    findings.push_all(of_unmodified.into_iter().chain(of_docker));
+    findings.extend(of_unmodified.into_iter().chain(of_docker));
     if cli.format == Format::Json {
         output::json(&findings);
     } else {
@@ -110,7 +109,7 @@ fn print(findings: &[Finding], is_unusable: bool, other_clusters: &str) {
 /// Nemeses that only the simulator supports, by their names for `--nemesis`.
 fn simulated() -> String {
     let alone = NEMESES.iter().filter(|nemesis| nemesis.reach() == SupportedOn::Simulated);
-    let names = alone.map(|nemesis| nemesis.name).collect_vec();
+    let names: Vec<_> = alone.map(|nemesis| nemesis.name).collect();
     names.join(", ")
 }
 

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::{Export, change_since_run, find_run};
 
 use crate::args::{Cli, Format};
@@ -74,7 +73,7 @@ pub(crate) fn command(cli: &Cli, args: &ExportArgs) -> Result<Exit, Failure> {
 
 fn key_named(name: &str, keys: &[(ValueId, String)]) -> Result<ValueId, Failure> {
     keys.iter().find(|(_, known)| known == name).map(|(key, _)| *key).ok_or_else(|| {
-        let first: Vec<&str> = keys.iter().take(LISTED_KEYS_MAX).map(|it| &*it.1).collect_vec();
+        let first: Vec<&str> = keys.iter().take(LISTED_KEYS_MAX).map(|it| &*it.1).collect();
         usage(
             format!("the run has no key '{name}'"),
             format!("its first keys: {}", first.join(", ")),

@@ -1,6 +1,5 @@
 //! `tribunal index`: a summary of all runs of some stores, and the pages of `serve` as files.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_reports::{Style, batch_markdown, batch_table};
 use tribunal_runner::unstable::write_index;
 
@@ -26,7 +25,7 @@ pub(crate) fn command(cli: &Cli, args: &IndexArgs) -> Result<Exit, Failure> {
             "missing": batch.gap.as_ref().map(|gap| &gap.words),
             "notes": batch.notes,
             "passed": batch.passed.runs,
-            "runs": batch.runs.iter().map(|run| &run.line).collect_vec(),
+            "runs": batch.runs.iter().map(|run| &run.line).collect::<Vec<_>>(),
         })),
         Format::Text => {
             let style = Style { color: output::coloured() };

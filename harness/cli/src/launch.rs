@@ -9,7 +9,6 @@ use std::process::ExitCode;
 
 use tribunal_cluster::this_program;
 use tribunal_docker::{DISK_KEEPER_COMMAND, run_disk_keeper};
-use tribunal_history::collect::CollectVec;
 use tribunal_namespace::{HUB_COMMAND, INIT_COMMAND};
 use tribunal_remote::kubernetes::{LOADER_FLAG, POD_COMMAND, run_in_pod};
 
@@ -20,8 +19,8 @@ use crate::output;
 pub(crate) fn dispatch() -> Option<ExitCode> {
     let mut args = std::env::args_os().skip(1);
     let ended = match args.next()?.to_str()? {
-        "launch" => return Some(launch(&args.collect_vec())),
-        DISK_KEEPER_COMMAND => keep_disk(&args.collect_vec()),
+        "launch" => return Some(launch(&args.collect::<Vec<_>>())),
+        DISK_KEEPER_COMMAND => keep_disk(&args.collect::<Vec<_>>()),
         "agent" if args.next().is_some_and(|flag| flag == "--stdio") => {
             tribunal_remote::run_agent()
         }

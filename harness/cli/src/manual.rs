@@ -10,7 +10,6 @@ mod terminal;
 pub(crate) use man_pages::{ManArgs, man};
 
 use clap::CommandFactory;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_runner::unstable::suggest;
 
 use self::block::Block;
@@ -57,9 +56,9 @@ pub(crate) fn help(args: &HelpArgs) -> Result<Exit, Failure> {
 
 /// Names that `help` accepts, each with a description: the pages, then the other commands.
 pub(crate) fn topics() -> Vec<(String, String)> {
-    let mut topics = pages().collect_vec();
+    let mut topics: Vec<_> = pages().collect();
     let commands = command_groups(&<Cli>::command()).into_iter().flat_map(|(_, group)| group);
-    topics.push_all(commands.filter(|(name, _)| Page::find(name).is_none()));
+    topics.extend(commands.filter(|(name, _)| Page::find(name).is_none()));
     topics
 }
 
@@ -71,14 +70,14 @@ fn pages() -> impl Iterator<Item = (String, String)> {
 fn contents(width: usize) -> String {
     let table = |first: &str, second: &str, rows: Vec<(String, String)>| {
         let rows = [(first.to_owned(), second.to_owned())].into_iter().chain(rows);
-        Block::Table { rows: rows.map(|row| vec![row.0, row.1]).collect_vec(), right: Vec::new() }
+        Block::Table { rows: rows.map(|row| vec![row.0, row.1]).collect(), right: Vec::new() }
     };
     let (of_checkers, general): (Vec<_>, Vec<_>) = pages().partition(|page| page.0.contains('/'));
     let usage = "`tribunal help TOPIC` shows a page of the manual, and `tribunal help COMMAND` \
                  the flags of a command. Begin with `tribunal help first-steps`.";
     let groups = command_groups(&<Cli>::command());
     let mut blocks = Vec::from(groups.map(|(title, commands)| table(title, "Effect", commands)));
-    blocks.push_all([
+    blocks.extend([
         table("Topic", "Page", [general, of_checkers].concat()),
         Block::Paragraph(usage.to_owned()),
     ]);
@@ -111,5 +110,5 @@ fn unknown_topic(typed: &str) -> Failure {
     let topics = topics();
     // `Page::find` also accepts a name without its folder, which is closer to what users type.
     let short = topics.iter().filter_map(|(name, _)| name.rsplit('/').next());
-    suggest::unknown("topic", page::topic_of(typed), &short.collect_vec())
+    suggest::unknown("topic", page::topic_of(typed), &short.collect::<Vec<_>>())
 }

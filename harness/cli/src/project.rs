@@ -10,7 +10,6 @@ pub(crate) use location::is_found;
 
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::keys::{Key, Kind};
 use tribunal_runner::unstable::{HuntSettings, Origins, Settings, Threshold, keys};
 
@@ -78,7 +77,7 @@ fn applied(
     (what, is_selected): Selection<'_>,
 ) -> Result<Settings, Failure> {
     let ProjectArgs { profile, unset, .. } = project;
-    let unset = unset.iter().map(|name| keys::named(name)).collect_ok()?;
+    let unset = unset.iter().map(|name| keys::named(name)).collect::<Result<Vec<_>, _>>()?;
     let Some(path) = location::chosen(project)? else {
         let Some(profile) = profile else { return Ok(settings.clone()) };
         return Err(usage(
@@ -104,7 +103,7 @@ fn merged(
     is_used: &dyn Fn(&Key) -> bool,
 ) -> Result<Settings, Failure> {
     let profiles = file.lineage(profile)?;
-    let layers = profiles.iter().map(|it| (it.name.as_str(), &it.entries[..])).collect_vec();
+    let layers: Vec<_> = profiles.iter().map(|it| (it.name.as_str(), &it.entries[..])).collect();
     Ok(flags.clone().over(file.path(), &layers, is_used))
 }
 

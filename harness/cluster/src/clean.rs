@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::ledger::{LedgerContent, LedgerEntry, LedgerLock, file_error};
@@ -72,7 +71,7 @@ pub fn ledgers(store: &Path) -> Result<Vec<PathBuf>, ClusterError> {
         .flatten()
         .map(|entry| entry.path().join(LEDGER_FILE))
         .filter(|path| path.is_file())
-        .collect_vec();
+        .collect();
     paths.sort_with(Ord::cmp);
     Ok(paths)
 }
@@ -221,7 +220,7 @@ pub fn sweep_own(ledger: &Ledger) -> Vec<String> {
 pub fn end_orphans(ledger: &Path) -> Result<(), ClusterError> {
     let content = Ledger::read(ledger)?;
     let LedgerContent { mark, .. } = &content;
-    let groups: Vec<u32> = content.processes().into_iter().map(|(_, node)| node.pid).collect_vec();
+    let groups: Vec<u32> = content.processes().into_iter().map(|(_, node)| node.pid).collect();
     let unentered_starts: i64 = (content.entries.iter())
         .map(|entry| match entry {
             LedgerEntry::Starting { .. } => 1,

@@ -2,8 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use tribunal_history::collect::PushAll;
-
 /// Mount point of the control groups.
 const MOUNT: &str = "/sys/fs/cgroup";
 
@@ -35,7 +33,7 @@ fn folders_in(groups: &str, controller: &str, mount: &Path) -> Vec<PathBuf> {
         let own = root.components().chain(Path::new(path.trim_start_matches('/')).components());
         let own: PathBuf = own.collect();
         let above = own.ancestors().take_while(|folder| folder.starts_with(&root));
-        found.push_all(above.map(Path::to_path_buf));
+        found.extend(above.map(Path::to_path_buf));
     }
     found
 }

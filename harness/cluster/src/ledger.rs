@@ -7,7 +7,6 @@ use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use crate::{ClusterError, Controller, Identity, RunOwner};
@@ -178,7 +177,7 @@ impl Ledger {
                 serde_json::from_str(line)
                     .map_err(|error| damaged(format!("line {}: {error}", index + 2)))
             })
-            .collect_ok()?;
+            .collect::<Result<Vec<_>, _>>()?;
         Ok(LedgerContent { mark: header.mark, entries, is_cut })
     }
 
@@ -269,7 +268,7 @@ impl LedgerContent {
                 | LedgerEntry::ObjectsGone => None,
             })
             .filter(|(_, process)| !ended.contains(process))
-            .collect_vec()
+            .collect()
     }
 }
 

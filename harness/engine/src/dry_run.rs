@@ -5,7 +5,6 @@
 //! in-process object executes every operation. There is no simulated network, so nothing can fail.
 
 use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     FaultId, FaultRecord, Injection, Nanos, NodeId, NodeRole, NodeState, Record, Role, Roles,
@@ -58,7 +57,7 @@ pub fn dry_run_with(options: RunOptions, test: &TestFile, events: usize) -> DryR
     while !driver.finished && driver.record.history.len() < events && driver.step() {
         steps += 1;
     }
-    driver.record.faults = driver.faults.into_values().collect_vec();
+    driver.record.faults = driver.faults.into_values().collect();
     DryRun { record: driver.record, summary: driver.run.summary(), steps }
 }
 
@@ -155,7 +154,7 @@ impl DryRunDriver {
             term: 1,
             up: true,
         };
-        Roles { nodes: NodeId::all(self.nodes).map(role).collect_vec() }
+        Roles { nodes: NodeId::all(self.nodes).map(role).collect() }
     }
 
     fn record_entry(&mut self, entry: Entry) {

@@ -1,6 +1,5 @@
 //! Part of a history that concerns one key, for judging this key again.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Event, Finding, History, Record, Value};
 
 /// Events of one key of a history.
@@ -18,7 +17,7 @@ impl KeyEvents {
         let events = history.events().iter().filter(|event| Some(event.key) == key);
         let mut empty = History::new();
         *empty.values_mut() = history.values().clone();
-        KeyEvents { empty, events: events.copied().collect_vec() }
+        KeyEvents { empty, events: events.copied().collect() }
     }
 
     /// The events, in the order of the history.

@@ -18,7 +18,6 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::PartJudge;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
@@ -140,7 +139,7 @@ impl RunFolder {
             // start in the same second with the same seed have ids such as `X` and `X-2`.
             return Ok(RunFolder { path: store.join("runs").join(name) });
         }
-        let mut found = ids.into_iter().filter(|id| id.starts_with(name)).collect_vec();
+        let mut found: Vec<_> = ids.into_iter().filter(|id| id.starts_with(name)).collect();
         match (found.pop(), found.pop()) {
             (Some(id), None) => Ok(RunFolder { path: store.join("runs").join(id) }),
             (Some(a), Some(b)) => Err(StoreError::Format {
@@ -326,7 +325,7 @@ impl RunFolder {
         for fault in self.lines::<FaultRecord>("faults.jsonl", warnings)? {
             latest.insert(fault.planned.id, fault);
         }
-        Ok(latest.into_values().collect_vec())
+        Ok(latest.into_values().collect::<Vec<_>>())
     }
 
     /// Logged messages; `None` without a readable `messages.json`.
@@ -428,7 +427,7 @@ pub fn run_ids(store: &Path) -> Result<Vec<String>, StoreError> {
         .filter_map(|entry| entry.ok())
         .filter(|entry| entry.path().join("run.json").is_file())
         .filter_map(|entry| entry.file_name().into_string().ok())
-        .collect_vec();
+        .collect();
     ids.sort_with(Ord::cmp);
     Ok(ids)
 }

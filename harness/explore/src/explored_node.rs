@@ -1,6 +1,5 @@
 //! Explored node: core, durability gate and disk, and its reaction to an input.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Function, Nanos, NodeId, Note, Object, Operation, Value};
 use tribunal_nodes::commit::TransactionId;
@@ -247,7 +246,7 @@ impl<C: Explored> Node for ExploredNode<C> {
             WriteOp::Record(record) => C::written(record),
             WriteOp::Checkpoint { .. } => "a checkpoint".to_owned(),
         };
-        self.disk.oldest().unwrap_or_default().iter().map(words).collect_vec()
+        self.disk.oldest().unwrap_or_default().iter().map(words).collect()
     }
 }
 

@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::collect::CollectVec;
 use crate::{FaultFamily, FaultLimit, FaultProfile, Promise};
 
 /// Promises of a system, each with the faults under which it holds. A run must keep the promise of
@@ -67,7 +66,7 @@ impl ClaimLevel {
     pub fn describe(&self) -> String {
         let families = self.faults.iter().map(|family| family.as_str().to_owned());
         let limits = self.limits.iter().map(|limit| limit.describe());
-        let under: Vec<String> = families.chain(limits).collect_vec();
+        let under: Vec<String> = families.chain(limits).collect();
         let under = if under.is_empty() { "no faults".to_owned() } else { under.join(", ") };
         format!("{} under {under}", self.promise)
     }

@@ -1,6 +1,5 @@
 //! Moves of a log's consumer that Jepsen records beside an operation's value.
 
-use crate::collect::CollectVec;
 use crate::{ValueId, Values};
 
 /// Move of a consumer's positions during one operation.
@@ -30,7 +29,7 @@ impl ConsumerMark {
             .filter_map(|field| values.pair(*field))
             .filter(|(name, _)| values.text(*name) == Some("keys"))
             .flat_map(|(_, keys)| values.list(keys).unwrap_or_default().iter().copied())
-            .collect_vec();
+            .collect();
         (!partitions.is_empty()).then(|| ConsumerMark::Rebalanced(values.intern_list(&partitions)))
     }
 }

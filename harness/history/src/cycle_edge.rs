@@ -3,7 +3,6 @@
 use std::fmt;
 
 use crate::Witness;
-use crate::collect::CollectVec;
 
 /// Dependency from a step of one transaction to a step of the next one. Its line in
 /// [`Witness::words`] is `A: append 3 8 ──wr key 3──> B: r 3 [1 8]`, so no part may contain `──`.
@@ -52,7 +51,9 @@ impl Witness {
     pub fn cycle(&self) -> Vec<CycleEdge> {
         let lines = self.words.iter().skip_while(|line| *line != Witness::CYCLE).skip(1);
         let edges = lines.map_while(|line| CycleEdge::read(line)).take(CycleEdge::DRAWN_MAX + 1);
-        Some(edges.collect_vec()).filter(|it| it.len() <= CycleEdge::DRAWN_MAX).unwrap_or_default()
+        Some(edges.collect::<Vec<_>>())
+            .filter(|it| it.len() <= CycleEdge::DRAWN_MAX)
+            .unwrap_or_default()
     }
 }
 

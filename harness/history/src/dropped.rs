@@ -1,6 +1,5 @@
 //! Figures of the operations that a long run has dropped from memory. Its file still has them.
 
-use crate::collect::CollectVec;
 use crate::sorted::{Sort, SortedMap};
 use crate::{
     Call, Completion, EventKind, FaultRecord, Function, History, Nanos, NodeId, ProcessId, Record,
@@ -115,7 +114,7 @@ impl Dropped {
                 instant_end.map(|it| it + FaultRecord::INSTANT_WINDOW),
             ]
         });
-        let mut all: Vec<Nanos> = of_faults.chain([self.first_success]).flatten().collect_vec();
+        let mut all: Vec<Nanos> = of_faults.chain([self.first_success]).flatten().collect();
         all.sort_ascending();
         all
     }

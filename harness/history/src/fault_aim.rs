@@ -4,7 +4,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::collect::CollectVec;
 use crate::{FaultFamily, Place, PlannedFault, PlannedKind, Targets, Trigger};
 
 /// Parts of a planned fault that a plan has no place for: names of its system, and its ties to
@@ -162,7 +161,7 @@ impl FaultNames {
     /// Groups with a process of this name.
     pub fn groups_with(&self, process: &str) -> Vec<&str> {
         let groups = self.groups.iter().filter(|(.., all)| all.iter().any(|it| it == process));
-        groups.map(|(name, ..)| name.as_str()).collect_vec()
+        groups.map(|(name, ..)| name.as_str()).collect()
     }
 
     /// Checks an aim, and adds the group that its own fault or its process implies.

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use foldhash::fast::FixedState;
 
-use crate::collect::CollectVec;
 use crate::{
     ConsumerMark, Dropped, Event, EventKind, Function, Nanos, NodeId, Operation, Outcome,
     ProcessId, TestFile, TimeBase, Value, ValueId, Values,
@@ -382,7 +381,7 @@ impl History {
             "process numbers overlap"
         );
         let moved = |process: ProcessId| ProcessId(process.0 - from.0 + to.0);
-        let high = self.processes.extract_if(|process, _| *process >= from).collect_sized();
+        let high: Vec<_> = self.processes.extract_if(|process, _| *process >= from).collect();
         if high.is_empty() {
             return;
         }

@@ -4,7 +4,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::collect::CollectVec;
 use crate::{NodeId, Role};
 
 /// Known role of one node.
@@ -34,7 +33,7 @@ impl Roles {
         Roles {
             nodes: NodeId::all(count)
                 .map(|node| NodeRole { node, role: None, term: 0, up: false })
-                .collect_sized(),
+                .collect(),
         }
     }
 

@@ -4,7 +4,6 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::collect::CollectVec;
 use crate::{
     ClockKind, CoverageMark, CrashPoint, Direction, DiskFault, FaultFamily, FaultId, FaultKind,
     Link, LinkFault, LinkHeal, Nanos, NodeId, PacketFault,
@@ -35,7 +34,7 @@ impl Schedule {
             .iter()
             .copied()
             .filter(|family| self.faults.iter().any(|fault| fault.family == *family))
-            .collect_vec()
+            .collect()
     }
 }
 
@@ -159,7 +158,7 @@ impl fmt::Display for Targets {
             Targets::All => f.write_str("all"),
             Targets::Turn(turn) => write!(f, "turn {turn}"),
             Targets::Nodes(nodes) => {
-                let names = nodes.iter().map(NodeId::to_string).collect_vec();
+                let names: Vec<_> = nodes.iter().map(NodeId::to_string).collect();
                 f.write_str(&names.join(","))
             }
             Targets::Links(links) => match &links[..] {

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::collect::CollectVec;
 use crate::{ClaimLevel, FaultAim, FaultId, Group, NodeId, Topology};
 
 /// Content of `test.json`, which a run has unless all fields are empty. It holds names and numbers,
@@ -77,7 +76,7 @@ impl TestFile {
             [only] => format!("{} {only}", group.name),
             [] => group.name.clone(),
         };
-        let all: Vec<String> = self.groups.iter().map(words).collect_vec();
+        let all: Vec<String> = self.groups.iter().map(words).collect();
         (!all.is_empty()).then(|| all.join(", "))
     }
 }

@@ -4,7 +4,6 @@ mod replica_sets;
 
 use serde::{Deserialize, Serialize};
 
-use crate::collect::CollectVec;
 use crate::{NodeId, NodeRole, Role, Roles};
 
 /// Nodes of one kind.
@@ -69,7 +68,7 @@ impl Topology {
 
     /// Cluster of equal nodes: one group without a name.
     pub fn uniform(nodes: u16) -> Topology {
-        Topology::of(vec![Group::new("", NodeId::all(nodes).collect_sized())])
+        Topology::of(vec![Group::new("", NodeId::all(nodes).collect::<Vec<_>>())])
     }
 
     /// Cluster of these groups. `None` unless their nodes are n1, n2, … in order, none is empty and
@@ -119,7 +118,7 @@ impl Topology {
 
     /// Nodes to which clients connect, in order.
     pub fn serving(&self) -> Vec<NodeId> {
-        NodeId::all(self.nodes()).filter(|node| self.serves(*node)).collect_vec()
+        NodeId::all(self.nodes()).filter(|node| self.serves(*node)).collect()
     }
 
     /// Whether `nodes` are enough for every group.
@@ -129,6 +128,6 @@ impl Topology {
 
     /// Leaders of the groups that have one.
     pub fn leaders(&self, roles: &Roles) -> Vec<NodeId> {
-        self.replica_sets.iter().filter_map(|group| group.leader(roles)).collect_vec()
+        self.replica_sets.iter().filter_map(|group| group.leader(roles)).collect()
     }
 }

@@ -12,7 +12,6 @@ use foldhash::fast::FixedState;
 use serde::{Deserialize, Serialize};
 
 use crate::Value;
-use crate::collect::CollectVec;
 pub(crate) use absorbing::Renumbering;
 use slots::Slots;
 use store::{Borrowed, Store};
@@ -107,7 +106,7 @@ impl Values {
             Value::Int(number) => self.intern_int(*number),
             Value::Text(text) => self.intern_text(text),
             Value::List(items) => {
-                let items = items.iter().map(|item| self.intern(item)).collect_sized();
+                let items: Vec<_> = items.iter().map(|item| self.intern(item)).collect();
                 self.intern_list(&items)
             }
         }
@@ -186,7 +185,7 @@ impl Values {
             },
             Value::Text(text) => self.lookup(Borrowed::Text(text)),
             Value::List(items) => {
-                let items: Option<Vec<_>> = items.iter().map(|item| self.find(item)).collect_some();
+                let items: Option<Vec<_>> = items.iter().map(|item| self.find(item)).collect();
                 self.lookup(Borrowed::List(&items?))
             }
         };

@@ -16,7 +16,6 @@ use nix::sys::socket::{
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
-use tribunal_history::collect::CollectVec;
 
 use crate::unsafe_calls;
 
@@ -51,7 +50,7 @@ pub(crate) fn send_bytes(
     bytes: &[u8],
     files: &[BorrowedFd<'_>],
 ) -> io::Result<()> {
-    let numbers = files.iter().map(AsRawFd::as_raw_fd).collect_vec();
+    let numbers: Vec<_> = files.iter().map(AsRawFd::as_raw_fd).collect();
     let (parts, rights) = ([IoSlice::new(bytes)], [ControlMessage::ScmRights(&numbers)]);
     sendmsg::<()>(channel.as_fd().as_raw_fd(), &parts, &rights, MsgFlags::MSG_NOSIGNAL, None)?;
     Ok(())

@@ -5,7 +5,6 @@ use std::process::Command;
 
 use nix::unistd::{Gid, Uid, geteuid, setfsgid, setfsuid};
 use tribunal_cluster::RUN_VARIABLE;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::unsafe_calls::restrict_before_exec;
 
@@ -46,9 +45,9 @@ impl NodeUser {
             let name = account.first().cloned().or_else(|| env::var("SUDO_USER").ok());
             let home = account.get(5).cloned().or_else(|| env::var("SUDO_HOME").ok());
             let groups = name.iter().flat_map(|name| rows("/etc/group", 3, name));
-            let groups =
-                groups.filter_map(|row| row[2].parse().ok()).map(Gid::from_raw).collect_vec();
-            usual.push_all([("USER", name.clone()), ("LOGNAME", name), ("HOME", home)]);
+            let groups: Vec<_> =
+                groups.filter_map(|row| row[2].parse().ok()).map(Gid::from_raw).collect();
+            usual.extend([("USER", name.clone()), ("LOGNAME", name), ("HOME", home)]);
             (uid, gid, groups)
         });
         for (name, value) in usual {
@@ -64,7 +63,7 @@ impl NodeUser {
 /// an uploaded one may not fit the machine's modules for accounts.
 fn rows(file: &str, column: usize, value: &str) -> Vec<Vec<String>> {
     let text = std::fs::read_to_string(file).unwrap_or_default();
-    let all = text.lines().map(|line| line.split(':').map(str::to_owned).collect_vec());
+    let all = text.lines().map(|line| line.split(':').map(str::to_owned).collect::<Vec<_>>());
     all.filter(|row| row.get(column).is_some_and(|it| it.split(',').any(|it| it == value)))
-        .collect_vec()
+        .collect()
 }

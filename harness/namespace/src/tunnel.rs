@@ -16,7 +16,6 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
 use tribunal_cluster::tasks;
-use tribunal_history::collect::CollectVec;
 
 use crate::channel;
 
@@ -148,7 +147,7 @@ impl Tunnel {
         let sink = self.ports().sinks.iter().find(|it| it.0 == id).map(|it| it.1.clone());
         match sink {
             Some(Sink::Channel(socket)) => {
-                let files = files.iter().map(AsFd::as_fd).collect_vec();
+                let files: Vec<_> = files.iter().map(AsFd::as_fd).collect();
                 let send = || channel::send_bytes(&socket, bytes, &files);
                 socket.async_io(Interest::WRITABLE, send).await?;
             }

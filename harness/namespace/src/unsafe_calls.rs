@@ -14,7 +14,6 @@ use nix::sys::prctl::{set_no_new_privs, set_pdeathsig};
 use nix::sys::signal::Signal;
 use nix::sys::socket::{ControlMessageOwned, MsgFlags, recvmsg};
 use nix::unistd::{ForkResult, Gid, Pid, Uid, chdir, setgid, setgroups, setuid};
-use tribunal_history::collect::PushAll;
 
 /// Maximum number of file descriptors in one message.
 pub(crate) const FILES_MAX: usize = 16;
@@ -56,7 +55,7 @@ pub(crate) fn receive(socket: BorrowedFd<'_>, bytes: &mut [u8]) -> nix::Result<V
     for part in message.cmsgs().map_err(|_| nix::Error::EMFILE)? {
         let ControlMessageOwned::ScmRights(numbers) = part else { continue };
         // SAFETY: the kernel has just opened these descriptors, so they have no other owner.
-        files.push_all(numbers.into_iter().map(|it| unsafe { OwnedFd::from_raw_fd(it) }));
+        files.extend(numbers.into_iter().map(|it| unsafe { OwnedFd::from_raw_fd(it) }));
     }
     Ok(files)
 }

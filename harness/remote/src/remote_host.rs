@@ -13,7 +13,6 @@ use tribunal_cluster::{
 };
 use tribunal_docker::protocol::Abilities;
 use tribunal_docker::shared::check_agents;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Fault, Nanos, NodeId, NodeState, Seed};
 use tribunal_namespace::InitLauncher;
 
@@ -89,7 +88,7 @@ impl RemoteHost {
     async fn create_setup(&mut self, nodes: u16) -> Result<HostSetup, ClusterError> {
         let (mut began, upload) = (Instant::now(), Upload::read(&self.options.uploads)?);
         let sites = self.provider.open(nodes).await?;
-        self.visits = NodeId::all(nodes).zip(&sites).map(Visit::new).collect_vec();
+        self.visits = NodeId::all(nodes).zip(&sites).map(Visit::new).collect();
         self.lap("start the agents", &mut began);
         let opening = Network::open(&sites, self.network_options());
         let (network, links) = opening.await?;
@@ -167,14 +166,14 @@ impl Host for RemoteHost {
             self.network = None;
             let left = join_all(std::mem::take(&mut self.visits).into_iter().map(Visit::end)).await;
             let of_provider = self.provider.sweep().await;
-            left.into_iter().flatten().chain(of_provider).collect_vec()
+            left.into_iter().flatten().chain(of_provider).collect::<Vec<_>>()
         })
     }
 
     fn facts(&self) -> Vec<(String, String)> {
         let mut facts = self.provider.facts();
-        facts.push_all(self.network.iter().flat_map(Network::facts));
-        facts.push_all(self.visits.iter().filter_map(|visit| visit.clock.clone()));
+        facts.extend(self.network.iter().flat_map(Network::facts));
+        facts.extend(self.visits.iter().filter_map(|visit| visit.clock.clone()));
         facts
     }
 
@@ -189,7 +188,7 @@ impl Host for RemoteHost {
     }
 
     fn take_machines(&mut self) -> Vec<Machine> {
-        self.visits.iter_mut().filter_map(|visit| visit.machine.take()).collect_vec()
+        self.visits.iter_mut().filter_map(|visit| visit.machine.take()).collect()
     }
 
     fn report_losses(&mut self, to: &DriverEvents) {
@@ -205,6 +204,6 @@ impl Host for RemoteHost {
 
     fn losses(&self) -> BoxFuture<'_, Vec<Loss>> {
         let all = join_all(self.visits.iter().flat_map(|it| &it.presence).map(Presence::check));
-        Box::pin(async { all.await.into_iter().flatten().collect_vec() })
+        Box::pin(async { all.await.into_iter().flatten().collect::<Vec<_>>() })
     }
 }

@@ -23,7 +23,6 @@ use std::fs::File;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, CoverageMark, Nanos, RunLine, Status, Verdict};
 use tribunal_reports::{Batch, BatchRun, run_words};
@@ -55,7 +54,7 @@ const PAGE_WRITE_STEP: u64 = 100;
 /// If a setting is invalid.
 pub fn prepare_first(context: &Context, settings: &Settings) -> Result<PreparedTest, Failure> {
     let PlannedBatch { mut first, series, .. } = PlannedBatch::new(context, settings)?;
-    first.settings.push_all(series.thresholds.iter().map(Threshold::setting));
+    first.settings.extend(series.thresholds.iter().map(Threshold::setting));
     settings.origins.restate(&mut first.settings);
     warn_of_unknown_anomalies(&first);
     // The batch passes the seed that it drew to each run as a flag.

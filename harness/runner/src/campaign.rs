@@ -15,7 +15,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_reports::Gap;
 
@@ -90,12 +89,12 @@ impl<'a> Campaign<'a> {
     /// Name and command of each combination of the shard.
     pub fn commands(&self) -> Vec<(&str, String)> {
         let all = self.in_shard().into_iter();
-        all.map(|it| (it.name.as_str(), it.command(self.context, &self.folder))).collect_vec()
+        all.map(|it| (it.name.as_str(), it.command(self.context, &self.folder))).collect()
     }
 
     fn in_shard(&self) -> Vec<&Combination> {
         let all = self.record.combinations.iter().enumerate();
-        all.filter(|(position, _)| self.record.shard.has(*position)).map(|(_, it)| it).collect_vec()
+        all.filter(|(position, _)| self.record.shard.has(*position)).map(|(_, it)| it).collect()
     }
 
     /// Runs the combinations that are not complete. `None` if the shard has no combination.

@@ -23,7 +23,6 @@ mod verdict;
 mod warnings;
 
 use tribunal_checkers::{CHECKERS, IsolationLevel, Named, find_checker};
-use tribunal_history::collect::CollectVec;
 
 use crate::failure::Failure;
 use crate::suggest;
@@ -42,7 +41,7 @@ pub use targets::{Target, targets};
 /// # Errors
 /// If there is none.
 pub fn model_named(name: &str) -> Result<&'static Named, Failure> {
-    let known = CHECKERS.iter().map(|named| named.name).collect_vec();
+    let known: Vec<_> = CHECKERS.iter().map(|named| named.name).collect();
     find_checker(name).ok_or_else(|| {
         let failure = suggest::unknown("model", name, &known);
         // These are properties, whose names resemble those of models with another meaning.

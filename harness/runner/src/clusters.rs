@@ -18,7 +18,6 @@ use std::sync::Arc;
 use tribunal_checkers::OneAtATime;
 use tribunal_cluster::Cluster;
 use tribunal_docker::{LIMIT_OPTIONS, Limits};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Plan};
 use tribunal_nemesis::Medium;
 use tribunal_sim::{Conditions, SIM_OPTIONS, Transport};
@@ -143,7 +142,7 @@ pub const CLUSTERS: &[ClusterKind] = &[
 
 /// Names of all kinds of clusters.
 pub(crate) fn names() -> Vec<&'static str> {
-    CLUSTERS.iter().map(|cluster| cluster.name).collect_vec()
+    CLUSTERS.iter().map(|cluster| cluster.name).collect()
 }
 
 /// Largest delay with which reports of nodes reach the record of a run in this cluster.

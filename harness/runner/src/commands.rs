@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{BugInfo, Plan, RunState, Setting, Trial, Verdict};
 use tribunal_systems::{System, is_folder, maelstrom_command};
 
@@ -136,7 +135,7 @@ pub fn bug_flags(system: &System, bug: &BugInfo) -> Vec<String> {
     ];
     let options = bug.options.iter().map(|option| ("option", *option));
     let flags = usual.into_iter().chain(options).map(|(flag, value)| format!("--{flag} {value}"));
-    flags.chain(bug.flags.iter().map(|flag| (*flag).to_owned())).collect_vec()
+    flags.chain(bug.flags.iter().map(|flag| (*flag).to_owned())).collect()
 }
 
 /// Call that repeats a run whose test has parts that the program lacks.

@@ -12,7 +12,6 @@ use std::time::SystemTime;
 
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use tribunal_cluster::{ProcessLimit, process_limit};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Environment, Plan, Status};
 
 use crate::clusters;
@@ -92,7 +91,7 @@ pub(crate) fn describe(plan: &Plan) -> Environment {
         ("load at the start", read("/proc/loadavg")),
     ];
     let facts = facts.map(|(name, value)| (name.to_owned(), value));
-    Environment { facts: facts.into_iter().filter(|(_, value)| !value.is_empty()).collect_vec() }
+    Environment { facts: facts.into_iter().filter(|(_, value)| !value.is_empty()).collect() }
 }
 
 /// Creates the store's folder and checks the free space.

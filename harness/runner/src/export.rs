@@ -4,7 +4,6 @@ mod edn;
 mod nemesis;
 mod shapes;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Event, EventKind, Nanos, Object, Plan, Record, Value, ValueId};
 
@@ -31,7 +30,7 @@ impl<'a> Export<'a> {
         let object = plan.mix.as_ref().map(|mix| mix.object).or_else(built_in);
         let object = object.filter(|it| shapes::is_known(*it) && !record.history.has_own_object());
         let (mut positions, mut open) = (SortedMap::new(), SortedMap::new());
-        let mut partners: Vec<u32> = (0..record.history.len() as u32).collect_vec();
+        let mut partners: Vec<u32> = (0..record.history.len() as u32).collect();
         for (position, event) in (0..).zip(record.history.events()) {
             positions.entry(event.key).or_insert_with(Vec::new).push(position);
             if event.kind == EventKind::Invoke {
@@ -49,7 +48,7 @@ impl<'a> Export<'a> {
             Value::Text(text) => (*key, text.to_string()),
             other => (*key, other.to_string()),
         };
-        self.positions.keys().filter(|key| !key.is_nil()).map(named).collect_vec()
+        self.positions.keys().filter(|key| !key.is_nil()).map(named).collect()
     }
 
     /// Sentences that say what a reader of the export cannot see.
@@ -58,14 +57,14 @@ impl<'a> Export<'a> {
             return vec!["Jepsen has no model of these operations, so they are written unchanged"];
         }
         let losses = (0..self.partners.len() as u32).filter_map(|at| self.shaped(at).loss);
-        losses.collect::<SortedSet<_>>().into_iter().collect_vec()
+        losses.collect::<SortedSet<_>>().into_iter().collect()
     }
 
     /// Gives `write` each line of the history of one key, or of all keys. Lines are ASCII.
     pub fn lines(&self, key: Option<ValueId>, write: &mut dyn FnMut(&str)) {
         let positions = match key {
             Some(key) => self.positions.get(&key).cloned().unwrap_or_default(),
-            None => (0..self.partners.len() as u32).collect_vec(),
+            None => (0..self.partners.len() as u32).collect::<Vec<_>>(),
         };
         let has_keys = key.is_none() && self.positions.len() > 1;
         let mut index = 0_u64;

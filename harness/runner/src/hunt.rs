@@ -24,7 +24,6 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use tribunal_history::Status;
-use tribunal_history::collect::PushAll;
 use tribunal_reports::hunt::{HuntReport, Night};
 
 use crate::batch::folder;
@@ -102,7 +101,7 @@ pub fn hunt(
     clock.run(&mut || {
         hunt.retest_findings(&timed);
         let searched = hunt.search(&timed);
-        hunt.failures.push_all(searched.err());
+        hunt.failures.extend(searched.err());
     });
     Ok(hunt.conclude())
 }

@@ -30,7 +30,6 @@ pub(crate) use system::{load, workload_names};
 pub(crate) use written_schedule::{Aims, WrittenSchedule};
 
 use tribunal_engine::Fitting;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{BugSet, Plan, Seed, Setting};
 use tribunal_systems::Foreign;
 use tribunal_workloads::GeneratorOptions;
@@ -169,7 +168,7 @@ pub(crate) fn prepare_aimed(
     add_faults(&mut sources, &mut prepared)?;
     prepared.check_triggers()?;
     prepared.settings = sources.decided;
-    prepared.settings.push_all(prepared.thresholds.iter().map(Threshold::setting));
+    prepared.settings.extend(prepared.thresholds.iter().map(Threshold::setting));
     settings.origins.restate(&mut prepared.settings);
     let is_used = |cluster| cluster == prepared.cluster.name;
     prepared.settings.retain(|it| SiteSettings::cluster_of(&it.name).is_none_or(is_used));
@@ -229,7 +228,7 @@ fn bugs(sources: &mut SettingSources<'_>, system: &dyn SystemUnderTest) -> Resul
     }
     let stored = sources.base.as_ref().map(|plan| plan.bugs.names().to_vec());
     let names = if flags.is_empty() { stored.unwrap_or_default() } else { flags.clone() };
-    let known = system.bugs().iter().map(|bug| bug.name).collect_vec();
+    let known: Vec<_> = system.bugs().iter().map(|bug| bug.name).collect();
     let set = BugSet::new(names.iter().map(String::as_str), system.bugs())
         .map_err(|error| suggest::unknown("bug", &error.0, &known))?;
     if !set.is_empty() {

@@ -21,7 +21,6 @@ pub use result::Shrunk;
 
 use std::time::Duration;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Status, Verdict};
 
 use crate::clusters::SIM;
@@ -223,7 +222,7 @@ fn changed_failure(kind: &FailureKind, stored: &StoredRun) -> Option<String> {
     if recorded.contains(kind) {
         return None;
     }
-    let words: Vec<String> = recorded.iter().map(ToString::to_string).collect_vec();
+    let words: Vec<String> = recorded.iter().map(ToString::to_string).collect();
     let words = if words.is_empty() { "no failure".to_owned() } else { words.join("; ") };
     let id = stored.folder.id();
     Some(format!("simulated again, {id} fails by {kind}, but its run.json contains {words}"))

@@ -17,7 +17,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use tribunal_cluster::SpecFn;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     BugInfo, Claim, CoverageMark, FaultFamily, FaultId, FaultNames, Function, Object, Plan, Promise,
 };
@@ -31,7 +30,7 @@ const OWN_NODES: NodeCount = NodeCount { min: 1, max: 64, default: 3 };
 /// Claim of a system whose caller states none. No protocol survives disks that lose synced data.
 fn usual_claim() -> Claim {
     let faults = FaultFamily::ALL.iter().copied().filter(|it| *it != FaultFamily::DiskLoss);
-    Claim::one(faults.collect_vec(), Promise::Linearizable)
+    Claim::one(faults.collect::<Vec<_>>(), Promise::Linearizable)
 }
 
 /// System under test. The methods mean the same as those of [`System`].

@@ -14,7 +14,6 @@ use std::fmt;
 use std::sync::Arc;
 
 use tribunal_checkers::{Checker, OwnLinearizable, OwnModel, find_checker};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, Object, Operation, OwnParts, UserMix};
 use tribunal_systems::WorkloadPrograms;
 use tribunal_workloads::{Generator, GeneratorOptions, MixError, WORKLOADS, Workload};
@@ -83,7 +82,7 @@ impl OwnWorkload {
     ) -> OwnWorkload {
         let mut workload = OwnWorkload::with_generator(name, WorkloadPrograms::STAND_IN, &[], make);
         workload.info.required =
-            Vec::leak(functions.iter().map(|it| Function::named(it)).collect_vec());
+            Vec::leak(functions.iter().map(|it| Function::named(it)).collect::<Vec<_>>());
         workload.judges.parts.object = true;
         workload
     }
@@ -147,7 +146,7 @@ impl OwnWorkload {
         } else if functions.is_empty()
             || functions.iter().any(|it| !object.functions().contains(it))
         {
-            let known = object.functions().iter().map(ToString::to_string).collect_vec();
+            let known: Vec<_> = object.functions().iter().map(ToString::to_string).collect();
             let message = format!("workload '{name}' must list functions of the object '{object}'");
             return Err(usage(message, format!("choose from: {}", known.join(", "))));
         }

@@ -1,7 +1,6 @@
 //! Planned crashes: a node loses power at a chosen write, sync or message.
 
 use tribunal_cluster::{Cause, NodeOutage};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{CrashPoint, Fault, FaultId, NodeState};
 
 use crate::disk;
@@ -49,7 +48,7 @@ impl World<'_> {
             .values()
             .copied()
             .filter(|crash| crash.is_counted && !crash.has_crashed);
-        for PlannedCrash { point, sends_left, .. } in pending.collect_vec() {
+        for PlannedCrash { point, sends_left, .. } in pending.collect::<Vec<_>>() {
             if let Some(point) = on_disk(point) {
                 sim_node.disk_mut().crash_at(point, sends_left.into());
             }

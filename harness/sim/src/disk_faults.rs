@@ -1,7 +1,6 @@
 //! Installs and heals disk faults, and handles nodes that stop because of them.
 
 use tribunal_cluster::{Cause, NodeOutage};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     DiskFault, Fault, FaultFamily, FaultId, FaultKind, FileSystem, NodeId, NodeState, Seed,
@@ -110,7 +109,7 @@ impl World<'_> {
         }
         self.rotate_disks(&fault.nodes, false);
         fault.nodes.iter().for_each(|node| self.start_if_free(node.slot()));
-        let names = fault.nodes.iter().map(NodeId::to_string).collect_vec();
+        let names: Vec<_> = fault.nodes.iter().map(NodeId::to_string).collect();
         format!("swapped the disks of {}", names.join(", "))
     }
 
@@ -119,8 +118,8 @@ impl World<'_> {
         for node in nodes {
             self.stop_for_disk_fault(node.slot());
         }
-        let mut disks =
-            nodes.iter().map(|node| self.nodes[node.slot()].disk.take()).collect_sized();
+        let mut disks: Vec<_> =
+            nodes.iter().map(|node| self.nodes[node.slot()].disk.take()).collect();
         if back {
             disks.rotate_right(1);
         } else {
@@ -156,7 +155,7 @@ impl World<'_> {
             .files()
             .filter(|file| file.settled_len > 0)
             .map(|file| (file.name.to_owned(), file.settled_len))
-            .collect_vec();
+            .collect();
         let Some((name, len)) = random.pick(&settled) else {
             return format!(
                 "no bits flipped: the disk of {node} has no synced data before its last write"

@@ -1,7 +1,6 @@
 //! Installs and heals faults in a simulated cluster.
 
 use tribunal_cluster::{DriverEvent, NodeOutage, Transition};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     ClockKind, DiskFault, Fault, FaultId, FaultKind, Injection, Link, LinkEnd, LinkFault, NodeId,
@@ -211,6 +210,6 @@ fn evidence(traffic: Traffic) -> String {
         .iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, label)| format!("{count} {label}"))
-        .collect_vec();
+        .collect();
     if texts.is_empty() { "no packets were sent meanwhile".into() } else { texts.join(", ") }
 }

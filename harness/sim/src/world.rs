@@ -4,7 +4,6 @@
 use std::collections::VecDeque;
 
 use tribunal_cluster::{ActiveFaults, Command, DriverEvent, Entry, Interpreter};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{FaultId, FaultRecord, Nanos, NodeId, NodeRole, ProcessId, Record, Roles};
 use tribunal_nodes::erased::{AnyMessage, Protocol};
@@ -125,9 +124,9 @@ impl<'a> World<'a> {
             seeds,
             now: Nanos::ZERO,
             queue: Queue::new(),
-            nodes: nodes.into_iter().map(SimNode::new).collect_sized(),
+            nodes: nodes.into_iter().map(SimNode::new).collect(),
             pauses: 0,
-            links: (0..endpoints * endpoints).map(link).collect_sized(),
+            links: (0..endpoints * endpoints).map(link).collect(),
             clients: Vec::new(),
             client_of: VecMap::default(),
             connections: 0,
@@ -191,7 +190,7 @@ impl<'a> World<'a> {
                 self.give_up("the run exceeded its limit of virtual time");
             }
         }
-        self.record.faults = self.faults.into_values().collect_sized();
+        self.record.faults = self.faults.into_values().collect();
         self.record.messages = self.message_log.map(MessageLog::close);
         Simulated {
             record: self.record,
@@ -364,6 +363,6 @@ impl<'a> World<'a> {
             term: sim_node.term,
             up: sim_node.running.is_some() && !sim_node.is_paused(),
         };
-        Roles { nodes: self.nodes.iter().map(role).collect_sized() }
+        Roles { nodes: self.nodes.iter().map(role).collect() }
     }
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use tribunal_cluster::RoleSource;
 use tribunal_history::Object;
-use tribunal_history::collect::CollectVec;
 
 use crate::foreign::Callers;
 use crate::{etcd, redis};
@@ -35,7 +34,7 @@ impl BuiltinClient {
 
     /// Names of all protocols.
     pub(crate) fn names() -> Vec<&'static str> {
-        BuiltinClient::ALL.iter().map(|(name, _)| *name).collect_vec()
+        BuiltinClient::ALL.iter().map(|(name, _)| *name).collect()
     }
 
     /// Makes the clients for an object. `options` are the options of the system.

@@ -19,7 +19,6 @@ use hyper_util::rt::TokioIo;
 use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use tokio::net::TcpStream;
 use tribunal_cluster::private_network::{self, Dialler};
-use tribunal_history::collect::CollectVec;
 
 /// Maximum number of bytes of the status line and all header lines together.
 const HEADER_BYTES_MAX: usize = 16 << 10;
@@ -147,7 +146,7 @@ impl Lines {
     pub(crate) async fn next(&mut self) -> std::io::Result<Vec<u8>> {
         while self.rest.len() as u64 <= BODY_BYTES_MAX {
             if let Some(end) = self.rest.iter().position(|byte| *byte == b'\n') {
-                return Ok(self.rest.drain(..=end).collect_vec());
+                return Ok(self.rest.drain(..=end).collect::<Vec<_>>());
             }
             let frame = poll_fn(|context| {
                 let _ = self.connection.transport.poll_unpin(context);

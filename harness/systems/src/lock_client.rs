@@ -4,7 +4,6 @@
 //! operations of a history need none of them as arguments. It notices the end of its lease only in
 //! a `poll`, which is its keep-alive. So a client that sleeps goes on as if it still held its locks.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{ErrorClass, Function, Nanos, Operation, Outcome, Value};
 use tribunal_nodes::lock_service::{LockCall, LockReply};
@@ -148,7 +147,7 @@ impl Client for LockClient {
             _ => self.inner.handle(now, event, &mut effects),
         }
         // A later request of the inner client replaces this one.
-        out.push_all(wake.map(ClientEffect::WakeAt));
+        out.extend(wake.map(ClientEffect::WakeAt));
         for effect in effects {
             out.push(match effect {
                 ClientEffect::WakeAt(at) => {

@@ -2,8 +2,6 @@
 
 use std::path::PathBuf;
 
-use tribunal_history::collect::CollectVec;
-
 /// Path of an installed program.
 #[doc(hidden)]
 pub fn in_path(name: &str) -> Option<PathBuf> {
@@ -17,6 +15,6 @@ pub(crate) fn command_line(program: &str, args: &[String]) -> String {
         true => format!("{word:?}"),
         false => word.clone(),
     };
-    let words = [program.to_owned()].iter().chain(args).map(quote).collect_vec();
+    let words: Vec<_> = [program.to_owned()].iter().chain(args).map(quote).collect();
     words.join(" ")
 }

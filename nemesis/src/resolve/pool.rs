@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     FaultFamily, Group, NodeId, PartitionShape, PlannedFault, PlannedKind, Random, Roles, Targets,
     Topology,
@@ -24,7 +23,8 @@ pub(super) fn draw(
     let mut pools = topology.quorums().to_vec();
     pools.iter_mut().for_each(|pool| pool.nodes.retain(may_be_hit));
     let mut groups: Vec<&Group> = pools.iter().filter(|pool| !pool.nodes.is_empty()).collect();
-    let all = Group::new("", groups.iter().flat_map(|it| it.nodes.iter().copied()).collect_vec());
+    let all =
+        Group::new("", groups.iter().flat_map(|it| it.nodes.iter().copied()).collect::<Vec<_>>());
     let mut prefer = |suits: &dyn Fn(&Group) -> bool| {
         if groups.iter().any(|group| suits(group)) {
             groups.retain(|group| suits(group));
@@ -79,7 +79,7 @@ pub(super) fn companions(group: &Group, topology: &Topology, random: &mut Random
     for other in topology.groups().iter().filter(|it| !group.serves && it.serves && it.harmed) {
         let mut nodes = other.nodes.clone();
         random.shuffle(&mut nodes);
-        all.push_all(nodes.into_iter().take(minority(other)));
+        all.extend(nodes.into_iter().take(minority(other)));
     }
     all
 }

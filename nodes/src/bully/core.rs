@@ -3,7 +3,6 @@
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Role, Value};
 
@@ -253,11 +252,11 @@ impl<F: Form> Elector<F> {
 
     /// Nodes with a higher id.
     pub(super) fn higher_nodes(&self) -> Vec<NodeId> {
-        self.config.nodes.iter().copied().filter(|node| *node > self.me).collect_vec()
+        self.config.nodes.iter().copied().filter(|node| *node > self.me).collect()
     }
 
     /// Nodes with a lower id.
     pub(super) fn lower_nodes(&self) -> Vec<NodeId> {
-        self.config.nodes.iter().copied().filter(|node| *node < self.me).collect_vec()
+        self.config.nodes.iter().copied().filter(|node| *node < self.me).collect()
     }
 }

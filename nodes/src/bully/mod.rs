@@ -43,7 +43,6 @@ pub use message::Message;
 pub(crate) use message::describe;
 pub use record::Record;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, CoverageMark, FaultFamily, Object, Promise};
 
 use crate::{Config, CoreInfo, NodeCount};
@@ -97,7 +96,7 @@ fn claim(_: &Config) -> Claim {
 /// for long after the heal. Only a disk that loses an epoch breaks these promises.
 fn weak_levels() -> Vec<tribunal_history::ClaimLevel> {
     let all = FaultFamily::ALL.iter().copied();
-    let faults = all.filter(|family| *family != FaultFamily::DiskLoss).collect_vec();
+    let faults: Vec<_> = all.filter(|family| *family != FaultFamily::DiskLoss).collect();
     let level = |promise| tribunal_history::ClaimLevel {
         allows: vec![TWO_LEADERS.to_owned()],
         ..tribunal_history::ClaimLevel::new(faults.clone(), promise)

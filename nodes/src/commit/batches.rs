@@ -3,8 +3,6 @@
 //! A node has one batch at a time in each group. Single commands would overtake each other on their
 //! way to the leader, and their repetitions would fill a slow log faster than it commits them.
 
-use tribunal_history::collect::CollectVec;
-
 use super::command::Command;
 use crate::machine::encode;
 
@@ -55,7 +53,7 @@ impl Batches {
             before < BATCH_BYTES
         };
         let count = self.waiting.iter().take_while(has_room).count();
-        self.sent = self.waiting.drain(..count).collect_sized();
+        self.sent = self.waiting.drain(..count).collect();
         (self.number, self.ticks) = (self.number.wrapping_add(1), 0);
         Some((self.number, encode(&self.sent)))
     }

@@ -1,6 +1,5 @@
 //! The coordinator of a transaction: votes, pre-commits, the decision, and its confirmation.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Note, Operation, Value};
 
@@ -83,7 +82,7 @@ impl Commit {
         let others = steps.keys().copied().filter(|slot| *slot != home);
         let coordination = Coordination {
             client: Some((asker, Response::Unknown)),
-            ..Coordination::in_doubt(std::iter::once(home).chain(others).collect_vec())
+            ..Coordination::in_doubt(std::iter::once(home).chain(others).collect::<Vec<_>>())
         };
         let (id, reads) = (self.next_id(), SortedMap::new());
         self.enter((id, coordination), Phase::Voting { operation, steps, reads }, out);
@@ -126,7 +125,7 @@ impl Commit {
             }),
         };
         let commands = participants.iter().filter_map(|slot| Some((*slot, command(*slot)?)));
-        self.submit_all(commands.collect_vec(), out);
+        self.submit_all(commands.collect::<Vec<_>>(), out);
     }
 
     pub(super) fn on_vote(

@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note};
 
@@ -232,7 +231,7 @@ impl Commit {
     }
 
     fn on_done(&mut self, done: Done, out: &mut Effects<Commit>) {
-        out.ended.push_all(done.applied.ended);
+        out.ended.extend(done.applied.ended);
         let Some(reply) = done.applied.reply else { return };
         if done.asker == self.me {
             return self.on_reply(done.shard, reply, out);
@@ -299,6 +298,6 @@ impl Commit {
         out: &mut Effects<Commit>,
     ) {
         let command = |&slot: &SlotId| (slot, Command::Act { slot, id, action });
-        self.submit_all(slots.iter().map(command).collect_sized(), out);
+        self.submit_all(slots.iter().map(command).collect::<Vec<_>>(), out);
     }
 }

@@ -1,6 +1,5 @@
 //! Entries of both protocols in the registry, and their claims.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Object, Promise};
 
 use super::options::{SHARDS, TERMINATION, TIMEOUT, VIRTUAL_NODES};
@@ -82,7 +81,7 @@ fn claim(config: &Config) -> Claim {
     }
     weaker.push(after_data_loss(&all));
     for level in &mut weaker {
-        level.allows.push_all(HALF_COMMITS.map(str::to_owned));
+        level.allows.extend(HALF_COMMITS.map(str::to_owned));
     }
     let mut rungs = vec![
         ClaimLevel::new(non_blocking, Promise::NonBlocking),

@@ -4,7 +4,6 @@
 //! forgets it. Meanwhile nobody serves the slot, and coordinators repeat their commands.
 
 use tribunal_history::Note;
-use tribunal_history::collect::CollectVec;
 
 use super::command::Command;
 use super::placement::{Placement, Ring, SlotId};
@@ -37,7 +36,7 @@ impl Commit {
         let mut exports = Vec::new();
         for (number, shard) in self.storage.led() {
             let places = shard.slots.keys().map(|slot| (*slot, self.placement.shard(*slot)));
-            let slots = places.filter(|(_, place)| *place != number).collect_vec();
+            let slots: Vec<_> = places.filter(|(_, place)| *place != number).collect();
             if !slots.is_empty() {
                 exports.push((number, Command::Export { ring, slots }));
             }

@@ -1,6 +1,5 @@
 //! Requests of clients: their conversion into transactions, and the answers.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Object, Operation, Value};
 
@@ -89,7 +88,7 @@ impl Commit {
         }
         let home = match sequence {
             Some((session, _)) => (session % u64::from(SLOTS)) as SlotId,
-            None => self.home(at, &parts.keys().copied().collect_sized()),
+            None => self.home(at, &parts.keys().copied().collect::<Vec<_>>()),
         };
         let own = sequence.map(|(session, sequence)| Step::Sequence { session, sequence });
         parts.entry(home).or_default().splice(..0, own);
@@ -162,7 +161,7 @@ fn accounts() -> impl Iterator<Item = Value> {
 /// Steps of an operation; `None` if it is no transfer, read of all accounts or list of steps.
 fn steps_of(operation: &Operation) -> Option<Vec<Step>> {
     match (operation.function, &operation.value) {
-        (Function::Read, _) => Some(accounts().map(Step::Read).collect_sized()),
+        (Function::Read, _) => Some(accounts().map(Step::Read).collect::<Vec<_>>()),
         (Function::Transfer, value) => {
             let (from, to, amount) = parse_transfer(value).filter(|(.., amount)| *amount >= 0)?;
             let add = |account: usize, amount| Step::Add(Value::Int(account as i64), amount);
@@ -174,7 +173,7 @@ fn steps_of(operation: &Operation) -> Option<Vec<Step>> {
                 Access::Write => Step::Write(key.clone(), value.clone()),
                 Access::Append => Step::Append(key.clone(), value.clone()),
             };
-            steps.iter().map(|it| parse_step(it).map(step)).collect_some()
+            steps.iter().map(|it| parse_step(it).map(step)).collect::<Option<Vec<_>>>()
         }
         _ => None,
     }

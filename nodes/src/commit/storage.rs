@@ -2,7 +2,6 @@
 
 use std::collections::VecDeque;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, NodeId, Note};
 
@@ -65,7 +64,7 @@ impl Storage {
                 Record::Group(record) => Ok(record),
                 Record::Incarnation(_) | Record::Command(_) => Err(other_kind()),
             };
-            let records = records.into_iter().map(of_group).collect_ok()?;
+            let records = records.into_iter().map(of_group).collect::<Result<Vec<_>, _>>()?;
             let mut config = config.clone();
             config.commit.shard = Some(0);
             let disk = Recovered { snapshot, records, repaired };
@@ -165,7 +164,7 @@ impl Commit {
     /// Gives each Raft group its next batch of commands.
     pub(super) fn send_batches(&mut self, at: EventContext, out: &mut Effects<Commit>) {
         let ready = self.batches.iter_mut().filter_map(|(shard, it)| Some((*shard, it.next()?)));
-        for (shard, (number, bytes)) in ready.collect_vec() {
+        for (shard, (number, bytes)) in ready.collect::<Vec<_>>() {
             // The answer has only this id, so its low bits name the shard.
             let id = u64::from(number) << u16::BITS | u64::from(shard);
             self.pass_to_groups(at, own_request(id, shard, RequestBody::Internal(bytes)), out);

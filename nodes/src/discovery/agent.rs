@@ -3,7 +3,6 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Nanos, NodeId, Operation, Value};
 
@@ -98,7 +97,7 @@ impl Agent {
             self.send(at, catalog, (node, Message::Answer(number, true)), outbox);
         }
         let late = self.calls.iter().filter(|(_, call)| now.since(call.sent) >= CALL_TIMEOUT);
-        for number in late.map(|(number, _)| *number).collect_vec() {
+        for number in late.map(|(number, _)| *number).collect::<Vec<_>>() {
             self.end_call(now, number, "timeout", outbox);
         }
         if now >= self.next_sign {
@@ -112,7 +111,7 @@ impl Agent {
             }
         }
         self.fail_silent_instances(now, (catalog, leads), outbox);
-        outbox.requests.push_all(self.watch.request(now));
+        outbox.requests.extend(self.watch.request(now));
     }
 
     fn fail_silent_instances(
@@ -125,8 +124,8 @@ impl Agent {
         let timed =
             catalog.entries.values().filter(|it| it.is_passing && is_timed(it.instance.node));
         let lasts = self.config.ttl;
-        let leases =
-            timed.map(|it| Lease { id: it.instance.id, version: it.version, lasts }).collect_vec();
+        let leases: Vec<_> =
+            timed.map(|it| Lease { id: it.instance.id, version: it.version, lasts }).collect();
         let due = self.timers.due(now, &leases);
         if self.never_expires && due.len() > 1 {
             return;
@@ -190,7 +189,7 @@ impl Agent {
             return Err(Refusal::Overloaded);
         }
         let (now, policy) = (at.monotonic, Policy::named(&operation.value));
-        self.balancer.list(self.watch.listed.values().copied().collect_sized());
+        self.balancer.list(self.watch.listed.values().copied().collect::<Vec<_>>());
         let chosen = policy.and_then(|policy| self.balancer.choose(policy, &operation.key, now));
         let Instance { id, node, .. } = chosen.ok_or(Refusal::Rejected)?;
         let (was_list_current, listed) = (self.watch.is_current(now), self.watch.listed.len());

@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, NodeId, Operation, Value};
 
@@ -125,7 +124,7 @@ impl Catalog {
         let items = match (operation.function, &operation.value) {
             (Function::Read, _) => {
                 let passing = self.entries.values().filter(|entry| entry.is_passing);
-                passing.map(|entry| entry.instance.to_value()).collect_vec()
+                passing.map(|entry| entry.instance.to_value()).collect::<Vec<_>>()
             }
             (Function::Poll, Value::Int(after)) => {
                 self.events_after(*after).ok_or(Refusal::Rejected)?

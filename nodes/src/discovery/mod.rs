@@ -18,7 +18,6 @@ pub use agent::Message;
 pub use catalog::Catalog;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Nanos, Object, Promise};
 
 pub(crate) use crate::service::Service;
@@ -78,7 +77,7 @@ pub const INFO: CoreInfo = CoreInfo {
 fn claim(config: &Config) -> Claim {
     use FaultFamily::{Client, Clock, Kill, Power};
     let bounded = expiry_promise(config.discovery.ttl, config.heartbeat);
-    let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect_vec();
+    let names = |names: &[&str]| names.iter().map(|name| (*name).to_owned()).collect::<Vec<_>>();
     let level = |faults, promise, allows: &[&str], by_design: &[&str]| ClaimLevel {
         allows: names(allows),
         by_design: names(by_design),
@@ -86,7 +85,7 @@ fn claim(config: &Config) -> Claim {
     };
     let after_crashes = ["listed after failover", "living instance removed"];
     let all = survived_faults(config);
-    let with_right_clocks = all.iter().copied().filter(|family| *family != Clock).collect_vec();
+    let with_right_clocks: Vec<_> = all.iter().copied().filter(|family| *family != Clock).collect();
     let rungs = vec![
         // A slow network can cause an election without any fault.
         level(vec![Client], bounded, &[], &after_crashes[..1]),

@@ -1,4 +1,3 @@
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::{Disk, DiskError, DiskOperation};
@@ -226,7 +225,7 @@ impl<D: Disk> Disk for LossyDisk<D> {
         if self.is_write_through {
             self.below.list()
         } else {
-            Ok(self.names.keys().cloned().collect_vec())
+            Ok(self.names.keys().cloned().collect::<Vec<_>>())
         }
     }
 

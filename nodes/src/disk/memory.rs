@@ -1,7 +1,6 @@
 use std::io;
 
 use tribunal_history::Random;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::{Disk, DiskError, DiskOperation};
@@ -192,7 +191,7 @@ impl File {
 impl Disk for MemoryDisk {
     fn list(&mut self) -> Result<Vec<String>, DiskError> {
         self.count(DiskOperation::List, "the directory")?;
-        Ok(self.names.keys().cloned().collect_vec())
+        Ok(self.names.keys().cloned().collect::<Vec<_>>())
     }
 
     fn len(&mut self, file: &str) -> Result<Option<u64>, DiskError> {

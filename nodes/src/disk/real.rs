@@ -3,7 +3,6 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::{Disk, DiskError, DiskOperation};
@@ -29,7 +28,7 @@ impl RealDisk {
         let failed = |source| {
             DiskError::new(DiskOperation::SyncDir, &directory.display().to_string(), source)
         };
-        let missing: Vec<&Path> = directory.ancestors().take_while(|it| !it.exists()).collect_vec();
+        let missing: Vec<&Path> = directory.ancestors().take_while(|it| !it.exists()).collect();
         fs::create_dir_all(&directory).map_err(failed)?;
         // A power cut must not remove any of the new directories.
         for parent in missing.iter().filter_map(|created| created.parent()) {

@@ -3,7 +3,6 @@
 use std::fmt::Debug;
 
 use serde::Serialize;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, NodeId, Note};
 
 use super::AnyMessage;
@@ -170,7 +169,7 @@ fn boxed<R: AnyRecord + 'static>(ops: Vec<WriteOp<R>>) -> Vec<WriteOp<Box<dyn An
         all.push(match op {
             WriteOp::Record(one) => WriteOp::Record(record(one)),
             WriteOp::Checkpoint { snapshot, tail } => {
-                WriteOp::Checkpoint { snapshot, tail: tail.into_iter().map(record).collect_sized() }
+                WriteOp::Checkpoint { snapshot, tail: tail.into_iter().map(record).collect() }
             }
         });
     }

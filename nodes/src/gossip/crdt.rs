@@ -1,7 +1,6 @@
 //! Replicated data types. Merging an update twice, or two in either order, gives the same state.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Nanos, Value};
 
@@ -56,7 +55,7 @@ impl Objects {
     /// Merges an update. Returns the updates that nobody needs any more, perhaps this one.
     pub(super) fn merge(&mut self, dot: Dot, key: &Value, update: &Update) -> Vec<Dot> {
         match update {
-            Update::Count(sum) => self.merge_count(dot, key, *sum).into_iter().collect_sized(),
+            Update::Count(sum) => self.merge_count(dot, key, *sum).into_iter().collect::<Vec<_>>(),
             Update::Add(_) if self.tombstones.contains(&dot) => vec![dot],
             Update::Add(element) => {
                 let set = self.sets.entry(key.clone()).or_default();
@@ -75,7 +74,7 @@ impl Objects {
                 additions.clone()
             }
             Update::Write(time, value) => {
-                self.merge_write(dot, key, (*time, value)).into_iter().collect_sized()
+                self.merge_write(dot, key, (*time, value)).into_iter().collect::<Vec<_>>()
             }
         }
     }
@@ -118,13 +117,7 @@ impl Objects {
     }
 
     pub(super) fn additions(&self, key: &Value, element: &Value) -> Vec<Dot> {
-        self.sets
-            .get(key)
-            .and_then(|set| set.get(element))
-            .into_iter()
-            .flatten()
-            .copied()
-            .collect_vec()
+        self.sets.get(key).and_then(|set| set.get(element)).into_iter().flatten().copied().collect()
     }
 
     pub(super) fn elements(&self, key: &Value) -> Value {

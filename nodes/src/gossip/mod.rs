@@ -18,7 +18,6 @@ mod tests;
 pub use core::{Gossip, Message, Record};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Nanos, Object, Promise};
 
 use crate::failure_detector::SERVER_SUSPECTED;
@@ -83,9 +82,9 @@ pub const INFO: CoreInfo = CoreInfo {
 fn claim(_: &Config) -> Claim {
     use FaultFamily::{Clock, DiskLoss, Membership};
     let level = |without: &[FaultFamily], by_design: &[&str]| {
-        let faults =
-            FaultFamily::ALL.iter().copied().filter(|it| !without.contains(it)).collect_vec();
-        let by_design = by_design.iter().map(|name| (*name).to_owned()).collect_vec();
+        let faults: Vec<_> =
+            FaultFamily::ALL.iter().copied().filter(|it| !without.contains(it)).collect();
+        let by_design: Vec<_> = by_design.iter().map(|name| (*name).to_owned()).collect();
         ClaimLevel { by_design, ..ClaimLevel::new(faults, Promise::Convergent) }
     };
     let mut after_losses =

@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::Value;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::crdt::{Dot, Objects, Update};
@@ -71,11 +70,11 @@ impl Replica {
                 Some(other.get(&replica).copied().unwrap_or(0)).filter(|it| *it < version)?;
             let mut missing = self.updates.range((replica, after + 1)..=(replica, version));
             let sent = missing.by_ref().take(most);
-            let updates =
-                sent.map(|(dot, (key, it))| (dot.1, key.clone(), it.clone())).collect_sized();
+            let updates: Vec<_> =
+                sent.map(|(dot, (key, it))| (dot.1, key.clone(), it.clone())).collect();
             let until = missing.next().map_or(version, |(dot, _)| dot.1 - 1);
             Some(Delta { replica, after, until, updates })
         };
-        self.versions.iter().filter_map(delta).collect_vec()
+        self.versions.iter().filter_map(delta).collect()
     }
 }

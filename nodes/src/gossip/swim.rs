@@ -5,7 +5,6 @@
 //! has at most nine nodes, so every message contains the whole list instead of the latest news.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{NodeId, Note, Random, Suspicion};
 
@@ -83,7 +82,7 @@ impl Swim {
     /// Reports the first opinion about each other member.
     pub(super) fn start(&self, out: &mut Output) {
         let trust = |node| Suspicion { node, is_suspected: false }.note();
-        out.notes.push_all(self.others(false).into_iter().map(trust));
+        out.notes.extend(self.others(false).into_iter().map(trust));
     }
 
     /// Members that are not dead, including this one.
@@ -93,10 +92,7 @@ impl Swim {
 
     fn others(&self, are_dead: bool) -> Vec<NodeId> {
         let others = self.news.iter().filter(|(node, _)| **node != self.me);
-        others
-            .filter(|(_, it)| (it.1 == Health::Dead) == are_dead)
-            .map(|(node, _)| *node)
-            .collect_vec()
+        others.filter(|(_, it)| (it.1 == Health::Dead) == are_dead).map(|(node, _)| *node).collect()
     }
 
     /// Ends a period and begins the next. Returns the member that it pings.
@@ -106,12 +102,12 @@ impl Swim {
             self.learn(silent, (self.news[&silent].0, Health::Suspected), out);
         }
         let due = self.deadlines.iter().filter(|(_, deadline)| **deadline <= self.period);
-        for node in due.map(|(node, _)| *node).collect_vec() {
+        for node in due.map(|(node, _)| *node).collect::<Vec<_>>() {
             self.learn(node, (self.news[&node].0, Health::Dead), out);
             out.notes.push(Note::Mark(DECLARED_DEAD));
         }
         if self.period.is_multiple_of(REVIVAL_PERIODS) && !self.no_revival {
-            out.probes.push_all(random.pick(&self.others(true)).map(|it| (*it, self.ping(*it))));
+            out.probes.extend(random.pick(&self.others(true)).map(|it| (*it, self.ping(*it))));
         }
         self.round.retain(|node| self.news[node].1 != Health::Dead);
         if self.round.is_empty() {
@@ -119,7 +115,7 @@ impl Swim {
             random.shuffle(&mut self.round);
         }
         self.awaited = self.round.pop();
-        out.probes.push_all(self.awaited.map(|target| (target, self.ping(target))));
+        out.probes.extend(self.awaited.map(|target| (target, self.ping(target))));
         self.awaited
     }
 
@@ -129,7 +125,7 @@ impl Swim {
         let mut helpers = self.others(false);
         helpers.retain(|node| *node != target);
         random.shuffle(&mut helpers);
-        out.probes.push_all(helpers.into_iter().take(HELPERS).map(|it| (it, self.ping(target))));
+        out.probes.extend(helpers.into_iter().take(HELPERS).map(|it| (it, self.ping(target))));
     }
 
     const fn ping(&self, target: NodeId) -> Probe {
@@ -163,14 +159,14 @@ impl Swim {
         if node == self.me {
             if !self.incarnation_reset || incarnation == known.0 {
                 known.0 = incarnation.saturating_add((health != Health::Alive).into());
-                out.notes.push_all((health != Health::Alive).then_some(Note::Mark(REFUTED)));
+                out.notes.extend((health != Health::Alive).then_some(Note::Mark(REFUTED)));
             }
             return;
         }
         let is_suspected = health != Health::Alive;
         if is_suspected != (known.1 != Health::Alive) {
             out.notes.push(Suspicion { node, is_suspected }.note());
-            out.notes.push_all(is_suspected.then_some(Note::Mark(SERVER_SUSPECTED)));
+            out.notes.extend(is_suspected.then_some(Note::Mark(SERVER_SUSPECTED)));
         }
         *known = (incarnation, health);
         match health {

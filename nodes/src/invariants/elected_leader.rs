@@ -1,7 +1,6 @@
 //! Leader of a term and the log it was elected with.
 
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use crate::ReplicatedLog;
 
@@ -32,9 +31,9 @@ impl ElectedLeader {
     ) -> ElectedLeader {
         let term = log.term();
         let matched = matched.max(log.compacted().saturating_sub(1));
-        let tail = (matched + 1..=log.last_index())
+        let tail: Vec<_> = (matched + 1..=log.last_index())
             .map_while(|index| log.entry(index).filter(|entry| entry.0 < term))
-            .collect_vec();
+            .collect();
         ElectedLeader { term, node, incarnation, matched, tail }
     }
 

@@ -20,7 +20,6 @@ pub use call::{LockCall, LockReply};
 pub use table::LockTable;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Nanos, Object, Promise};
 
 pub(crate) use crate::service::Service;
@@ -102,8 +101,8 @@ pub const INFO: CoreInfo = CoreInfo {
 /// sleeps past its lease.
 fn claim(config: &Config) -> Claim {
     let all = survived_faults(config);
-    let with_right_clocks =
-        all.iter().copied().filter(|it| *it != FaultFamily::Clock).collect_vec();
+    let with_right_clocks: Vec<_> =
+        all.iter().copied().filter(|it| *it != FaultFamily::Clock).collect();
     let mut rungs = vec![
         ClaimLevel::new(with_right_clocks, Promise::Exclusive),
         ClaimLevel { allows: vec!["two holders".into()], ..ClaimLevel::new(all, Promise::Fenced) },

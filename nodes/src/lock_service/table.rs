@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Operation, Value};
 
@@ -189,7 +188,7 @@ impl LockTable {
         let sessions =
             self.sessions.iter().map(|(&id, &version)| Lease { id, version, lasts: lease });
         let delays = self.locks.values().filter_map(|lock| lock.delayed);
-        sessions.chain(delays.map(|id| Lease { id, version: id, lasts: delay })).collect_vec()
+        sessions.chain(delays.map(|id| Lease { id, version: id, lasts: delay })).collect()
     }
 
     /// Ends a session unless it was renewed since, or ends a lock delay.

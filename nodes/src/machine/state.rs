@@ -5,7 +5,6 @@ use std::hash::Hash;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, Object, Operation, Value};
 
 use super::objects::{Bank, Counter, Lock, Log, Map, Queue, Set};
@@ -131,7 +130,7 @@ impl State {
         match self {
             State::Shard(shard) => {
                 let batch: Vec<_> = decode(command).ok()?;
-                return Some(encode(&batch.iter().map(|it| shard.apply(it)).collect_sized()));
+                return Some(encode(&batch.iter().map(|it| shard.apply(it)).collect::<Vec<_>>()));
             }
             State::LockTable(table) => table.expire(position, decode(command).ok()?),
             State::Catalog(catalog) => catalog.report(position, decode(command).ok()?),

@@ -1,7 +1,6 @@
 //! Acceptor: promises and votes (*Paxos Made Simple*, §2.2 and §2.5).
 
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use super::{Ballot, Message, MultiPaxos, Record, SlotValue, Vote};
 use crate::{Effects, EventContext, WriteId, WriteOp};
@@ -41,7 +40,7 @@ impl MultiPaxos {
         let values = self.votes.range(first..).map(|(_slot, vote)| &vote.value);
         let count = self.count_within_bytes(values.take(most));
         let mut votes = self.votes.range(first..).map(|(slot, vote)| (*slot, vote.clone()));
-        let listed: Vec<(u64, Vote)> = votes.by_ref().take(count).collect_sized();
+        let listed: Vec<(u64, Vote)> = votes.by_ref().take(count).collect();
         let next = votes.next().map(|(slot, _vote)| slot);
         out.send(from, Message::Promise { ballot, from: first, votes: listed, next });
     }
@@ -64,7 +63,7 @@ impl MultiPaxos {
         if !self.accept_leader(at, from, ballot, out) {
             return;
         }
-        let slots = values.iter().map(|(slot, _value)| *slot).collect_sized();
+        let slots: Vec<_> = values.iter().map(|(slot, _value)| *slot).collect();
         self.vote(ballot, values, out);
         self.learn(ballot, chosen, out);
         out.send(from, Message::Accepted { ballot, slots });

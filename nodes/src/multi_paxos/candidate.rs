@@ -1,6 +1,5 @@
 //! Phase 1 of multi-Paxos: the election of a leader.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{CoverageMark, NodeId, Note};
 
@@ -208,7 +207,7 @@ impl MultiPaxos {
             out.note(Note::Mark(GAP_FILLED));
         }
         let value = |slot| votes.remove(&slot).map_or_else(SlotValue::default, |vote| vote.value);
-        let values: Vec<SlotValue> = (first..=last).map(value).collect_sized();
+        let values: Vec<SlotValue> = (first..=last).map(value).collect();
         // Heartbeats first, so that followers know their leader before its first command.
         self.send_heartbeats(out);
         self.propose(values, None, out);

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Role};
 
@@ -312,7 +311,7 @@ impl MultiPaxos {
 
     /// Other nodes of the cluster, in order.
     pub(super) fn others(&self) -> Vec<NodeId> {
-        self.config.nodes.iter().copied().filter(|node| *node != self.me).collect_vec()
+        self.config.nodes.iter().copied().filter(|node| *node != self.me).collect()
     }
 
     /// Number of values that fit into one message; at least 1 if there is any.

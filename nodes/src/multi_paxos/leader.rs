@@ -1,6 +1,5 @@
 //! Phase 2 of multi-Paxos: proposals of the leader.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{CoverageMark, NodeId, Note};
 
 use super::core::{HEARTBEAT, RoleState};
@@ -29,7 +28,7 @@ impl MultiPaxos {
             last.origin = origin;
         }
         let last = applied + leadership.proposals.len() as u64;
-        let values: Vec<(u64, SlotValue)> = (first..).zip(values).collect_sized();
+        let values: Vec<(u64, SlotValue)> = (first..).zip(values).collect();
         let write = self.vote(ballot, values.clone(), out);
         if let RoleState::Leader(leadership) = &mut self.role {
             leadership.durability.issued(write, last);
@@ -169,7 +168,7 @@ impl MultiPaxos {
             .filter(|(_slot, proposal)| !proposal.accepted_by.contains(to))
             .take(self.config.batch_entries.max(1) as usize + 1)
             .filter_map(|(slot, _)| Some((slot, self.votes.get(&slot)?.value.clone())))
-            .collect_vec();
+            .collect();
         let count = self.batch_len(missing.iter().map(|(_slot, value)| value));
         self.send_values(to, &missing[..count], out);
         if let RoleState::Leader(leadership) = &mut self.role

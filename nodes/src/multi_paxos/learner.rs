@@ -1,6 +1,5 @@
 //! Learner: transfer and application of chosen values.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{CoverageMark, NodeId, Note};
 
 use super::core::RoleState;
@@ -41,7 +40,7 @@ impl MultiPaxos {
             return None;
         };
         let applied = self.machine.apply(slot, input);
-        out.notes.push_all(applied.mark.map(Note::Mark));
+        out.notes.extend(applied.mark.map(Note::Mark));
         Some(applied.response)
     }
 
@@ -92,7 +91,7 @@ impl MultiPaxos {
         let message = if first > self.compacted {
             let values = self.votes.range(first..=applied).map(|(_slot, vote)| &vote.value);
             let count = self.batch_len(values.clone());
-            Message::Chosen { ballot, first, values: values.take(count).cloned().collect_sized() }
+            Message::Chosen { ballot, first, values: values.take(count).cloned().collect() }
         } else {
             let Some(Snapshot { index: slot, bytes }) = &self.saved else { return };
             let offset = received.filter(|(of, _bytes)| of == slot).map_or(0, |(_of, bytes)| bytes);
@@ -121,7 +120,7 @@ impl MultiPaxos {
             return;
         }
         let last = first + (values.len() as u64 - 1);
-        self.vote(ballot, (first..).zip(values).collect_sized(), out);
+        self.vote(ballot, (first..).zip(values).collect::<Vec<_>>(), out);
         self.learn(ballot, last, out);
         if self.machine.applied() > applied {
             out.note(Note::Mark(CAUGHT_UP));
@@ -192,7 +191,7 @@ impl MultiPaxos {
         let last_kept = if self.planted.drops_votes { snapshot.index } else { u64::MAX };
         let votes = self.votes.iter().filter(|(slot, _vote)| **slot <= last_kept);
         let votes = votes.map(|(slot, vote)| Record::Vote { slot: *slot, vote: vote.clone() });
-        let tail = std::iter::once(Record::Promise(self.promised)).chain(votes).collect_vec();
+        let tail: Vec<_> = std::iter::once(Record::Promise(self.promised)).chain(votes).collect();
         let write = out.write(vec![WriteOp::Checkpoint { snapshot: snapshot.bytes.clone(), tail }]);
         if let RoleState::Leader(leadership) = &mut self.role {
             let last = snapshot.index + leadership.proposals.len() as u64;

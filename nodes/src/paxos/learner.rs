@@ -1,6 +1,5 @@
 //! Learner: decisions, and the answers to waiting requests.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{CoverageMark, Note, Value};
 
 use super::instance::Instance;
@@ -61,12 +60,8 @@ impl Paxos {
             answer(&waiting, &proposal, out);
         }
         let of_key = |read: &super::reader::Read| read.key == *key;
-        let reads: Vec<u64> = self
-            .reads
-            .iter()
-            .filter(|(_, read)| of_key(read))
-            .map(|(number, _)| *number)
-            .collect_vec();
+        let reads: Vec<u64> =
+            self.reads.iter().filter(|(_, read)| of_key(read)).map(|(number, _)| *number).collect();
         for read in reads.iter().filter_map(|number| self.reads.remove(number)) {
             let response = Response::Done(Some(proposal.value.clone()));
             // Waits for no write: a majority has the decision.

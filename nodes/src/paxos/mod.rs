@@ -36,7 +36,6 @@ pub use instance::{Proposal, Vote};
 pub use message::Message;
 pub use record::Record;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, ClaimLevel, CoverageMark, FaultFamily, Object, Promise};
 
 use crate::lost_changes::STOPPED_NODES;
@@ -90,11 +89,7 @@ fn claim(config: &Config) -> Claim {
     let faults = info::linearizable(config).rungs.swap_remove(0).faults;
     let mut claim = Claim::one(faults.clone(), Promise::Agreement);
     claim.rungs.push(ClaimLevel {
-        allows: FORGOTTEN_VOTES
-            .iter()
-            .chain(&STOPPED_NODES)
-            .map(|it| (*it).to_owned())
-            .collect_vec(),
+        allows: FORGOTTEN_VOTES.iter().chain(&STOPPED_NODES).map(|it| (*it).to_owned()).collect(),
         ..ClaimLevel::new(FaultFamily::ALL.to_vec(), Promise::NothingInvented)
     });
     claim.rungs.push(ClaimLevel::new(faults, Promise::EndsWithin(DECISION_TIME_MAX)));

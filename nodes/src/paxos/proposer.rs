@@ -1,6 +1,5 @@
 //! Proposer: phases 1 and 2 of a ballot (*Paxos Made Simple*, §2.2).
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Nanos, NodeId, Note, Value};
 
@@ -194,7 +193,7 @@ impl Paxos {
         self.attempts.retain(|key, _| wanted.contains(&key));
         let is_due = |attempt: &Attempt| attempt.retries_at <= now;
         let due = self.attempts.iter().filter(|(_, attempt)| is_due(attempt));
-        let due: Vec<Value> = due.map(|(key, _)| key.clone()).collect_vec();
+        let due: Vec<Value> = due.map(|(key, _)| key.clone()).collect();
         for key in due {
             self.prepare(at, &key, out);
         }

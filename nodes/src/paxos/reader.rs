@@ -1,6 +1,5 @@
 //! Reads, which ask a majority for their votes.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Note, Value};
 
@@ -61,7 +60,7 @@ impl Paxos {
             return;
         }
         let key = read.key.clone();
-        let votes: Vec<&Vote> = read.votes.values().flatten().collect_vec();
+        let votes: Vec<&Vote> = read.votes.values().flatten().collect();
         let count = |ballot: Ballot| votes.iter().filter(|vote| vote.ballot == ballot).count();
         let Some(newest) = votes.iter().max_by_key(|vote| vote.ballot).copied().cloned() else {
             // No node of this majority has voted, so no value was decided before the read arrived.
@@ -93,7 +92,7 @@ impl Paxos {
     /// Repeats the question of each read to the nodes that have not answered in time.
     pub(super) fn retry_reads(&mut self, at: EventContext, now: Nanos, out: &mut Effects<Paxos>) {
         let due = self.reads.iter().filter(|(_, read)| read.retries_at <= now);
-        let due: Vec<u64> = due.map(|(number, _)| *number).collect_vec();
+        let due: Vec<u64> = due.map(|(number, _)| *number).collect();
         for number in due {
             let Some(tries) = self.reads.get(&number).map(|read| read.tries) else { continue };
             let answer_timeout = self.answer_timeout(tries.saturating_add(1));

@@ -6,7 +6,6 @@
 //! and a restarted primary needs a new one.
 
 use tribunal_history::Note;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::{Form, Message, PrimaryBackup, Record, View};
 use crate::bully::textbook::BullyTextbook;
@@ -34,7 +33,7 @@ impl<F: Form> PrimaryBackup<F> {
         for effect in own.effects {
             match effect {
                 Effect::Write { ops, .. } => {
-                    out.write(ops.into_iter().flat_map(records_of).collect_vec());
+                    out.write(ops.into_iter().flat_map(records_of).collect::<Vec<_>>());
                 }
                 Effect::Send { to, message, after } => {
                     out.send_after(to, Message::Election(message), after);
@@ -48,10 +47,10 @@ impl<F: Form> PrimaryBackup<F> {
             }
         }
         // Leave out notes on the election's role: this node reports its role in the replication.
-        out.notes.push_all(own.notes.into_iter().filter(|note| matches!(note, Note::Mark(_))));
+        out.notes.extend(own.notes.into_iter().filter(|note| matches!(note, Note::Mark(_))));
         if let Some(number) = elected.filter(|number| *number > self.newest_view()) {
             let others = self.config.nodes.iter().copied().filter(|node| *node != self.me);
-            self.store_view(View { number, primary: self.me, backups: others.collect_vec() }, out);
+            self.store_view(View { number, primary: self.me, backups: others.collect() }, out);
         }
     }
 
@@ -90,5 +89,5 @@ fn records_of(op: WriteOp<bully::Record>) -> Vec<WriteOp<Record>> {
         WriteOp::Record(record) => vec![record],
         WriteOp::Checkpoint { tail, .. } => tail,
     };
-    records.into_iter().map(|record| WriteOp::Record(Record::Election(record))).collect_sized()
+    records.into_iter().map(|record| WriteOp::Record(Record::Election(record))).collect()
 }

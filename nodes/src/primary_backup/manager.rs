@@ -5,7 +5,6 @@
 //! And a view without the old primary begins only when its new primary has left the old view, so
 //! that the old primary then lacks an acknowledgement.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Nanos, NodeId, Note, Role};
 
@@ -85,10 +84,10 @@ impl<F: super::Form> PrimaryBackup<F> {
         if is_first {
             let mut servers = self.servers();
             let Some(primary) = servers.next() else { return };
-            let backups = servers.collect_sized();
+            let backups: Vec<_> = servers.collect();
             self.form_view(primary, backups, out);
         }
-        let servers: Vec<NodeId> = self.servers().collect_sized();
+        let servers: Vec<NodeId> = self.servers().collect();
         let RoleState::Manager(manager) = &mut self.role else { return };
         // A needless failover loses changes if only the primary has them.
         if manager.reviewed.is_none() && !is_first && F::COPIES == Copies::Primary {
@@ -101,7 +100,7 @@ impl<F: super::Form> PrimaryBackup<F> {
         }
         manager.monitored.report(now, out);
         let is_heard = |node: &NodeId| manager.trusts(*node, now);
-        let heard: Vec<NodeId> = servers.iter().copied().filter(is_heard).collect_vec();
+        let heard: Vec<NodeId> = servers.iter().copied().filter(is_heard).collect();
         let View { primary, backups, .. } = &self.view;
         if heard.contains(primary) {
             // A silent backup may leave at any time, since the primary stays. A returned server
@@ -110,7 +109,7 @@ impl<F: super::Form> PrimaryBackup<F> {
             let next: Vec<NodeId> = heard
                 .into_iter()
                 .filter(|it| it != primary && (are_ready || backups.contains(it)))
-                .collect_vec();
+                .collect();
             // A view without backups would acknowledge changes that only one server has.
             if !next.is_empty() && next != *backups {
                 self.form_view(*primary, next, out);
@@ -129,7 +128,11 @@ impl<F: super::Form> PrimaryBackup<F> {
         if let Some(next) = next.copied() {
             let others = if heard.len() > 1 { heard } else { servers };
             out.note(Note::Mark(BACKUP_PROMOTED));
-            self.form_view(next, others.into_iter().filter(|it| *it != next).collect_vec(), out);
+            self.form_view(
+                next,
+                others.into_iter().filter(|it| *it != next).collect::<Vec<_>>(),
+                out,
+            );
         }
     }
 

@@ -1,6 +1,5 @@
 //! State of a server: application of entries, snapshots and their transfer.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{CoverageMark, NodeId, Note};
 
 use super::core::RoleState;
@@ -46,7 +45,7 @@ impl<F: Form> PrimaryBackup<F> {
                 continue;
             };
             let applied = self.machine.apply(next, input);
-            out.notes.push_all(applied.mark.map(Note::Mark));
+            out.notes.extend(applied.mark.map(Note::Mark));
             let RoleState::Primary(leadership) = &mut self.role else { continue };
             let first = leadership.commands.front().map_or(u64::MAX, |command| command.index);
             let place = next.checked_sub(first).and_then(|place| usize::try_from(place).ok());
@@ -130,10 +129,10 @@ impl<F: Form> PrimaryBackup<F> {
     /// snapshot.
     fn checkpoint(&mut self, snapshot: Snapshot, out: &mut Effects<Self>) {
         let mut tail = vec![Record::View(self.view.clone())];
-        tail.push_all(self.next_view.iter().map(|(_, view)| Record::View(view.clone())));
-        tail.push_all(self.election_record());
+        tail.extend(self.next_view.iter().map(|(_, view)| Record::View(view.clone())));
+        tail.extend(self.election_record());
         let entries = self.log.entries().filter(|(index, _)| *index > snapshot.index);
-        tail.push_all(entries.map(|(index, entry)| Record::Entry {
+        tail.extend(entries.map(|(index, entry)| Record::Entry {
             index,
             entry: entry.clone(),
             committed: self.committed,

@@ -9,7 +9,6 @@
 
 use std::collections::VecDeque;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Claim, ClaimLevel, FaultLimit, Nanos, Promise};
 
@@ -112,7 +111,7 @@ impl Raft {
         match &self.role_state {
             RoleState::Leader(leadership) if self.planted.lease_counts_learners => {
                 let mut reached: Vec<u64> =
-                    leadership.peers.values().map(of).chain([own]).collect_sized();
+                    leadership.peers.values().map(of).chain([own]).collect();
                 reached.sort_on(|it| std::cmp::Reverse(*it));
                 reached.get(self.members.current().voters.len() / 2).copied().unwrap_or(0)
             }

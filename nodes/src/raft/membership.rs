@@ -12,7 +12,6 @@
 //! and of the new voters.
 
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::leadership::Leadership;
@@ -194,7 +193,7 @@ impl Raft {
         next.learners.retain(|node| !leaves(node));
         let newcomers =
             self.membership_requests.iter().filter(|(_, joins)| **joins).map(|(node, _)| *node);
-        let newcomers: Vec<NodeId> = newcomers.filter(|node| !next.contains(*node)).collect_vec();
+        let newcomers: Vec<NodeId> = newcomers.filter(|node| !next.contains(*node)).collect();
         next.learners.extend(newcomers);
         next.learners.sort_ascending();
         if next != *self.members.current() {
@@ -204,8 +203,8 @@ impl Raft {
             let matched = leadership.peers.get(node).map(|peer| peer.matched);
             matched.is_some_and(|matched| matched >= leadership.committed_before)
         };
-        let ready: Vec<NodeId> = next.learners.iter().copied().filter(has_caught_up).collect_vec();
-        let mut leaving: Vec<NodeId> = next.voters.iter().copied().filter(leaves).collect_vec();
+        let ready: Vec<NodeId> = next.learners.iter().copied().filter(has_caught_up).collect();
+        let mut leaving: Vec<NodeId> = next.voters.iter().copied().filter(leaves).collect();
         // The leader removes itself last.
         leaving.sort_on(|node| *node == self.me);
         let (ready, leaving) = match self.config.membership {

@@ -1,7 +1,5 @@
 //! Text for messages: a short label for diagrams and a full sentence.
 
-use tribunal_history::collect::CollectVec;
-
 use super::message::{AppendResult, Message};
 
 /// Label of a message, and the term it belongs to.
@@ -77,8 +75,7 @@ pub(super) fn sentence(message: &Message) -> String {
             format!("vote {}; the voter's term is {term}", decision(*granted))
         }
         Message::Append { term, previous, previous_term, entries, commit } => {
-            let terms: Vec<String> =
-                entries.iter().map(|entry| entry.term.to_string()).collect_vec();
+            let terms: Vec<String> = entries.iter().map(|entry| entry.term.to_string()).collect();
             let entries_text = match terms.len() {
                 0 => "no entries".to_owned(),
                 1 => format!("one entry of term {}", terms[0]),

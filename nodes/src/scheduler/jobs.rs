@@ -1,7 +1,6 @@
 //! State machine of the scheduler: jobs, their tasks, and the attempts that workers run.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Function, NodeId, Operation, Value};
 
@@ -109,7 +108,7 @@ impl Jobs {
         }
         let text =
             |part: &Value| if let Value::Text(it) = part { Some(it.to_string()) } else { None };
-        let parts: Option<Vec<String>> = parts.iter().map(text).collect_some();
+        let parts: Option<Vec<String>> = parts.iter().map(text).collect();
         let is_new = !self.jobs.contains_key(&operation.key);
         let parts = parts.filter(|it| is_new && it.len() <= PARTS_MAX).ok_or(Refusal::Rejected)?;
         let job = Job { parts, committed: SortedSet::new(), outputs: Vec::new() };
@@ -144,8 +143,9 @@ impl Jobs {
     /// Task for an idle worker, and whether it is a backup: one that nobody runs, or else one whose
     /// only attempt is slow.
     pub(super) fn next_task(&self) -> Option<(TaskId, bool)> {
-        let of_job =
-            |key: &Value| self.jobs[key].open_tasks().map(|it| (key.clone(), it)).collect_vec();
+        let of_job = |key: &Value| {
+            self.jobs[key].open_tasks().map(|it| (key.clone(), it)).collect::<Vec<_>>()
+        };
         let offer = |task: TaskId| {
             let mut attempts = self.attempts.values().filter(|attempt| attempt.task == task);
             match (attempts.next(), attempts.next()) {
@@ -172,7 +172,7 @@ impl Jobs {
 
     pub(super) fn leases(&self) -> Vec<Lease> {
         let lease = |(&id, it): (&u64, &Attempt)| Lease { id, version: it.version, lasts: LEASE };
-        self.attempts.iter().filter(|_| !self.endless_lease).map(lease).collect_vec()
+        self.attempts.iter().filter(|_| !self.endless_lease).map(lease).collect()
     }
 
     pub(crate) fn report(&mut self, position: u64, report: Report) {

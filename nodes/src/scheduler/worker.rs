@@ -1,6 +1,5 @@
 //! Agent of the scheduler: every node runs tasks, and the leader ends the leases of silent ones.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Nanos, NodeId, Seed};
 
 use super::jobs::{Jobs, Report};
@@ -59,7 +58,7 @@ impl Worker {
             self.running = own.map(|(id, _)| (*id, now + work_time(at.entropy)));
             self.next_report =
                 self.running.map_or(now, |(_, done)| done.min(now + REPORT_INTERVAL));
-            outbox.marks.push_all(own.filter(|(_, it)| it.is_backup).map(|_| BACKUP_BEGUN));
+            outbox.marks.extend(own.filter(|(_, it)| it.is_backup).map(|_| BACKUP_BEGUN));
         }
         if now >= self.next_report {
             let report = match own.zip(self.running) {
@@ -75,7 +74,7 @@ impl Worker {
                 reports.push(report);
             }
         }
-        outbox.requests.push_all(reports.iter().map(|it| (0, RequestBody::Internal(encode(it)))));
+        outbox.requests.extend(reports.iter().map(|it| (0, RequestBody::Internal(encode(it)))));
     }
 }
 

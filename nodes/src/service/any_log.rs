@@ -1,7 +1,6 @@
 //! The replicated log under a service, chosen by an option.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultFamily, NodeId};
 
 use super::{Service, ServiceMessage};
@@ -66,7 +65,7 @@ macro_rules! logs {
                             LogRecord::$name(record) => Ok(record),
                             _ => Err(Refused { reason: "the disk holds another log".into() }),
                         };
-                        let records = records.into_iter().map(own).collect_ok()?;
+                        let records = records.into_iter().map(own).collect::<Result<Vec<_>, _>>()?;
                         let disk = Recovered { snapshot, records, repaired };
                         Ok(AnyLog::$name(Box::new(Core::recover(config, me, disk)?)))
                     })*

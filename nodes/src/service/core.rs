@@ -1,7 +1,6 @@
 //! Node of a service: a replicated log and the service's agent.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::PushAll;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Object};
 
 use super::any_log::AnyLog;
@@ -84,7 +83,7 @@ impl Core for Service {
         for (client, request, response) in outbox.replies {
             out.reply_after(client, request, response, WriteId::NONE);
         }
-        out.notes.push_all(outbox.marks.into_iter().map(Note::Mark));
+        out.notes.extend(outbox.marks.into_iter().map(Note::Mark));
         for (id, body) in outbox.requests {
             self.request_once(at, (id, body), out);
         }

@@ -3,8 +3,6 @@
 
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
-
 use super::StoreError;
 use super::frame::{Frame, HEADER_BYTES, Header, Kind};
 use super::segment::corruption;
@@ -59,7 +57,7 @@ pub(super) fn decode(generation: u64, name: &str, file: &[u8]) -> Result<Checkpo
         Some((snapshot, tail)) if snapshot.synced == tail.len() as u64 => Ok(Checkpoint {
             next: header.first,
             snapshot: Arc::from(snapshot.payload),
-            tail: tail.iter().map(|frame| frame.payload.to_vec()).collect_sized(),
+            tail: tail.iter().map(|frame| frame.payload.to_vec()).collect(),
         }),
         _ => Err(corruption(name, offset, "the file ends too early")),
     }

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 
 /// Certificate and key of a node or client, and the certificate of the authority that it trusts.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,6 +41,6 @@ impl Identity {
     pub fn read(text: &str) -> Option<Identity> {
         let digits = text.as_bytes().chunks(2);
         let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
-        postcard::from_bytes(&digits.map(byte).collect_some()?).ok()
+        postcard::from_bytes(&digits.map(byte).collect::<Option<Vec<_>>>()?).ok()
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Check, GateKind, Nanos, PartitionTotals, RunLine};
 
@@ -261,7 +260,7 @@ impl Batch {
     /// Text about missing runs, followed by at most 20 notes.
     pub(crate) fn remarks(&self) -> Vec<String> {
         let notes = self.expected.iter().chain(&self.notes).take(20).map(|note| clean(note, 300));
-        self.gap.iter().map(Gap::describe).chain(notes).collect_vec()
+        self.gap.iter().map(Gap::describe).chain(notes).collect()
     }
 
     /// The runs, sorted by status, the worst first. Runs with the same status stay in order.
@@ -290,7 +289,7 @@ pub(crate) fn cell_of([workload, nemesis, cluster, system]: [&str; 4], bugs: &[S
     if system != DEFAULT_SYSTEM {
         cell.push_str(&format!(", system {}", clean(system, 60)));
     }
-    let planted: Vec<String> = bugs.iter().take(BUGS_MAX).map(|bug| clean(bug, 60)).collect_vec();
+    let planted: Vec<String> = bugs.iter().take(BUGS_MAX).map(|bug| clean(bug, 60)).collect();
     if !planted.is_empty() {
         cell.push_str(&format!(", planted: {}", listed(&planted)));
     }

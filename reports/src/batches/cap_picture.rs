@@ -1,6 +1,5 @@
 //! Comparison of a campaign's combinations under partitions: the CAP triangle, and its figures.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{PartitionTotals, Served};
 
@@ -39,7 +38,7 @@ impl CapPicture {
     /// `None` if no combination had a partition with two sides.
     pub(crate) fn of(parts: &[Part], cuts: &mut Vec<String>) -> Option<CapPicture> {
         let measured = parts.iter().filter(|part| part.partitions().minority.invoked > 0);
-        let mut all = measured.map(|it| (GivenUp::of(it.partitions()), it)).collect_vec();
+        let mut all: Vec<_> = measured.map(|it| (GivenUp::of(it.partitions()), it)).collect();
         all.sort_on_cached(|(given_up, _)| *given_up);
         if all.len() > ROWS_MAX {
             cuts.push(format!("{} more combinations under partitions", all.len() - ROWS_MAX));
@@ -57,7 +56,7 @@ impl CapPicture {
                 violations,
             }
         };
-        let rows: Vec<CapRow> = all.iter().take(ROWS_MAX).enumerate().map(row).collect_vec();
+        let rows: Vec<CapRow> = all.iter().take(ROWS_MAX).enumerate().map(row).collect();
         (!rows.is_empty()).then(|| CapPicture { svg: triangle(&all), rows })
     }
 }

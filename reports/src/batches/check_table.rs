@@ -1,6 +1,5 @@
 //! Many checked histories as a table for a terminal.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Nanos, Verdict};
 
 use crate::Style;
@@ -69,7 +68,7 @@ impl FileJudgement {
 pub fn check_table(histories: &[Checked], style: Style) -> String {
     let head = ["history", "model", "verdict", "operations", "time", "what"].map(str::to_owned);
     let mut rows = vec![head.to_vec()];
-    rows.push_all(histories.iter().map(|history| row(history).into()));
+    rows.extend(histories.iter().map(|history| row(history).into()));
     align(&mut rows, 3..5);
     let mut out = String::new();
     push_row(&mut out, &rows[0]);
@@ -118,7 +117,7 @@ fn total(histories: &[Checked]) -> String {
         .into_iter()
         .filter(|(_, count)| *count > 0)
         .map(|(word, count)| format!("{} {word}", thousands(count)))
-        .collect_vec();
+        .collect();
     let operations = histories.iter().map(|history| history.operations).sum();
     let time = histories.iter().fold(Nanos::ZERO, |sum, history| sum + history.time);
     format!(

@@ -1,6 +1,5 @@
 //! Groups of runs that failed in the same way, each with its rate and its smallest example.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, distinct};
 use tribunal_history::{RunLine, Verdict};
 
@@ -75,7 +74,7 @@ impl<'a> Group<'a> {
             }
             ShownStatus::Status(_) => line.words.as_slice(),
         };
-        words.iter().take(40).map(|line| clean(line, 300)).collect_vec()
+        words.iter().take(40).map(|line| clean(line, 300)).collect()
     }
 
     /// Commands with their labels: one repeats the smallest run anywhere, and one the shrunk run,
@@ -87,7 +86,7 @@ impl<'a> Group<'a> {
         shrunk
             .into_iter()
             .chain([(format!("repeat seed {}", first.line.seed), command(first))])
-            .collect_vec()
+            .collect()
     }
 
     /// Size of the example, such as `4 operations and 1 fault`.
@@ -117,7 +116,7 @@ impl<'a> Group<'a> {
     /// `most`.
     pub(crate) fn seeds(&self, first: usize, most: usize) -> String {
         let runs = self.runs.iter().skip(first);
-        let seeds: Vec<String> = runs.take(most).map(|run| run.line.seed.to_string()).collect_vec();
+        let seeds: Vec<String> = runs.take(most).map(|run| run.line.seed.to_string()).collect();
         let rest = self.runs.len().saturating_sub(first + most);
         let more = if rest > 0 { format!(" and {rest} more") } else { String::new() };
         format!("{}{more}", seeds.join(", "))
@@ -133,7 +132,7 @@ impl Batch {
         };
         let examples = self.groups().into_iter().filter(is_open).map(|group| group.runs[0]);
         let usable = examples.filter(|run| run.report.is_some() && run.line.cluster == "sim");
-        usable.map(|run| &run.line).collect_vec()
+        usable.map(|run| &run.line).collect()
     }
 
     /// The runs that tested something, in order, and the runs that were shrunk from each of them.
@@ -252,7 +251,8 @@ impl<'a> Totals<'a> {
         if passed_by_batch.is_empty() {
             return self.all;
         }
-        let ids = distinct(group.runs.iter().map(|run| run.line.batch.as_deref()).collect_vec());
+        let ids =
+            distinct(group.runs.iter().map(|run| run.line.batch.as_deref()).collect::<Vec<_>>());
         let runs = |id: Option<&str>| {
             let passed = id.and_then(|id| passed_by_batch.get(id)).copied().unwrap_or(0);
             passed.saturating_add(self.of_batches.get(&id).copied().unwrap_or(0))
@@ -269,9 +269,9 @@ fn failures(line: &RunLine) -> Vec<(ShownStatus, GroupKey)> {
     let status = ShownStatus::Status(RunStatus::of_line(line));
     let own =
         (status != ShownStatus::PASSED).then(|| group(status, kind(line), harness_error(line)));
-    let thresholds = distinct(missed(line).map(|(name, _)| clean(name, 100)).collect_vec());
+    let thresholds = distinct(missed(line).map(|(name, _)| clean(name, 100)).collect::<Vec<_>>());
     let thresholds = thresholds.into_iter().map(|it| group(ShownStatus::Missed, it, String::new()));
-    own.into_iter().chain(thresholds).collect_vec()
+    own.into_iter().chain(thresholds).collect()
 }
 
 /// Identity of the run with this name in the cell of `line`. Shrinking keeps the cell.
@@ -303,7 +303,7 @@ fn harness_error(line: &RunLine) -> String {
 /// that differ are counted, as in `register × 7 nemeses (sim)`.
 fn common_cell(runs: &[&BatchRun]) -> (String, bool) {
     let common = |field: fn(&RunLine) -> &String, many: &str| {
-        let different = distinct(runs.iter().map(|run| field(&run.line)).collect_vec());
+        let different = distinct(runs.iter().map(|run| field(&run.line)).collect::<Vec<_>>());
         match different.len() {
             0 | 1 => (runs.first().map_or(String::new(), |run| field(&run.line).clone()), true),
             count => (format!("{count} {many}"), false),

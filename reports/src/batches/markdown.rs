@@ -1,6 +1,5 @@
 //! Many runs as Markdown, for step summaries and mails.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 
 use crate::batches::batch::{Batch, Tally, cell, length};
@@ -98,7 +97,7 @@ fn push_group(out: &mut String, group: &Group<'_>) {
     if !lines.is_empty() {
         lines.push(String::new());
     }
-    lines.push_all(group.commands().into_iter().map(|(_, command)| command));
+    lines.extend(group.commands().into_iter().map(|(_, command)| command));
     let body = fenced(&lines.join("\n"));
     let example = match group.shrunk {
         Some(_) => format!("Shrunk to {}", group.size()),
@@ -165,7 +164,7 @@ fn push_runs(out: &mut String, batch: &Batch) {
             shown_status.mark(),
             shown_status.word(),
             escaped(&cell(line)),
-            figures(line).collect_vec().join(" | "),
+            figures(line).collect::<Vec<_>>().join(" | "),
             escaped(&clean(&reason(line), 160)),
         ));
     }

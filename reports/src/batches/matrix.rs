@@ -1,6 +1,5 @@
 //! Combinations of a campaign as a matrix, and the details that a cell of it opens.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
@@ -61,25 +60,25 @@ pub(crate) struct Matrix {
 impl Matrix {
     /// Matrix of at most [`PARTS_MAX`] combinations, the worst ones; `None` if there are none.
     pub(crate) fn of(parts: &[Part]) -> Option<Matrix> {
-        let mut shown: Vec<(usize, &Part)> = (1..).zip(parts).collect_vec();
+        let mut shown: Vec<(usize, &Part)> = (1..).zip(parts).collect();
         shown.sort_on_cached(|(_, part)| part.shown_status().severity());
         shown.truncate(PARTS_MAX);
         shown.sort_on_cached(|(number, _)| *number);
-        let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect_vec();
+        let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect();
         let (columns, rows) = arranged(&names);
-        let entries: Vec<Entry> = shown.into_iter().map(entry).collect_vec();
+        let entries: Vec<Entry> = shown.into_iter().map(entry).collect();
         (!entries.is_empty()).then_some(Matrix { columns, rows, entries })
     }
 
     /// Combinations in a cell.
     pub(crate) fn in_cell(&self, cell: &[usize]) -> Vec<&Entry> {
-        cell.iter().filter_map(|position| self.entries.get(*position)).collect_vec()
+        cell.iter().filter_map(|position| self.entries.get(*position)).collect()
     }
 }
 
 fn entry((number, part): (usize, &Part)) -> Entry {
     let runs = counted(part.runs(), "run", "runs");
-    let kinds: Vec<&str> = part.failures().iter().map(|it| it.kind.as_str()).collect_vec();
+    let kinds: Vec<&str> = part.failures().iter().map(|it| it.kind.as_str()).collect();
     let failure = |it: &PartFailure| (it.clone(), it.report.as_deref().map(href));
     Entry {
         number,
@@ -91,8 +90,8 @@ fn entry((number, part): (usize, &Part)) -> Entry {
         },
         kind: kinds.first().copied().unwrap_or_default().to_owned(),
         searched: format!("{} {}", part.name(), kinds.join(" ")).to_lowercase(),
-        figures: TITLES.into_iter().zip(part.figures()).filter(|(_, it)| it != "·").collect_vec(),
-        failures: part.failures().iter().map(failure).collect_vec(),
+        figures: TITLES.into_iter().zip(part.figures()).filter(|(_, it)| it != "·").collect(),
+        failures: part.failures().iter().map(failure).collect(),
         remarks: part.remarks().to_owned(),
         page: part.page().map(href),
         command: part.command().to_owned(),
@@ -102,14 +101,14 @@ fn entry((number, part): (usize, &Part)) -> Entry {
 /// Columns and rows for the first axis that has several values and fills the matrix well. Without
 /// such an axis there is one column.
 fn arranged(names: &[&str]) -> (Vec<String>, Vec<MatrixRow>) {
-    let along = |axis| names.iter().map(|name| place(name, axis)).collect_some();
+    let along = |axis| names.iter().map(|name| place(name, axis)).collect::<Option<Vec<_>>>();
     let axes = [Axis::Nemesis, Axis::Workload, Axis::Cluster];
     let is_readable = |(columns, rows): &(Vec<String>, Vec<MatrixRow>)| {
         columns.len() > 1 && columns.len() * rows.len() <= names.len() * CELLS_PER_PART_MAX
     };
     let found = axes.into_iter().filter_map(along).filter_map(grid).find(is_readable);
     let listed =
-        || names.iter().map(|name| ((*name).to_owned(), "Result".to_owned())).collect_vec();
+        || names.iter().map(|name| ((*name).to_owned(), "Result".to_owned())).collect::<Vec<_>>();
     found.or_else(|| grid(listed())).unwrap_or_default()
 }
 
@@ -122,7 +121,7 @@ fn grid(places: Vec<(String, String)>) -> Option<(Vec<String>, Vec<MatrixRow>)> 
         if at == COLUMNS_MAX {
             return None;
         }
-        columns.push_all((at == columns.len()).then_some(column));
+        columns.extend((at == columns.len()).then_some(column));
         let row = *row_of.entry(row).or_insert_with_key(|name: &String| {
             rows.push(MatrixRow { name: name.clone(), cells: vec![Vec::new(); COLUMNS_MAX] });
             rows.len() - 1

@@ -2,7 +2,6 @@
 
 use askama::Template;
 use tribunal_history::Check;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use crate::batches::batch::{Batch, BatchRun, cell};
@@ -130,7 +129,7 @@ pub fn render_batch_html(batch: &Batch) -> String {
         title: clean(&batch.title, 200),
         sentence: batch.headline(),
         effort: tally.effort(),
-        notes: batch.remarks().iter().map(|remark| as_sentence(remark)).collect_vec(),
+        notes: batch.remarks().iter().map(|remark| as_sentence(remark)).collect(),
         cap: CapPicture::of(&batch.parts, &mut cuts),
         matrix: matrix(batch, &mut cuts),
         groups: groups(batch, &mut cuts),
@@ -160,7 +159,7 @@ fn matrix(batch: &Batch, cuts: &mut Vec<String>) -> Option<Matrix> {
 fn groups(batch: &Batch, cuts: &mut Vec<String>) -> Vec<GroupView> {
     let groups = batch.groups();
     note_omitted(groups.len(), GROUPS_MAX, "kinds of failures", cuts);
-    groups.iter().take(GROUPS_MAX).map(group).collect_vec()
+    groups.iter().take(GROUPS_MAX).map(group).collect()
 }
 
 fn group(group: &Group<'_>) -> GroupView {
@@ -173,7 +172,7 @@ fn group(group: &Group<'_>) -> GroupView {
         sentence: group.sentence(),
         share: group.share(),
         percent: group.percent(),
-        seeds: group.runs.iter().take(SEEDS_MAX).map(seed).collect_vec(),
+        seeds: group.runs.iter().take(SEEDS_MAX).map(seed).collect(),
         more: group.runs.len().saturating_sub(SEEDS_MAX),
         is_one: group.runs.len() == 1,
         example: example(group),
@@ -210,7 +209,7 @@ fn coverage(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CoverageView> {
             remedy: if failed { clean(&row.remedy, 200) } else { String::new() },
         }
     };
-    batch.coverage.iter().take(CELLS_MAX).map(view).collect_vec()
+    batch.coverage.iter().take(CELLS_MAX).map(view).collect()
 }
 
 /// The cells with a mark for each run. Empty if some runs have no summary, because their cells are
@@ -231,10 +230,10 @@ fn cells(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CellView> {
             .iter()
             .filter(|it| ShownStatus::of_line(&it.line) != ShownStatus::PASSED)
             .count(),
-        chips: runs.iter().take(CHIPS_MAX).map(|run| chip(run)).collect_vec(),
+        chips: runs.iter().take(CHIPS_MAX).map(|run| chip(run)).collect(),
         more: runs.len().saturating_sub(CHIPS_MAX),
     };
-    cells.into_iter().take(CELLS_MAX).map(view).collect_vec()
+    cells.into_iter().take(CELLS_MAX).map(view).collect()
 }
 
 fn chip(run: &BatchRun) -> Chip {
@@ -250,7 +249,7 @@ fn chip(run: &BatchRun) -> Chip {
 fn rows(batch: &Batch, cuts: &mut Vec<String>) -> Vec<RowView> {
     let runs = batch.worst_first();
     note_omitted(runs.len(), ROWS_MAX, "runs", cuts);
-    runs.into_iter().take(ROWS_MAX).map(row).collect_vec()
+    runs.into_iter().take(ROWS_MAX).map(row).collect()
 }
 
 fn row(run: &BatchRun) -> RowView {
@@ -262,7 +261,7 @@ fn row(run: &BatchRun) -> RowView {
         word: shown_status.word(),
         class: shown_status.class(),
         cell: cell(line),
-        figures: figures(line).collect_vec(),
+        figures: figures(line).collect(),
         what: clean(&reason(line), 300),
         href: link(run),
     }

@@ -1,7 +1,6 @@
 //! Parts of a batch, such as the combinations of a campaign, each as a row of a table.
 
 use tribunal_history::PartitionTotals;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::batches::batch::{Batch, Tally, length};
@@ -76,14 +75,14 @@ impl Part {
     /// columns from names of the form `system: workload × nemesis (cluster)`.
     pub fn of(name: &str, batch: &Batch) -> Part {
         let groups = batch.groups();
-        let failures = groups.iter().take(FAILURES_MAX).map(PartFailure::of).collect_vec();
+        let failures: Vec<_> = groups.iter().take(FAILURES_MAX).map(PartFailure::of).collect();
         let failure = failures.first().map(|it| format!("{}, {}", it.kind, it.rate));
         let lacks = batch.coverage.iter().find(|row| row.passed == Some(false));
         let gap = batch.gap.as_ref().map(|gap| gap.describe());
         let lacks = lacks.map(|row| format!("{}: {}", clean(&row.name, 100), row.figure));
         let remarks: Vec<String> =
-            gap.into_iter().chain(lacks).chain(batch.expected.iter().cloned()).collect_vec();
-        let what: Vec<String> = failure.into_iter().chain(remarks.iter().cloned()).collect_vec();
+            gap.into_iter().chain(lacks).chain(batch.expected.iter().cloned()).collect();
+        let what: Vec<String> = failure.into_iter().chain(remarks.iter().cloned()).collect();
         Part {
             name: clean(name, 300),
             shown_status: batch.shown_status(),
@@ -92,7 +91,7 @@ impl Part {
             what: clean(&what.join("; "), 600),
             remarks: clean(&remarks.join("; "), 600),
             failures,
-            group_keys: groups.into_iter().map(|group| group.key).collect_vec(),
+            group_keys: groups.into_iter().map(|group| group.key).collect(),
             partitions: batch.partitions,
             page: None,
             command: String::new(),
@@ -168,16 +167,16 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
         let verdict = format!("{} {}", part.shown_status.mark(), part.shown_status.word());
         let what = shortened(&part.what, WHAT_MAX);
         let mut cells = vec![verdict, part.name.clone()];
-        cells.push_all(part.figures());
+        cells.extend(part.figures());
         cells.push(what);
         cells
     };
     let mut head = vec!["verdict".to_owned(), "combination".to_owned()];
-    head.push_all(TITLES.map(str::to_lowercase));
+    head.extend(TITLES.map(str::to_lowercase));
     head.push("what".to_owned());
     let (all, parts) = (parts.len(), worst_in_order(parts, PARTS_MAX));
     let mut rows = vec![head];
-    rows.push_all(parts.iter().copied().map(cells));
+    rows.extend(parts.iter().copied().map(cells));
     align(&mut rows, 2..2 + TITLES.len());
     push_row(out, &rows[0]);
     for (row, part) in rows[1..].iter_mut().zip(&parts) {
@@ -191,11 +190,11 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
 
 /// At most `most` parts in their order. If there are more, those that failed are kept first.
 fn worst_in_order(parts: &[Part], most: usize) -> Vec<&Part> {
-    let mut kept: Vec<(usize, &Part)> = parts.iter().enumerate().collect_vec();
+    let mut kept: Vec<(usize, &Part)> = parts.iter().enumerate().collect();
     kept.sort_on_cached(|(_, part)| part.shown_status.severity());
     kept.truncate(most);
     kept.sort_on_cached(|(place, _)| *place);
-    kept.into_iter().map(|(_, part)| part).collect_vec()
+    kept.into_iter().map(|(_, part)| part).collect()
 }
 
 /// Appends the parts as a Markdown table.

@@ -1,7 +1,5 @@
 //! Many runs as a table for a terminal.
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 use crate::Style;
 use crate::batches::batch::{Batch, BatchRun, length, operations};
 use crate::batches::figures::{FIGURES, figures};
@@ -53,7 +51,7 @@ pub fn batch_table(batch: &Batch, style: Style) -> String {
     let (shown, hidden) =
         if runs.len() <= ALL_MAX { (ALL_MAX, 0) } else { (0, passed.clone().count()) };
     let passed = passed.take(shown).map(|run| Row { run, what: String::new(), below: Vec::new() });
-    let rows: Vec<Row<'_>> = failed.chain(passed).collect_vec();
+    let rows: Vec<Row<'_>> = failed.chain(passed).collect();
     if !rows.is_empty() {
         push_table(&mut out, &rows[..rows.len().min(ROWS_MAX)], style);
     }
@@ -106,11 +104,7 @@ fn group_row<'a>(group: &Group<'a>) -> Row<'a> {
     let what = if group.shrunk.is_some() { reason(&run.line) } else { group.sentence() };
     // The column cuts a long sentence before its anomaly and its fault.
     let whole = (what.chars().count() > WHAT_MAX).then(|| clean(&what, SENTENCE_MAX));
-    Row {
-        run,
-        what,
-        below: whole.into_iter().chain(others).chain(rate).chain(shrunk).collect_vec(),
-    }
+    Row { run, what, below: whole.into_iter().chain(others).chain(rate).chain(shrunk).collect() }
 }
 
 /// Appends the rows, each followed by its further lines.
@@ -118,7 +112,7 @@ fn push_table(out: &mut String, runs: &[Row<'_>], style: Style) {
     let titles = FIGURES.iter().map(|figure| figure.title.to_lowercase());
     let head = whole_row(["seed", "verdict"].map(str::to_owned), titles, "what".to_owned());
     let mut rows = vec![head];
-    rows.push_all(runs.iter().map(row));
+    rows.extend(runs.iter().map(row));
     align(&mut rows, 2..2 + FIGURES.len());
     push_row(out, &rows[0]);
     for (cells, row) in rows[1..].iter_mut().zip(runs) {
@@ -135,7 +129,7 @@ fn whole_row(
     figures: impl Iterator<Item = String>,
     last: String,
 ) -> Vec<String> {
-    first.into_iter().chain(figures).chain([last]).collect_vec()
+    first.into_iter().chain(figures).chain([last]).collect()
 }
 
 fn row(Row { run, what, .. }: &Row<'_>) -> Vec<String> {

@@ -1,7 +1,6 @@
 //! Annotations for GitHub Actions: workflow commands, one for each kind of failure.
 
 use tribunal_history::RunLine;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::batches::batch::Batch;
 use crate::batches::shown_status::ShownStatus;
@@ -37,7 +36,7 @@ pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<Stri
         let text = format!("{}: {}", batch.headline(), clean(figure, 200));
         error(&title, &text)
     });
-    let mut lines: Vec<String> = gap.into_iter().chain(missed).collect_vec();
+    let mut lines: Vec<String> = gap.into_iter().chain(missed).collect();
     let most = ERRORS_MAX - lines.len();
     let kinds = groups.iter().take(most).map(|group| {
         let title = format!("{} {}", group.word(), group.cell);
@@ -45,7 +44,7 @@ pub fn annotations(batch: &Batch, counts: impl Fn(&RunLine) -> bool) -> Vec<Stri
         let text = format!("{}\n{}\nrepeat: {repeat}", group.sentence(), group.rate(SEEDS_MAX));
         error(&title, &text)
     });
-    lines.push_all(kinds);
+    lines.extend(kinds);
     let more = groups.len().saturating_sub(most);
     let mut rest = Vec::new();
     if more > 0 {

@@ -7,7 +7,6 @@
 
 mod document;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Check, ExpectedViolation, Finding, GateKind, Nanos, Point, Record, RunLine, Seed, Status,
@@ -78,12 +77,10 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
             let is_worst = worst_finding.is_some_and(|worst| std::ptr::eq(worst, it));
             case(&class, &finding(it), &explanation(trial, it, is_worst))
         })
-        .collect_vec();
-    cases.push_all(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
-    cases.push_all(
-        trial.health.iter().filter(|it| !is_grade(it)).map(|check| health(&class, check)),
-    );
-    cases.push_all(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
+        .collect();
+    cases.extend(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
+    cases.extend(trial.health.iter().filter(|it| !is_grade(it)).map(|check| health(&class, check)));
+    cases.extend(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
     if !cases.iter().any(TestCase::fails) && RunStatus::of(trial) != RunStatus::Valid {
         let summary = Summary::new(trial, record, &fault_views(trial, record));
         cases.push(undecided(&class, &summary.sentence, &repeat(trial)));
@@ -127,9 +124,8 @@ fn batch_suites(
 ) -> Vec<TestSuite> {
     let runs = batch.worst_first();
     let counted = |suite, counts: bool| if counts { suite } else { accepted(suite) };
-    let mut suites: Vec<TestSuite> =
-        batch.gap.iter().map(|gap| gap_suite(batch, gap)).collect_vec();
-    suites.push_all(together_suite(batch).map(|suite| counted(suite, coverage_counts)));
+    let mut suites: Vec<TestSuite> = batch.gap.iter().map(|gap| gap_suite(batch, gap)).collect();
+    suites.extend(together_suite(batch).map(|suite| counted(suite, coverage_counts)));
     for run in runs.iter().take(SUITES_MAX) {
         suites.push(counted(line_suite(&run.line), counts(&run.line)));
     }
@@ -181,7 +177,7 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
             point.verdict = Verdict::Unknown;
             point.kind = "gate".into();
             let words = [row.figure.as_str(), &row.remedy].into_iter().filter(|it| !it.is_empty());
-            point.words = clean(&words.collect_vec().join(": "), 300);
+            point.words = clean(&words.collect::<Vec<_>>().join(": "), 300);
         }
         suite.cases.push(case("together", &point, &[]));
     }
@@ -218,13 +214,13 @@ fn line_suite(line: &RunLine) -> TestSuite {
     let mut lines = line.words.clone();
     lines.push(format!("repeat: {}", line.repeat));
     let mut cases: Vec<TestCase> =
-        line.points.iter().map(|point| case(&class, point, &lines)).collect_vec();
+        line.points.iter().map(|point| case(&class, point, &lines)).collect();
     if !cases.iter().any(TestCase::fails) && RunStatus::of_line(line) != RunStatus::Valid {
         cases.push(undecided(&class, &line.sentence, &lines));
     }
     let repeat = &lines[line.words.len()..];
     let missed = missed(line).map(|(name, figure)| threshold(name, figure, false));
-    cases.push_all(missed.map(|point| case(&class, &point, repeat)));
+    cases.extend(missed.map(|point| case(&class, &point, repeat)));
     if cases.is_empty() {
         cases.push(case(&class, &passed_point("verdict"), &[]));
     }
@@ -280,7 +276,8 @@ fn problem(point: &Point, lines: &[String]) -> Option<Problem> {
         Verdict::Unknown => Severity::Error,
         Verdict::Invalid => Severity::Failure,
     };
-    let mut text = lines.iter().take(LINES_MAX).map(|line| clean(line, LINE_MAX * 4)).collect_vec();
+    let mut text: Vec<_> =
+        lines.iter().take(LINES_MAX).map(|line| clean(line, LINE_MAX * 4)).collect();
     if lines.len() > LINES_MAX {
         text.push(format!("({} more lines are left out)", lines.len() - LINES_MAX));
     }
@@ -336,7 +333,7 @@ fn explanation(trial: &Trial, finding: &Finding, is_worst: bool) -> Vec<String> 
 }
 
 fn repeat(trial: &Trial) -> Vec<String> {
-    trial.commands.iter().take(1).map(|(_, command)| format!("repeat: {command}")).collect_vec()
+    trial.commands.iter().take(1).map(|(_, command)| format!("repeat: {command}")).collect()
 }
 
 fn add_bounded(suite: &mut TestSuite, mut cases: Vec<TestCase>) {

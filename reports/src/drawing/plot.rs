@@ -1,7 +1,6 @@
 //! Lines over time, drawn by plotters.
 
 use plotters::prelude::*;
-use tribunal_history::collect::CollectVec;
 
 /// Number of plotters' pixels for each pixel of the page. Plotters places points on whole pixels,
 /// which would be too coarse.
@@ -23,7 +22,7 @@ pub(crate) fn lines(
     let pixels = (size.0 as u32 * SUBPIXELS, size.1 as u32 * SUBPIXELS);
     // Drawing into a string cannot fail. If it ever did, only a line would be missing.
     let _ = draw(&mut drawn, runs, pixels, (x, y));
-    drawn.lines().filter(|line| line.starts_with("<polyline")).collect_vec().join("\n")
+    drawn.lines().filter(|line| line.starts_with("<polyline")).collect::<Vec<_>>().join("\n")
 }
 
 /// Transform of a group that contains [`lines`]. `corner` is the position of their upper left

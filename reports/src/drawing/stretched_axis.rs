@@ -2,7 +2,6 @@
 //! touch. Apart from that, the axis keeps the real proportions as far as possible. Greedy, after
 //! Porcupine's visualisation: one pass from left to right, O(n log n).
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::percentile::jepsen_percentile;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, Witness};
@@ -117,7 +116,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
     let mut edges = Vec::new();
     for (position, operation) in witness.operations.iter().enumerate() {
         edges.push((operation.invoked, Edge::Begin(position)));
-        edges.push_all(operation.completed.map(|end| (end, Edge::End(position))));
+        edges.extend(operation.completed.map(|end| (end, Edge::End(position))));
     }
     let refused = witness.refused.first().map(|(operation, _)| *operation);
     let order = witness.order.iter().map(|step| step.operation).chain(refused);
@@ -135,7 +134,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
 /// Median distance between neighbouring times that differ.
 fn median_gap(edges: &[(Nanos, Edge)]) -> f64 {
     let gaps = edges.windows(2).map(|pair| pair[1].0.since(pair[0].0).0);
-    let mut gaps: Vec<u64> = gaps.filter(|gap| *gap > 0).collect_vec();
+    let mut gaps: Vec<u64> = gaps.filter(|gap| *gap > 0).collect();
     gaps.sort_ascending();
     jepsen_percentile(&gaps, 50).map_or(1.0, |gap| *gap as f64)
 }

@@ -1,7 +1,6 @@
 //! Time axis that all strips share.
 
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 
 /// Possible distances between ticks, in milliseconds.
 const STEPS_MS: [u64; 22] = [
@@ -31,7 +30,7 @@ impl TimeAxis {
         let fits = |step: &Nanos| self.end.0 / step.0 < TICKS_MAX;
         let step = STEPS_MS.iter().map(|millis| Nanos::from_millis(*millis)).find(fits);
         let step = step.unwrap_or(Nanos(self.end.0 / (TICKS_MAX - 1) + 1));
-        (0..=self.end.0 / step.0).map(|count| step.times(count)).collect_vec()
+        (0..=self.end.0 / step.0).map(|count| step.times(count)).collect()
     }
 
     /// Label of a tick, such as `90 s` or `0.2 s`.

@@ -4,7 +4,6 @@
 //! matters if it was in force while the violation came about, for more than a moment. Those during
 //! the operations of the counterexample come first.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Finding, History, Nanos, NodeId, Removed, Trial, Witness};
 
@@ -52,10 +51,11 @@ pub(crate) fn relevant_faults<'a, 'b>(
         (hidden_beginning(finding, history).unwrap_or(at).min(beginning(finding, at)), at)
     });
     let is_timely = |fault: &FaultView<'_>| interval.is_some_and(|it| acts_within(fault, it));
-    let mut chosen = faults.iter().filter(|it| stays(it) == Some(false)).collect_vec();
+    let mut chosen: Vec<_> = faults.iter().filter(|it| stays(it) == Some(false)).collect();
     let evidence = if chosen.is_empty() { Evidence::Time } else { Evidence::Needed };
     if chosen.is_empty() {
-        chosen = faults.iter().filter(|it| stays(it).is_none() && is_timely(it)).collect_vec();
+        chosen =
+            faults.iter().filter(|it| stays(it).is_none() && is_timely(it)).collect::<Vec<_>>();
     }
     let touches = |fault: &FaultView<'_>| {
         let stance = |node| {
@@ -90,7 +90,7 @@ pub(crate) fn operations_during(fault: &FaultView<'_>, finding: &Finding) -> Vec
         .enumerate()
         .filter(|it| fault.acts_during(it.1))
         .map(|it| Witness::name(it.0))
-        .collect_vec()
+        .collect()
 }
 
 fn acts_within(fault: &FaultView<'_>, (from, to): (Nanos, Nanos)) -> bool {

@@ -1,7 +1,6 @@
 //! Effect of a link fault on a cluster: the nodes that can still communicate, and the nodes whose
 //! packets are affected.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, distinct};
 use tribunal_history::{Fault, FaultKind, Group, Link, LinkEnd, LinkFault, NodeId};
 
@@ -40,7 +39,7 @@ pub(crate) fn parts(links: &[Link], nodes: u16) -> Option<Vec<Vec<NodeId>>> {
 /// `n1→n2, n1→n3 (+4 more)` or `links to n3`.
 pub(crate) fn describe(fault: &Fault, nodes: u16) -> String {
     if fault.links.is_empty() {
-        let names: Vec<String> = fault.nodes.iter().take(32).map(NodeId::to_string).collect_vec();
+        let names: Vec<String> = fault.nodes.iter().take(32).map(NodeId::to_string).collect();
         let rest = fault.nodes.len().saturating_sub(32);
         let more = if rest > 0 { format!(" (+{rest} more)") } else { String::new() };
         return format!("{}{more}", names.join(", "));
@@ -49,7 +48,7 @@ pub(crate) fn describe(fault: &Fault, nodes: u16) -> String {
         return links_of_nodes(&fault.links, nodes).unwrap_or_else(|| listed(&fault.links));
     }
     if let Some(parts) = parts(&fault.links, nodes.min(64)) {
-        let parts: Vec<String> = parts.iter().map(|part| joined(part, " ")).collect_vec();
+        let parts: Vec<String> = parts.iter().map(|part| joined(part, " ")).collect();
         return format!("{{{}}}", parts.join(" | "));
     }
     if let Some(cut_off) = cut_off_clients(fault) {
@@ -59,7 +58,7 @@ pub(crate) fn describe(fault: &Fault, nodes: u16) -> String {
 }
 
 fn listed(links: &[Link]) -> String {
-    let shown: Vec<String> = links.iter().take(LINKS_SHOWN_MAX).map(Link::to_string).collect_vec();
+    let shown: Vec<String> = links.iter().take(LINKS_SHOWN_MAX).map(Link::to_string).collect();
     let rest = links.len().saturating_sub(LINKS_SHOWN_MAX);
     let more = if rest > 0 { format!(" (+{rest} more)") } else { String::new() };
     format!("{}{more}", shown.join(", "))
@@ -78,7 +77,7 @@ fn links_of_nodes(links: &[Link], nodes: u16) -> Option<String> {
             (LinkEnd::Node(from), LinkEnd::Node(to)) if from != to => Some((from, to)),
             _ => None,
         })
-        .collect_some()?;
+        .collect::<Option<Vec<_>>>()?;
     let links = distinct(links);
     let others = usize::from(nodes).saturating_sub(1);
     if others < 2 {
@@ -90,11 +89,11 @@ fn links_of_nodes(links: &[Link], nodes: u16) -> Option<String> {
     let count = |wanted: &dyn Fn(&(NodeId, NodeId)) -> bool| {
         links.iter().filter(|link| wanted(link)).count()
     };
-    let receivers =
-        NodeId::all(nodes).filter(|node| count(&|link| link.1 == *node) == others).collect_vec();
-    let senders =
-        NodeId::all(nodes).filter(|node| count(&|link| link.0 == *node) == others).collect_vec();
-    let both = receivers.iter().copied().filter(|node| senders.contains(node)).collect_vec();
+    let receivers: Vec<_> =
+        NodeId::all(nodes).filter(|node| count(&|link| link.1 == *node) == others).collect();
+    let senders: Vec<_> =
+        NodeId::all(nodes).filter(|node| count(&|link| link.0 == *node) == others).collect();
+    let both: Vec<_> = receivers.iter().copied().filter(|node| senders.contains(node)).collect();
     let within = |members: &[NodeId], link: &(NodeId, NodeId)| {
         members.contains(&link.0) || members.contains(&link.1)
     };
@@ -157,7 +156,7 @@ fn cut_off_clients(fault: &Fault) -> Option<Vec<NodeId>> {
 }
 
 fn joined(nodes: &[NodeId], with: &str) -> String {
-    nodes.iter().map(NodeId::to_string).collect_vec().join(with)
+    nodes.iter().map(NodeId::to_string).collect::<Vec<_>>().join(with)
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! Table of the faults.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultId, Removed, TimeBase, Trial};
 
 use crate::faults::view::{Fate, FaultView};
@@ -57,7 +56,7 @@ pub(crate) fn rows<'a>(
             }),
             survivable: if fault.record.survivable { "" } else { " (no fully connected majority)" },
         })
-        .collect_vec()
+        .collect()
 }
 
 fn targets(fault: &FaultView<'_>) -> String {

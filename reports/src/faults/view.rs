@@ -1,6 +1,5 @@
 //! A fault as text, for all outputs.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     At, Fault, FaultAim, FaultFamily, FaultRecord, Group, Injection, Nanos, Phase, Record, Roles,
     Trial, WitnessOperation,
@@ -100,7 +99,7 @@ pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultVie
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
     let load = load.map_or(Nanos::ZERO, |span| span.began);
     let quorums = quorums(record, trial.plan.nodes);
-    let mut views = record
+    let mut views: Vec<_> = record
         .faults
         .iter()
         .map(|fault| {
@@ -112,7 +111,7 @@ pub(crate) fn fault_views<'a>(trial: &Trial, record: &'a Record) -> Vec<FaultVie
                 (&record.test().groups, &quorums),
             )
         })
-        .collect_vec();
+        .collect();
     if trial.plan.cluster == "none" {
         // The kind of another tool's fault is only the closest one, so show the tool's own words.
         for view in views.iter_mut().filter(|view| view.record.observed.is_none()) {
@@ -178,7 +177,7 @@ fn view<'a>(
 /// Text of the targets, such as `n2, n3 (router)`.
 fn targets(fault: &Fault, nodes: u16, groups: &[Group]) -> String {
     let hit = groups.iter().filter(|group| group.nodes.iter().any(|it| fault.nodes.contains(it)));
-    let names: Vec<&str> = hit.map(|group| &*group.name).collect_vec();
+    let names: Vec<&str> = hit.map(|group| &*group.name).collect();
     let text = sides::describe(fault, nodes);
     if names.is_empty() { text } else { format!("{text} ({})", clean(&names.join(", "), 80)) }
 }
@@ -186,7 +185,7 @@ fn targets(fault: &Fault, nodes: u16, groups: &[Group]) -> String {
 /// Text of the leaders, such as `n1 leads config, n5 leads shard`.
 fn leaders(roles: &Roles, groups: &[Group]) -> String {
     let words = |group: &Group| Some(format!("{} leads {}", group.leader(roles)?, group.name));
-    let all: Vec<String> = groups.iter().filter_map(words).collect_vec();
+    let all: Vec<String> = groups.iter().filter_map(words).collect();
     if all.is_empty() { roles.to_string() } else { clean(&all.join(", "), 200) }
 }
 

@@ -1,6 +1,5 @@
 //! The CAP theorem, measured: what each side of a partition served, and how stale its reads were.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, FaultFamily, Nanos, NodeId, PartitionTotals, Record, Served, Trial};
 
@@ -95,7 +94,7 @@ impl Partitions {
         let about_data = trial.violations().filter(|it| !ABOUT_TIME.contains(&&*it.anomaly));
         let violated = about_data.map(|it| it.at.unwrap_or(Nanos::MAX)).min();
         all.totals.violations = violated.is_some_and(|at| at >= first).into();
-        let mut counted: Vec<(Call, u64)> = dropped::calls(&record.history).collect_vec();
+        let mut counted: Vec<(Call, u64)> = dropped::calls(&record.history).collect();
         counted.sort_on_cached(|(call, _)| call.invoked_at);
         let served = |(from, until): (Nanos, Nanos), nodes: Option<&[NodeId]>| {
             let place = |time| calls.partition_point(|call| call.invoked_at < time);
@@ -123,7 +122,7 @@ impl Partitions {
         };
         let span =
             |it: &FaultView<'_>| (it.began.unwrap_or_default(), it.ended.unwrap_or(Nanos::MAX));
-        let mut spans = installed().map(span).chain([(Nanos::MAX, Nanos::MAX)]).collect_vec();
+        let mut spans: Vec<_> = installed().map(span).chain([(Nanos::MAX, Nanos::MAX)]).collect();
         spans.sort_with(Ord::cmp);
         let mut calm_from = Nanos::ZERO;
         for (from, until) in spans {
@@ -206,7 +205,8 @@ impl Partitions {
             ("partly connected nodes", totals.other),
         ];
         let sides = sides.iter().filter(|(_, served)| served.invoked > 0);
-        let shares = sides.map(|(name, it)| format!("{} on {name}", percent(*it))).collect_vec();
+        let shares: Vec<_> =
+            sides.map(|(name, it)| format!("{} on {name}", percent(*it))).collect();
         let stale = match (during.reads, during.stale) {
             (0, _) => String::new(),
             // The violation may be a stale read that ended after the heal, which is not counted.

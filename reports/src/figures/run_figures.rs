@@ -1,6 +1,5 @@
 //! Figures of a run that thresholds and trends use: throughput, latency, share of `ok`, recovery.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::percentile::counted_percentile;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Check, Dropped, History, Nanos, Phase, Record, RunFigures, Trial};
@@ -56,8 +55,7 @@ fn of_load(
         outside += count * u64::from(is_outside(&call));
     }
     let ok = dropped::latencies(history, kept).filter(|(it, ..)| is_of_load(it) && is_outside(it));
-    let mut latencies: Vec<(u64, u64)> =
-        ok.map(|(_, latency, count)| (latency.0, count)).collect_vec();
+    let mut latencies: Vec<(u64, u64)> = ok.map(|(_, latency, count)| (latency.0, count)).collect();
     latencies.sort_ascending();
     let ok_outside: u64 = latencies.iter().map(|(_, count)| count).sum();
     let per_second = u128::from(succeeded) * u128::from(Nanos::from_secs(1).0);

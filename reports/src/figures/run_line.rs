@@ -1,6 +1,5 @@
 //! A run as one line of JSON, short enough to keep permanently.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Check, Completion, EventKind, Finding, Nanos, Point, Record, RunLine, RunState, Trial,
@@ -78,7 +77,7 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
         concurrency: plan.concurrency,
         rate: plan.rate,
         time_limit: plan.time_limit,
-        bugs: plan.bugs.names().iter().take(BUGS_MAX).map(|it| clean(it, 60)).collect_vec(),
+        bugs: plan.bugs.names().iter().take(BUGS_MAX).map(|it| clean(it, 60)).collect(),
         seed: plan.seed,
         verdict: trial.verdict,
         state: trial.state,
@@ -105,7 +104,7 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
 fn missed_thresholds(trial: &Trial) -> Vec<String> {
     let missed = trial.thresholds.iter().filter(|check| check.passed == Some(false));
     let words = |it: &Check| format!("{}: {}", clean(&it.name, 60), clean(&it.figure, NAME_MAX));
-    missed.take(THRESHOLDS_MAX).map(words).collect_vec()
+    missed.take(THRESHOLDS_MAX).map(words).collect()
 }
 
 /// Headline of the run. For a harness error, the headline is the error itself, which the report's
@@ -122,7 +121,7 @@ fn sentence(trial: &Trial, summary: Summary) -> String {
 fn points(trial: &Trial) -> Vec<Point> {
     let findings = trial.findings.iter().map(finding);
     let gates = trial.gates.iter().filter(|gate| gate.passed == Some(false)).map(gate);
-    let mut points: Vec<Point> = findings.chain(gates).chain(harness(trial)).collect_vec();
+    let mut points: Vec<Point> = findings.chain(gates).chain(harness(trial)).collect();
     // The sort is stable, so points with equal verdicts stay in the order of the checkers.
     points.sort_on_cached(|point| std::cmp::Reverse(point.verdict));
     points.truncate(POINTS_MAX);
@@ -181,11 +180,8 @@ pub(crate) fn harness(trial: &Trial) -> Option<Point> {
 fn describe(trial: &Trial) -> Vec<String> {
     let witness = worst(trial).and_then(|finding| finding.witness.as_ref());
     let lines = witness.map(|witness| witness.words.as_slice()).unwrap_or_default();
-    let mut words: Vec<String> = lines
-        .iter()
-        .take(WORDS_MAX)
-        .map(|line| with_clients(&clean(line, SENTENCE_MAX)))
-        .collect_vec();
+    let mut words: Vec<String> =
+        lines.iter().take(WORDS_MAX).map(|line| with_clients(&clean(line, SENTENCE_MAX))).collect();
     let rest = lines.len().saturating_sub(WORDS_MAX);
     if rest > 0 {
         words.push(format!("({rest} more lines are left out)"));

@@ -3,7 +3,6 @@
 //! This is a measurement and no verdict. It covers registers with unique values, sets and counters
 //! that only grow; other reads are not measured.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId, Values};
 
@@ -56,8 +55,8 @@ impl Changes {
             _ => None,
         };
         let acknowledged = calls.iter().filter(|call| call.result().is_some());
-        let mut adds =
-            acknowledged.filter_map(|it| Some((it.completed_at?, it.argument))).collect_vec();
+        let mut adds: Vec<_> =
+            acknowledged.filter_map(|it| Some((it.completed_at?, it.argument))).collect();
         adds.sort_with(Ord::cmp);
         let mut sum = 0_i64;
         let running_sum = |(_, id): &(Nanos, ValueId)| {
@@ -65,7 +64,7 @@ impl Changes {
             sum
         };
         let only_grows = calls.iter().all(|call| amount(call.argument).is_some());
-        let sums = only_grows.then(|| adds.iter().map(running_sum).collect_vec());
+        let sums = only_grows.then(|| adds.iter().map(running_sum).collect::<Vec<_>>());
         // An add of a list submits a job, which reads do not return as an element.
         let are_plain = calls.iter().all(|call| values.list(call.argument).is_none());
         (are_plain && are_all(&[Function::Add])).then_some(Changes::Adds(adds, sums))

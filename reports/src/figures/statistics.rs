@@ -1,7 +1,6 @@
 //! Counts and latencies of a history, by function and by error.
 
 use hdrhistogram::Histogram;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Completion, Dropped, EventKind, Function, History, Nanos, Value, ValueId};
 
@@ -116,8 +115,8 @@ fn functions(history: &History) -> Vec<FunctionRow> {
     let mut rows: Vec<FunctionRow> = tallies
         .iter()
         .map(|(function, tally)| tally.row(clean(history.function_name(*function), 40)))
-        .collect_vec();
-    rows.push_all(others.map(|tally| tally.row(OTHERS.into())));
+        .collect();
+    rows.extend(others.map(|tally| tally.row(OTHERS.into())));
     rows
 }
 
@@ -150,7 +149,7 @@ fn error_counts<'a>(
             add((event.kind, (event.error, history.error(event)), text), event.time, 1);
         }
     }
-    let mut counts = counts.into_iter().collect_vec();
+    let mut counts: Vec<_> = counts.into_iter().collect();
     counts.sort_on_cached(|(key, (count, _))| (std::cmp::Reverse(*count), *key));
     counts
 }
@@ -183,5 +182,5 @@ fn errors(history: &History) -> (Vec<ErrorRow>, String) {
                 first: seconds(first),
             }
         });
-    (rows.collect_vec(), if left_out == 0 { String::new() } else { thousands(left_out) })
+    (rows.collect::<Vec<_>>(), if left_out == 0 { String::new() } else { thousands(left_out) })
 }

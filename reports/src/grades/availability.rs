@@ -1,6 +1,5 @@
 //! Share of the operations that ended `ok`, and the errors of the others.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, EventKind, FaultFamily, History, Nanos, Record, Trial};
 
@@ -62,7 +61,7 @@ impl Availability {
         )];
         for (name, table) in ["operation", "node", "error"].iter().zip(&self.others) {
             let counts = table.iter().map(|(name, count)| (name.clone(), *count));
-            sentences.push(format!("By {name}: {}.", ranking(counts.collect_vec())));
+            sentences.push(format!("By {name}: {}.", ranking(counts.collect::<Vec<_>>())));
         }
         sentences
     }

@@ -2,7 +2,6 @@
 //!
 //! A [`Trial`] can get no further field, so grades are among its health rows, each with one number.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Check, Trial};
 
 use super::{Grade, Grades};
@@ -78,7 +77,7 @@ pub(super) fn stored(grades: &Grades) -> Vec<Check> {
         let (name, figure) = (BLAMED_VALUE.to_owned(), value.to_string());
         rows.push(Check { name, passed: None, figure, remedy, shared: false });
     }
-    rows.push_all((traffic.overflowed > 0).then(|| Check {
+    rows.extend((traffic.overflowed > 0).then(|| Check {
         name: "messages lost to full queues".into(),
         passed: Some(false),
         figure: thousands(traffic.overflowed),
@@ -131,5 +130,5 @@ pub(crate) fn shown(trial: &Trial) -> Vec<Row> {
         let (name, remark) = (name.to_owned(), remark.to_owned());
         Some(Row { name, mark: "", class: "plain", figure: figure?, remark })
     };
-    rows.into_iter().filter_map(row).collect_vec()
+    rows.into_iter().filter_map(row).collect()
 }

@@ -1,7 +1,6 @@
 //! Counts of the messages of a run, as its `traffic.json` has them.
 
 use serde_json::Value as Json;
-use tribunal_history::collect::CollectVec;
 
 use super::ranking;
 use crate::text::counted;
@@ -33,7 +32,9 @@ impl Traffic {
         };
         let ranked = |table: &str| {
             let rows = file[table].as_object()?.iter();
-            Some(ranking(rows.map(|it| (it.0.clone(), it.1.as_u64().unwrap_or(0))).collect_vec()))
+            Some(ranking(
+                rows.map(|it| (it.0.clone(), it.1.as_u64().unwrap_or(0))).collect::<Vec<_>>(),
+            ))
         };
         Some(Traffic {
             servers: counts("servers")?,

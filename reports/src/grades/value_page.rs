@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 
 use serde_json::json;
-use tribunal_history::collect::CollectVec;
 
 use super::Grades;
 use super::value_paths::{Carrier, Receipt, ValuePath};
@@ -43,9 +42,9 @@ impl ValuePage {
             ValueOption { label, story, receipts: receipts(path, paths.servers.len()) }
         };
         let [servers, types] = [&paths.servers, &paths.types]
-            .map(|names| names.iter().map(|name| clean(name, 40)).collect_vec());
+            .map(|names| names.iter().map(|name| clean(name, 40)).collect::<Vec<_>>());
         let names = json!({ "servers": servers, "nodes": paths.nodes, "types": types }).to_string();
-        Some(ValuePage { names, values: paths.paths.iter().map(option).collect_vec() })
+        Some(ValuePage { names, values: paths.paths.iter().map(option).collect() })
     }
 }
 

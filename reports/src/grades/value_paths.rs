@@ -3,7 +3,6 @@
 //! The harness does not know what messages mean. A message *carries* a value if its body has that
 //! number and its sender had been told the value.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Message, MessageFate, Nanos, NodeId};
 
 use super::integers::for_each_integer;
@@ -77,10 +76,10 @@ impl ValuePaths {
         until: Nanos,
     ) -> ValuePaths {
         let nodes = NodeId::all(nodes.min(NODES_MAX));
-        let servers = nodes.map(|node| node.to_string()).collect_vec();
+        let servers: Vec<_> = nodes.map(|node| node.to_string()).collect();
         let mut all = ValuePaths { nodes: servers.len(), servers, until, ..ValuePaths::default() };
         let (elements, room) = (&stability.elements, RECEIPTS_MAX / (all.nodes + SERVICES_MAX));
-        let mut chosen = elements.iter().filter(|it| Some(it.value) == blamed).collect_vec();
+        let mut chosen: Vec<_> = elements.iter().filter(|it| Some(it.value) == blamed).collect();
         chosen.extend(elements.iter().filter(|it| it.lacking != 0).take(room / 2));
         // Explanations name the values at these percentiles.
         chosen.extend([100, 99, 95, 50].iter().filter_map(|it| stability.percentile(*it)));

@@ -1,7 +1,6 @@
 //! A kind of failure that a hunt has found.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, RunLine, Verdict};
 
 use crate::run::status::RunStatus;
@@ -148,7 +147,7 @@ impl HuntFinding {
             ("note", Some(self.remark.clone())),
         ];
         let known = facts.into_iter().filter_map(|(label, text)| Some((label, clean(&text?, 600))));
-        known.filter(|(_, text)| !text.is_empty()).collect_vec()
+        known.filter(|(_, text)| !text.is_empty()).collect()
     }
 
     pub(super) fn test(&self) -> String {

@@ -1,7 +1,6 @@
 //! Page of a hunt: its findings, and what it has reached.
 
 use askama::Template;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, RunLine};
 
 use super::finding::what_happened;
@@ -61,7 +60,7 @@ impl HuntReport {
                 heading: capitalised(&finding.heading()),
                 facts: finding.facts(self.runs.made),
                 href: finding.example.as_ref().and_then(link),
-                words: words.map(|line| clean(line, 300)).collect_vec().join("\n"),
+                words: words.map(|line| clean(line, 300)).collect::<Vec<_>>().join("\n"),
                 command: ("regression test", finding.test()),
             }
         };
@@ -86,8 +85,8 @@ impl HuntReport {
                 .chain(&self.untested())
                 .chain(&self.remarks())
                 .map(|it| capitalised(it))
-                .collect_vec(),
-            cards: self.shown_findings().into_iter().map(of_finding).chain(others).collect_vec(),
+                .collect(),
+            cards: self.shown_findings().into_iter().map(of_finding).chain(others).collect(),
             plot: plot(&self.nights),
             reach: self.reach(),
             tables: self.tables(),
@@ -116,19 +115,19 @@ impl HuntReport {
                 title: "Hunts",
                 aside: "the latest, newest first",
                 columns: &["Hunt", "Time", "Runs", "Newly reached", "New findings"],
-                rows: self.nights.iter().rev().take(ITEMS_MAX).map(night).collect_vec(),
+                rows: self.nights.iter().rev().take(ITEMS_MAX).map(night).collect(),
             },
             Table {
                 title: "Rarest events",
                 aside: "the parts of the system that were tested least",
                 columns: &["Event", "Runs"],
-                rows: self.rarest_events.iter().take(ITEMS_MAX).map(event).collect_vec(),
+                rows: self.rarest_events.iter().take(ITEMS_MAX).map(event).collect(),
             },
             Table {
                 title: "Evidence",
                 aside: "of all runs together",
                 columns: &["Gate", "Result"],
-                rows: self.coverage.iter().take(ITEMS_MAX).map(gate).collect_vec(),
+                rows: self.coverage.iter().take(ITEMS_MAX).map(gate).collect(),
             },
         ]
     }

@@ -1,7 +1,5 @@
 //! Plot of the things reached, over the runs of all hunts.
 
-use tribunal_history::collect::CollectVec;
-
 use super::Night;
 use crate::drawing::plot::{lines, scale};
 use crate::drawing::svg::{Anchor, Svg, move_to};
@@ -37,7 +35,7 @@ pub(super) fn plot(nights: &[Night]) -> String {
             svg.text((left + 4.0, TOP - 8.0), Anchor::Start, "tick", &date);
         }
         let point = |it: &(u64, u64)| (before + it.0.min(night.runs) as f64, it.1 as f64);
-        curves.push(night.curve.iter().map(point).collect_vec());
+        curves.push(night.curve.iter().map(point).collect::<Vec<_>>());
         for run in &night.found {
             move_to(&mut crosses, (x(before + *run as f64), y(night.reached_at(*run))));
             crosses += "m-5 -5l10 10m0 -10l-10 10";

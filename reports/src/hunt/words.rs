@@ -1,7 +1,6 @@
 //! A hunt as text: for a terminal, as Markdown, and as annotations.
 
 use tribunal_history::Status;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::finding::what_happened;
 use super::{HuntFinding, HuntReport, Night, NotReached, time};
@@ -37,7 +36,7 @@ impl HuntReport {
                 &format!("  {}\n", style.paint(finding.run_status().class(), &finding.heading()));
             let mut facts = finding.facts(self.runs.made);
             let report = finding.example.as_ref().and_then(|line| line.report.as_deref());
-            facts.push_all(report.map(|path| ("report", link(path))));
+            facts.extend(report.map(|path| ("report", link(path))));
             facts.push(("test", finding.test()));
             out.extend(
                 facts.iter().map(|(label, text)| format!("    {:9} {text}\n", format!("{label}:"))),
@@ -98,7 +97,7 @@ impl HuntReport {
         let reasons = [vec![self.headline()], self.lacks(), self.remarks()].concat();
         match exit {
             Status::Valid => Vec::new(),
-            Status::Invalid => self.failing().take(ERRORS_MAX).map(of_finding).collect_vec(),
+            Status::Invalid => self.failing().take(ERRORS_MAX).map(of_finding).collect::<Vec<_>>(),
             _ => vec![error(&title, &reasons.join("\n"))],
         }
     }
@@ -110,7 +109,7 @@ impl HuntReport {
     /// The findings, those that fail first.
     pub(super) fn shown_findings(&self) -> Vec<&HuntFinding> {
         let others = self.findings.iter().filter(|finding| !finding.fails());
-        self.failing().chain(others).take(ITEMS_MAX).collect_vec()
+        self.failing().chain(others).take(ITEMS_MAX).collect()
     }
 
     pub(super) fn headline(&self) -> String {
@@ -154,7 +153,7 @@ impl HuntReport {
         let sorts = self.reached.iter().filter(|(_, count)| *count > 0).take(ITEMS_MAX);
         let sorts: Vec<String> = sorts
             .map(|(sort, count)| format!("{} {}", thousands(*count), clean(sort, 60)))
-            .collect_vec();
+            .collect();
         let sorts = if sorts.is_empty() { "nothing".to_owned() } else { sorts.join(", ") };
         format!("{sorts}; {} kept to vary", counted(self.kept as u64, "run is", "runs are"))
     }
@@ -164,19 +163,19 @@ impl HuntReport {
         let failed = self.coverage.iter().filter(|row| row.passed == Some(false)).take(ITEMS_MAX);
         failed
             .map(|it| clean(&format!("{} ? {}: {}", it.name, it.figure, it.remedy), 600))
-            .collect_vec()
+            .collect()
     }
 
     pub(super) fn remarks(&self) -> Vec<String> {
-        let mut all: Vec<String> = self.missing.iter().chain(&self.notes).cloned().collect_vec();
+        let mut all: Vec<String> = self.missing.iter().chain(&self.notes).cloned().collect();
         let hidden = self.findings.len().saturating_sub(ITEMS_MAX);
-        all.push_all((hidden > 0).then(|| format!("{hidden} more findings are in hunt.json")));
-        all.push_all(
+        all.extend((hidden > 0).then(|| format!("{hidden} more findings are in hunt.json")));
+        all.extend(
             self.counted.iter().map(|it| format!("{}: {}", it.0, counted(it.1, "run", "runs"))),
         );
         all.truncate(ITEMS_MAX);
         let digest = self.digest.as_ref().filter(|_| self.runs.made > 0);
-        all.push_all(digest.map(|digest| format!("digest of all traces {digest}")));
-        all.iter().map(|remark| clean(remark, 600)).collect_vec()
+        all.extend(digest.map(|digest| format!("digest of all traces {digest}")));
+        all.iter().map(|remark| clean(remark, 600)).collect()
     }
 }

@@ -1,6 +1,5 @@
 //! Logs of the nodes, cut to a bounded size.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{LogExcerpt, LogMatch, NodeEvent, NodeState, Record, Trial};
 
@@ -94,13 +93,13 @@ pub(crate) fn matches(matches: &[LogMatch], cuts: &mut Vec<String>) -> Vec<Match
         place: format!("{} {}:{}", it.node, clean(&it.file, 120), it.line),
         text: clean(&it.text, LINE_CHARS_MAX),
     };
-    matches.iter().take(ROWS_MAX).map(view).collect_vec()
+    matches.iter().take(ROWS_MAX).map(view).collect()
 }
 
 /// Exits of node processes, those that the harness did not cause first.
 pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
     note_cut(trial.exits.len(), "exits", cuts);
-    let mut exits = trial.exits.iter().collect_vec();
+    let mut exits: Vec<_> = trial.exits.iter().collect();
     exits.sort_on_cached(|exit| (exit.asked, exit.time, exit.node));
     exits
         .into_iter()
@@ -111,7 +110,7 @@ pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
             asked: exit.asked,
             status: clean(&exit.status, 120),
         })
-        .collect_vec()
+        .collect()
 }
 
 /// Heading and last lines of the first node that crashed, of a failed check, or of a harness error
@@ -133,9 +132,7 @@ pub(crate) fn last_lines(trial: &Trial, record: &Record) -> Vec<String> {
     };
     let Some((heading, text)) = crash.or(check).or_else(error) else { return Vec::new() };
     let lines = text.lines().skip(text.lines().count().saturating_sub(LAST_LINES_MAX));
-    std::iter::once(heading)
-        .chain(lines.map(|line| format!("  {}", clean(line, 200))))
-        .collect_vec()
+    std::iter::once(heading).chain(lines.map(|line| format!("  {}", clean(line, 200)))).collect()
 }
 
 fn note_cut(count: usize, what: &str, cuts: &mut Vec<String>) {

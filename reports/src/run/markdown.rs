@@ -1,6 +1,5 @@
 //! One run as Markdown, for issues and step summaries.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Record, Trial};
 
 use crate::faults::view::{FaultView, fault_views};
@@ -65,12 +64,8 @@ fn push_explanation(out: &mut String, trial: &Trial) {
     if witness.words.is_empty() {
         return;
     }
-    let lines: Vec<String> = witness
-        .words
-        .iter()
-        .take(WORDS_MAX)
-        .map(|line| with_clients(&clean(line, 300)))
-        .collect_vec();
+    let lines: Vec<String> =
+        witness.words.iter().take(WORDS_MAX).map(|line| with_clients(&clean(line, 300))).collect();
     out.push_str(&fenced(&lines.join("\n")));
     let rest = witness.words.len().saturating_sub(WORDS_MAX);
     if rest > 0 {
@@ -104,7 +99,7 @@ fn push_faults(out: &mut String, faults: &[FaultView<'_>]) {
             if fault.began.is_some() { &fault.actual } else { &fault.planned },
             if fault.resolved == "–" { &fault.intended } else { &fault.resolved },
         ];
-        let cells: Vec<String> = cells.iter().map(|cell| escaped(cell)).collect_vec();
+        let cells: Vec<String> = cells.iter().map(|cell| escaped(cell)).collect();
         let outcome = format!("{} {}", fault.fate.mark(), fault.fate.word());
         out.push_str(&format!("| {} | {outcome} |\n", cells.join(" | ")));
     }
@@ -139,7 +134,7 @@ fn push_commands(out: &mut String, trial: &Trial) {
         .iter()
         .take(8)
         .map(|(label, command)| format!("# {}\n{}", clean(label, 80), clean(command, 2_000)))
-        .collect_vec();
+        .collect();
     out.push_str(&fenced(&lines.join("\n")));
     out.push('\n');
 }

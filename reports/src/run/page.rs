@@ -1,7 +1,6 @@
 //! HTML page of one run: collects all data and fills the template.
 
 use askama::Template;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, NodeId, Record, TimeBase, Trial};
 
 use crate::faults::table::{self as fault_table, FaultRow};
@@ -121,7 +120,7 @@ impl Page<'_> {
             ("environment", "Environment", self.is_run),
             ("files", "Files", true),
         ];
-        sections.into_iter().filter(|it| it.2).map(|(id, name, _)| (id, name)).collect_vec()
+        sections.into_iter().filter(|it| it.2).map(|(id, name, _)| (id, name)).collect()
     }
 
     fn has_faults(&self) -> bool {
@@ -245,7 +244,7 @@ fn findings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<FindingView> {
     let notable = trial.findings.iter().filter(|finding| {
         finding.verdict != tribunal_history::Verdict::Valid || !finding.details.is_empty()
     });
-    let notable = notable.collect_vec();
+    let notable: Vec<_> = notable.collect();
     note_cut(notable.len(), FINDINGS_MAX, "findings", cuts);
     notable
         .into_iter()
@@ -259,9 +258,9 @@ fn findings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<FindingView> {
                 .iter()
                 .take(DETAILS_MAX)
                 .map(|line| clean(line, VALUE_MAX))
-                .collect_vec(),
+                .collect(),
         })
-        .collect_vec()
+        .collect()
 }
 
 fn pairs(pairs: &[(String, String)], most: usize, what: &str, cuts: &mut Vec<String>) -> Vec<Fact> {
@@ -271,7 +270,7 @@ fn pairs(pairs: &[(String, String)], most: usize, what: &str, cuts: &mut Vec<Str
         value: clean(value, 2_000),
         origin: String::new(),
     };
-    pairs.iter().take(most).map(fact).collect_vec()
+    pairs.iter().take(most).map(fact).collect()
 }
 
 fn settings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<Fact> {
@@ -285,7 +284,7 @@ fn settings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<Fact> {
             value: clean(&setting.value, VALUE_MAX),
             origin: clean(&setting.origin, 60),
         })
-        .collect_vec()
+        .collect()
 }
 
 fn timings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<Fact> {
@@ -301,18 +300,12 @@ fn timings(trial: &Trial, cuts: &mut Vec<String>) -> Vec<Fact> {
         origin: String::new(),
     };
     let phases = trial.phases.iter().take(ROWS_MAX).map(phase);
-    phases.chain(trial.timings.iter().take(ROWS_MAX).map(timing)).collect_vec()
+    phases.chain(trial.timings.iter().take(ROWS_MAX).map(timing)).collect()
 }
 
 /// Text of each level of the claim, such as `linearizable under partition, kill`.
 fn claim(trial: &Trial, record: &Record) -> Vec<String> {
-    record
-        .test()
-        .describe_claim(&trial.claim)
-        .iter()
-        .take(8)
-        .map(|it| clean(it, 2_000))
-        .collect_vec()
+    record.test().describe_claim(&trial.claim).iter().take(8).map(|it| clean(it, 2_000)).collect()
 }
 
 fn note_cut(count: usize, most: usize, what: &str, cuts: &mut Vec<String>) {

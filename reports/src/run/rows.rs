@@ -1,6 +1,5 @@
 //! Rows of a run's tables of properties, gates, thresholds and health checks.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Finding, Trial, Verdict};
 
 use crate::grades::rows::limits_grade;
@@ -38,7 +37,7 @@ pub(super) fn properties(trial: &Trial) -> Vec<Row> {
         figure: format!("{} (expected)", clean(&it.finding.anomaly, 60)),
         ..property(&it.finding)
     });
-    trial.findings.iter().map(property).chain(expected).collect_vec()
+    trial.findings.iter().map(property).chain(expected).collect()
 }
 
 fn property(finding: &Finding) -> Row {
@@ -112,7 +111,7 @@ pub(super) fn bounded_rows(
     cuts: &mut Vec<String>,
 ) -> Vec<Row> {
     let mut rows = rows.into_iter();
-    let shown = rows.by_ref().take(ROWS_MAX).collect_vec();
+    let shown: Vec<_> = rows.by_ref().take(ROWS_MAX).collect();
     match rows.count() as u64 {
         0 => {}
         rest => cuts.push(format!("{} more {what}", thousands(rest))),

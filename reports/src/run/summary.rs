@@ -1,6 +1,5 @@
 //! Texts that describe one run. The page, the terminal output and the Markdown all contain them.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::distinct;
 use tribunal_history::{
     Check, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial, Verdict,
@@ -118,7 +117,7 @@ impl Summary {
         summary.add_not_judged(trial);
         summary.add_expected_violations(trial);
         if trial.state != RunState::Running {
-            summary.paragraph.push_all(summary.partitions.sentence());
+            summary.paragraph.extend(summary.partitions.sentence());
         }
         summary.add_missed_thresholds(trial);
         summary.add_conditions(trial);
@@ -162,7 +161,7 @@ impl Summary {
         }
         let undecided = trial.findings.iter().find(|it| it.verdict == Verdict::Unknown);
         let failed: Vec<&Check> =
-            trial.gates.iter().filter(|it| it.passed == Some(false)).collect_vec();
+            trial.gates.iter().filter(|it| it.passed == Some(false)).collect();
         self.sentence = match (trial.state, failed.first(), undecided) {
             (RunState::Running, _, _) => "Not known: the run has not come to its end".into(),
             (_, Some(gate), _) => format!("Not known: {}", gate_text(gate)),
@@ -254,9 +253,9 @@ impl Summary {
         }
         let findings = trial.findings.iter().chain(trial.expected.iter().map(|it| &it.finding));
         let lines = findings.flat_map(|it| it.details.iter().map(move |line| (&it.checker, line)));
-        let parts = lines
+        let parts: Vec<_> = lines
             .filter_map(|(by, line)| Some((by, line.strip_prefix(Finding::NOT_JUDGED)?)))
-            .collect_vec();
+            .collect();
         for (checker, part) in distinct(parts).into_iter().take(ROWS_MAX) {
             let (checker, part) = (clean(checker, 60), clean(part, SENTENCE_MAX));
             self.paragraph.push(format!("Not judged by {checker}: {part}."));
@@ -306,7 +305,7 @@ impl Summary {
             self.paragraph.push(format!("{start} {}.", clean(&setting.value, 3 * SENTENCE_MAX)));
         }
         let bugs: Vec<String> =
-            trial.plan.bugs.names().iter().take(8).map(|name| clean(name, 60)).collect_vec();
+            trial.plan.bugs.names().iter().take(8).map(|name| clean(name, 60)).collect();
         if !bugs.is_empty() {
             let (noun, verb) = if bugs.len() == 1 { ("bug", "was") } else { ("bugs", "were") };
             self.paragraph
@@ -405,5 +404,5 @@ fn pair_lines(decisive_pair: &DecisivePair) -> Vec<String> {
         format!("{letter}: {client} {label}{via} ({outcome}{error}, {when}{stance}).")
     };
     let witness_rows = decisive_pair.a.iter().chain(std::iter::once(&decisive_pair.b));
-    witness_rows.map(line).chain(std::iter::once(decisive_pair.explanation.clone())).collect_vec()
+    witness_rows.map(line).chain(std::iter::once(decisive_pair.explanation.clone())).collect()
 }

@@ -1,6 +1,5 @@
 //! Terminal text of one run: the last output of the run, and the output of `tribunal show`.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Record, Trial};
 
 use crate::Style;
@@ -107,8 +106,7 @@ fn counterexample_lines(text_counterexample: &TextCounterexample, style: Style) 
             .map(String::clone)
             .into()
     };
-    let mut rows: Vec<Vec<String>> =
-        text_counterexample.witness_rows.iter().map(cells).collect_vec();
+    let mut rows: Vec<Vec<String>> = text_counterexample.witness_rows.iter().map(cells).collect();
     align(&mut rows, 0..0);
     let mut out = String::new();
     for row in &mut rows {
@@ -123,7 +121,7 @@ fn counterexample_lines(text_counterexample: &TextCounterexample, style: Style) 
 }
 
 fn push_rows<'a>(out: &mut String, name: &str, rows: impl Iterator<Item = &'a Row>, style: Style) {
-    let rows: Vec<&Row> = rows.collect_vec();
+    let rows: Vec<&Row> = rows.collect();
     if rows.is_empty() {
         return;
     }
@@ -151,5 +149,5 @@ fn row_text(row: &Row) -> String {
     let plain = row.class == "valid" && row.figure == "valid";
     let figure = if plain { "" } else { row.figure.as_str() };
     let parts = [row.name.as_str(), row.mark, figure];
-    parts.into_iter().filter(|part| !part.is_empty()).collect_vec().join(" ")
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
 }

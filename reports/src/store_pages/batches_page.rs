@@ -1,7 +1,6 @@
 //! Page with the campaigns and the batches, newest first.
 
 use askama::Template;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, distinct};
 
 use super::catalog::{
@@ -62,7 +61,7 @@ pub fn render_batches(catalog: &Catalog, query: &Query, site: Site) -> String {
     let (filter, runs) = (&query.filter, BatchRuns::new(catalog));
     let newest_first = catalog.batches.iter().rev();
     let mut batches: Vec<&ListedBatch> =
-        newest_first.filter(|batch| filter.accepts_batch(batch, runs.of(batch))).collect_vec();
+        newest_first.filter(|batch| filter.accepts_batch(batch, runs.of(batch))).collect();
     batches.sort_on_cached(|batch| batch.activity != Activity::Running);
     let pager = Pager::new(batches.len(), query, site, "batches");
     let all = counted(catalog.batches.len() as u64, "batch", "batches");
@@ -79,8 +78,8 @@ pub fn render_batches(catalog: &Catalog, query: &Query, site: Site) -> String {
             true => all,
             false => format!("{} of {all}", thousands(batches.len() as u64)),
         },
-        campaigns: campaigns.map(|it| campaign_row(it, &last_of_place, site)).collect_vec(),
-        batches: shown.map(|batch| batch_row(batch, runs.of(batch), site)).collect_vec(),
+        campaigns: campaigns.map(|it| campaign_row(it, &last_of_place, site)).collect(),
+        batches: shown.map(|batch| batch_row(batch, runs.of(batch), site)).collect(),
         pager,
     })
 }
@@ -95,13 +94,13 @@ pub(super) fn batch_row(batch: &ListedBatch, runs: &[&ListedRun], site: Site) ->
         let count = own.saturating_add(if status == Status::Valid { batch.passed.runs } else { 0 });
         (count > 0).then(|| format!("{} {}", thousands(count), status.word().to_lowercase()))
     };
-    let counts: Vec<String> = Status::ALL.into_iter().filter_map(count).collect_vec();
-    let anomalies = distinct(runs.iter().flat_map(|run| run.anomalies()).collect_vec());
+    let counts: Vec<String> = Status::ALL.into_iter().filter_map(count).collect();
+    let anomalies = distinct(runs.iter().flat_map(|run| run.anomalies()).collect::<Vec<_>>());
     let mut remarks: Vec<String> =
-        anomalies.into_iter().take(ANOMALIES_MAX).map(|kind| clean(kind, 100)).collect_vec();
+        anomalies.into_iter().take(ANOMALIES_MAX).map(|kind| clean(kind, 100)).collect();
     let missed = runs.iter().filter(|run| !run.line.missed_thresholds.is_empty()).count() as u64;
-    remarks.push_all((missed > 0).then(|| counted(missed, "run", "runs") + " missed a threshold"));
-    remarks.push_all((has_ended && !batch.missing.is_empty()).then(|| clean(&batch.missing, 200)));
+    remarks.extend((missed > 0).then(|| counted(missed, "run", "runs") + " missed a threshold"));
+    remarks.extend((has_ended && !batch.missing.is_empty()).then(|| clean(&batch.missing, 200)));
     let took = match batch.passed.runs {
         0 => runs.iter().fold(batch.passed.took, |sum, run| sum + run.line.duration),
         _ => batch.passed.took,
@@ -136,7 +135,7 @@ fn campaign_row(
     site: Site,
 ) -> CampaignRow {
     let places = campaign.combinations.iter();
-    let begun = places.filter_map(|place| last_of_place.get(place.as_str())).collect_vec();
+    let begun: Vec<_> = places.filter_map(|place| last_of_place.get(place.as_str())).collect();
     let ended = begun.iter().filter(|(batch, _)| batch.activity == Activity::Ended).count();
     let all = campaign.combinations.len();
     let own = if ended == all && all > 0 { Status::Valid } else { Status::Unknown };
@@ -144,7 +143,7 @@ fn campaign_row(
         text: clean(folder, 40),
         href: site.file(&format!("{}{folder}/index.html", campaign.path)),
     };
-    let mut links: Vec<Link> = campaign.pages.iter().take(CAMPAIGNS_MAX).map(page).collect_vec();
+    let mut links: Vec<Link> = campaign.pages.iter().take(CAMPAIGNS_MAX).map(page).collect();
     if site == Site::Served {
         let own = Query::of(Filter { search: campaign.path.clone(), ..Filter::default() });
         links.push(Link { text: "batches".into(), href: own.address(&site.page("batches")) });

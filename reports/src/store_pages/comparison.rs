@@ -2,7 +2,6 @@
 
 use askama::Template;
 use tribunal_history::Trial;
-use tribunal_history::collect::CollectVec;
 
 use super::catalog::{Activity, Catalog, ListedRun};
 use super::filter::Filter;
@@ -66,7 +65,7 @@ pub fn render_comparison(catalog: &Catalog, runs: [ComparedRun<'_>; 2]) -> Strin
     // A fact that only one `run.json` could give is not a difference between the runs.
     let has_trials = runs.iter().all(|it| it.trial.is_some());
     let [a, b] = runs.map(|it| groups(it.run, it.trial.filter(|_| has_trials)));
-    let tables: Vec<Table> = a.iter().zip(&b).map(|(a, b)| table(a, b)).collect_vec();
+    let tables: Vec<Table> = a.iter().zip(&b).map(|(a, b)| table(a, b)).collect();
     let side = |(compared, letter): (&ComparedRun<'_>, char)| Side {
         letter,
         status: compared.run.status(),
@@ -76,7 +75,7 @@ pub fn render_comparison(catalog: &Catalog, runs: [ComparedRun<'_>; 2]) -> Strin
         page: site.run(compared.run),
         report: site.report(compared.run),
     };
-    let swapped = runs.iter().rev().map(|it| it.run.path()).collect_vec();
+    let swapped: Vec<_> = runs.iter().rev().map(|it| it.run.path()).collect();
     let frame = Frame::new("Comparison", catalog, site, &Filter::default());
     let reloads = runs.iter().any(|it| it.run.activity == Activity::Running);
     rendered(&Page {
@@ -84,8 +83,8 @@ pub fn render_comparison(catalog: &Catalog, runs: [ComparedRun<'_>; 2]) -> Strin
         headline: headline(runs.map(|it| it.run.status())),
         lead: lead(&tables[0], has_trials),
         swap: Query { runs: swapped, ..Query::default() }.address(&site.page("compare")),
-        sides: runs.iter().zip(['A', 'B']).map(side).collect_vec(),
-        tables: tables.into_iter().filter(|table| !table.rows.is_empty()).collect_vec(),
+        sides: runs.iter().zip(['A', 'B']).map(side).collect(),
+        tables: tables.into_iter().filter(|table| !table.rows.is_empty()).collect(),
     })
 }
 
@@ -100,8 +99,7 @@ fn headline(statuses: [Status; 2]) -> String {
 /// Sentence about the settings that differ.
 fn lead(settings: &Table, has_trials: bool) -> String {
     let different = settings.rows.iter().filter(|row| row.differs);
-    let mut names: Vec<String> =
-        different.take(NAMED_MAX).map(|row| row.name.clone()).collect_vec();
+    let mut names: Vec<String> = different.take(NAMED_MAX).map(|row| row.name.clone()).collect();
     if settings.differences > NAMED_MAX {
         names.push(format!("{} more", settings.differences - NAMED_MAX));
     }
@@ -127,7 +125,7 @@ fn table(a: &Group, b: &Group) -> Table {
         };
         Row { name: fact.name.clone(), texts, differs, change }
     };
-    let rows: Vec<Row> = a.facts.iter().chain(only_in_b).map(row).collect_vec();
+    let rows: Vec<Row> = a.facts.iter().chain(only_in_b).map(row).collect();
     Table { title: a.title, differences: rows.iter().filter(|row| row.differs).count(), rows }
 }
 

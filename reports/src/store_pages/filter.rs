@@ -1,7 +1,5 @@
 //! Selection of runs and batches, for the pages and for `tribunal list runs`.
 
-use tribunal_history::collect::CollectVec;
-
 use super::catalog::{ListedBatch, ListedRun, Subject};
 use super::status::Status;
 use crate::figures::run_line::slug;
@@ -125,5 +123,5 @@ fn text_of(run: &ListedRun) -> String {
     parts.extend(line.batch.iter().chain(&line.bugs).chain(&line.missed_thresholds));
     parts.extend(&line.shrunk_from);
     parts.extend(line.points.iter().flat_map(|point| [&point.kind, &point.words]));
-    parts.into_iter().map(String::as_str).collect_vec().join(" ")
+    parts.into_iter().map(String::as_str).collect::<Vec<_>>().join(" ")
 }

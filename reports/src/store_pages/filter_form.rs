@@ -1,6 +1,5 @@
 //! Form with which a reader changes the filter. It offers the names that occur in the store.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{SortedSet, distinct};
 
 use super::catalog::Catalog;
@@ -54,14 +53,14 @@ impl FilterForm {
         let has_results = page != "trends";
         if has_results {
             let anomalies =
-                distinct(catalog.runs.iter().flat_map(|it| it.anomalies()).collect_vec());
+                distinct(catalog.runs.iter().flat_map(|it| it.anomalies()).collect::<Vec<_>>());
             let verdict = filter.verdict.map_or("", Status::name);
             fields.push(field("verdict", verdict, Status::ALL.map(Status::name)));
             fields.push(field("anomaly", &filter.anomaly, anomalies));
         }
         // Links set these conditions. They get a field so that the reader sees and can remove them.
         for (name, value) in [("night", &filter.night), ("batch", &filter.batch)] {
-            fields.push_all((!value.is_empty()).then(|| field(name, value, [])));
+            fields.extend((!value.is_empty()).then(|| field(name, value, [])));
         }
         let action = site.page(page);
         let unfiltered = Query { runs: query.runs.clone(), ..Query::default() };
@@ -99,7 +98,7 @@ fn field<'a>(
     selected: &'a str,
     offered: impl IntoIterator<Item = &'a str>,
 ) -> Field {
-    let mut values: Vec<&str> = offered.into_iter().take(CHOICES_MAX).collect_vec();
+    let mut values: Vec<&str> = offered.into_iter().take(CHOICES_MAX).collect();
     if !values.contains(&selected) {
         values.push(selected);
     }
@@ -108,6 +107,7 @@ fn field<'a>(
         text: shortened(&clean(value, 60), 60),
         is_selected: value == selected,
     };
-    let choices = values.into_iter().filter(|value| !value.is_empty()).map(choice).collect_vec();
+    let choices: Vec<_> =
+        values.into_iter().filter(|value| !value.is_empty()).map(choice).collect();
     Field { name, label: capitalised(name), choices }
 }

@@ -4,7 +4,6 @@ use askama::Template;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use sha2::{Digest, Sha256};
-use tribunal_history::collect::CollectVec;
 
 use super::catalog::Catalog;
 use super::filter::Filter;
@@ -74,7 +73,7 @@ impl Frame {
             links.push(Link { text: "Summary".into(), href: "index.html".into() });
         }
         let mut notes: Vec<String> =
-            catalog.notes.iter().take(NOTES_MAX).map(|note| clean(note, 400)).collect_vec();
+            catalog.notes.iter().take(NOTES_MAX).map(|note| clean(note, 400)).collect();
         if catalog.notes.len() > NOTES_MAX {
             notes.push(format!("and {} more notes", catalog.notes.len() - NOTES_MAX));
         }

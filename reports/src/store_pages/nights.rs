@@ -1,6 +1,5 @@
 //! Figures of each night, for the trends. A *night* is a date in UTC on which something ran.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::percentile::percentile;
 use tribunal_history::sorted::{Sort, SortedMap, distinct};
 use tribunal_history::{Nanos, RunState};
@@ -73,14 +72,14 @@ impl<'a> Nights<'a> {
     /// Computes the figures of the runs that the filter accepts. O(runs · log runs).
     pub(super) fn new(catalog: &'a Catalog, filter: &Filter) -> Nights<'a> {
         let runs = catalog.runs.iter().filter(|run| counts(run) && filter.accepts(run));
-        let mut runs: Vec<&ListedRun> = runs.collect_vec();
+        let mut runs: Vec<&ListedRun> = runs.collect();
         let batches = catalog.batches.iter().filter(|batch| batch.passed.runs > 0);
         let mut batches: Vec<&ListedBatch> =
-            batches.filter(|it| filter.accepts_passed(it)).collect_vec();
+            batches.filter(|it| filter.accepts_passed(it)).collect();
         let dates = runs.iter().map(|run| run.night()).chain(batches.iter().map(|it| it.night()));
-        let dates = distinct(dates.filter(|date| !date.is_empty()).collect_vec());
+        let dates = distinct(dates.filter(|date| !date.is_empty()).collect::<Vec<_>>());
         let omitted = dates.len().saturating_sub(NIGHTS_MAX);
-        let dates: Vec<&str> = dates.into_iter().skip(omitted).collect_vec();
+        let dates: Vec<&str> = dates.into_iter().skip(omitted).collect();
         runs.retain(|run| dates.binary_search(&run.night()).is_ok());
         batches.retain(|batch| dates.binary_search(&batch.night()).is_ok());
         let mut nights = Nights { dates, omitted, ..Nights::default() };
@@ -154,7 +153,7 @@ fn attempts<'a>(
         }
     };
     let summed = distinct(
-        batches.iter().map(|batch| (batch.place.as_str(), batch.id.as_str())).collect_vec(),
+        batches.iter().map(|batch| (batch.place.as_str(), batch.id.as_str())).collect::<Vec<_>>(),
     );
     let is_single = |run: &&&'a ListedRun| {
         run.line
@@ -174,7 +173,7 @@ fn attempts<'a>(
         },
     };
     let singles = runs.iter().filter(is_single).map(of_run);
-    batches.iter().map(of_batch).chain(singles).filter(|it| !it.bug.1.is_empty()).collect_vec()
+    batches.iter().map(of_batch).chain(singles).filter(|it| !it.bug.1.is_empty()).collect()
 }
 
 /// Search of a batch with passed simulations. Such a batch records only its total time, so the

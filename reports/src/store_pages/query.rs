@@ -1,7 +1,5 @@
 //! Query of an address: the filter, the page number and the selected runs.
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 use super::filter::Filter;
 use super::status::Status;
 use crate::text::clean;
@@ -83,14 +81,14 @@ impl Query {
     pub(super) fn address(&self, page: &str) -> String {
         let mut filter = self.filter.clone();
         let mut pairs = texts(&mut filter).map(|(name, text)| (name, text.clone())).to_vec();
-        pairs.push_all(self.filter.verdict.map(|status| ("verdict", status.name().to_owned())));
-        pairs.push_all(self.runs.iter().map(|run| ("run", run.clone())));
+        pairs.extend(self.filter.verdict.map(|status| ("verdict", status.name().to_owned())));
+        pairs.extend(self.runs.iter().map(|run| ("run", run.clone())));
         if self.skipped_pages > 0 {
             pairs.push(("page", self.skipped_pages.saturating_add(1).to_string()));
         }
         let given = pairs.iter().filter(|(_, value)| !value.is_empty());
         let pairs: Vec<String> =
-            given.map(|(name, value)| format!("{name}={}", percent_encoded(value))).collect_vec();
+            given.map(|(name, value)| format!("{name}={}", percent_encoded(value))).collect();
         if pairs.is_empty() { page.to_owned() } else { format!("{page}?{}", pairs.join("&")) }
     }
 }

@@ -1,6 +1,5 @@
 //! Facts of a run as named rows, for the page of one run and for the comparison of two.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Nanos, RATE_MAX, Trial};
 
 use super::catalog::{ListedRun, readable_time};
@@ -70,7 +69,7 @@ pub(super) fn groups(run: &ListedRun, trial: Option<&Trial>) -> [Group; 4] {
 /// Explanation of the worst finding; empty if there is none.
 pub(super) fn explanation(run: &ListedRun) -> String {
     let lines = run.line.words.iter().take(WORDS_MAX).map(|line| clean(line, 300));
-    lines.collect_vec().join("\n")
+    lines.collect::<Vec<_>>().join("\n")
 }
 
 /// Requested rate of a run: `200/s` or `max`.

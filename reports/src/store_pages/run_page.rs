@@ -3,7 +3,6 @@
 
 use askama::Template;
 use tribunal_history::Trial;
-use tribunal_history::collect::CollectVec;
 
 use super::catalog::{Activity, Catalog, ListedRun, Subject};
 use super::filter::Filter;
@@ -68,7 +67,7 @@ pub fn render_run(catalog: &Catalog, run: &ListedRun, files: &RunFiles) -> Strin
         explanation: explanation(run),
         repeat: clean(&run.line.repeat, 2_000),
         groups: groups(run, files.trial.as_ref()),
-        files: files.sizes.iter().take(FILES_MAX).map(file).collect_vec(),
+        files: files.sizes.iter().take(FILES_MAX).map(file).collect(),
     })
 }
 
@@ -77,7 +76,7 @@ fn links(catalog: &Catalog, run: &ListedRun) -> Vec<Link> {
     let site = Site::Served;
     let compare = |text: &str, runs: &[&ListedRun]| Link {
         text: text.into(),
-        href: Query { runs: runs.iter().map(|it| it.path()).collect_vec(), ..Query::default() }
+        href: Query { runs: runs.iter().map(|it| it.path()).collect(), ..Query::default() }
             .address(&site.page("compare")),
     };
     let earlier = || catalog.runs.iter().rev().skip_while(|it| !std::ptr::eq(*it, run)).skip(1);

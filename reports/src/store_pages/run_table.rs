@@ -1,7 +1,6 @@
 //! Runs as a table for the terminal.
 
 use tribunal_history::RunState;
-use tribunal_history::collect::PushAll;
 
 use super::catalog::{ListedRun, Subject};
 use crate::batches::batch::{length, operations};
@@ -30,7 +29,7 @@ const NAME_WIDTH_MAX: usize = 32;
 /// `store` is the path of the store.
 pub fn run_table(runs: &[&ListedRun], store: &str, style: Style) -> Vec<String> {
     let mut rows = vec![TITLES.map(str::to_owned).to_vec()];
-    rows.push_all(runs.iter().map(|run| cells(run, store).into()));
+    rows.extend(runs.iter().map(|run| cells(run, store).into()));
     align(&mut rows, NUMBERS);
     let mut lines = vec![style.paint("dim", &joined(&rows[0]))];
     for (row, run) in rows[1..].iter_mut().zip(runs) {
@@ -69,8 +68,7 @@ fn remarks(run: &ListedRun, store: &str) -> String {
         (line.shrunk_from.is_some(), "shrunk"),
         (!run.has_folder, "no folder"),
     ];
-    remarks
-        .push_all(flags.into_iter().filter(|(applies, _)| *applies).map(|(_, it)| it.to_owned()));
+    remarks.extend(flags.into_iter().filter(|(applies, _)| *applies).map(|(_, it)| it.to_owned()));
     // Other commands find the run of a campaign only by its path.
     if run.has_folder && !run.place.is_empty() {
         remarks.push(clean(&format!("in {}/{}", store.trim_end_matches('/'), run.path()), 600));

@@ -1,7 +1,6 @@
 //! Page with the list of runs, newest first.
 
 use askama::Template;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::batches_page::{BatchRow, batch_row};
@@ -66,7 +65,7 @@ struct Page {
 pub fn render_runs(catalog: &Catalog, query: &Query, site: Site) -> String {
     let filter = &query.filter;
     let mut runs: Vec<&ListedRun> =
-        catalog.runs.iter().rev().filter(|it| filter.accepts(it)).collect_vec();
+        catalog.runs.iter().rev().filter(|it| filter.accepts(it)).collect();
     runs.sort_on_cached(|run| run.activity != Activity::Running);
     let pager = Pager::new(runs.len(), query, site, "runs");
     let all = counted(catalog.runs.len() as u64, "run", "runs");
@@ -87,9 +86,9 @@ pub fn render_runs(catalog: &Catalog, query: &Query, site: Site) -> String {
         batches: running
             .take(RUNNING_MAX)
             .map(|it| batch_row(it, batch_runs.of(it), site))
-            .collect_vec(),
+            .collect(),
         selected: selected.map(|run| row(run, site)),
-        rows: runs[pager.rows.clone()].iter().map(|run| row(run, site)).collect_vec(),
+        rows: runs[pager.rows.clone()].iter().map(|run| row(run, site)).collect(),
         pager,
         is_store_empty: catalog.runs.is_empty() && catalog.batches.is_empty(),
     })
@@ -103,7 +102,7 @@ fn counts(runs: &[&ListedRun], query: &Query, site: Site) -> Vec<Count> {
         let href = (site == Site::Served).then(|| query.address(&site.page("runs")));
         (count > 0).then(|| Count { status, count: thousands(count as u64), href })
     };
-    Status::ALL.into_iter().filter_map(of_status).collect_vec()
+    Status::ALL.into_iter().filter_map(of_status).collect()
 }
 
 fn passed(catalog: &Catalog, filter: &Filter, site: Site) -> Option<Link> {
@@ -130,12 +129,7 @@ fn row(run: &ListedRun, site: Site) -> RunRow {
         subject: subject.name(),
         conditions: conditions.join(", ").trim_end_matches(", ").to_owned(),
         sentence: run.sentence(),
-        missed: line
-            .missed_thresholds
-            .iter()
-            .take(MISSED_MAX)
-            .map(|it| clean(it, 120))
-            .collect_vec(),
+        missed: line.missed_thresholds.iter().take(MISSED_MAX).map(|it| clean(it, 120)).collect(),
         shrunk_from: line.shrunk_from.as_ref().map(|id| clean(id, 60)),
         operations: logged(thousands(operations(line))),
         took: logged(length(line.duration)),

@@ -1,7 +1,5 @@
 //! Small chart of one figure over nights.
 
-use tribunal_history::collect::CollectVec;
-
 use crate::drawing::svg::{Anchor, Svg, line_to, move_to, number};
 use crate::text::escaped;
 
@@ -40,7 +38,7 @@ pub(super) fn trend_chart(
     points: &[Option<Point>],
     scale: Scale,
 ) -> String {
-    let words: Vec<&str> = points.iter().flatten().map(|point| point.words.as_str()).collect_vec();
+    let words: Vec<&str> = points.iter().flatten().map(|point| point.words.as_str()).collect();
     let description = words.last().map_or(String::new(), |last| format!("Last night: {last}"));
     let mut svg = Svg::new(id, SIZE, title, &description);
     let highest = points.iter().flatten().map(|point| point.value).max().unwrap_or(0);

@@ -5,7 +5,6 @@ use std::cmp::Reverse;
 
 use askama::Template;
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::catalog::Catalog;
@@ -94,7 +93,7 @@ pub fn render_trends(catalog: &Catalog, query: &Query, site: Site) -> String {
         unattributed: unattributed(catalog, filter),
         pass_rate: trends.pass_rate(),
         sections: vec![trends.bugs(), trends.throughput(), trends.recovery()],
-        rows: nights.dates.iter().rev().map(|date| trends.row(date)).collect_vec(),
+        rows: nights.dates.iter().rev().map(|date| trends.row(date)).collect(),
     })
 }
 
@@ -140,7 +139,7 @@ impl Trends<'_> {
             let (words, href) = (format!("{date}: {text}"), self.href(date, filter));
             Some(Point { value, is_bad, words, href })
         };
-        let points: Vec<Option<Point>> = self.nights.dates.iter().map(point).collect_vec();
+        let points: Vec<Option<Point>> = self.nights.dates.iter().map(point).collect();
         let last = points.iter().flatten().next_back();
         Chart {
             last: last.map(|point| point.words.clone()).unwrap_or_default(),
@@ -197,8 +196,8 @@ impl Trends<'_> {
         scale: Scale,
         text: fn(u64) -> String,
     ) -> Section {
-        let mut series =
-            all.iter().map(|(key, nights)| (key, nights, change(nights))).collect_vec();
+        let mut series: Vec<_> =
+            all.iter().map(|(key, nights)| (key, nights, change(nights))).collect();
         series.sort_on_cached(|(_, nights, change)| Reverse((change.map(i64::abs), nights.len())));
         let mut charts = Vec::new();
         for (combination, nights, change) in series.into_iter().take(COMBINATIONS_MAX) {
@@ -224,7 +223,7 @@ impl Trends<'_> {
     }
 
     fn bugs(&self) -> Section {
-        let mut series = self.nights.searches.iter().collect_vec();
+        let mut series: Vec<_> = self.nights.searches.iter().collect();
         series.sort_on_cached(|(_, nights)| {
             nights.values().next_back().is_some_and(|it| it.is_found)
         });
@@ -300,7 +299,7 @@ fn short_count(count: u64) -> String {
 /// Change in percent of the last night's median from the median of the earlier nights; `None`
 /// without an earlier night.
 fn change(nights: &ByNight<'_, Vec<u64>>) -> Option<i64> {
-    let medians: Vec<u64> = nights.values().map(|values| median(values)).collect_vec();
+    let medians: Vec<u64> = nights.values().map(|values| median(values)).collect();
     let (last, earlier) = medians.split_last()?;
     let usual = Some(median(earlier)).filter(|usual| *usual > 0)?;
     Some(((*last as f64 / usual as f64 - 1.0) * 100.0).round() as i64)

@@ -13,7 +13,6 @@ use base64::Engine as _;
 use flate2::Compression;
 use flate2::write::ZlibEncoder;
 use serde_json::{Value, json};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, FaultId, Nanos, Record, Trial, Witness};
 
 pub(crate) use self::columns::value_text;
@@ -138,10 +137,7 @@ impl TimelineData<'_> {
             let position = calls.binary_search_by_key(&invoked, |call| call.invoked).ok()?;
             Some(json!([position, Witness::name(name), clean(&operation.label, 160)]))
         };
-        operations
-            .take(crate::violation::counterexample::OPERATIONS_MAX)
-            .filter_map(mark)
-            .collect_vec()
+        operations.take(crate::violation::counterexample::OPERATIONS_MAX).filter_map(mark).collect()
     }
 
     fn add_strips(&self, header: &mut Value) {
@@ -149,7 +145,7 @@ impl TimelineData<'_> {
         let time = |time| tick(self.record.history.clock(), time);
         let span = |from, to: Option<Nanos>| [time(from), time(to.unwrap_or(strips.end))];
         let spans = |spans: &[Span]| -> Vec<_> {
-            spans.iter().take(INTERVALS_MAX).map(|(from, to)| span(*from, Some(*to))).collect_vec()
+            spans.iter().take(INTERVALS_MAX).map(|(from, to)| span(*from, Some(*to))).collect()
         };
         let phases = strips.phases.iter().take(12);
         header["phases"] =

@@ -1,6 +1,5 @@
 //! States of each node over time, as intervals.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Leadership, Nanos, NodeEvent, NodeId, NodeState, Record, leaderships};
 
 use crate::text::{clean, counted};
@@ -47,7 +46,7 @@ impl NodeLane {
     /// as `replicas-a` differ at the end.
     pub(crate) fn name(&self) -> String {
         let Some(group) = &self.group else { return self.node.to_string() };
-        let mut letters: Vec<char> = group.chars().collect_vec();
+        let mut letters: Vec<char> = group.chars().collect();
         if letters.len() > GROUP_CHARS_MAX {
             letters.drain(GROUP_CHARS_MAX - 2..letters.len() - 2);
             letters[GROUP_CHARS_MAX - 3] = '…';
@@ -82,8 +81,8 @@ impl NodeLane {
 
 /// Lanes of the first [`NODES_MAX`] of `nodes` nodes, up to the time `end`. O(nodes · events).
 pub(crate) fn node_lanes(record: &Record, nodes: u16, end: Nanos) -> Vec<NodeLane> {
-    let mut lanes =
-        NodeId::all(nodes.min(NODES_MAX)).map(|node| lane(record, node, end)).collect_vec();
+    let mut lanes: Vec<_> =
+        NodeId::all(nodes.min(NODES_MAX)).map(|node| lane(record, node, end)).collect();
     for Leadership { node, from, until, .. } in leaderships(&record.node_events) {
         if let Some(lane) = lanes.iter_mut().find(|lane| lane.node == node) {
             lane.leading.push((from, until.unwrap_or(end).max(from)));

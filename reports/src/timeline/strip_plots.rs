@@ -1,7 +1,6 @@
 //! Strips for throughput and latency.
 
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::drawing::plot;
@@ -66,11 +65,11 @@ fn rates(canvas: &mut Canvas<'_>, height: f64, (name, top): (&str, f64), lines: 
             let rate = series.rate(figure(&series.buckets[position]));
             (series.middle(position).as_secs_f64(), rate * scale)
         });
-        let points: Vec<(f64, f64)> = points.collect_vec();
+        let points: Vec<(f64, f64)> = points.collect();
         let runs = if points.is_empty() { Vec::new() } else { vec![points] };
         Line { class, label, runs }
     };
-    let lines: Vec<Line> = lines.iter().map(line).collect_vec();
+    let lines: Vec<Line> = lines.iter().map(line).collect();
     draw_lines(canvas, &lines, height);
     canvas.y += height;
 }
@@ -103,7 +102,7 @@ fn label_heights(lines: &[Line], (y, height): (f64, f64)) -> Vec<(usize, f64)> {
         .iter()
         .enumerate()
         .filter_map(|(position, line)| Some((position, y + height * (1.0 - last(line)?))))
-        .collect_vec();
+        .collect();
     labels.sort_with(|a, b| a.1.total_cmp(&b.1));
     let mut floor = y + height;
     for label in labels.iter_mut().rev() {

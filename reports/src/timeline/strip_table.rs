@@ -1,7 +1,6 @@
 //! The strips as a table, for readers who cannot see the drawing.
 
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 
 use crate::text::{interval, thousands};
 use crate::timeline::strip_data::StripData;
@@ -28,10 +27,7 @@ pub(crate) struct TableRow {
 pub(crate) fn table(data: &StripData<'_>) -> Vec<TableRow> {
     let busy = data.series.busy.clone();
     let step = busy.len().div_ceil(ROWS_MAX).max(1);
-    busy.clone()
-        .step_by(step)
-        .map(|first| row(data, first..(first + step).min(busy.end)))
-        .collect_vec()
+    busy.clone().step_by(step).map(|first| row(data, first..(first + step).min(busy.end))).collect()
 }
 
 fn row(data: &StripData<'_>, range: std::ops::Range<usize>) -> TableRow {
@@ -57,7 +53,7 @@ fn faults(data: &StripData<'_>, from: Nanos, to: Nanos) -> String {
         began.is_some_and(|began| began < to) && fault.ended.is_none_or(|ended| ended >= from)
     });
     let mut names: Vec<String> =
-        acting.take(FAULTS_MAX + 1).map(|fault| fault.name.clone()).collect_vec();
+        acting.take(FAULTS_MAX + 1).map(|fault| fault.name.clone()).collect();
     if names.len() > FAULTS_MAX {
         names[FAULTS_MAX] = "…".into();
     }

@@ -1,7 +1,5 @@
 //! Timeline of a run: faults, nodes, throughput and latency on one time axis.
 
-use tribunal_history::collect::CollectVec;
-
 use crate::drawing::svg::{Anchor, Svg, box_to, line_to, move_to};
 use crate::drawing::time_axis::TimeAxis;
 use crate::run::summary::Summary;
@@ -85,7 +83,7 @@ pub(crate) fn draw(data: &StripData<'_>, summary: &Summary, cuts: &mut Vec<Strin
         svg: canvas.svg.finish(),
         table: table(data),
         bucket: data.series.width.to_string(),
-        nodes: data.nodes.iter().map(|lane| lane.describe()).collect_vec(),
+        nodes: data.nodes.iter().map(|lane| lane.describe()).collect(),
     }
 }
 
@@ -104,7 +102,7 @@ fn description(data: &StripData<'_>, summary: &Summary) -> String {
         )
     };
     let findings: Vec<String> =
-        data.findings.iter().take(LABELS_MAX).map(|at| seconds(*at)).collect_vec();
+        data.findings.iter().take(LABELS_MAX).map(|at| seconds(*at)).collect();
     let at = if findings.is_empty() {
         String::new()
     } else {

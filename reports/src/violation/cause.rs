@@ -1,6 +1,5 @@
 //! The first facts about a violation: the broken rule, the nodes, and the faults that matter.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness, leaderships,
 };
@@ -57,24 +56,27 @@ impl Cause {
         at: Option<Nanos>,
     ) -> Cause {
         let nodes = nodes((trial, record), finding);
-        let ids: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect_vec();
+        let ids: Vec<NodeId> = nodes.iter().map(|(node, _)| *node).collect();
         let relevant = relevant_faults((trial, &record.history), (finding, at), &ids, faults);
         let mut lines = vec![("rule", rule_text(finding))];
         if !nodes.is_empty() {
             let text = |node| node_text((trial, record), node, at, &relevant);
-            lines.push(("node", nodes.iter().take(NAMED_MAX).map(text).collect_vec().join("; ")));
+            lines.push((
+                "node",
+                nodes.iter().take(NAMED_MAX).map(text).collect::<Vec<_>>().join("; "),
+            ));
         }
         // The faults during a history from a file are unknown.
         if trial.plan.cluster != "none" || !faults.is_empty() {
             lines.push(("fault", fault_text(&relevant, (finding, at), faults)));
         }
-        lines.push_all(message_text(trial, record).map(|text| ("message", text)));
-        lines.push_all(LostMessage::of(trial, record).map(|lost| ("message", lost.text)));
+        lines.extend(message_text(trial, record).map(|text| ("message", text)));
+        lines.extend(LostMessage::of(trial, record).map(|lost| ("message", lost.text)));
         let repetition = finding.details.iter().find_map(|line| line.strip_prefix(APPLIED_TWICE));
-        lines.push_all(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
+        lines.extend(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
         Cause {
             lines,
-            faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect_vec(),
+            faults: relevant.faults.iter().map(|fault| fault.record.planned.id).collect(),
             circumstances: circumstances(&relevant, finding, at),
             is_repetition: repetition.is_some(),
             interval: at.map(|at| (beginning(finding, at), at)),
@@ -98,7 +100,7 @@ fn nodes((trial, record): (&Trial, &Record), finding: &Finding) -> Vec<(NodeId, 
         if known == nodes.len() {
             nodes.push((node, Vec::new()));
         }
-        nodes[known].1.push_all(name);
+        nodes[known].1.extend(name);
     };
     let words = finding.subject.split(|c: char| !c.is_alphanumeric());
     let words = words.chain(finding.summary.split(|c: char| !c.is_alphanumeric())).take(200);
@@ -140,10 +142,11 @@ fn node_text(
     });
     let group = record.test().group_name(*node).map(|name| clean(name, 40));
     let leads = leads.map(|it| format!("leader of term {}", it.term));
-    let facts: Vec<String> = [group, leads, stance].into_iter().flatten().collect_vec();
+    let facts: Vec<String> = [group, leads, stance].into_iter().flatten().collect();
     let mut text = node.to_string();
     if !answered.is_empty() {
-        text += &format!(" answered {}", listed(&answered.iter().rev().cloned().collect_vec()));
+        text +=
+            &format!(" answered {}", listed(&answered.iter().rev().cloned().collect::<Vec<_>>()));
     }
     if !facts.is_empty() {
         text += &format!(" ({})", facts.join(", "));
@@ -169,7 +172,7 @@ fn fault_text(
         };
         format!("{}{what} on {}, {}{during}", it.name, it.resolved, it.actual)
     };
-    let mut named: Vec<String> = relevant.faults.iter().take(NAMED_MAX).map(describe).collect_vec();
+    let mut named: Vec<String> = relevant.faults.iter().take(NAMED_MAX).map(describe).collect();
     let count = relevant.faults.len();
     if count > NAMED_MAX {
         named.push(format!("and {} more", count - NAMED_MAX));
@@ -236,6 +239,6 @@ fn circumstances(
         .faults
         .iter()
         .filter(|it| is_over(it) == is_over(first) && is_likely(it) == is_likely(first));
-    let names: Vec<String> = alike.take(2).map(|it| it.name.clone()).collect_vec();
+    let names: Vec<String> = alike.take(2).map(|it| it.name.clone()).collect();
     format!("{} {}", if is_over(first) { ", after" } else { " under" }, listed(&names))
 }

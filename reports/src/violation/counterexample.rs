@@ -1,6 +1,5 @@
 //! Counterexamples on the page: the drawing, the steps as a table, and the explanation.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, History, Record, Trial, Witness, WitnessOperation, WitnessRole};
 
@@ -62,10 +61,10 @@ pub(crate) fn counterexamples(
     cuts: &mut Vec<String>,
 ) -> Vec<Counterexample> {
     let mut found: Vec<(&Finding, &Witness)> =
-        trial.findings.iter().filter_map(|it| Some((it, it.witness.as_ref()?))).collect_vec();
+        trial.findings.iter().filter_map(|it| Some((it, it.witness.as_ref()?))).collect();
     found.sort_on_cached(|(finding, _)| std::cmp::Reverse(finding.verdict));
     let expected = trial.expected.iter().map(|it| &it.finding);
-    found.push_all(expected.filter_map(|it| Some((it, it.witness.as_ref()?))));
+    found.extend(expected.filter_map(|it| Some((it, it.witness.as_ref()?))));
     let mut operations = 0;
     let fits = |(_, witness): &&(&Finding, &Witness)| {
         operations += witness.operations.len().min(OPERATIONS_MAX);
@@ -84,7 +83,7 @@ pub(crate) fn counterexamples(
             let bounded = bounded(witness, cuts);
             counterexample(position + 1, (finding, &bounded), &record.history, faults)
         })
-        .collect_vec()
+        .collect()
 }
 
 /// Copy of the witness with bounded lists and texts, and without invalid indices.
@@ -92,7 +91,7 @@ fn bounded(witness: &Witness, cuts: &mut Vec<String>) -> Witness {
     let operations = witness.operations.iter().take(OPERATIONS_MAX);
     let operations: Vec<WitnessOperation> = operations
         .map(|it| WitnessOperation { label: clean(&it.label, STATE_MAX), ..it.clone() })
-        .collect_vec();
+        .collect();
     let rest = witness.operations.len() - operations.len();
     if rest > 0 {
         cuts.push(format!("{} more operations of a counterexample", thousands(rest as u64)));
@@ -102,18 +101,18 @@ fn bounded(witness: &Witness, cuts: &mut Vec<String>) -> Witness {
         cuts.push(format!("{} more lines of an explanation", thousands(rest as u64)));
     }
     let exists = |operation: u16| usize::from(operation) < operations.len();
-    let mut order = witness
+    let mut order: Vec<_> = witness
         .order
         .iter()
         .filter(|it| exists(it.operation))
         .take(OPERATIONS_MAX)
         .cloned()
-        .collect_vec();
+        .collect();
     order.iter_mut().for_each(|step| step.state = clean(&step.state, STATE_MAX));
     let refused = witness.refused.iter().filter(|it| exists(it.0)).take(OPERATIONS_MAX);
     Witness {
         order,
-        refused: refused.map(|(at, reason)| (*at, clean(reason, STATE_MAX))).collect_vec(),
+        refused: refused.map(|(at, reason)| (*at, clean(reason, STATE_MAX))).collect(),
         initial: clean(&witness.initial, STATE_MAX),
         core: witness.core.max(witness.operations.len() as u64),
         clock: witness.clock,
@@ -123,7 +122,7 @@ fn bounded(witness: &Witness, cuts: &mut Vec<String>) -> Witness {
             .iter()
             .take(WORDS_MAX)
             .map(|it| with_clients(&clean(it, WORD_CHARS_MAX)))
-            .collect_vec(),
+            .collect(),
         operations,
     }
 }

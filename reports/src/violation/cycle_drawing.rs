@@ -2,7 +2,6 @@
 //! of one transaction to the step of the next.
 
 use tribunal_history::CycleEdge;
-use tribunal_history::collect::CollectVec;
 
 use crate::drawing::svg::{Anchor, Svg, line_to, move_to};
 use crate::text::clean;
@@ -35,12 +34,12 @@ pub(crate) fn draw(number: usize, edges: &[CycleEdge]) -> String {
             steps.dedup();
             (leaving, steps)
         })
-        .collect_vec();
+        .collect();
     let height: f64 = boxes.iter().map(|(_, steps)| steps.len() as f64 * ROW + GAP).sum();
     let sentence = |edge: &CycleEdge| {
         clean(&format!("{} before {}: {}", edge.from, edge.to, edge.label), 2 * TEXT_MAX)
     };
-    let description = edges.iter().map(sentence).collect_vec().join("; ");
+    let description = edges.iter().map(sentence).collect::<Vec<_>>().join("; ");
     let size = (right + MARGIN, height + 2.0 * MARGIN);
     let mut svg = Svg::new(&format!("cycle-{number}"), size, "Cycle of transactions", &description);
     let mut top = MARGIN;

@@ -5,7 +5,6 @@
 
 use std::cmp::Reverse;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     History, Message, MessageFate, Nanos, NodeId, Record, Trial, WitnessOperation, WitnessRole,
 };
@@ -46,7 +45,7 @@ impl<'a> LostMessageSearch<'a> {
             witness.refused.first().and_then(|it| witness.operations.get(usize::from(it.0)));
         Some(LostMessageSearch {
             changes: (witness.core <= witness.operations.len() as u64)
-                .then(|| changes.collect_vec()),
+                .then(|| changes.collect::<Vec<_>>()),
             reader: refused.and_then(|it| it.node),
         })
     }
@@ -92,7 +91,7 @@ impl LostMessage {
             (other.from, other.to, &other.label) == (*from, *to, label)
         });
         let positions: Vec<usize> =
-            same.clone().filter(|at| messages[*at].fate == MessageFate::Lost).collect_vec();
+            same.clone().filter(|at| messages[*at].fate == MessageFate::Lost).collect();
         let (label, sent) = (clean(label, 60), seconds(*sent));
         let mut text = format!("“{label}” from {} to {} was lost at {sent}", (*from)?, (*to)?);
         if let [_, .., last] = positions[..] {

@@ -4,7 +4,6 @@
 
 mod drawing;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{
     Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
@@ -140,7 +139,7 @@ pub(crate) fn draw(trial: &Trial, record: &Record) -> Option<SpaceTime> {
         Removed::Message(position) if !it.violation_stays => Some(position as usize),
         _ => None,
     });
-    let (clock, needed) = (AxisUnit::Seconds, needed.collect_vec());
+    let (clock, needed) = (AxisUnit::Seconds, needed.collect::<Vec<_>>());
     let lost = LostMessage::of(trial, record);
     scene(
         recorded,
@@ -203,9 +202,9 @@ pub(crate) fn scene(recorded: &Messages, scene: Scene<'_>) -> Option<SpaceTime> 
     if let Some((at, what)) = &violation {
         drawing.violation(width, &format!("✗ {}: {what}", clock.precise(*at)));
     }
-    let rows = messages.iter().map(|message| row(message, clock)).collect_vec();
+    let rows: Vec<_> = messages.iter().map(|message| row(message, clock)).collect();
     let nodes = lanes.iter().map(|lane| lane.node.to_string());
-    let names = std::iter::once("clients".to_owned()).chain(nodes).collect_vec();
+    let names: Vec<_> = std::iter::once("clients".to_owned()).chain(nodes).collect();
     Some(SpaceTime { svg: drawing.svg.finish(), names, words, rows })
 }
 
@@ -219,7 +218,7 @@ fn describe(recorded: &Messages, clock: AxisUnit, lost: Option<&LostMessage>) ->
         clock.describe(recorded.until)
     )];
     let left = recorded.left_out + (recorded.messages.len() - messages.len()) as u64;
-    words.push_all(lost.map(|lost| format!("In red: {}.", lost.text)));
+    words.extend(lost.map(|lost| format!("In red: {}.", lost.text)));
     // A selection around a lost message fills the diagram exactly. Any other record has no gaps.
     if left > 0 && lost.is_some() && recorded.messages.len() == MESSAGES_MAX {
         let others = counted(left, "message", "messages");
@@ -244,9 +243,9 @@ fn changes(record: &Record, (from, until): (Nanos, Nanos)) -> (Vec<Change>, usiz
         let is_within = *time >= from && *time <= until;
         is_within.then(|| Change { time: *time, node: *node, words: words.to_owned() })
     };
-    let all: Vec<Change> = record.node_events.iter().filter_map(change).collect_vec();
+    let all: Vec<Change> = record.node_events.iter().filter_map(change).collect();
     let skipped = all.len().saturating_sub(CHANGES_MAX);
-    (all.into_iter().skip(skipped).collect_vec(), skipped)
+    (all.into_iter().skip(skipped).collect::<Vec<_>>(), skipped)
 }
 
 /// Operations of the first counterexample that overlap an interval, with their names.
@@ -263,7 +262,7 @@ fn shown_operations(
     named
         .filter(|(_, operation)| touches(operation))
         .map(|(position, operation)| (Witness::name(position), operation))
-        .collect_vec()
+        .collect()
 }
 
 /// All events with a position on the time axis, in order.
@@ -276,14 +275,14 @@ fn timeline(
     let mut timeline: Vec<(Nanos, TimelinePoint)> = Vec::new();
     for (number, message) in messages.iter().enumerate() {
         timeline.push((message.sent, TimelinePoint::Sent(number)));
-        timeline.push_all(message.ended.map(|ended| (ended, TimelinePoint::Ended(number))));
+        timeline.extend(message.ended.map(|ended| (ended, TimelinePoint::Ended(number))));
     }
     timeline
-        .push_all((0..).zip(changes).map(|(number, it)| (it.time, TimelinePoint::Change(number))));
+        .extend((0..).zip(changes).map(|(number, it)| (it.time, TimelinePoint::Change(number))));
     for (number, (_, operation)) in operations.iter().enumerate() {
         let began = Some(operation.invoked).filter(|at| *at >= from);
-        timeline.push_all(began.map(|at| (at, TimelinePoint::Began(number))));
-        timeline.push_all(operation.completed.map(|at| (at, TimelinePoint::Finished(number))));
+        timeline.extend(began.map(|at| (at, TimelinePoint::Began(number))));
+        timeline.extend(operation.completed.map(|at| (at, TimelinePoint::Finished(number))));
     }
     timeline.sort_with(Ord::cmp);
     timeline

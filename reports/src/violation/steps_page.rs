@@ -1,7 +1,6 @@
 //! Page of a run without a clock: the counterexample of a model checker, step by step.
 
 use askama::Template;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Messages, Nanos, NodeId};
 
 use crate::policy::policy;
@@ -54,8 +53,8 @@ pub fn render_steps_html(steps: &Steps) -> String {
     });
     let scene = Scene {
         clock: AxisUnit::Steps,
-        lanes: NodeId::all(steps.nodes.min(NODES_MAX)).map(|node| lane(steps, node)).collect_vec(),
-        changes: changes.collect_vec(),
+        lanes: NodeId::all(steps.nodes.min(NODES_MAX)).map(|node| lane(steps, node)).collect(),
+        changes: changes.collect(),
         omitted_changes: 0,
         operations: Vec::new(),
         needed: Vec::new(),
@@ -77,7 +76,7 @@ pub fn render_steps_html(steps: &Steps) -> String {
 
 fn lane(steps: &Steps, node: NodeId) -> NodeLane {
     let led = steps.led.iter().filter(|led| led.1 == node);
-    let leading = led.map(|(time, _)| (*time, *time + Nanos(1))).collect_vec();
+    let leading: Vec<_> = led.map(|(time, _)| (*time, *time + Nanos(1))).collect();
     NodeLane { leading, ..NodeLane::empty(node) }
 }
 

@@ -1,7 +1,6 @@
 //! Drawing of a counterexample: a lane for each client, bars on a stretched time axis, the legal
 //! order as numbered dots, and the operation that fits into no order.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     EventKindName, Nanos, NodeId, ProcessId, TimeBase, Witness, WitnessOperation,
@@ -60,8 +59,7 @@ pub(crate) fn draw(
     faults: &[FaultView<'_>],
 ) -> String {
     let (lanes, rows) = lanes(witness);
-    let bars: Vec<f64> =
-        (0..witness.operations.len()).map(|it| bar_width(witness, it)).collect_vec();
+    let bars: Vec<f64> = (0..witness.operations.len()).map(|it| bar_width(witness, it)).collect();
     let stretched_axis = StretchedAxis::new(witness, &bars, LANES_WIDTH_MIN);
     let bands = bands(witness, faults);
     let top = 6.0 + bands.len() as f64 * BAND_LABEL_HEIGHT + 6.0;
@@ -102,14 +100,14 @@ fn lanes(witness: &Witness) -> (Vec<Swimlane>, Vec<usize>) {
     let mut nodes: SortedMap<ProcessId, Vec<NodeId>> = SortedMap::new();
     for operation in &witness.operations {
         let of = nodes.entry(operation.process).or_default();
-        of.push_all(operation.node.filter(|node| !of.contains(node)));
+        of.extend(operation.node.filter(|node| !of.contains(node)));
     }
     let lanes: Vec<Swimlane> =
-        nodes.into_iter().map(|(process, nodes)| Swimlane { process, nodes }).collect_vec();
+        nodes.into_iter().map(|(process, nodes)| Swimlane { process, nodes }).collect();
     let row = |it: &WitnessOperation| {
         lanes.binary_search_by_key(&it.process, |lane| lane.process).unwrap_or(0)
     };
-    let rows = witness.operations.iter().map(row).collect_vec();
+    let rows: Vec<_> = witness.operations.iter().map(row).collect();
     (lanes, rows)
 }
 
@@ -140,7 +138,7 @@ fn bands<'a, 'b>(witness: &Witness, faults: &'a [FaultView<'b>]) -> Vec<&'a Faul
         let acts = fault.began.filter(|began| fault.acts_at(*began));
         acts.is_some_and(|began| began <= last) && fault.ended.is_none_or(|ended| ended >= first)
     };
-    faults.iter().filter(within).take(BANDS_MAX).collect_vec()
+    faults.iter().filter(within).take(BANDS_MAX).collect()
 }
 
 impl Drawing<'_> {
@@ -173,7 +171,7 @@ impl Drawing<'_> {
             let y = self.top + position as f64 * LANE_HEIGHT;
             let client = format!("client {}", lane.process);
             self.svg.text((0.0, y + 22.0), Anchor::Start, "client", &client);
-            let nodes: Vec<String> = lane.nodes.iter().map(NodeId::to_string).collect_vec();
+            let nodes: Vec<String> = lane.nodes.iter().map(NodeId::to_string).collect();
             if !nodes.is_empty() {
                 let via = shortened(&format!("via {}", nodes.join(" ")), 12);
                 self.svg.text((0.0, y + 37.0), Anchor::Start, "via", &via);
@@ -210,7 +208,7 @@ impl Drawing<'_> {
             .map(usize::from)
             .zip(&self.stretched_axis.points)
             .map(|(operation, x)| ((LEFT + x, self.lane_top(operation) + BAR_TOP), operation))
-            .collect_vec()
+            .collect()
     }
 
     fn bar(&mut self, position: usize) {

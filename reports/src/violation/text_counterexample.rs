@@ -1,6 +1,5 @@
 //! A counterexample as lines of text: its operations and the argument.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{History, Trial, Witness};
 
 use crate::faults::view::FaultView;
@@ -36,19 +35,19 @@ impl TextCounterexample {
             .iter()
             .take(LINES_MAX)
             .map(|line| with_clients(&clean(line.trim_start(), LINE_CHARS_MAX)))
-            .collect_vec();
+            .collect();
         if lines.len() > LINES_MAX {
             let rest = (lines.len() - LINES_MAX) as u64;
             argument
                 .push(format!("({} of the argument not shown)", counted(rest, "line", "lines")));
         }
         if argument.is_empty() {
-            argument.push_all(decisive_pair.map(|decisive_pair| decisive_pair.explanation.clone()));
+            argument.extend(decisive_pair.map(|decisive_pair| decisive_pair.explanation.clone()));
         }
         TextCounterexample {
             witness_rows: shown
                 .filter_map(|index| witness_row(run, faults, witness, index))
-                .collect_vec(),
+                .collect(),
             argument,
             size: witness.size(),
         }

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, Nanos, NodeId, Operation, Outcome, Plan, Random, Value};
 
@@ -33,7 +32,7 @@ pub(super) struct Additions {
 impl Additions {
     pub(super) fn new(options: &GeneratorOptions, lowest: Option<i64>) -> Additions {
         Additions {
-            randoms: (0..options.concurrency).map(|thread| options.random_of(thread)).collect_vec(),
+            randoms: (0..options.concurrency).map(|thread| options.random_of(thread)).collect(),
             lowest,
             elements: 0,
             acknowledged: Vec::new(),

@@ -1,6 +1,5 @@
 //! Clients that send to logs, poll several of them, and commit what they have polled.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
@@ -39,7 +38,7 @@ impl Consumers {
         };
         Consumers {
             keys: Transactions::new(TransactionPattern::ListAppend, options),
-            consumers: (0..options.concurrency).map(consumer).collect_vec(),
+            consumers: (0..options.concurrency).map(consumer).collect(),
             sent_to: SortedSet::new(),
             final_polls: FinalPolls::default(),
         }
@@ -53,7 +52,7 @@ impl Consumer {
         let count = self.random.between(1, ASSIGNED_MAX);
         let chosen: SortedSet<i64> = (0..count).map(|_| keys.any_key(&mut self.random)).collect();
         let kept = |key: &i64| self.positions.iter().copied().find(|it| it.0 == *key);
-        self.positions = chosen.iter().map(|key| kept(key).unwrap_or((*key, 0))).collect_vec();
+        self.positions = chosen.iter().map(|key| kept(key).unwrap_or((*key, 0))).collect();
         let keys = Value::List(chosen.into_iter().map(Value::Int).collect());
         Operation::new(Function::named("committed"), Value::Nil, keys)
     }
@@ -98,10 +97,7 @@ impl Generator for Consumers {
     }
 
     fn final_reads(&self) -> Vec<Operation> {
-        self.sent_to
-            .iter()
-            .map(|key| Operation::new(Function::Poll, *key, Value::Nil))
-            .collect_vec()
+        self.sent_to.iter().map(|key| Operation::new(Function::Poll, *key, Value::Nil)).collect()
     }
 
     fn next_part(&self, read: &Operation, result: &Value) -> Option<Operation> {

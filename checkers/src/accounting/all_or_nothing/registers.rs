@@ -1,6 +1,5 @@
 //! Registers that a transaction read and wrote.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Function, ValueId};
 
@@ -51,8 +50,7 @@ impl Transaction {
         for micro @ Micro { key, value, .. } in shown {
             let register = registers.number(key)? as u32;
             if micro.writes() {
-                replaced
-                    .push_all(writes.insert(register, value).map(|earlier| (register, earlier)));
+                replaced.extend(writes.insert(register, value).map(|earlier| (register, earlier)));
             } else if call.result().is_some() && writes.get(&register) != Some(&value) {
                 reads.push((register, value));
                 missed = missed.or(writes.get(&register).map(|own| (register, *own, value)));
@@ -60,7 +58,7 @@ impl Transaction {
         }
         reads.sort_ascending();
         reads.dedup();
-        Ok(Transaction { writes: writes.into_iter().collect_sized(), replaced, reads, missed })
+        Ok(Transaction { writes: writes.into_iter().collect(), replaced, reads, missed })
     }
 
     /// Approximate memory of the transaction in bytes.

@@ -1,7 +1,6 @@
 //! Texts of the violations that the checker `all-or-nothing` reports.
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 
 use super::{Reason, Store, Violation};
 use crate::accounting::key_result::KeyViolation;
@@ -198,7 +197,7 @@ impl Store<'_> {
             Reason::Newer { reader, .. } => Some(reader),
             Reason::Read { .. } => None,
         });
-        let others: Vec<u32> = precedences.iter().map(|one| one.from).chain(readers).collect_vec();
+        let others: Vec<u32> = precedences.iter().map(|one| one.from).chain(readers).collect();
         let proof = self.proof(reader, &others);
         let name = |transaction: u32| proof.name(transaction as usize);
         let line = |Precedence { from, to, reason }: &Precedence<Reason>| {
@@ -220,7 +219,7 @@ impl Store<'_> {
                 ),
             }
         };
-        let argument = precedences.iter().map(line).collect_vec();
+        let argument: Vec<_> = precedences.iter().map(line).collect();
         match halved {
             Some((Precedence { from, to, .. }, _, seen, register)) => {
                 let (one, other) = (self.register(seen), self.register(register));

@@ -1,7 +1,6 @@
 //! Order in which the calls commit. A call commits between its invocation and its end, and after
 //! every call whose message it polled.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::class::{Case, Class, Dependency, Tallies};
@@ -40,8 +39,7 @@ struct Search<'a> {
 pub(super) fn commit_order(facts: Facts<'_>, senders: &[u32], tallies: &mut Tallies) -> Vec<u32> {
     let steps = facts.steps;
     let visit = |earliest| Visit { next: NONE, earliest, because: NONE, state: State::New };
-    let mut visits: Vec<Visit> =
-        steps.key_calls.calls.iter().map(|it| visit(it.invoked)).collect_sized();
+    let mut visits: Vec<Visit> = steps.key_calls.calls.iter().map(|it| visit(it.invoked)).collect();
     for (at, message) in steps.polled.iter().enumerate().rev() {
         visits[message.call as usize].next = at as u32;
     }
@@ -124,6 +122,6 @@ impl Search<'_> {
                 _ => self.dependency(writer.next),
             }
         };
-        Case::Chain(std::iter::successors(Some(first), following).collect_vec())
+        Case::Chain(std::iter::successors(Some(first), following).collect::<Vec<_>>())
     }
 }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Value};
 
@@ -64,7 +63,7 @@ pub(super) fn judge_committed(steps: &Steps<'_>, slots: &Slots, tallies: &mut Ta
     for it in &steps.committed {
         let call = steps.call(it.call);
         events.push((call.invoked, false, it));
-        events.push_all(is_ok(call).then_some((call.completed, true, it)));
+        events.extend(is_ok(call).then_some((call.completed, true, it)));
     }
     events.sort_on(|event| event.0);
     // For each partition, the highest commit that has begun and the highest acknowledged offset.

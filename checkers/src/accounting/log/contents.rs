@@ -1,7 +1,6 @@
 //! Contents of the log under one choice of sends: the calls that committed, the offsets of their
 //! messages, and the messages that no poll returned.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::class::{Case, Class, Sighting, Tallies};
@@ -38,7 +37,7 @@ impl Contents {
     /// so each anomaly also holds under every choice for the slots without a send. O(n log n).
     pub(super) fn of(facts: Facts<'_>, senders: &Senders, mut tallies: Tallies) -> Contents {
         let steps = facts.steps;
-        let mut is_committed: Vec<bool> = steps.key_calls.calls.iter().map(is_ok).collect_sized();
+        let mut is_committed: Vec<bool> = steps.key_calls.calls.iter().map(is_ok).collect();
         let mut offsets: Vec<Option<i64>> = vec![None; steps.sends.len()];
         let mut is_polled = vec![false; steps.sends.len()];
         for (slot, send) in facts.slots.all.iter().zip(&senders.of_slot) {
@@ -56,7 +55,7 @@ impl Contents {
             let at = *send as usize;
             is_committed[steps.sends[at].call as usize] && !is_polled[at] && !senders.is_pending[at]
         };
-        let unseen: Vec<u32> = (0..steps.sends.len() as u32).filter(is_missing).collect_vec();
+        let unseen: Vec<u32> = (0..steps.sends.len() as u32).filter(is_missing).collect();
         let order = commit_order(facts, &senders.of_slot, &mut tallies);
         let senders = senders.of_slot.clone();
         let mut contents = Contents { senders, offsets, order, unseen, tallies };
@@ -151,8 +150,7 @@ impl Contents {
         for send in self.unseen.iter().copied() {
             let partition = sends[send as usize].partition;
             let Some(offset) = self.offset(send) else {
-                bounded
-                    .push_all(self.offset(neighbours[send as usize][1]).map(|high| (high, send)));
+                bounded.extend(self.offset(neighbours[send as usize][1]).map(|high| (high, send)));
                 continue;
             };
             if let Some(span) = facts.walk.span_at(partition, offset) {

@@ -14,7 +14,6 @@ mod tests;
 mod text;
 mod walk;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record, Verdict};
 
 use self::class::{Class, Classes, Tallies};
@@ -221,7 +220,7 @@ fn doubt_about(group: &Group, steps: &Steps<'_>) -> Option<String> {
 
 fn evidence(slots: &Slots, contents: &Contents) -> Evidence {
     let offsets = slots.all.iter().map(|slot| slot.offset);
-    let log = offsets.zip(contents.senders.iter().copied()).collect_sized();
+    let log: Vec<_> = offsets.zip(contents.senders.iter().copied()).collect();
     Evidence { log, seen: slots.of_polled.clone(), order: contents.order.clone() }
 }
 
@@ -238,7 +237,7 @@ fn figures(Facts { steps, slots, .. }: Facts<'_>, contents: &Contents) -> Figure
     let counts = counts.into_iter().map(|(name, count)| (name, count as u64));
     let committed = steps.committed.len() as u64;
     let committed = (committed > 0).then_some(("offsets committed or listed", committed));
-    counts.chain(committed).chain(contents.tallies.figures()).collect_vec()
+    counts.chain(committed).chain(contents.tallies.figures()).collect::<Vec<_>>()
 }
 
 fn details(
@@ -271,5 +270,5 @@ fn details(
     let not_judged =
         not_judged.into_iter().filter(|(applies, _)| *applies && !contents.is_invalid());
     let not_judged = not_judged.map(|(_, what)| format!("{}{what}", Finding::NOT_JUDGED));
-    unseen.into_iter().chain(lag).chain(not_judged).collect_vec()
+    unseen.into_iter().chain(lag).chain(not_judged).collect()
 }

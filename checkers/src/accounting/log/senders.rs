@@ -6,7 +6,6 @@ use std::ops::Range;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::class::{Case, Class, Sighting, Tallies};
@@ -63,7 +62,7 @@ impl Senders {
     pub(super) fn of(facts: Facts<'_>, tallies: &mut Tallies) -> Senders {
         let (steps, slots) = (facts.steps, &facts.slots.all);
         let mut senders = Senders {
-            of_slot: slots.iter().map(|slot| slot.acknowledged).collect_sized(),
+            of_slot: slots.iter().map(|slot| slot.acknowledged).collect(),
             is_pending: vec![false; steps.sends.len()],
             open: Vec::new(),
             candidates: Vec::new(),
@@ -73,14 +72,14 @@ impl Senders {
             .zip(slots)
             .filter(|(_, slot)| slot.acknowledged == NONE)
             .map(|(at, it)| ((it.partition, it.value), steps.ended[it.poll as usize], at))
-            .collect_vec();
+            .collect();
         orphans.sort_ascending();
         let wanted: HashSet<_, FixedState> = orphans.iter().map(|orphan| orphan.0).collect();
         let mut sends: Vec<((u32, ValueId), u32)> = (0..)
             .zip(&steps.sends)
             .map(|(at, send)| ((send.partition, send.value), at))
             .filter(|(message, _)| wanted.contains(message))
-            .collect_vec();
+            .collect();
         sends.sort_ascending();
         let mut rest = &sends[..];
         for orphans in orphans.chunk_by(|one, other| one.0 == other.0) {
@@ -88,7 +87,7 @@ impl Senders {
             let sends = rest[..count].iter().map(|send| send.1);
             rest = &rest[count..];
             let first = senders.candidates.len();
-            senders.candidates.push_all(sends.clone().filter(|send| {
+            senders.candidates.extend(sends.clone().filter(|send| {
                 let call = steps.sender(*send);
                 !is_fail(call) && (!is_ok(call) || steps.sends[*send as usize].offset.is_none())
             }));
@@ -106,7 +105,7 @@ impl Senders {
                 enter_unsent(facts, [orphans[0].2, orphans[k].2], sends, tallies);
             } else {
                 free.iter().for_each(|send| senders.is_pending[*send as usize] = true);
-                senders.open.push_all(orphans.iter().map(|it| (it.2, first..first + free.len())));
+                senders.open.extend(orphans.iter().map(|it| (it.2, first..first + free.len())));
             }
         }
         senders.open.sort_on_cached(|open| open.0);

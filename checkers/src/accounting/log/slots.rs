@@ -1,6 +1,5 @@
 //! Messages that the history shows at an offset, by a poll or by the answer of a send.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, ValueId};
 
@@ -37,7 +36,7 @@ impl Slots {
         let mut shown: Vec<(u32, i64, ValueId, u32)> =
             Vec::with_capacity(polls + steps.sends.len());
         for (_, batch) in steps.batches() {
-            shown.push_all(batch.messages.clone().map(|at| {
+            shown.extend(batch.messages.clone().map(|at| {
                 (batch.partition, steps.polled[at].offset, steps.polled[at].value, at as u32)
             }));
         }

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{
     Call, Completion, ConsumerMark, EventKind, Function, ProcessId, Value, ValueId,
@@ -170,7 +169,7 @@ impl<'a> Steps<'a> {
             let (name, offset) = self.key_calls.values().pair(*entry)?;
             Some((name, self.key_calls.int(offset)?))
         };
-        list_or_nil(self.key_calls, list)?.iter().map(entry).collect_some()
+        list_or_nil(self.key_calls, list)?.iter().map(entry).collect()
     }
 
     pub(super) fn partition(&mut self, name: ValueId) -> Result<u32, UnknownReason> {
@@ -191,7 +190,7 @@ impl<'a> Steps<'a> {
                     let names = list_or_nil(key_calls, call.argument)
                         .ok_or_else(|| key_calls.bad_argument(call, "a list of partitions"))?;
                     let kept = names.iter().map(|name| self.partition(*name));
-                    let mut kept = kept.collect_ok()?;
+                    let mut kept = kept.collect::<Result<Vec<_>, _>>()?;
                     kept.sort_ascending();
                     Move::Assign(kept)
                 }
@@ -215,7 +214,7 @@ impl<'a> Steps<'a> {
         match (key_calls.history.consumer_mark(call.invoked), self.moves.last()) {
             (Some(ConsumerMark::Rewound), Some((last, Move::Assign(kept)))) if *last == number => {
                 let rewinds = kept.clone().into_iter().map(|it| (number, Move::Rewind(it)));
-                self.moves.push_all(rewinds);
+                self.moves.extend(rewinds);
             }
             (Some(ConsumerMark::Rebalanced(names)), _) => {
                 for name in list_or_nil(key_calls, names).unwrap_or_default() {
@@ -411,7 +410,7 @@ impl<'a> Steps<'a> {
         for send in self.sends.iter().filter(|send| !is_fail(self.call(send.call))) {
             is_sent_to[send.partition as usize] = true;
         }
-        let mut meant: Vec<u32> = (0..is_sent_to.len() as u32).collect_sized();
+        let mut meant: Vec<u32> = (0..is_sent_to.len() as u32).collect();
         for partition in (0..is_sent_to.len()).filter(|partition| !is_sent_to[*partition]) {
             let number = self.key_calls.int(self.partitions.id(partition));
             let text = number.map(|number| Value::text(number.to_string()));
@@ -447,7 +446,7 @@ fn ends(key_calls: KeyCalls<'_>) -> Vec<u32> {
         Completion::Info => infos.get(&call.process).copied().unwrap_or(NONE),
         _ => call.completed,
     };
-    key_calls.calls.iter().map(end).collect_sized()
+    key_calls.calls.iter().map(end).collect()
 }
 
 /// Members of a list; nil is the empty list.

@@ -1,7 +1,5 @@
 //! Texts of the violations that the checker `log` reports.
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 use super::class::{Case, Class, Dependency, Example, Sighting};
 use super::steps::Steps;
 use crate::accounting::key_calls::is_ok;
@@ -49,15 +47,15 @@ fn calls_of(steps: &Steps<'_>, case: &Case) -> Vec<u32> {
             vec![steps.sends[*send as usize].call]
         }
         Case::Clash(first, _) => vec![first.call],
-        Case::Unsent { call, .. } => call.iter().copied().collect_sized(),
+        Case::Unsent { call, .. } => call.iter().copied().collect::<Vec<_>>(),
         Case::Chain(chain) => {
-            chain.iter().take(CHAIN_MAX).chain(chain.last()).map(|it| it.writer).collect_sized()
+            chain.iter().take(CHAIN_MAX).chain(chain.last()).map(|it| it.writer).collect::<Vec<_>>()
         }
         Case::Step { before, .. } => vec![*before],
         Case::Asked { .. } => Vec::new(),
         Case::Undelivered { skipped, .. } => vec![skipped.call],
         Case::Ahead { commit, skipped, .. } => {
-            commit.iter().map(|(_, call)| *call).chain([skipped.call]).collect_sized()
+            commit.iter().map(|(_, call)| *call).chain([skipped.call]).collect::<Vec<_>>()
         }
     }
 }
@@ -216,7 +214,7 @@ impl Speaker<'_> {
                 .insert(0, format!("{a} sends {value}, but failed, as did every other send of it"));
             return (format!("{value} was polled, and its send failed"), argument);
         }
-        argument.push_all(a.map(|a| format!("{a} began after {z} had ended")));
+        argument.extend(a.map(|a| format!("{a} began after {z} had ended")));
         argument.push(format!("no operation can have sent {value} before {z} ended"));
         (format!("{value} was polled, and no operation had sent it"), argument)
     }
@@ -225,7 +223,7 @@ impl Speaker<'_> {
         let z = self.name(self.example.culprit);
         let last = chain.last().map_or_else(String::new, |it| self.name(it.writer));
         let mut argument = vec!["a poll shows only messages that have committed".to_owned()];
-        argument.push_all(chain.iter().take(CHAIN_MAX).map(|it| {
+        argument.extend(chain.iter().take(CHAIN_MAX).map(|it| {
             let (reader, writer) = (self.name(it.reader), self.name(it.writer));
             format!("{reader} polled {}, which {writer} sent", self.steps.key_calls.show(it.value))
         }));

@@ -1,7 +1,6 @@
 //! Replay of `causal-reverse`: each read has a moment by which all its elements were being written,
 //! and before which it misses no acknowledged write.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Completion, Function, ValueId, Values};
 
@@ -15,7 +14,7 @@ pub(crate) fn replay(
 ) -> Result<(), Refuted> {
     let is_write =
         |call: &&Call| call.function != Function::Read && call.completion != Completion::Fail;
-    let mut writes: Vec<&Call> = calls.iter().filter(is_write).collect_vec();
+    let mut writes: Vec<&Call> = calls.iter().filter(is_write).collect();
     let mut began: SortedMap<ValueId, u32> = SortedMap::new();
     for write in writes.iter().rev() {
         began.insert(write.argument, write.invoked);

@@ -1,6 +1,5 @@
 //! Replays for counters.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Completion, Function, Values};
 
 use super::{Refuted, is_done, may_precede, number, require};
@@ -62,7 +61,7 @@ fn in_order(
     function: Function,
 ) -> Result<Vec<&Call>, Refuted> {
     let found = positions.filter_map(|position| calls.get(position as usize));
-    let found: Vec<&Call> = found.filter(|call| is_done(call, function)).collect_vec();
+    let found: Vec<&Call> = found.filter(|call| is_done(call, function)).collect();
     let is_all = found.len() == calls.iter().filter(|call| is_done(call, function)).count();
     let is_sorted = found.is_sorted_by(|one, next| one.completed < next.completed);
     require(is_all && is_sorted, "a call is left out")?;

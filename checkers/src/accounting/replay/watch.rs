@@ -1,6 +1,5 @@
 //! Replay of a store with watches: applies the changes, and compares every result with the store.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Completion, Function, Value, Values};
 
@@ -60,11 +59,8 @@ pub(crate) fn replay(
     }
     views.sort_ascending();
     replay_views((calls, values), &log, &views)?;
-    let mut ends = calls
-        .iter()
-        .zip(&shown)
-        .filter_map(|(call, it)| Some((call.completed, (*it)?)))
-        .collect_vec();
+    let mut ends: Vec<_> =
+        calls.iter().zip(&shown).filter_map(|(call, it)| Some((call.completed, (*it)?))).collect();
     ends.sort_ascending();
     let (mut ends, mut floor) = (ends.into_iter().peekable(), None);
     for (number, call) in calls.iter().enumerate() {
@@ -115,7 +111,7 @@ fn replay_views(
         }
         let (argument, result) =
             (values.get(call.argument), call.result().map(|it| values.get(it)));
-        let mut rows = result.iter().flat_map(|it| items(&items(it)[1])).cloned().collect_vec();
+        let mut rows: Vec<_> = result.iter().flat_map(|it| items(&items(it)[1])).cloned().collect();
         rows.sort_on_cached(Value::clone);
         let due = store.values().filter(|row| is_within(items(&argument), &row[0]));
         require(due.map(|row| &row[..]).eq(rows.iter().map(items)), "a range has other rows")?;

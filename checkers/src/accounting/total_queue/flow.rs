@@ -1,6 +1,5 @@
 //! Assigns each delivery of a queue to the enqueue that needs it most.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Completion, Function, ValueId};
 
 use crate::accounting::index::Index;
@@ -262,6 +261,6 @@ impl<'a> Flow<'a> {
         ]
         .into_iter()
         .flatten()
-        .collect_vec()
+        .collect()
     }
 }

@@ -2,7 +2,6 @@
 
 use std::ops::Range;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Call, Function, Value, ValueId};
 
@@ -61,10 +60,10 @@ impl<'a> Operations<'a> {
     pub(super) fn of(key_calls: KeyCalls<'a>) -> Result<Operations<'a>, Malformed> {
         let values = key_calls.values();
         let mut ids: Vec<ValueId> =
-            key_calls.calls.iter().flat_map(|it| keys_of(key_calls, it)).collect_vec();
+            key_calls.calls.iter().flat_map(|it| keys_of(key_calls, it)).collect();
         ids.sort_ascending();
         ids.dedup();
-        let mut keys: Vec<Value> = ids.into_iter().map(|key| values.get(key)).collect_sized();
+        let mut keys: Vec<Value> = ids.into_iter().map(|key| values.get(key)).collect();
         keys.sort_on_cached(Value::clone);
         let (all, puts, floors) = (Vec::new(), SortedMap::new(), Vec::new());
         let mut operations = Operations { key_calls, all, keys, puts, floors };
@@ -197,7 +196,7 @@ impl<'a> Operations<'a> {
         if list.is_nil() {
             Some(Vec::new())
         } else {
-            values.list(list)?.iter().map(change).collect_some()
+            values.list(list)?.iter().map(change).collect::<Option<Vec<_>>>()
         }
     }
 
@@ -256,5 +255,5 @@ fn keys_of(key_calls: KeyCalls<'_>, call: &Call) -> Vec<ValueId> {
         _ => return vec![call.key],
     };
     let triples = values.list(list).unwrap_or_default().iter().filter_map(|it| values.list(*it));
-    triples.filter_map(|parts| parts.get(place).copied()).collect_vec()
+    triples.filter_map(|parts| parts.get(place).copied()).collect()
 }

@@ -6,7 +6,6 @@
 
 use std::ops::Range;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::changes::{Changes, Known};
@@ -202,7 +201,7 @@ fn coverage(changes: &Changes<'_>, key: usize) -> Vec<(i64, i64)> {
         _ => None,
     };
     let mut intervals: Vec<(i64, i64)> =
-        changes.operations.all.iter().filter_map(interval).collect_vec();
+        changes.operations.all.iter().filter_map(interval).collect();
     intervals.sort_ascending();
     intervals.dedup_by(|next, kept| {
         let overlaps = next.0 <= kept.1;

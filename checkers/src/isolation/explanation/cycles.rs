@@ -1,6 +1,5 @@
 //! Arguments for cycles of dependencies.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{CycleEdge, Nanos};
 
 use super::{Argument, Speaker};
@@ -20,10 +19,10 @@ pub(super) fn argument(say: &Speaker<'_>, verifier: &Verifier<'_>) -> Argument {
     };
     let shown = &cycle[..cycle.len().min(EDGES_MAX)];
     // This cycle comes first, so that its transactions get names if not all can.
-    let drawn = shown.iter().map(|edge| drawn(say, edge).to_string()).collect_vec();
+    let drawn: Vec<_> = shown.iter().map(|edge| drawn(say, edge).to_string()).collect();
     let last = &verifier.proof.cycle;
     let mut lines = choices(say, verifier, EDGES_MAX.saturating_sub(last.len()));
-    lines.push_all(last.iter().take(EDGES_MAX).map(|edge| sentence(say, verifier, edge)));
+    lines.extend(last.iter().take(EDGES_MAX).map(|edge| sentence(say, verifier, edge)));
     if let Some(rest) = last.get(EDGES_MAX..).filter(|rest| !rest.is_empty()) {
         let (from, to) = (say.txn(rest[0].from), say.txn(last[0].from));
         lines.push(format!("{from} < {to}, through {} more dependencies", rest.len()));
@@ -37,7 +36,7 @@ pub(super) fn argument(say: &Speaker<'_>, verifier: &Verifier<'_>) -> Argument {
         cycle: if cycle.len() <= CycleEdge::DRAWN_MAX { drawn } else { Vec::new() },
         lines,
         culprit: (culprit, "it closes the cycle".to_owned()),
-        steps: steps.collect_vec(),
+        steps: steps.collect(),
     }
 }
 
@@ -58,7 +57,7 @@ pub(super) fn last_end(verifier: &Verifier<'_>) -> Option<Nanos> {
 /// Name under which the literature knows the shape of a cycle.
 fn known_name(say: &Speaker<'_>, cycle: &[Edge]) -> Option<&'static str> {
     let all = &say.analysis.all;
-    let kinds: Vec<&str> = cycle.iter().take(5).map(|edge| edge.reason.kind()).collect_vec();
+    let kinds: Vec<&str> = cycle.iter().take(5).map(|edge| edge.reason.kind()).collect();
     let key = |edge: &Edge| edge.reason.steps().map(|(step, _)| all.step(step).key);
     let has_two_keys = cycle.iter().any(|edge| key(edge) != key(&cycle[0]));
     match kinds[..] {
@@ -96,7 +95,7 @@ fn choices(say: &Speaker<'_>, verifier: &Verifier<'_>, room: usize) -> Vec<Strin
             lines.push(format!("suppose ({number}): {order}"));
             continue;
         };
-        lines.push_all(cycle.iter().map(|edge| format!("  {}", sentence(say, verifier, edge))));
+        lines.extend(cycle.iter().map(|edge| format!("  {}", sentence(say, verifier, edge))));
         lines.push(format!("this cycle refutes ({}), so ({number}): {order}", opposite + 1));
     }
     lines

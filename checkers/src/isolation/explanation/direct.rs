@@ -1,7 +1,5 @@
 //! Arguments for anomalies that need no cycle of transactions.
 
-use tribunal_history::collect::CollectVec;
-
 use super::{Argument, Speaker};
 use crate::isolation::anomaly::Anomaly;
 use crate::isolation::inference::Fact;
@@ -84,7 +82,7 @@ fn of_one_read(say: &Speaker<'_>, anomaly: &Anomaly) -> Parts {
         }
         _ => unreachable!("invariant: the caller explains all other anomalies"),
     };
-    (read, headline, std::iter::once(say.read(read)).chain(lines).collect_vec())
+    (read, headline, std::iter::once(say.read(read)).chain(lines).collect::<Vec<_>>())
 }
 
 fn incompatible_order(say: &Speaker<'_>, read: u32, longest: u32) -> Parts {
@@ -122,7 +120,7 @@ fn cyclic_versions(say: &Speaker<'_>, cycle: &[Fact]) -> Parts {
             let (earlier, later) = (say.write(fact.earlier), say.version(fact.later));
             format!("{earlier} comes before {later}, because {}", say.fact(fact))
         })
-        .collect_vec();
+        .collect();
     if cycle.len() > FACTS_MAX {
         lines.push(format!("{} more such orders lead back to the first", cycle.len() - FACTS_MAX));
     }

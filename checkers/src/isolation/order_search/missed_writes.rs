@@ -11,8 +11,6 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 use crate::isolation::decide::{Analysis, Meter, Obstacle};
 use crate::isolation::dependencies::{Dependencies, Hop, Link, process_predecessors};
 use crate::isolation::groups::{Groups, NONE};
@@ -102,7 +100,7 @@ impl<'a> Logs<'a> {
         }
         let is_stale =
             |read: &u32| self.missed(*read).first().is_some_and(|it| all.txn(*it) != txn);
-        let stale: Vec<u32> = all.steps_of(txn).filter(is_stale).collect_vec();
+        let stale: Vec<u32> = all.steps_of(txn).filter(is_stale).collect();
         match self.dependencies.level.base {
             _ if stale.is_empty() => Ok(None),
             Base::CursorStability | Base::UpdateAtomic => self.direct_cycle(txn, &stale),
@@ -164,7 +162,7 @@ impl<'a> Logs<'a> {
         let all = &self.dependencies.analysis.all;
         let pairs = entries.windows(2).filter(|pair| all.txn(pair[0]) != all.txn(pair[1]));
         let reason = |it: &[u32]| Reason::Ww { earlier: it[0], later: it[1], basis: Basis::Known };
-        pairs.map(|pair| self.tie(reason(pair))).collect_vec()
+        pairs.map(|pair| self.tie(reason(pair))).collect()
     }
 
     /// Entries of its log whose transactions a step makes visible to its own.
@@ -218,8 +216,7 @@ impl<'a> Logs<'a> {
     /// Cycle through a missed write on whose transaction the reader depends.
     fn cycle(&mut self, txn: u32, stale: &[u32]) -> Result<Option<Vec<Tie>>, Obstacle> {
         let Analysis { all, reads, .. } = self.dependencies.analysis;
-        let writers: Vec<u32> =
-            stale.iter().map(|read| all.txn(self.missed(*read)[0])).collect_sized();
+        let writers: Vec<u32> = stale.iter().map(|read| all.txn(self.missed(*read)[0])).collect();
         let since = writers.iter().map(|it| self.position[*it as usize]).min().unwrap_or(NONE);
         let (mut waiting, mut reached, mut causes) = (VecDeque::from([txn]), vec![], vec![]);
         while let Some(to) = waiting.pop_front() {
@@ -235,7 +232,7 @@ impl<'a> Logs<'a> {
                     causes.push((all.txn(earlier), Reason::Ww { earlier, later, basis }));
                 }
             }
-            causes.push_all(self.before.get(to as usize).map(|from| (*from, Reason::Process)));
+            causes.extend(self.before.get(to as usize).map(|from| (*from, Reason::Process)));
             self.meter.visit(1 + causes.len() as u64 / 8)?;
             for (from, reason) in causes.drain(..).filter(|(from, _)| ![NONE, to].contains(from)) {
                 let at = from as usize;

@@ -1,6 +1,5 @@
 //! Turns the contradiction that ended a search into a proof.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::ordered_graph::Arrow;
@@ -39,7 +38,7 @@ pub(super) fn proof(
             *link = Some(hop.link);
         }
     });
-    let used: Vec<u32> = used.into_iter().collect_sized();
+    let used: Vec<u32> = used.into_iter().collect();
     let number = |decision: u32| used.partition_point(|it| *it < decision) as u32;
     let hop = |part: &Part| {
         let Arrow { from, to, decision, read } = match *part {
@@ -57,7 +56,7 @@ pub(super) fn proof(
         })
     };
     let edges = |parts: &[Part]| -> Vec<Edge> {
-        let mut edges = dependencies.edges(&parts.iter().map(hop).collect_sized());
+        let mut edges = dependencies.edges(&parts.iter().map(hop).collect::<Vec<_>>());
         dependencies.analysis.simplify(&mut edges);
         edges
     };
@@ -69,5 +68,5 @@ pub(super) fn proof(
             refutes: refutes.as_ref().map(|(opposite, cycle)| (number(*opposite), edges(cycle))),
         }
     };
-    Proof { choices: used.iter().map(choice).collect_sized(), cycle: edges(cycle) }
+    Proof { choices: used.iter().map(choice).collect(), cycle: edges(cycle) }
 }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
@@ -72,14 +71,13 @@ impl<'a> Derived<'a> {
     ) -> Result<Derived<'a>, Obstacle> {
         meter.reserve(calls.len() as u64 * TRANSACTION_BYTES + history.values().bytes() as u64)?;
         let mut values = history.values().clone();
-        let given: Result<Vec<_>, _> =
-            calls.iter().map(|call| steps_of(call, &values)).collect_ok();
+        let given: Result<Vec<_>, _> = calls.iter().map(|call| steps_of(call, &values)).collect();
         let given = given.map_err(Obstacle::Malformed)?;
-        let mut keys: Vec<ValueId> = given.iter().flatten().flat_map(Given::keys).collect_vec();
+        let mut keys: Vec<ValueId> = given.iter().flatten().flat_map(Given::keys).collect();
         keys.sort_ascending();
         keys.dedup();
         keys.sort_on_cached(|key| values.get(*key));
-        let sorted: Vec<Value> = keys.iter().map(|key| values.get(*key)).collect_sized();
+        let sorted: Vec<Value> = keys.iter().map(|key| values.get(*key)).collect();
         let numbers: HashMap<ValueId, u32, FixedState> = keys.iter().copied().zip(0..).collect();
 
         let (mut steps, mut conditions, every_row) = (Vec::new(), Vec::new(), Predicate::default());
@@ -178,7 +176,7 @@ impl<'a> Derived<'a> {
                 let hides =
                     |value, is_delete| is_delete || !predicate.accepts(&self.values.get(value));
                 let hiding: Vec<Version> =
-                    of_key.iter().filter(|it| hides(it.value, it.is_delete)).copied().collect_vec();
+                    of_key.iter().filter(|it| hides(it.value, it.is_delete)).copied().collect();
                 let candidates = match written {
                     Some(own) if hides(own.value, own.origin == Origin::Delete) => vec![own.value],
                     // Every version explains it.
@@ -218,9 +216,9 @@ impl<'a> Derived<'a> {
         };
         let hiding = hiding.iter().filter(|version| version.txn != txn || ending == Ending::Info);
         let mut ranked = vec![(rank(ValueId::NIL, None), ValueId::NIL)];
-        ranked.push_all(hiding.map(|it| (rank(it.value, Some(call(it))), it.value)));
+        ranked.extend(hiding.map(|it| (rank(it.value, Some(call(it))), it.value)));
         ranked.sort_on_cached(|(rank, _)| *rank);
-        ranked.into_iter().map(|(_, value)| value).collect_sized()
+        ranked.into_iter().map(|(_, value)| value).collect()
     }
 
     /// Whether it is open if a delete found a row.
@@ -230,7 +228,7 @@ impl<'a> Derived<'a> {
 
     /// Plain transactions in which each absence saw the candidate with this number, or is left out.
     pub(super) fn transactions(&self, choices: &[Option<usize>]) -> Transactions<'_> {
-        let mut steps: Vec<Option<Step>> = self.steps.iter().copied().map(Some).collect_sized();
+        let mut steps: Vec<Option<Step>> = self.steps.iter().copied().map(Some).collect();
         let mut deletes = Vec::new();
         for (absence, choice) in self.absences.iter().zip(choices) {
             let read = self.steps[absence.step];
@@ -239,7 +237,7 @@ impl<'a> Derived<'a> {
             deletes.extend((read.ending == Ending::Info).then_some(absence.step));
         }
         settle_deletes(&mut steps, &deletes);
-        let steps = steps.into_iter().flatten().collect_vec();
+        let steps: Vec<_> = steps.into_iter().flatten().collect();
         let values = (self.history, &self.values);
         Transactions::of_steps(values, self.calls.clone(), self.keys.clone(), steps)
     }
@@ -264,7 +262,7 @@ impl Given {
     fn keys(&self) -> Vec<ValueId> {
         match self {
             Given::Read(key, _) | Given::Write(key, _) | Given::Delete(key, _) => vec![*key],
-            Given::Select(_, rows) => rows.iter().map(|(key, _)| *key).collect_sized(),
+            Given::Select(_, rows) => rows.iter().map(|(key, _)| *key).collect::<Vec<_>>(),
         }
     }
 }
@@ -312,11 +310,11 @@ fn steps_of(call: &Call, values: &Values) -> Result<Vec<Given>, Malformed> {
                 let rows =
                     found.filter(|it| !it.is_nil()).map_or(Some(&[][..]), |it| values.list(it));
                 let row = |row: &ValueId| values.pair(*row).filter(|(_, value)| !value.is_nil());
-                let rows = rows.and_then(|rows| rows.iter().map(row).collect_some());
+                let rows = rows.and_then(|rows| rows.iter().map(row).collect::<Option<Vec<_>>>());
                 Given::Select(predicate, rows.ok_or_else(bad_result)?)
             }
             _ => return Err(bad_steps()),
         })
     };
-    asked.iter().zip(answered).map(step).collect_ok()
+    asked.iter().zip(answered).map(step).collect()
 }

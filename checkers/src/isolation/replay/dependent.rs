@@ -1,6 +1,5 @@
 //! Replay of the levels at which a transaction sees the writers that it overwrites.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::SortedMap;
 
 use super::Replay;
@@ -44,7 +43,7 @@ impl Replay<'_> {
                 let mut see = |other: u32| {
                     let counts = other != NONE && other != txn && self.place(other) >= since;
                     if counts && std::mem::replace(&mut seen_by[other as usize], txn) != txn {
-                        waiting.push_all(is_transitive.then_some(other));
+                        waiting.extend(is_transitive.then_some(other));
                     }
                 };
                 see(before[viewer as usize]);

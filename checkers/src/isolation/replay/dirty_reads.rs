@@ -1,7 +1,6 @@
 //! Replay of the levels below read committed, at which a read may return any write.
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::Replay;
@@ -20,7 +19,7 @@ impl Replay<'_> {
         let mut writes: Vec<(ValueId, u32)> = steps()
             .filter(|(_, step)| step.is_write)
             .map(|(_, step)| (step.value, self.place(step.txn)))
-            .collect_vec();
+            .collect();
         writes.sort_ascending();
         writes.dedup_by_key(|(value, _)| *value);
         let find = |value: &ValueId| writes.binary_search_by_key(value, |(it, _)| *it).ok();
@@ -49,7 +48,7 @@ impl Replay<'_> {
         if self.base == Base::NothingInvented {
             return Ok(());
         }
-        let mut places: Vec<u32> = writes.iter().map(|(_, place)| *place).collect_sized();
+        let mut places: Vec<u32> = writes.iter().map(|(_, place)| *place).collect();
         let mut last = 0;
         for listed in agreed.iter().filter_map(find) {
             let place = std::mem::replace(&mut places[listed], NONE);

@@ -5,7 +5,6 @@ use std::hint::select_unpredictable;
 use std::ops::Range;
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 
 use super::{Flaw, Replay, require};
 use crate::isolation::execution::Execution;
@@ -66,7 +65,7 @@ impl<'a> Logs<'a> {
     pub(super) fn of(replay: &'a Replay<'a>) -> Logs<'a> {
         let Replay { all, base, execution, place, log, length, .. } = replay;
         let appends = if all.datatype == Datatype::List { log.items() } else { &[] };
-        let elements = appends.iter().map(|append| all.step(*append).value).collect_sized();
+        let elements: Vec<_> = appends.iter().map(|append| all.step(*append).value).collect();
         Logs { all, base: *base, execution, place, log, length, elements }
     }
 

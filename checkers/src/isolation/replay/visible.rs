@@ -1,7 +1,6 @@
 //! Replay of monotonic atomic view, read atomic and causal: no read misses a write of a
 //! transaction that its own sees.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::SortedMap;
 
 use super::Replay;
@@ -97,7 +96,7 @@ impl Replay<'_> {
         let (mut seen_by, mut reads) = (vec![NONE; all.calls.len()], Vec::new());
         for &txn in &self.execution.commits {
             reads.clear();
-            reads.push_all(self.reads_of(txn));
+            reads.extend(self.reads_of(txn));
             reads
                 .iter()
                 .for_each(|&(key, seen)| least[key as usize] = seen.min(least[key as usize]));
@@ -149,7 +148,7 @@ impl Replay<'_> {
             let is_earlier = |write: &u32| self.committed_at(*write) < self.place(txn);
             let is_stale = |it: &(u32, usize)| self.log.get(it.0).get(it.1).is_some_and(is_earlier);
             let stale = self.reads_of(txn).filter(is_stale);
-            missed.push_all(stale.map(|(key, seen)| ((starts[key as usize] + seen) as u32, txn)));
+            missed.extend(stale.map(|(key, seen)| ((starts[key as usize] + seen) as u32, txn)));
         }
         let missed_by = Groups::of(self.log.items().len(), &missed);
         self.meter.reserve(((all.calls.len() + missed_by.len()) * size_of::<Clock>()) as u64)?;

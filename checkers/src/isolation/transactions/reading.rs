@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
 use super::packed::Packed;
@@ -77,16 +76,16 @@ impl<'a> Transactions<'a> {
             let (keys, reported) = (Keys::new(), Vec::new());
             (Share { values, datatype, names, first, steps, filled: 0, keys, reported }, txns)
         };
-        let shares = ranges(calls.len(), count).into_iter().map(share).collect_sized();
+        let shares: Vec<_> = ranges(calls.len(), count).into_iter().map(share).collect();
         let shares = in_parallel(shares, &|(mut share, txns): (Share<'_>, Range<usize>)| {
             for txn in txns {
                 share.add(txn as u32, &calls[txn])?;
             }
             Ok(share)
         });
-        let mut shares = shares.into_iter().collect_ok()?;
-        let reported =
-            shares.iter_mut().flat_map(|it| std::mem::take(&mut it.reported)).collect_vec();
+        let mut shares = shares.into_iter().collect::<Result<Vec<_>, _>>()?;
+        let reported: Vec<_> =
+            shares.iter_mut().flat_map(|it| std::mem::take(&mut it.reported)).collect();
         let (keys, by_key) = join(shares, by_key);
         let has_predicates = false;
         Ok(Transactions {

@@ -1,6 +1,5 @@
 //! Decides each part of the operations on its own, and combines the results.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::{Decided, Doubt, Found, Obstacles, Portfolio, Proof, decide_part};
@@ -69,7 +68,7 @@ pub(super) fn decide_parts(
 /// time, because an operation begins at its key or earlier and ends at its key or later.
 fn merged(mut points: Vec<(u64, usize)>) -> Vec<usize> {
     points.sort_on(|(moment, _)| *moment);
-    points.into_iter().map(|(_, position)| position).collect_sized()
+    points.into_iter().map(|(_, position)| position).collect()
 }
 
 impl Decided {

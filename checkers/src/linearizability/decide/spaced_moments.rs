@@ -1,7 +1,6 @@
 //! Replaces moments by distinct odd numbers in the same order, so that there is a free moment
 //! between any two.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::linearizability::interval::{NEVER, moment};
@@ -34,7 +33,8 @@ impl<M: Model> SpacedMoments<M> {
     /// If an operation ends before it begins, if its beginning is [`NEVER`], or if calls do not
     /// ascend.
     pub(crate) fn of(operations: &[Interval<M>]) -> Option<SpacedMoments<M>> {
-        let edges = edges(operations.iter().map(|it| (it.begin, it.end, it.call)).collect_sized())?;
+        let edges =
+            edges(operations.iter().map(|it| (it.begin, it.end, it.call)).collect::<Vec<_>>())?;
         let mut operations = operations.to_vec();
         for (rank, (_, edge)) in (0..).zip(&edges) {
             match edge {
@@ -42,7 +42,7 @@ impl<M: Model> SpacedMoments<M> {
                 Edge::End(position) => operations[*position].end = moment(rank),
             }
         }
-        let moments = edges.into_iter().map(|(at, _)| at).collect_sized();
+        let moments: Vec<_> = edges.into_iter().map(|(at, _)| at).collect();
         Some(SpacedMoments { operations, moments })
     }
 

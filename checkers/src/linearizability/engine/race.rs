@@ -5,8 +5,6 @@
 //! there is no order. A turn is measured in states, not in time, so that the result is the same on
 //! every machine.
 
-use tribunal_history::collect::CollectVec;
-
 use super::breadth_first::BreadthFirst;
 use super::depth_first::DepthFirst;
 use super::nearby::Nearby;
@@ -92,7 +90,7 @@ impl Race {
     /// A race in which no search has started. The first turn is longer by one state for each item:
     /// this is enough for the first search to finish a history that needs no backtracking.
     pub(super) fn new(space: &Space<'_>, entrants: impl Iterator<Item = Entrant>) -> Race {
-        let mut waiting: Vec<Entrant> = entrants.collect_sized();
+        let mut waiting: Vec<Entrant> = entrants.collect();
         waiting.reverse();
         let states = TURN_STATES + space.timeline.items.len() as u64;
         Race { waiting, running: Vec::new(), at: 0, states, nearby: Nearby::default() }

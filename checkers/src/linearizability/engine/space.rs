@@ -3,7 +3,6 @@
 //! Each rule (**J0** to **J7**) leaves out steps without losing a legal order.
 //! `docs/checkers/search.md` proves each of them under the same name.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::configuration::{Configuration, slots};
@@ -84,7 +83,7 @@ impl<'a> Space<'a> {
         Space {
             operations,
             spans,
-            counted: timeline.classes.iter().map(|class| !class.is_finite).collect_sized(),
+            counted: timeline.classes.iter().map(|class| !class.is_finite).collect(),
             goal: timeline.events.len() as u32,
             lookahead: Lookahead::new(operations, &timeline),
             looks_ahead: true,
@@ -331,7 +330,7 @@ impl<'a> Space<'a> {
         placeable.clear();
         for word in (0..layout.mutators).chain(blind) {
             let open = window.open_slots(word) & !now.marks[word];
-            placeable.push_all(slots(word, open).map(|slot| window.holder(slot)));
+            placeable.extend(slots(word, open).map(|slot| window.holder(slot)));
         }
         placeable.sort_on(|item| {
             let Item { input_number, end, .. } = items[*item as usize];

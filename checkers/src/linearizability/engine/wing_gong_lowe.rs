@@ -22,7 +22,6 @@
 
 use std::cmp::Reverse;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::order_by;
 
 use super::event_list::EventList;
@@ -125,14 +124,12 @@ impl<'a> Search<'a> {
         let (definite, crashed): (Vec<usize>, Vec<usize>) =
             order.into_iter().partition(|index| !spans[*index].is_pending());
         let intervals: Vec<(u64, u64)> =
-            definite.iter().map(|index| (spans[*index].begin, spans[*index].end)).collect_sized();
-        let pure = definite
-            .iter()
-            .map(|index| rules.pure_first && operations.is_pure(*index))
-            .collect_sized();
+            definite.iter().map(|index| (spans[*index].begin, spans[*index].end)).collect();
+        let pure: Vec<_> =
+            definite.iter().map(|index| rules.pure_first && operations.is_pure(*index)).collect();
         let classes = match rules.classes {
             true => classes(operations, &crashed),
-            false => crashed.iter().map(|index| vec![*index]).collect_sized(),
+            false => crashed.iter().map(|index| vec![*index]).collect::<Vec<_>>(),
         };
         Search {
             budget,
@@ -391,7 +388,7 @@ impl<'a> Search<'a> {
                     self.classes[class][used[class] - 1]
                 }
             })
-            .collect_sized()
+            .collect()
     }
 }
 

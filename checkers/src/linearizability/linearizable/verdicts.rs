@@ -2,7 +2,6 @@
 //!
 //! Nothing here depends on the model, so this code is compiled once and not for each model.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Cost, Finding, UnsupportedOperation, ValueId, Values, Verdict};
 
@@ -181,7 +180,7 @@ impl<'a> Verdicts<'a> {
         let is_other = |one: &&KeyVerdict| one.key != key.key;
         let is_bad = |one: &&KeyVerdict| one.verdict() == Verdict::Invalid;
         let bad = self.keys.iter().filter(is_other).filter(is_bad);
-        let bad = bad.map(|key| (key, "judged not linearizable".to_owned())).collect_vec();
+        let bad: Vec<_> = bad.map(|key| (key, "judged not linearizable".to_owned())).collect();
         let mut summary = format!("{}: {}", self.name(key), defect(by));
         if let Some((first, _)) = bad.first() {
             let count = plural(bad.len() as u64, "other key");
@@ -232,13 +231,13 @@ impl<'a> Verdicts<'a> {
     fn details(&self) -> Vec<String> {
         let mut details = Vec::new();
         let each = |of: &dyn Fn(&KeyVerdict) -> Option<String>| {
-            self.keys.iter().filter_map(|key| Some((key, of(key)?))).collect_vec()
+            self.keys.iter().filter_map(|key| Some((key, of(key)?))).collect::<Vec<_>>()
         };
         self.list(each(&|key| self.doubt(key)), &mut details);
-        details.push_all(self.decided_by());
+        details.extend(self.decided_by());
         self.list(each(&|key| self.obstacle(key)), &mut details);
         self.list(each(&|key| self.kept(key)), &mut details);
-        details.push_all(self.normal_form());
+        details.extend(self.normal_form());
         details
     }
 
@@ -251,7 +250,7 @@ impl<'a> Verdicts<'a> {
         let parts: Vec<String> = counts
             .iter()
             .map(|(name, count)| format!("{name} ({})", plural(*count, "key")))
-            .collect_vec();
+            .collect();
         (!parts.is_empty()).then(|| format!("decided by: {}", parts.join(", ")))
     }
 
@@ -312,7 +311,7 @@ impl<'a> Verdicts<'a> {
             .iter()
             .filter(|(count, _)| *count > 0)
             .map(|(count, what)| format!("{} {what}", with_thousands(*count)))
-            .collect_vec();
+            .collect();
         (total > 0)
             .then(|| format!("of {}: {}", plural(total, "crashed operation"), parts.join(", ")))
     }

@@ -5,7 +5,6 @@
 //! It generalises the zones of Gibbons and Korach (1997, §4.2), whose blocks are one write and its
 //! reads. See `docs/checkers/blocks.md`.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::{Interval, Model};
@@ -137,7 +136,7 @@ pub(crate) fn block_order(
     let order = order_by_zones(&blocks)?;
     let order = head.iter().chain(order.into_iter().map(|index| &blocks[index]));
     let members = order.flat_map(|block| &operations[block.members.clone()]);
-    Ok(members.map(|operation| operation.position as usize).collect_vec())
+    Ok(members.map(|operation| operation.position as usize).collect::<Vec<_>>())
 }
 
 /// The blocks with their zones, if real time allows the order of the groups within each block.
@@ -217,7 +216,7 @@ fn order_by_zones(blocks: &[Block]) -> Result<Vec<usize>, BlockConflict> {
         }
     }
     let mut keys: Vec<(u64, bool, usize)> = Vec::with_capacity(blocks.len());
-    keys.push_all(forward.iter().map(|index| (blocks[*index].zone.f(), true, *index)));
+    keys.extend(forward.iter().map(|index| (blocks[*index].zone.f(), true, *index)));
     for index in backward {
         let zone = &blocks[index].zone;
         let after = forward.partition_point(|other| blocks[*other].zone.f() < zone.s());
@@ -237,7 +236,7 @@ fn order_by_zones(blocks: &[Block]) -> Result<Vec<usize>, BlockConflict> {
         return Err(BlockConflict::Between(blocks[one].zone, blocks[other].zone));
     }
     keys.sort_ascending();
-    Ok(keys.into_iter().map(|(.., index)| index).collect_sized())
+    Ok(keys.into_iter().map(|(.., index)| index).collect::<Vec<_>>())
 }
 
 #[cfg(test)]

@@ -4,7 +4,6 @@
 //! all decrements that began before the read ended. Values that are too high are found in the same
 //! way, with the signs exchanged. These bounds are necessary for a legal order, not sufficient.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::Interval;
@@ -88,14 +87,14 @@ impl Sums {
     fn of(mut deltas: Vec<(u64, i128)>) -> Sums {
         deltas.sort_ascending();
         let mut sum = 0;
-        let sums = deltas
+        let sums: Vec<_> = deltas
             .iter()
             .map(|(_, delta)| {
                 sum += delta;
                 sum
             })
-            .collect_sized();
-        Sums { moments: deltas.into_iter().map(|(moment, _)| moment).collect_sized(), sums }
+            .collect();
+        Sums { moments: deltas.into_iter().map(|(moment, _)| moment).collect(), sums }
     }
 
     fn before(&self, moment: u64) -> i128 {
@@ -121,12 +120,12 @@ fn conflict_outside_bounds(
             CounterInput::Read | CounterInput::Reach(_) => false,
         })
     };
-    let ups: Vec<&Operation> = adds(true).filter(|add| add.end < read.begin).collect_vec();
-    let downs: Vec<&Operation> = adds(false).filter(|add| add.begin < read.end).collect_vec();
+    let ups: Vec<&Operation> = adds(true).filter(|add| add.end < read.begin).collect();
+    let downs: Vec<&Operation> = adds(false).filter(|add| add.begin < read.end).collect();
     let many = downs.len() > 1;
     let mut conflict = vec![reduced_to_bound(read, sign)?];
-    conflict.push_all(sum_of(&ups, increments * i128::from(sign))?);
-    conflict.push_all(sum_of(&downs, decrements * i128::from(sign))?.map(|mut sum| {
+    conflict.extend(sum_of(&ups, increments * i128::from(sign))?);
+    conflict.extend(sum_of(&downs, decrements * i128::from(sign))?.map(|mut sum| {
         if many || sum.end > read.end {
             sum.weaken();
         }
@@ -176,7 +175,7 @@ fn fewest_additions(operations: &[Operation], reader: usize, sign: i64) -> Optio
         .iter()
         .filter(|add| matches!(add.input, CounterInput::Add(more) if more != 0))
         .filter(|add| add.precedes(read))
-        .collect_vec();
+        .collect();
     adds.sort_on(|add| add.begin);
     let step = adds.first().map_or(1, |add| match add.input {
         CounterInput::Add(more) => wide(more),
@@ -212,9 +211,9 @@ fn fewest_additions(operations: &[Operation], reader: usize, sign: i64) -> Optio
     }
     if adds.len() > SHOWN_MAX {
         let sum = step * needed as i128 * i128::from(sign);
-        conflict.push_all(sum_of(adds, sum)?);
+        conflict.extend(sum_of(adds, sum)?);
     } else {
-        conflict.push_all(adds.iter().map(|add| (*add).clone()));
+        conflict.extend(adds.iter().map(|add| (*add).clone()));
     }
     conflict.sort_on_cached(|operation| operation.begin);
     Some(conflict)
@@ -256,7 +255,7 @@ fn conflict_with_previous_read(
         let CounterInput::Add(more) = add.input else { return false };
         more != 0 && !add.precedes(start) && add.begin < read.end
     });
-    let adds: Vec<&Operation> = between.by_ref().take(SHOWN_MAX + 1).collect_vec();
+    let adds: Vec<&Operation> = between.by_ref().take(SHOWN_MAX + 1).collect();
     let sum: i128 = adds
         .iter()
         .map(|add| match add.input {
@@ -273,7 +272,7 @@ fn conflict_with_previous_read(
     conflict.push(Interval { input: CounterInput::Reach(reached), ..start.clone() });
     // An addition that ends after the read gets an unknown end, because its end proves nothing
     // about the read.
-    conflict.push_all(adds.into_iter().map(|add| {
+    conflict.extend(adds.into_iter().map(|add| {
         let mut add = add.clone();
         if add.end > read.end {
             add.weaken();

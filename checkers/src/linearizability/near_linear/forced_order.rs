@@ -5,7 +5,6 @@
 //! elements of a list, results of a fetch-and-add. Then linearizability is decided in linear time
 //! after sorting (Gibbons and Korach 1997, Theorem 4.13). See `docs/checkers/forced-order.md`.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::{Interval, Model};
@@ -106,7 +105,7 @@ pub(crate) fn forced_order(operations: &mut [Ranked]) -> Result<Vec<usize>, Inve
         return Err(inversion(operations, &later));
     }
     Ok(match points {
-        None => operations.iter().map(|operation| operation.position as usize).collect_sized(),
+        None => operations.iter().map(|operation| operation.position as usize).collect::<Vec<_>>(),
         Some(points) => by_point(operations, &points),
     })
 }
@@ -115,7 +114,7 @@ pub(crate) fn forced_order(operations: &mut [Ranked]) -> Result<Vec<usize>, Inve
 /// before it. `operations` are sorted by `low`.
 fn last_earlier_begins(operations: &[Ranked]) -> Vec<u64> {
     let mut ending: Vec<(u32, u64)> =
-        operations.iter().map(|operation| (operation.high, operation.begin)).collect_sized();
+        operations.iter().map(|operation| (operation.high, operation.begin)).collect();
     ending.sort_ascending();
     let (mut at, mut latest) = (0, 0);
     operations
@@ -127,7 +126,7 @@ fn last_earlier_begins(operations: &[Ranked]) -> Vec<u64> {
             }
             latest
         })
-        .collect_sized()
+        .collect()
 }
 
 fn by_point(operations: &[Ranked], points: &[u64]) -> Vec<usize> {
@@ -135,9 +134,9 @@ fn by_point(operations: &[Ranked], points: &[u64]) -> Vec<usize> {
         .iter()
         .zip(points)
         .map(|(one, point)| (one.begin.max(*point), one.low, one.begin, one.position))
-        .collect_sized();
+        .collect();
     order.sort_ascending();
-    order.into_iter().map(|(.., position)| position as usize).collect_sized()
+    order.into_iter().map(|(.., position)| position as usize).collect()
 }
 
 /// The contradiction of `later` with an operation of the nearest earlier group; if several

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 /// A version that no completed write created.
@@ -48,7 +47,7 @@ pub(crate) fn fill(gaps: &[Gap], crashed: &[Crashed]) -> Result<Vec<(u32, usize)
     let mut made: Vec<Option<usize>> = vec![None; gaps.len()];
     let mut by_value: HashMap<ValueId, Fitting, FixedState> =
         HashMap::with_hasher(FixedState::with_seed(0x6761_7073));
-    let mut crashed: Vec<&Crashed> = crashed.iter().collect_sized();
+    let mut crashed: Vec<&Crashed> = crashed.iter().collect();
     crashed.sort_on(|write| write.begin);
     for (number, write) in crashed.iter().enumerate() {
         let Some(version) = write.only else {
@@ -80,7 +79,7 @@ pub(crate) fn fill(gaps: &[Gap], crashed: &[Crashed]) -> Result<Vec<(u32, usize)
     let versions = gaps.iter().map(|gap| gap.version);
     Ok(versions
         .zip(made.into_iter().flatten().map(|number| crashed[number].position))
-        .collect_vec())
+        .collect::<Vec<_>>())
 }
 
 /// Crashed writes of one value, in the order in which they began.

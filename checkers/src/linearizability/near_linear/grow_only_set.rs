@@ -7,7 +7,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::Interval;
@@ -109,7 +108,7 @@ impl Chain {
     fn of<V: Data>(operations: &[Operation<V>]) -> Chain {
         let mut reads: Vec<u32> = (0..operations.len() as u32)
             .filter(|at| shown(&operations[*at as usize]).is_some())
-            .collect_vec();
+            .collect();
         let size = |at: &u32| shown(&operations[*at as usize]).map_or(0, |shown| shown.len());
         reads.sort_on(size);
         let mut starts: Vec<u32> = Vec::new();
@@ -188,7 +187,7 @@ fn diverging<V: Data>(
     let pair = (shown(&operations[one as usize]), shown(&operations[other as usize]));
     let (Some(left), Some(right)) = pair else { return Vec::new() };
     let only: Vec<&V> =
-        left.difference(right).take(1).chain(right.difference(left).take(1)).collect_sized();
+        left.difference(right).take(1).chain(right.difference(left).take(1)).collect();
     conflict(operations, elements, &only, &[one, other])
 }
 
@@ -202,13 +201,13 @@ fn conflict<V: Data>(
 ) -> Vec<Operation<V>> {
     let adds = only.iter().filter_map(|element| elements.find(element));
     let adds = adds.map(|number| elements.adds[number as usize]);
-    let mut positions: Vec<u32> = members.iter().copied().chain(adds).collect_vec();
+    let mut positions: Vec<u32> = members.iter().copied().chain(adds).collect();
     positions.sort_ascending();
     positions.dedup();
     positions
         .into_iter()
         .map(|at| projected(&operations[at as usize], |element| only.contains(&element)))
-        .collect_sized()
+        .collect()
 }
 
 /// Earliest moment at which an operation can take effect, and the operation that began at that
@@ -279,7 +278,7 @@ impl<'a, V: Data> Schedule<'a, V> {
             Some((late, cause)) => Attempt::Impossible(self.contradiction(late, cause)),
             None => {
                 self.points.sort_ascending();
-                Attempt::Legal(self.points.iter().map(|(.., at)| *at as usize).collect_sized())
+                Attempt::Legal(self.points.iter().map(|(.., at)| *at as usize).collect::<Vec<_>>())
             }
         }
     }
@@ -367,7 +366,7 @@ impl<'a, V: Data> Schedule<'a, V> {
                 only.extend([newer, older]);
                 let class = self.elements.find(older).map(|at| self.chain.first[at as usize]);
                 let read = class.filter(|class| *class != NONE);
-                members.push_all(read.map(|class| self.chain.class(class as usize)[0]));
+                members.extend(read.map(|class| self.chain.class(class as usize)[0]));
             }
         }
         conflict(self.operations, self.elements, &only, &members)

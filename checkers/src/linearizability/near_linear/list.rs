@@ -7,7 +7,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::forced_order::{Inversion, Ranked, forced_order};
@@ -132,21 +131,21 @@ impl Lists<'_> {
         operations: impl IntoIterator<Item = usize>,
         kept: impl IntoIterator<Item = ValueId>,
     ) -> Vec<Operation> {
-        let kept: Vec<ValueId> = kept.into_iter().collect_sized();
+        let kept: Vec<ValueId> = kept.into_iter().collect();
         let owners = kept.iter().filter_map(|element| self.owners.get(element).copied());
         let positions: SortedSet<usize> = operations.into_iter().chain(owners).collect();
         let form = |position: usize| {
             let mut operation = self.operations[position].clone();
             if let Some(seen) = operation.listed() {
                 let left: Vec<ValueId> =
-                    seen.iter().copied().filter(|element| kept.contains(element)).collect_vec();
+                    seen.iter().copied().filter(|element| kept.contains(element)).collect();
                 if left.len() < seen.len() {
                     operation.output = Some(ListOutput::Kept(left.into()));
                 }
             }
             operation
         };
-        let mut conflict: Vec<Operation> = positions.into_iter().map(form).collect_sized();
+        let mut conflict: Vec<Operation> = positions.into_iter().map(form).collect();
         conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         conflict
     }

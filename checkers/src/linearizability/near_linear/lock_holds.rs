@@ -7,7 +7,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::blocks::{BlockConflict, Placed, block_order};
@@ -192,7 +191,7 @@ fn clients<L: Lock>(operations: &[Interval<L>]) -> Result<(Vec<u32>, usize), Obs
 impl Scan {
     fn of<L: Lock>(lock: &L, operations: &[Interval<L>]) -> Result<Scan, Attempt<L>> {
         let (client_of, count) = clients(operations).map_err(Attempt::Inapplicable)?;
-        let mut clients: Vec<Client> = (0..count).map(|_| Client::default()).collect_sized();
+        let mut clients: Vec<Client> = (0..count).map(|_| Client::default()).collect();
         let mut scan =
             Scan { holds: Vec::new(), block_of: vec![NONE; operations.len()], refused: None };
         for (position, client) in client_of.iter().enumerate() {
@@ -201,8 +200,8 @@ impl Scan {
                 if culprits.len() > NESTED_MAX as usize {
                     return Err(Attempt::Undecided);
                 }
-                let conflict =
-                    culprits.into_iter().map(|at| operations[at].clone()).collect_sized();
+                let conflict: Vec<_> =
+                    culprits.into_iter().map(|at| operations[at].clone()).collect();
                 return Err(Attempt::Impossible(conflict));
             }
         }
@@ -223,13 +222,13 @@ impl Scan {
         if L::is_refused(operation.output.as_ref()) {
             self.refused.get_or_insert(position);
             let is_contradiction = !operation.input.is_acquire() && client.depth > 0;
-            return is_contradiction.then(|| stacked().chain([position]).collect_sized());
+            return is_contradiction.then(|| stacked().chain([position]).collect::<Vec<_>>());
         }
         match (operation.input.is_acquire(), operation.is_pending()) {
             // No release can end a hold that this acquire may have begun.
             (true, true) => return None,
             (true, false) if client.depth == limit => {
-                return Some(stacked().chain([position]).collect_sized());
+                return Some(stacked().chain([position]).collect::<Vec<_>>());
             }
             (true, false) => {
                 if client.depth == 0 {
@@ -278,11 +277,11 @@ impl Scan {
             let Hold { first, last } = &self.holds[*block as usize];
             [Some(*first), *last]
         });
-        let mut positions: Vec<usize> = ends.flatten().collect_vec();
+        let mut positions: Vec<usize> = ends.flatten().collect();
         positions.sort_ascending();
         positions.dedup();
         let mut conflict: Vec<Interval<L>> =
-            positions.into_iter().map(|position| operations[position].clone()).collect_sized();
+            positions.into_iter().map(|position| operations[position].clone()).collect();
         // A release that began after all other operations ended adds nothing to the conflict:
         // without it, the hold never ends.
         while let Some(last) = conflict.pop() {
@@ -303,7 +302,7 @@ pub(crate) fn classify(conflict: &[Interval<FencedLock>]) -> Class {
             Some(FencedOutput::Token(token)) => Some((token, operation)),
             _ => None,
         })
-        .collect_vec();
+        .collect();
     for (token, one) in &given {
         for (other, later) in &given {
             if one.precedes(later) && token >= other {

@@ -11,7 +11,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::forced_order::{Ranked, forced_order};
 use super::gaps::{Crashed, Gap, fill};
@@ -161,18 +160,15 @@ impl<'a, M: Numbered> Changes<'a, M> {
         let mut ranked: Vec<Ranked> = Vec::with_capacity(self.operations.len());
         for (position, operation) in self.operations.iter().enumerate() {
             let groups = self.groups(operation);
-            ranked.push_all(groups.map(|groups| Ranked::between(operation, position, groups)));
+            ranked.extend(groups.map(|groups| Ranked::between(operation, position, groups)));
         }
         let order = forced_order(&mut ranked).map_err(|inversion| M::inversion(self, inversion))?;
         if self.makers.len() as u64 == self.length {
             return Ok(order);
         }
         let gaps = self.gaps(&ranked);
-        let crashed: Vec<Crashed> = self
-            .crashed_writes
-            .iter()
-            .filter_map(|position| self.candidate(*position))
-            .collect_vec();
+        let crashed: Vec<Crashed> =
+            self.crashed_writes.iter().filter_map(|position| self.candidate(*position)).collect();
         let made = fill(&gaps, &crashed).map_err(|gap| self.unfilled(&gaps[..=gap]))?;
         for (number, position) in made {
             ranked.push(Ranked::new(&self.operations[position], position, 2 * number + 1));

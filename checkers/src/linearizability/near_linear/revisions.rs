@@ -2,7 +2,6 @@
 //! number r - 1.
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 
 use super::forced_order::Inversion;
 use super::numbered::{Changes, Effect, Failure, Numbered};
@@ -57,7 +56,7 @@ impl Numbered for Versioned {
     ) -> Failure<Versioned> {
         let both = [earlier, later];
         let shown = both.iter().flat_map(|at| Versioned::shown_changes(&changes.operations[*at]));
-        let kept: Vec<u64> = shown.map(|(number, _)| number).collect_vec();
+        let kept: Vec<u64> = shown.map(|(number, _)| number).collect();
         match changes.conflict(&both, &kept) {
             Failure::Doubt(_) => {
                 let why = "too many crashed operations write the same value";

@@ -7,7 +7,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::Interval;
@@ -153,7 +152,7 @@ fn contradiction(
                     SemaphoreInput::Acquire(count) if count > 0 => Some((operation, count)),
                     _ => None,
                 })
-                .collect_vec();
+                .collect();
             ended.sort_on(|(operation, _)| Reverse(operation.end));
             let mut taken = 0_u64;
             let mut conflict = Vec::new();

@@ -7,7 +7,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use crate::Interval;
@@ -56,7 +55,7 @@ pub(crate) fn attempt<V: Data>(_: &Set<V>, operations: &[Operation<V>]) -> Attem
         }
     }
     points.sort_ascending();
-    Attempt::Legal(points.into_iter().map(|(.., position)| position as usize).collect_sized())
+    Attempt::Legal(points.into_iter().map(|(.., position)| position as usize).collect::<Vec<_>>())
 }
 
 /// The operations of each element.
@@ -264,7 +263,7 @@ impl<V: Data> Element<'_, V> {
             }
             points.push((a, 1, add));
         }
-        points.push_all(before().map(|at| (self.operation(at).begin, 0, at)));
+        points.extend(before().map(|at| (self.operation(at).begin, 0, at)));
         for at in self.observers.iter().copied().filter(|at| self.sees(*at) == Some(true)) {
             points.push((self.operation(at).begin.max(a), 2, at));
         }
@@ -275,18 +274,18 @@ impl<V: Data> Element<'_, V> {
     /// operations with the first end and the last beginning.
     fn conflict(&self) -> Vec<Operation<V>> {
         let mut conflict: Vec<u32> = Vec::new();
-        conflict.push_all(self.add);
-        conflict.push_all(self.remove);
+        conflict.extend(self.add);
+        conflict.extend(self.remove);
         conflict.extend([self.first_end.1, self.last_begin.1]);
         // For the second case: the absent operation that began last.
-        conflict.push_all(self.absent().max_by_key(|at| self.operation(*at).begin));
+        conflict.extend(self.absent().max_by_key(|at| self.operation(*at).begin));
         if let Some(((f, _), (s, _))) = self.zone() {
             let inside = |at: &u32| f < self.operation(*at).begin && self.operation(*at).end < s;
-            conflict.push_all(self.absent().find(inside));
+            conflict.extend(self.absent().find(inside));
         }
         conflict.retain(|at| *at != NONE);
         conflict.sort_ascending();
         conflict.dedup();
-        conflict.into_iter().map(|at| self.operation(at).clone()).collect_sized()
+        conflict.into_iter().map(|at| self.operation(at).clone()).collect()
     }
 }

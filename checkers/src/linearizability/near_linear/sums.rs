@@ -3,7 +3,6 @@
 //! The number only grows, so operations are ordered by the value they returned. The forced-order
 //! lemma then decides. See `docs/checkers/forced-order.md`.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::forced_order::{Inversion, Ranked, forced_order};
@@ -91,7 +90,7 @@ impl<'a> Sums<'a> {
             operation.output = operation.was().map(FetchAndAddOutput::Reached);
             operation
         };
-        let mut conflict: Vec<Operation> = positions.iter().map(reduced).collect_sized();
+        let mut conflict: Vec<Operation> = positions.iter().map(reduced).collect();
         conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         conflict
     }
@@ -125,7 +124,7 @@ impl<'a> Sums<'a> {
                 same.iter().map(move |(.., position)| (*position as usize, group))
             })
             .map(|(position, group)| Ranked::new(&self.operations[position], position, group))
-            .collect_vec();
+            .collect();
         forced_order(&mut ranked)
             .map(drop)
             .map_err(|Inversion { earlier, later }| self.conflict(&[earlier, later]))
@@ -147,7 +146,7 @@ impl<'a> Sums<'a> {
                 used += 1;
             }
             group += 1;
-            groups.push_all(same.iter().map(|(.., position)| (*position as usize, group)));
+            groups.extend(same.iter().map(|(.., position)| (*position as usize, group)));
             let (_, _, last) = same[same.len() - 1];
             sum += i128::from(self.operations[last as usize].adds());
             at += same.len();
@@ -155,7 +154,7 @@ impl<'a> Sums<'a> {
         let ranked = groups
             .into_iter()
             .map(|(position, group)| Ranked::new(&self.operations[position], position, group));
-        forced_order(&mut ranked.collect_sized()).map_err(|_| {
+        forced_order(&mut ranked.collect::<Vec<_>>()).map_err(|_| {
             UnfilledGap::Doubt(Obstacle::new("crashed operations began too late", None))
         })
     }
@@ -171,7 +170,7 @@ impl<'a> Sums<'a> {
                 first = self.operations[*position as usize].end.min(first);
                 first
             })
-            .collect_sized();
+            .collect();
         ends.reverse();
         ends
     }

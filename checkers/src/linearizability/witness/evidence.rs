@@ -1,6 +1,5 @@
 //! Witness of a finding: the readable form of a conflict.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole, WitnessStep,
@@ -181,7 +180,7 @@ fn blocked_order(
     let mut refused: Vec<(usize, String)> = Vec::new();
     if let Some(wall) = stuck.blocked.filter(|_| !is_recorded(normal.len())) {
         let why = "has no place in any legal order".to_owned();
-        refused.push_all(position(wall).map(|position| (position, why)));
+        refused.extend(position(wall).map(|position| (position, why)));
     } else if let Some(wall) = stuck.blocked {
         let next = (0..normal.len()).filter(|index| {
             *index != wall
@@ -192,11 +191,11 @@ fn blocked_order(
             if refused.len() < REFUSED_MAX
                 && let Some(why) = replay.refusal(index)
             {
-                refused.push_all(position(index).map(|position| (position, why)));
+                refused.extend(position(index).map(|position| (position, why)));
             }
         }
     }
-    let order = stuck.order.iter().filter_map(|index| position(*index)).collect_vec();
+    let order: Vec<_> = stuck.order.iter().filter_map(|index| position(*index)).collect();
     BlockedOrder { order, steps, refused }
 }
 
@@ -204,9 +203,9 @@ fn blocked_order(
 /// as much of the end of the order as fits.
 fn shown(conflict: usize, order: &[usize], refused: &[(usize, String)]) -> Vec<usize> {
     if conflict <= SHOWN_MAX {
-        return (0..conflict).collect_sized();
+        return (0..conflict).collect::<Vec<_>>();
     }
-    let mut shown: Vec<usize> = refused.iter().map(|(position, _)| *position).collect_sized();
+    let mut shown: Vec<usize> = refused.iter().map(|(position, _)| *position).collect();
     let later = order.iter().rev().copied().chain((0..conflict).rev());
     for position in later {
         if shown.len() < SHOWN_MAX && !shown.contains(&position) {
@@ -228,14 +227,14 @@ fn order(steps: Vec<(usize, String)>, shown: &[usize]) -> Vec<WitnessStep> {
         .filter_map(|(position, state)| {
             Some(WitnessStep { operation: place(position, shown)?, state })
         })
-        .collect_vec()
+        .collect()
 }
 
 fn refused(refused: &[(usize, String)], shown: &[usize]) -> Vec<(u16, String)> {
     refused
         .iter()
         .filter_map(|(position, why)| Some((place(*position, shown)?, why.clone())))
-        .collect_vec()
+        .collect()
 }
 
 /// Entries of the witness for the shown operations, each given by its call and its label.
@@ -258,5 +257,5 @@ fn operations(
         .into_iter()
         .zip(shown)
         .map(|((call, label), position)| entry(call, label, role(position)))
-        .collect_vec()
+        .collect()
 }

@@ -16,7 +16,6 @@
 
 mod candidate;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, order_by};
 
 use crate::linearizability::decide::Proof;
@@ -340,7 +339,7 @@ impl<'a> Shrinker<'a> {
             o.call != call && !o.is_pending() && !o.precedes(first) && !first.precedes(o)
         };
         let mut calls: Vec<usize> =
-            self.spans.iter().filter(overlaps).map(|operation| operation.call).collect_vec();
+            self.spans.iter().filter(overlaps).map(|operation| operation.call).collect();
         calls.sort_ascending();
         let eased = self.best.select(&weakened(&self.spans, &calls));
         eased.start_at(call).is_some_and(|candidate| self.accept(candidate))
@@ -351,20 +350,20 @@ impl<'a> Shrinker<'a> {
         let operations = self.best.operations();
         let may_start = |(at, o): &(usize, &Span)| !o.is_pending() && operations.is_blind(*at);
         let starts = self.spans.iter().enumerate().filter(may_start);
-        starts.map(|(place, operation)| (place, operation.call)).collect_vec()
+        starts.map(|(place, operation)| (place, operation.call)).collect()
     }
 
     /// Call numbers of the operations that must happen.
     fn completed(&self) -> Vec<usize> {
         let completed = self.spans.iter().filter(|operation| !operation.is_pending());
-        completed.map(|operation| operation.call).collect_vec()
+        completed.map(|operation| operation.call).collect()
     }
 
     /// Call numbers of the operations that change no state.
     fn pure(&self) -> Vec<usize> {
         let operations = self.best.operations();
         let pure = (0..self.spans.len()).filter(|at| operations.is_pure(*at));
-        pure.map(|at| self.spans[at].call).collect_vec()
+        pure.map(|at| self.spans[at].call).collect()
     }
 }
 

@@ -1,6 +1,5 @@
 //! Explanation of a conflict in the form *Let … Then … a contradiction*, as Elle prints it.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Call, Nanos, TimeBase, Values, Witness};
 
 use super::evidence::{BlockedOrder, Evidence, Scene};
@@ -97,7 +96,7 @@ fn lines(introduced: Vec<String>, hidden: usize, argument: Vec<String>) -> Vec<S
         lines.push(format!("  {hidden} more operations are not shown"));
     }
     lines.push("Then:".to_owned());
-    lines.push_all(argument.into_iter().map(|line| format!("  {line}")));
+    lines.extend(argument.into_iter().map(|line| format!("  {line}")));
     lines
 }
 
@@ -136,7 +135,7 @@ fn furthest(
     refused: &[(usize, String)],
     shown: &[usize],
 ) -> Vec<String> {
-    let names = order.iter().filter_map(|position| name(*position, shown)).collect_vec();
+    let names: Vec<_> = order.iter().filter_map(|position| name(*position, shown)).collect();
     let mut lines = vec![match names.len() {
         0 => format!("at first the state is {state};"),
         _ => {
@@ -147,7 +146,7 @@ fn furthest(
         }
     }];
     for (position, why) in refused {
-        lines.push_all(name(*position, shown).map(|name| format!("{name} {why};")));
+        lines.extend(name(*position, shown).map(|name| format!("{name} {why};")));
     }
     lines.push("so no order of these operations is legal: a contradiction".to_owned());
     lines

@@ -1,7 +1,6 @@
 //! Anomaly classes of conflicts on a list.
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::AppendList;
@@ -86,7 +85,7 @@ fn missing_element(
 
 /// Whether two reads show lists neither of which is a prefix of the other.
 fn forked(conflict: &[Interval<AppendList>]) -> bool {
-    let lists = conflict.iter().filter_map(Interval::listed).collect_vec();
+    let lists: Vec<_> = conflict.iter().filter_map(Interval::listed).collect();
     lists
         .iter()
         .any(|one| lists.iter().any(|other| !one.starts_with(other) && !other.starts_with(one)))

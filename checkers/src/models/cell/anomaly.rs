@@ -7,7 +7,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::tokens::{Tokens, is_made_of};
@@ -107,7 +106,7 @@ pub(crate) fn classify(conflict: &[Operation], all: &[Operation]) -> Anomaly {
     }
     let end = conflict.iter().map(|operation| operation.end).filter(|end| *end != NEVER).max();
     let past: Vec<Operation> =
-        all.iter().filter(|operation| Some(operation.begin) < end).cloned().collect_vec();
+        all.iter().filter(|operation| Some(operation.begin) < end).cloned().collect();
     let has_appends = has_appends(&past);
     let tokens = if has_appends { Tokens::of(&past) } else { None };
     let (past_writers, all_writers) = (writers(&past), writers(all));
@@ -215,7 +214,7 @@ impl<'a> ClassifiedKey<'a> {
             .iter()
             .enumerate()
             .filter_map(|(index, operation)| Some((index, operation.observes()?)))
-            .collect_vec();
+            .collect();
         observers.sort_on(|(index, _)| std::cmp::Reverse(self.conflict[*index].end));
         observers
     }
@@ -259,7 +258,7 @@ impl<'a> ClassifiedKey<'a> {
             .observers()
             .into_iter()
             .filter(|(index, _)| self.conflict[*index].value_written().is_some())
-            .collect_vec();
+            .collect();
         updates.iter().find_map(|(second, seen)| {
             let (first, _) = updates.iter().find(|(one, other)| one != second && other == seen)?;
             let (first, second) = (*first.min(second), *first.max(second));

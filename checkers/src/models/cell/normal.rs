@@ -18,7 +18,6 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 
 use super::{Cell, CellInput, CellOutput, Datum};
 use crate::linearizability::interval::{Interval, NEVER};
@@ -223,7 +222,7 @@ fn drop_unobserved_texts(operations: &mut Vec<Operation>) {
                 Some(Written::Value(Datum::Value(_))) | None => true,
             }
         })
-        .collect_sized();
+        .collect();
     let mut index = 0;
     operations.retain(|_| {
         index += 1;

@@ -4,7 +4,6 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::tokens::{TokenRule, token};
@@ -92,9 +91,9 @@ fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Vec<&'a Operat
     let mut found: Vec<(usize, &Operation)> = all
         .iter()
         .filter_map(|operation| Some((places.remove(&operation.call)?, operation)))
-        .collect_vec();
+        .collect();
     found.sort_on(|(place, _)| *place);
-    found.into_iter().map(|(_, operation)| operation).collect_sized()
+    found.into_iter().map(|(_, operation)| operation).collect()
 }
 
 /// Text that a completed operation saw; `None` if the operation saw no text.

@@ -3,7 +3,6 @@
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::anomaly::first_from_nowhere;
@@ -39,7 +38,7 @@ fn units(_: &Cell, operations: &[Operation]) -> Vec<u64> {
     // The units are in the order of the values, so that the reduced conflict does not depend on
     // hashes.
     let values: SortedSet<&Datum> = operations.iter().flat_map(touched).collect();
-    values.into_iter().map(unit).collect_sized()
+    values.into_iter().map(unit).collect()
 }
 
 /// Returns the operations on two contradictory values, which usually are a conflict by themselves.
@@ -77,7 +76,7 @@ pub(crate) fn from_write(
         return None;
     }
     let kept: Vec<Operation> =
-        operations.iter().filter(|other| !other.precedes(first)).cloned().collect_vec();
+        operations.iter().filter(|other| !other.precedes(first)).cloned().collect();
     let kept = (kept.len() < operations.len()).then_some(kept);
     // A conflict in which no operation writes a value that was seen would be correct, but
     // misleading.
@@ -119,7 +118,7 @@ pub(crate) fn without_units(_: &Cell, operations: &[Operation], units: &[u64]) -
         }
         Some(reduced)
     };
-    operations.iter().filter_map(reduce).collect_vec()
+    operations.iter().filter_map(reduce).collect()
 }
 
 /// Two values each of which must come before the other: an operation on the first ended before one

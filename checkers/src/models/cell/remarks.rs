@@ -1,6 +1,5 @@
 //! Arguments that explain the conflicts on a cell.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Call, Completion, Function};
 
 use super::anomaly::Anomaly;
@@ -75,7 +74,7 @@ impl ConflictText<'_> {
             let gap = self.gap(reader, late.0);
             lines.push(format!("{} writes {seen}, but began {gap}after {name} had ended;", late.1));
         }
-        lines.push_all(match failed {
+        lines.extend(match failed {
             0 => None,
             1 => Some(format!(
                 "1 operation that writes {seen} ended fail, so it certainly did not happen;"

@@ -8,7 +8,6 @@ use std::hash::{BuildHasher, Hash, Hasher};
 use std::rc::Rc;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 /// An immutable stack. A changed copy takes O(1) and shares the other elements.
 pub struct PersistentStack<T> {
@@ -199,8 +198,8 @@ impl<T: Copy + Eq + Hash> PersistentQueue<T> {
 
     /// Elements in the order in which they leave.
     pub fn to_vec(&self) -> Vec<T> {
-        let mut elements: Vec<T> = self.back.iter().collect_vec();
-        elements.push_all(self.front.iter().collect_vec().into_iter().rev());
+        let mut elements: Vec<T> = self.back.iter().collect();
+        elements.extend(self.front.iter().collect::<Vec<_>>().into_iter().rev());
         elements.reverse();
         elements
     }

@@ -3,7 +3,6 @@
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use super::normal::normalise;
@@ -45,7 +44,7 @@ fn units<D: Discipline>(_: &Container<D>, operations: &[Operation<D>]) -> Vec<u6
         .iter()
         .filter(|element| !drained.contains(element))
         .map(|element| unit::<D>(*element))
-        .collect_vec()
+        .collect()
 }
 
 /// Removes the operations that put in or returned only elements in `units`.
@@ -61,5 +60,5 @@ fn without_units<D: Discipline>(
         let elements = operation.elements();
         !elements.is_empty() && elements.iter().all(|element| units.contains(&unit::<D>(*element)))
     };
-    operations.iter().filter(|operation| !is_gone(operation)).cloned().collect_vec()
+    operations.iter().filter(|operation| !is_gone(operation)).cloned().collect()
 }

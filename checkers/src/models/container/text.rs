@@ -1,6 +1,5 @@
 //! Texts for containers: operations, contents, and reasons why an operation is not legal.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Values};
 
@@ -45,7 +44,7 @@ pub(super) fn list<D: Discipline>(elements: &[D::Element], values: &Values) -> S
         return "empty".to_owned();
     }
     let shown: Vec<String> =
-        elements.iter().take(LISTED_MAX).map(|element| show::<D>(*element, values)).collect_vec();
+        elements.iter().take(LISTED_MAX).map(|element| show::<D>(*element, values)).collect();
     let more = elements.len() - shown.len();
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
     format!("[{}{more}]", shown.join(" "))

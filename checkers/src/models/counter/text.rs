@@ -1,6 +1,5 @@
 //! Anomaly classes of conflicts on a counter, and the arguments that explain them.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Call, Function};
 
 use super::{Counter, CounterInput, CounterOutput};
@@ -101,7 +100,7 @@ fn argument(speaker: &Speaker<'_, Counter>, reader: usize, low: bool) -> Option<
         };
         lines.push(format!("{when}: {more:+};"));
     }
-    lines.push_all(no_other_add(conflict, low, &name));
+    lines.extend(no_other_add(conflict, low, &name));
     let bound = if low { "at least" } else { "at most" };
     lines.push(format!("so the counter was {bound} {count} for {name};"));
     let seen = match conflict[reader].output {

@@ -1,7 +1,5 @@
 //! Anomaly classes of conflicts on a log.
 
-use tribunal_history::collect::CollectVec;
-
 use super::Log;
 use crate::Interval;
 use crate::models::text::Class;
@@ -48,8 +46,8 @@ pub(super) fn classify(conflict: &[Interval<Log>], all: &[Interval<Log>]) -> Cla
     }
     let lacks = |earlier: &Interval<Log>, later: &Interval<Log>| {
         let there: Vec<u64> = match earlier.entries() {
-            Some(seen) => seen.iter().map(|(offset, _)| *offset).collect_sized(),
-            None => earlier.offset().into_iter().collect_sized(),
+            Some(seen) => seen.iter().map(|(offset, _)| *offset).collect::<Vec<_>>(),
+            None => earlier.offset().into_iter().collect::<Vec<_>>(),
         };
         let seen = later.entries();
         earlier.precedes(later)

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{MicroOperation, MultiRegister};
@@ -18,7 +17,7 @@ type Operation<K, V> = Interval<MultiRegister<K, V>>;
 /// Connected components of transactions that share keys. A transaction without steps is a component
 /// by itself. O(n α(n)).
 pub(super) fn parts<K: Data, V: Data>(operations: &[Operation<K, V>]) -> Vec<Vec<usize>> {
-    let mut parents: Vec<usize> = (0..operations.len()).collect_sized();
+    let mut parents: Vec<usize> = (0..operations.len()).collect();
     let mut keys: HashMap<&K, usize, FixedState> =
         HashMap::with_hasher(FixedState::with_seed(0x6a6f_696e));
     for (position, operation) in operations.iter().enumerate() {
@@ -83,7 +82,7 @@ pub(super) fn normalise<K: Data, V: Data>(
                     .into_iter()
                     .any(|left| last_seen.get(&left).is_some_and(|end| *end > operation.begin))
         })
-        .collect_sized();
+        .collect();
     let before = operations.len();
     let mut keep = is_kept.iter();
     operations.retain(|_| *keep.next().expect("invariant: one flag for each operation"));
@@ -109,11 +108,14 @@ pub(super) fn reductions<K: Data, V: Data>() -> Reductions<MultiRegister<K, V>> 
         units: |_, operations| {
             let keys = operations.iter().flat_map(|operation| operation.input.iter());
             let units: SortedSet<u64> = keys.map(|micro| unit(micro.key())).collect();
-            units.into_iter().collect_sized()
+            units.into_iter().collect::<Vec<_>>()
         },
         without: |_, operations, units| {
             let stays = |key: &K| units.binary_search(&unit(key)).is_err();
-            operations.iter().filter_map(|operation| projected(operation, stays)).collect_vec()
+            operations
+                .iter()
+                .filter_map(|operation| projected(operation, stays))
+                .collect::<Vec<_>>()
         },
         drop_needless: |model, operations| drop(normalise(model, operations)),
         ..Reductions::default()
@@ -129,7 +131,7 @@ fn projected<K: Data, V: Data>(
     if let (Some(all), Some(seen)) = (&operation.output, &mut projected.output) {
         let reads = operation.input.iter().filter(|micro| !micro.is_write());
         let kept = reads.zip(all).filter(|(micro, _)| stays(micro.key()));
-        *seen = kept.map(|(_, value)| value.clone()).collect_vec();
+        *seen = kept.map(|(_, value)| value.clone()).collect::<Vec<_>>();
     }
     projected.input.retain(|micro| stays(micro.key()));
     (!projected.input.is_empty()).then_some(projected)

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 
 use super::{Kv, KvOp, RegisterOp, RegisterRet};
 use crate::linearizability::algorithm::{Attempt, Obstacle};
@@ -159,7 +158,7 @@ pub(super) fn attempt<K: Data, V: Data>(
             Attempt::Legal(order) => return Attempt::Legal(order),
             Attempt::Impossible(conflict) => {
                 let lift = |operation| numbers.lift_operation(&first.input.key, operation);
-                return match conflict.iter().map(lift).collect_some() {
+                return match conflict.iter().map(lift).collect::<Option<Vec<_>>>() {
                     Some(conflict) => Attempt::Impossible(conflict),
                     None => Attempt::Undecided,
                 };
@@ -182,7 +181,10 @@ pub(super) fn normalise<K: Data, V: Data>(
     };
     let applied = Cell::register().normalise(&mut cells);
     let lifted: Option<Vec<_>> = operations.first().map_or(Some(Vec::new()), |first| {
-        cells.iter().map(|cell| numbers.lift_operation(&first.input.key, cell)).collect_some()
+        cells
+            .iter()
+            .map(|cell| numbers.lift_operation(&first.input.key, cell))
+            .collect::<Option<Vec<_>>>()
     });
     match lifted {
         Some(lifted) => {

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::{Set, SetInput, SetOutput, saw};
@@ -23,7 +22,7 @@ pub(super) fn parts<V: Data>(operations: &[Operation<V>]) -> Vec<Vec<usize>> {
         HashMap::with_hasher(FixedState::with_seed(0x7061_7274));
     for (position, operation) in operations.iter().enumerate() {
         let Some(element) = operation.input.element() else {
-            return vec![(0..operations.len()).collect_sized()];
+            return vec![(0..operations.len()).collect::<Vec<_>>()];
         };
         let part = *known.entry(element).or_insert_with(|| {
             parts.push(Vec::new());
@@ -191,7 +190,7 @@ pub(super) fn reductions<V: Data>() -> Reductions<Set<V>> {
                     operation.input.element().into_iter().chain(seen.into_iter().flatten())
                 })
                 .map(unit)
-                .collect_vec();
+                .collect();
             units.sort_ascending();
             units.dedup();
             units
@@ -202,7 +201,7 @@ pub(super) fn reductions<V: Data>() -> Reductions<Set<V>> {
                 .iter()
                 .filter(|operation| operation.input.element().is_none_or(stays))
                 .map(|operation| projected(operation, stays))
-                .collect_vec()
+                .collect::<Vec<_>>()
         },
         drop_needless: |model, operations| drop(model.normalise(operations)),
         is_silent: |_, operation| {

@@ -2,7 +2,6 @@
 //! order.
 
 use tribunal_history::ValueId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::{Versioned, VersionedInput, VersionedOutput};
@@ -18,10 +17,10 @@ fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Option<Vec<&'a
     let mut found: Vec<(usize, &Operation)> = all
         .iter()
         .filter_map(|operation| Some((places.remove(&operation.call)?, operation)))
-        .collect_vec();
+        .collect();
     found.sort_on(|(place, _)| *place);
     (found.len() == conflict.len())
-        .then(|| found.into_iter().map(|(_, original)| original).collect_sized())
+        .then(|| found.into_iter().map(|(_, original)| original).collect::<Vec<_>>())
 }
 
 /// The operation of a conflict that contains only one, unchanged or weakened; `None` for other

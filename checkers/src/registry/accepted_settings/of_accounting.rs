@@ -1,7 +1,6 @@
 //! Settings of the checkers that account for what is there in the end.
 
 use tribunal_history::Value;
-use tribunal_history::collect::CollectVec;
 
 use super::{
     AcceptedSettings, ELEMENTS, Make, NUMBER, Options, Parameter, SettingError, VALUE, begun, time,
@@ -129,8 +128,9 @@ fn bank(options: Options<'_>) -> Result<Bank, SettingError> {
 /// Parses names of accounts. A name that looks like a number stands for the number and for its
 /// text.
 fn accounts(text: &str) -> Option<Vec<Value>> {
-    let names: Vec<&str> = text.split(',').map(str::trim).collect_vec();
+    let names: Vec<&str> = text.split(',').map(str::trim).collect();
     let number = |name: &&str| name.parse().ok().map(Value::Int);
-    let all = names.iter().filter_map(number).chain(names.iter().map(Value::text)).collect_vec();
+    let all: Vec<_> =
+        names.iter().filter_map(number).chain(names.iter().map(Value::text)).collect();
     names.iter().all(|name| !name.is_empty()).then_some(all)
 }

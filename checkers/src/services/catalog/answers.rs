@@ -1,6 +1,5 @@
 //! Meaning of the operations on a catalog that ended `ok`.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId};
 
@@ -81,13 +80,14 @@ fn answer<'a>(key_calls: KeyCalls<'a>, call: &Call, result: ValueId) -> Option<A
         Function::Delete => Answer::Killed { instance: int(call.argument)? },
         Function::Read => {
             let (index, items) = indexed()?;
-            let mut instances: Vec<_> = items.map(|it| id_of(key_calls, it)).collect_some()?;
+            let mut instances: Vec<_> =
+                items.map(|it| id_of(key_calls, it)).collect::<Option<Vec<_>>>()?;
             instances.sort_ascending();
             Answer::Listed { index, instances }
         }
         Function::Poll => {
             let (index, items) = indexed()?;
-            let events = items.map(|it| event(key_calls, it)).collect_some()?;
+            let events = items.map(|it| event(key_calls, it)).collect::<Option<Vec<_>>>()?;
             Answer::Watched { after: int(call.argument)?, index, events }
         }
         _ => {

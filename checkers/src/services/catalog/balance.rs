@@ -1,6 +1,5 @@
 //! The checker `balance`: no balancer keeps choosing an instance that refuses.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, NodeId};
 
@@ -114,10 +113,11 @@ fn lines(requests: &SortedMap<usize, Request<'_>>) -> Vec<String> {
     }
     let line = |(balancer, tally): (&&str, &Tally)| {
         let shares = tally.shares.iter().take(INSTANCES_MAX);
-        let shares = shares.map(|(instance, count)| format!("{instance}: {count}")).collect_vec();
+        let shares: Vec<_> =
+            shares.map(|(instance, count)| format!("{instance}: {count}")).collect();
         let rest = if tally.shares.len() > INSTANCES_MAX { ", …" } else { "" };
         let (all, unserved) = (plural(tally.requests, "request"), tally.unserved);
         format!("{balancer}: {all}, {unserved} not served; by instance {}{rest}", shares.join(", "))
     };
-    tallies.iter().take(BALANCERS_MAX).map(line).collect_vec()
+    tallies.iter().take(BALANCERS_MAX).map(line).collect()
 }

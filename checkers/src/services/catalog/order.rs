@@ -1,6 +1,5 @@
 //! The checker `catalog`: all clients see one sequence of changes, in real time.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Finding, Record};
 
@@ -90,7 +89,7 @@ fn check_real_time(
         | Answer::Watched { index, .. } => Some((*position, index, index)),
         Answer::Killed { .. } | Answer::Requested(_) => None,
     });
-    let mut ended = indexed.clone().collect_vec();
+    let mut ended: Vec<_> = indexed.clone().collect();
     ended.sort_on(|(position, ..)| key_calls.calls[*position].completed);
     let (mut ended, mut highest) = (ended.into_iter().peekable(), None);
     for (position, index, allowed) in indexed {

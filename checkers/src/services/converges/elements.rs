@@ -1,6 +1,5 @@
 //! Elements of a set with copies: which must be there in the end, and how fast they spread.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{Call, Function, History, Nanos, ValueId};
 
@@ -117,7 +116,7 @@ pub(super) fn spreading(history: &History, calls: &[Call]) -> Option<String> {
         }
     }
     let everywhere = elements.values().filter(|(_, nodes, _)| nodes.len() == last_reads.len());
-    let mut times: Vec<Nanos> = everywhere.map(|(added, _, last)| last.since(*added)).collect_vec();
+    let mut times: Vec<Nanos> = everywhere.map(|(added, _, last)| last.since(*added)).collect();
     times.sort_ascending();
     let (median, longest) = (times.get(times.len() / 2)?, times.last()?);
     Some(format!(

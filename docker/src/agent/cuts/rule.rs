@@ -8,7 +8,6 @@ use netlink_bindings::nftables::{
     Registers, RejectTypes, VerdictCode,
 };
 use netlink_bindings::utils::RequestBuf;
-use tribunal_history::collect::CollectVec;
 
 use super::Table;
 use crate::agent::scope::Scope;
@@ -60,7 +59,7 @@ impl Rule {
             let cut = Cut { path: Path { port, ..cut.path }, ..*cut };
             Rule { cut, peer, spares_resets }
         };
-        scope.ends(&cut.path).into_iter().map(rule).collect_vec()
+        scope.ends(&cut.path).into_iter().map(rule).collect()
     }
 
     /// Appends the rule to a chain.

@@ -1,7 +1,6 @@
 //! A link with a packet fault, and its waiting packets. The caller supplies the current time.
 
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 
 use super::fate::fate;
 use super::queue::Queue;
@@ -110,7 +109,7 @@ impl ImpairedLink {
         let all = self.queue.take_all();
         self.counters.delayed += all.len() as u64;
         self.bandwidth_free_at = Nanos::ZERO;
-        all.into_iter().map(|waiting| waiting.packet).collect_vec()
+        all.into_iter().map(|waiting| waiting.packet).collect()
     }
 
     /// Counts a packet as sent if the kernel accepted it, otherwise as lost to a full buffer.

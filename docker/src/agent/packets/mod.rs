@@ -19,7 +19,6 @@ mod worker;
 use std::net::Ipv4Addr;
 
 use tribunal_history::Link;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::routes::{Exit, Routes};
@@ -84,7 +83,7 @@ impl Impairments {
     /// Returns the reason. The previous packet faults are then in force again, unless the reason
     /// says otherwise.
     pub(super) fn set(&mut self, impairments: &[LinkImpairment]) -> Result<(), String> {
-        let before = self.detours.iter().filter_map(|detour| detour.impairment).collect_vec();
+        let before: Vec<_> = self.detours.iter().filter_map(|detour| detour.impairment).collect();
         self.apply(impairments).map_err(|error| match self.apply(&before) {
             Ok(()) => error,
             Err(again) => {

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 
 /// Maximum number of packets that wait on one link.
@@ -72,7 +71,7 @@ impl Queue {
 
     /// Removes all packets, in order of arrival.
     pub(super) fn take_all(&mut self) -> Vec<Waiting> {
-        let mut all = self.heap.drain().map(|Reverse(waiting)| waiting).collect_vec();
+        let mut all: Vec<_> = self.heap.drain().map(|Reverse(waiting)| waiting).collect();
         all.sort_on_cached(|waiting| waiting.order);
         self.orders.clear();
         self.bytes = 0;

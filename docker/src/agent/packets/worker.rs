@@ -9,7 +9,6 @@ use std::time::{Duration, Instant};
 use nix::poll::{PollFd, PollFlags, ppoll};
 use nix::sys::eventfd::{EfdFlags, EventFd};
 use nix::sys::time::TimeSpec;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Link, Nanos};
 
@@ -162,10 +161,10 @@ impl Detours {
             self.all.iter().filter_map(|detour| detour.impaired_link.as_ref()?.next_due()).min();
         let wait = due.map(|due| Duration::from_nanos(due.0.saturating_sub(now.0)));
         let wait = wait.unwrap_or(REQUEST_TIMEOUT).min(REQUEST_TIMEOUT);
-        let mut events = std::iter::once(self.wake.as_fd())
+        let mut events: Vec<_> = std::iter::once(self.wake.as_fd())
             .chain(self.all.iter().filter(|detour| !detour.is_gone).map(|it| it.device.as_fd()))
             .map(|descriptor| PollFd::new(descriptor, PollFlags::POLLIN))
-            .collect_vec();
+            .collect();
         // Ignore an error, such as an interruption by a signal: the caller checks requests and
         // packets after every wait.
         let _ = ppoll(&mut events, Some(TimeSpec::from_duration(wait)), None);

@@ -1,7 +1,6 @@
 //! Groups of commands in `--help` and in `tribunal help`.
 
 use clap::Command;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 /// Titles of the groups, with their commands. The last group also has all other commands.
 const GROUPS: [(&str, &[&str]); 4] = [
@@ -19,13 +18,13 @@ pub(crate) fn command_groups(program: &Command) -> [(&'static str, Vec<(String, 
     };
     let mut groups = GROUPS.map(|(title, names)| {
         let commands = names.iter().filter_map(|name| program.find_subcommand(name));
-        (title, commands.map(described).collect_vec())
+        (title, commands.map(described).collect::<Vec<_>>())
     });
     let is_listed = |name| GROUPS.iter().any(|(_, names)| names.contains(&name));
     let others =
         program.get_subcommands().filter(|it| !it.is_hide_set() && !is_listed(it.get_name()));
     let [.., (_, last)] = &mut groups;
-    last.push_all(others.map(described));
+    last.extend(others.map(described));
     groups
 }
 

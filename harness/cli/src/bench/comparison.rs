@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 use tribunal_history::Verdict;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::table::{bytes, time};
@@ -43,7 +42,7 @@ impl Side {
     /// If there are no runs.
     pub(super) fn of(all: &[Timed]) -> Side {
         let last = all.last().expect("invariant: each checker runs at least once");
-        let verdicts: Vec<Verdict> = all.iter().filter_map(|run| verdict_of(run.end)).collect_vec();
+        let verdicts: Vec<Verdict> = all.iter().filter_map(|run| verdict_of(run.end)).collect();
         let verdict = verdict_of(last.end).filter(|last| verdicts.iter().all(|it| it == last));
         let outcome = match (verdict, last.end) {
             (Some(verdict), _) => verdict.to_string(),
@@ -56,8 +55,9 @@ impl Side {
         };
         let is_answered = verdict_of(last.end).is_some() && all.len() > 1;
         let runs = &all[if is_answered { 1 } else { all.len() - 1 }..];
-        let median_of =
-            |figure: fn(&Timed) -> f64| median(&mut runs.iter().map(figure).collect_vec()) as u64;
+        let median_of = |figure: fn(&Timed) -> f64| {
+            median(&mut runs.iter().map(figure).collect::<Vec<_>>()) as u64
+        };
         Side {
             verdict,
             outcome,
@@ -153,7 +153,7 @@ pub(super) fn header(width: usize) -> String {
 
 /// Sentence about the wall times of all files; `None` if no file has a ratio.
 pub(super) fn summary(all: &[Comparison]) -> Option<String> {
-    let mut ratios: Vec<f64> = all.iter().filter_map(|it| Some(it.ratios?.wall)).collect_vec();
+    let mut ratios: Vec<f64> = all.iter().filter_map(|it| Some(it.ratios?.wall)).collect();
     let median = (!ratios.is_empty()).then(|| median(&mut ratios))?;
     let (least, most, count) = (ratios.first()?, ratios.last()?, ratios.len());
     let slower = ratios.iter().filter(|ratio| **ratio < 1.0).count();

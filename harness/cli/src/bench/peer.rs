@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::InterruptCounter;
 
 use super::args::{BenchCheckArgs, FunctionSet};
@@ -101,13 +100,13 @@ fn judge(subject: &Subject<'_>, compared: &Comparison) -> Exit {
 
 fn subjects(args: &BenchCheckArgs) -> Result<Vec<Subject<'_>>, Failure> {
     if args.files.is_empty() {
-        return Ok(suite::rows(args)?.into_iter().map(Subject::Generated).collect_vec());
+        return Ok(suite::rows(args)?.into_iter().map(Subject::Generated).collect::<Vec<_>>());
     }
     if let Some(path) = args.files.iter().find(|path| !path.is_file()) {
         let message = format!("{} is not a file", path.display());
         return Err(Failure::new(Exit::History, message, "give files that both checkers read"));
     }
-    Ok(args.files.iter().map(|path| Subject::File(path)).collect_vec())
+    Ok(args.files.iter().map(|path| Subject::File(path)).collect::<Vec<_>>())
 }
 
 impl<'a> Contest<'a> {

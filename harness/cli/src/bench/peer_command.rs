@@ -4,8 +4,6 @@ use std::ffi::OsString;
 use std::path::Path;
 use std::process::Command;
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 /// Place of the file in a command.
 const PLACE: &str = "{}";
 
@@ -27,7 +25,7 @@ impl PeerCommand {
         let mut words = words(text)?.into_iter();
         let program = words.next().filter(|program| !program.contains(PLACE));
         let program = program.ok_or("the command names no program; write 'PROGRAM {}'")?;
-        let arguments: Vec<String> = words.collect_vec();
+        let arguments: Vec<String> = words.collect();
         if let Some(word) = arguments.iter().find(|it| it.contains(PLACE) && prefix(it).is_none()) {
             return Err(format!(
                 "{{}} is inside the word '{word}'; write it alone or as --flag={{}}, and for a \
@@ -78,13 +76,13 @@ fn words(text: &str) -> Result<Vec<String>, String> {
                 quote = Some(character);
                 word.get_or_insert_default();
             }
-            (None, _) if character.is_whitespace() => words.push_all(word.take()),
+            (None, _) if character.is_whitespace() => words.extend(word.take()),
             _ => word.get_or_insert_default().push(character),
         }
     }
     if let Some(open) = quote {
         return Err(format!("the quote {open} is not closed; close it"));
     }
-    words.push_all(word);
+    words.extend(word);
     Ok(words)
 }

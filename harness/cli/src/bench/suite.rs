@@ -1,6 +1,5 @@
 //! Histories of each suite.
 
-use tribunal_history::collect::PushAll;
 use tribunal_reports::GrowthLine;
 
 use super::args::{BenchCheckArgs, FunctionSet, Suite};
@@ -88,7 +87,7 @@ fn rows_of(dimensions: &Dimensions, args: &BenchCheckArgs) -> Result<Vec<Row>, F
                         let reference =
                             args.reference.then(|| Row { reference: true, ..row.clone() });
                         rows.push(row);
-                        rows.push_all(reference);
+                        rows.extend(reference);
                     }
                 }
             }

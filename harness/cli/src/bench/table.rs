@@ -1,6 +1,5 @@
 //! Table that `bench check` prints.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::with_thousands;
 
 use super::row::{Measured, Row};
@@ -47,7 +46,7 @@ pub(super) fn line(measured: &Measured, before: Option<&Measured>) -> String {
 pub(super) fn label(row: &Row) -> String {
     let kind = row.functions.name();
     let mut parts = vec![format!("{kind} {}c {}k", row.clients, row.keys)];
-    parts.push_all(row.values.map(|count| format!("{count} values")));
+    parts.extend(row.values.map(|count| format!("{count} values")));
     if row.crashed > 0 {
         parts.push(format!("{}% crashed", f64::from(row.crashed) / 100.0));
     }

@@ -3,7 +3,6 @@
 
 use std::time::{Duration, Instant};
 
-use tribunal_history::collect::CollectVec;
 use tribunal_reports::{Checked, Style, check_table, clean};
 use tribunal_runner::unstable::check::{Judge, Row, Target};
 
@@ -42,7 +41,7 @@ pub(super) fn command(cli: &Cli, judge: &Judge<'_>, targets: &[Target]) -> Resul
     match cli.format {
         Format::Json => output::json(&rows),
         Format::Text => {
-            let checked: Vec<Checked> = rows.iter().map(Row::checked).collect_vec();
+            let checked: Vec<Checked> = rows.iter().map(Row::checked).collect();
             let style = Style { color: output::coloured() };
             output::line(check_table(&checked, style).trim_end());
         }

@@ -1,7 +1,6 @@
 //! `tribunal doctor --system`: examines the client and the addresses of a folder.
 
 use clap::Args;
-use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::doctor::{Diagnosis, Judged, diagnose};
 use tribunal_runner::unstable::{Settings, without_controls};
 
@@ -81,6 +80,6 @@ fn print(diagnosis: &Diagnosis) {
 
 fn outcomes(counts: [u32; 3]) -> String {
     let seen = counts.into_iter().zip(["ok", "fail", "info"]).filter(|(count, _)| *count > 0);
-    let parts = seen.map(|(count, outcome)| format!("{count} {outcome}")).collect_vec();
+    let parts: Vec<_> = seen.map(|(count, outcome)| format!("{count} {outcome}")).collect();
     if parts.is_empty() { "not tried".into() } else { parts.join(", ") }
 }

@@ -1,7 +1,6 @@
 //! Features that the namespace cluster needs, and the clocks and disks of unmodified programs.
 
 use tribunal_cluster::{ClusterError, THIS_PROGRAM, this_program};
-use tribunal_history::collect::CollectVec;
 
 use super::Finding;
 
@@ -38,7 +37,7 @@ pub(super) fn findings() -> (Vec<Finding>, String) {
         let lack = lack.map(|what| (what, "see docs/namespaces.md".into()));
         finding("links in namespaces", "--cluster namespace skips these faults of links", lack)
     });
-    ([namespaces].into_iter().chain(links).chain([tracer, fuse]).collect_vec(), summary)
+    ([namespaces].into_iter().chain(links).chain([tracer, fuse]).collect::<Vec<_>>(), summary)
 }
 
 /// `lack` is the cause and the remedy, if the feature is missing.

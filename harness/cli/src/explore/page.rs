@@ -4,7 +4,6 @@ use std::path::Path;
 
 use tribunal_explore::{Step, Trail, messages};
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 use tribunal_reports::{Steps, render_steps_html};
 use tribunal_runner::unstable::quoted;
 
@@ -22,15 +21,15 @@ pub(super) fn page(trail: &Trail, file: &Path) -> String {
         entry.nodes.iter().filter(|view| view.leads).map(move |view| (at, view.node))
     };
     let mut lines: Vec<String> =
-        summary::subject(&trail.setup()).lines().map(str::to_owned).collect_vec();
+        summary::subject(&trail.setup()).lines().map(str::to_owned).collect();
     lines.push(format!("Again: {} explore --replay {again}", output::program()));
     render_steps_html(&Steps {
         title: summary::violation(trail),
         lines,
         nodes: trail.nodes,
         messages: messages(trail).unwrap_or_default(),
-        happened: labels.collect_vec(),
-        led: steps().flat_map(leads).collect_vec(),
+        happened: labels.collect(),
+        led: steps().flat_map(leads).collect(),
         table: summary::table(trail),
     })
 }

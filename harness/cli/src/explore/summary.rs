@@ -1,7 +1,6 @@
 //! Texts for the results of an exploration.
 
 use tribunal_explore::{NodeView, Search, Setup, Stop, Trail, Walked};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::with_thousands;
 use tribunal_reports::text_table::{align, push_row};
 
@@ -120,8 +119,8 @@ pub(super) fn table(trail: &Trail) -> String {
     let row = |number: &str, cells: Vec<String>, words: &str| {
         [vec![format!("{number:>4}")], cells, vec![words.to_owned()]].concat()
     };
-    let cells = |nodes: &[NodeView]| nodes.iter().map(cell).collect_vec();
-    let heads = trail.start.iter().map(|view| view.node.to_string()).collect_vec();
+    let cells = |nodes: &[NodeView]| nodes.iter().map(cell).collect::<Vec<_>>();
+    let heads: Vec<_> = trail.start.iter().map(|view| view.node.to_string()).collect();
     let mut rows = vec![row("", heads, ""), row("0", cells(&trail.start), "")];
     for (number, entry) in (1..).zip(&trail.steps) {
         rows.push(row(&format!("{number}"), cells(&entry.nodes), &entry.words));
@@ -139,7 +138,7 @@ fn cell(view: &NodeView) -> String {
     let length = log.len() as u64;
     // The commit index also counts compacted entries, which the log no longer contains.
     let committed = (*committed).min(length) as usize;
-    let terms = |terms: &[u64]| terms.iter().map(u64::to_string).collect_vec().join(" ");
+    let terms = |terms: &[u64]| terms.iter().map(u64::to_string).collect::<Vec<_>>().join(" ");
     let leads = if *leads { "L" } else { "" };
     let (kept, open) = (terms(&log[..committed]), terms(&log[committed..]));
     format!("{term}{leads} [{kept}|{open}]{}", "*".repeat(*unsynced))

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use tribunal_engine::run_ids;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, RunFigures, RunState, Seed};
 use tribunal_reports::store_pages::{ListedRun, run_table};
 use tribunal_reports::{Style, clean};
@@ -113,7 +112,7 @@ impl<'a> RunList<'a> {
                 all => line(&format!("none of the store's {all} runs passes the filters")),
             };
         }
-        let runs: Vec<&ListedRun> = self.runs.iter().collect_vec();
+        let runs: Vec<&ListedRun> = self.runs.iter().collect();
         let style = Style { color: output::coloured() };
         run_table(&runs, &self.store.to_string_lossy(), style).iter().for_each(|row| line(row));
         if self.omitted > 0 {
@@ -124,7 +123,7 @@ impl<'a> RunList<'a> {
 
     /// The list for the JSON output.
     pub(super) fn section(&self) -> RunSection<'_> {
-        let rows = self.runs.iter().map(|run| row(run, self.store)).collect_vec();
+        let rows: Vec<_> = self.runs.iter().map(|run| row(run, self.store)).collect();
         RunSection { title: "runs", rows, omitted: self.omitted }
     }
 }
@@ -149,7 +148,7 @@ fn row<'a>(run: &'a ListedRun, store: &Path) -> RunRow<'a> {
         bugs: &line.bugs,
         seed: line.seed,
         batch: line.batch.as_deref(),
-        anomalies: run.anomalies().collect_vec(),
+        anomalies: run.anomalies().collect(),
         sentence: run.sentence(),
         exit: logged.map(|line| line.exit),
         ok: logged.map(|line| line.ok),

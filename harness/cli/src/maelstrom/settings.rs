@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::{Settings, parse_time};
 
 use super::args::TestArgs;
@@ -29,7 +28,7 @@ impl TestArgs {
             recovery_limit: Some(self.recovery_limit.clone()),
             consistency_model: self.has_transactions().then(|| self.consistency_models.clone()),
             options: self.options(),
-            threshold: self.availability()?.into_iter().chain(self.threshold.clone()).collect_vec(),
+            threshold: self.availability()?.into_iter().chain(self.threshold.clone()).collect(),
             seed: self.seed,
             open: self.open,
             ..Settings::default()
@@ -52,7 +51,7 @@ impl TestArgs {
     fn program(&self) -> String {
         let is_here = !self.bin.contains('/') && Path::new(&self.bin).is_file();
         let program = if is_here { format!("./{}", self.bin) } else { self.bin.clone() };
-        let words: Vec<String> = [program].into_iter().chain(self.arguments.clone()).collect_vec();
+        let words: Vec<String> = [program].into_iter().chain(self.arguments.clone()).collect();
         match words.iter().any(|word| word.is_empty() || word.contains(char::is_whitespace)) {
             true => serde_json::json!(words).to_string(),
             false => words.join(" "),

@@ -1,7 +1,5 @@
 //! Blocks of the Markdown that the manual uses. Other syntax stays text.
 
-use tribunal_history::collect::CollectVec;
-
 /// Part of a page. Its texts still have their inline marks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Block {
@@ -33,7 +31,7 @@ pub(super) fn parse(page: &str) -> Vec<Block> {
         }
         let block = if text.starts_with("```") {
             let code = lines.by_ref().take_while(|line| !line.trim_start().starts_with("```"));
-            Block::Code(code.map(str::to_owned).collect_vec())
+            Block::Code(code.map(str::to_owned).collect::<Vec<_>>())
         } else {
             begun_by(line)
         };
@@ -78,7 +76,7 @@ fn join(open: Option<&mut Block>, line: Block) -> Option<Block> {
         }
         (Some(Block::Table { rows, right }), Block::Table { rows: more, .. }) => {
             if right.is_empty() {
-                *right = more.iter().flatten().map(|rule| rule.ends_with(':')).collect_vec();
+                *right = more.iter().flatten().map(|rule| rule.ends_with(':')).collect::<Vec<_>>();
             } else {
                 rows.extend(more);
             }
@@ -93,7 +91,7 @@ fn cells(row: &str) -> Vec<String> {
     let row = row.replace("\\|", "\0");
     let row = row.strip_prefix('|').unwrap_or(&row);
     let row = row.strip_suffix('|').unwrap_or(row);
-    row.split('|').map(|cell| cell.trim().replace('\0', "|")).collect_vec()
+    row.split('|').map(|cell| cell.trim().replace('\0', "|")).collect()
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! Marks within a line of Markdown: code, emphasis, links and escapes.
 
 use anstyle::{AnsiColor, Style};
-use tribunal_history::collect::CollectVec;
 
 /// Function that gives the text for the target of a link; `None` shows only the link's label.
 pub(super) type References<'a> = &'a dyn Fn(&str) -> Option<String>;
@@ -46,7 +45,7 @@ pub(super) fn styled(text: &str, style: Style, references: References<'_>) -> St
 
 /// Text with one style, whatever marks it has.
 pub(super) fn plain(text: &str, style: Style) -> Styled {
-    text.chars().map(|character| (character, style)).collect_vec()
+    text.chars().map(|character| (character, style)).collect::<Vec<_>>()
 }
 
 /// Text with the escape sequences of its styles.

@@ -1,7 +1,6 @@
 //! Layout of blocks in a terminal of a given width.
 
 use anstyle::Style;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::block::Block;
 use super::inline::{References, Styled, ansi, plain, styled};
@@ -32,7 +31,7 @@ pub(super) fn render(blocks: &[Block], width: usize, references: References<'_>)
             Block::Paragraph(words) => hanging("", &text(words), width),
             Block::Item { marker, text: words } => hanging(marker, &text(words), width),
             Block::Quote(words) => hanging("    ", &text(words), width),
-            Block::Code(code) => code.iter().map(|line| format!("    {line}")).collect_vec(),
+            Block::Code(code) => code.iter().map(|line| format!("    {line}")).collect::<Vec<_>>(),
             Block::Table { rows, right } => table(&cells(rows, references), right, width),
         });
     }
@@ -42,7 +41,7 @@ pub(super) fn render(blocks: &[Block], width: usize, references: References<'_>)
 fn heading(level: usize, text: &Styled, width: usize) -> Vec<String> {
     let mut lines = hanging("", text, width);
     let rule = ["═", "─", "╌"].get(level.saturating_sub(1));
-    lines.push_all(rule.map(|rule| rule.repeat(text.len().min(width))));
+    lines.extend(rule.map(|rule| rule.repeat(text.len().min(width))));
     lines
 }
 
@@ -52,7 +51,7 @@ fn hanging(marker: &str, text: &Styled, width: usize) -> Vec<String> {
     let line = |(place, line): (usize, &Styled)| {
         format!("{}{}", if place == 0 { marker } else { &indentation }, ansi(line))
     };
-    wrap(text, width.saturating_sub(marker.len())).iter().enumerate().map(line).collect_vec()
+    wrap(text, width.saturating_sub(marker.len())).iter().enumerate().map(line).collect()
 }
 
 fn words(text: &Styled) -> impl Iterator<Item = &[(char, Style)]> {
@@ -80,17 +79,17 @@ fn cells(rows: &[Vec<String>], references: References<'_>) -> Vec<Vec<Styled>> {
     let row = |(place, row): (usize, &Vec<String>)| {
         let style = if place == 0 { Style::new().bold() } else { Style::new() };
         let cell = |column: usize| row.get(column).map_or("", String::as_str);
-        (0..columns).map(|column| styled(cell(column), style, references)).collect_vec()
+        (0..columns).map(|column| styled(cell(column), style, references)).collect::<Vec<_>>()
     };
-    rows.iter().enumerate().map(row).collect_vec()
+    rows.iter().enumerate().map(row).collect()
 }
 
 fn table(rows: &[Vec<Styled>], right: &[bool], width: usize) -> Vec<String> {
     let Some((header, body)) = rows.split_first() else { return Vec::new() };
     let Some(widths) = column_widths(header, body, width) else { return list(header, body, width) };
     let mut lines = table_row(header, &widths, right);
-    lines.push(widths.iter().map(|width| "─".repeat(*width)).collect_vec().join(GAP));
-    lines.push_all(body.iter().flat_map(|row| table_row(row, &widths, right)));
+    lines.push(widths.iter().map(|width| "─".repeat(*width)).collect::<Vec<_>>().join(GAP));
+    lines.extend(body.iter().flat_map(|row| table_row(row, &widths, right)));
     lines
 }
 
@@ -115,15 +114,15 @@ fn column_widths(header: &[Styled], body: &[Vec<Styled>], width: usize) -> Optio
 }
 
 fn table_row(row: &[Styled], widths: &[usize], right: &[bool]) -> Vec<String> {
-    let cells = row.iter().zip(widths).map(|(cell, width)| wrap(cell, *width)).collect_vec();
+    let cells: Vec<_> = row.iter().zip(widths).map(|(cell, width)| wrap(cell, *width)).collect();
     let part = |column: usize, line: usize| {
         let text = cells[column].get(line).map_or(&[][..], Vec::as_slice);
         let padding = " ".repeat(widths[column].saturating_sub(text.len()));
         let is_right = right.get(column) == Some(&true);
         if is_right { [padding, ansi(text)].concat() } else { [ansi(text), padding].concat() }
     };
-    let line = |line| (0..cells.len()).map(|it| part(it, line)).collect_vec().join(GAP);
-    (0..cells.iter().map(Vec::len).max().unwrap_or(0)).map(line).collect_vec()
+    let line = |line| (0..cells.len()).map(|it| part(it, line)).collect::<Vec<_>>().join(GAP);
+    (0..cells.iter().map(Vec::len).max().unwrap_or(0)).map(line).collect()
 }
 
 /// Table as a list with an item for each row, in which each cell follows its title. A long cell

@@ -1,6 +1,5 @@
 //! Pages of the manual: their topics, sections and links.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_runner::unstable::suggest;
 
 use super::block::Block;
@@ -62,9 +61,9 @@ impl Page {
             Block::Heading { level, text } => Some((place, *level, anchor(text))),
             _ => None,
         });
-        let headings = headings.collect_vec();
+        let headings: Vec<_> = headings.collect();
         let Some((start, level, _)) = headings.iter().find(|it| it.2 == anchor(name)) else {
-            let known = headings.iter().map(|it| it.2.as_str()).collect_vec();
+            let known: Vec<_> = headings.iter().map(|it| it.2.as_str()).collect();
             return Err(suggest::unknown(&format!("section of {}", self.topic()), name, &known));
         };
         let next = headings.iter().find(|it| it.0 > *start && it.1 <= *level);
@@ -100,7 +99,7 @@ fn anchor(heading: &str) -> String {
 
 /// Path of `relative`, seen from the folder of the file `path`.
 fn beside(path: &str, relative: &str) -> String {
-    let mut parts = path.split('/').collect_vec();
+    let mut parts: Vec<_> = path.split('/').collect();
     parts.pop();
     for part in relative.split('/') {
         match part {

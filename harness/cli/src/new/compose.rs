@@ -17,7 +17,6 @@ use std::path::PathBuf;
 
 use clap::Args;
 use serde_json::Value;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::language::{Language, PYTHON_PROGRAM};
 use crate::exit::{Exit, Failure};
@@ -113,8 +112,8 @@ impl Translation {
         let (client_file, _) = language.files()[0];
         let mut lines = Vec::new();
         let mut section = |title: &str, entries: Vec<String>| {
-            lines.push_all((!entries.is_empty()).then(|| format!("{title}:")));
-            lines.push_all(entries.iter().map(|it| format!("  {it}")));
+            lines.extend((!entries.is_empty()).then(|| format!("{title}:")));
+            lines.extend(entries.iter().map(|it| format!("  {it}")));
         };
         let Found { variables, notes, .. } = &self.found;
         let group = |it: &Group| {
@@ -126,16 +125,19 @@ impl Translation {
         };
         section(
             &format!("{name}/system.toml has these groups"),
-            self.groups.iter().map(group).collect_vec(),
+            self.groups.iter().map(group).collect::<Vec<_>>(),
         );
         section(
             "Variables with a default are options now",
-            variables.options.iter().map(|it| self.option_line(it)).collect_vec(),
+            variables.options.iter().map(|it| self.option_line(it)).collect::<Vec<_>>(),
         );
         let needed = variables.needed.iter().map(|it| format!("{}, as in {}", it.name, it.place));
-        section("These values may be secret, so export them before a run", needed.collect_vec());
+        section(
+            "These values may be secret, so export them before a run",
+            needed.collect::<Vec<_>>(),
+        );
         let notes = notes.iter().map(|(note, subjects)| format!("{}: {note}", subjects.join(", ")));
-        section("Different from Compose", notes.collect_vec());
+        section("Different from Compose", notes.collect::<Vec<_>>());
         let tasks = [
             format!("the client: make {name}/{client_file} speak the protocol of your service"),
             format!("the claim: check `workloads` and [[claim]] in {name}/system.toml"),
@@ -145,7 +147,7 @@ impl Translation {
             format!("Get the images with `{} build` or `pull`, and run", self.config.program);
         let build = language.build().map(|(build, _)| format!("(cd ./{name} && {build})"));
         let run = format!("{} run --system ./{name}", output::program());
-        section(&title, build.into_iter().chain([run]).collect_vec());
+        section(&title, build.into_iter().chain([run]).collect::<Vec<_>>());
         lines
     }
 
@@ -168,7 +170,7 @@ fn chosen_services<'a>(
     without: &[String],
 ) -> Result<Vec<(&'a str, &'a Value)>, Failure> {
     let mut services = entries(&config.resolved["services"]);
-    let names = services.iter().map(|it| it.0).collect_vec();
+    let names: Vec<_> = services.iter().map(|it| it.0).collect();
     if let Some(name) = without.iter().find(|it| !names.contains(&it.as_str())) {
         let help = format!("name some of: {}", names.join(", "));
         return Err(Failure::new(Exit::Usage, format!("there is no service '{name}'"), help));

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tribunal_cluster::quantity;
 use tribunal_engine::{OnlineViolation, Progress};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Phase, Plan};
 use tribunal_runner::BatchPosition;
 
@@ -113,7 +112,7 @@ fn known_so_far(now: &Progress) -> Option<String> {
             faults.map(|faults| format!("served again after {faults}")),
         ],
     };
-    Some(parts.into_iter().flatten().collect_vec().join("; "))
+    Some(parts.into_iter().flatten().collect::<Vec<_>>().join("; "))
 }
 
 /// Line for a violation at the time of its detection.

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_runner::ClusterKind;
 use tribunal_runner::unstable::keys::{Key, Kind};
@@ -71,7 +70,7 @@ impl ProjectFile {
         let mut source = Source {
             path,
             has_folders: false,
-            line_ends: text.match_indices('\n').map(|it| it.0).collect_vec(),
+            line_ends: text.match_indices('\n').map(|it| it.0).collect(),
         };
         let table = DeTable::parse(text).map_err(|error| {
             let failure =
@@ -136,7 +135,7 @@ impl ProjectFile {
     }
 
     fn named(&self, name: &str) -> Result<&Profile, Failure> {
-        let names = || self.profiles.iter().map(|it| it.name.as_str()).collect_vec();
+        let names = || self.profiles.iter().map(|it| it.name.as_str()).collect::<Vec<_>>();
         let found = self.profiles.iter().find(|profile| profile.name == name);
         found.ok_or_else(|| suggest::unknown("profile", name, &names()))
     }
@@ -176,7 +175,7 @@ impl Source<'_> {
             return Err(self.at(&value.span(), usage(message, help)));
         }
         let mut profile = Profile { name: name.to_owned(), inherits: None, entries: Vec::new() };
-        let mut pairs = table.iter().collect_vec();
+        let mut pairs: Vec<_> = table.iter().collect();
         pairs.sort_on_cached(|(key, _)| key.span().start);
         let mut seen: Vec<(String, &str)> = Vec::new();
         for (written, value) in pairs {
@@ -217,16 +216,16 @@ impl Source<'_> {
                     let text = text_or_number(value.get_ref()).ok_or_else(wrong)?;
                     Ok(entry(format!("{name}={text}"), value))
                 };
-                table.iter().map(option).collect_ok()
+                table.iter().map(option).collect::<Result<Vec<_>, _>>()
             }
             (Kind::Names | Kind::Thresholds, DeValue::Array(list)) => {
-                list.iter().map(checked).collect_ok()
+                list.iter().map(checked).collect::<Result<Vec<_>, _>>()
             }
             _ => checked(value).map(|entry| vec![entry]),
         };
         let entries = entries?;
         if entries.is_empty() || key.kind == Kind::Names {
-            let names: Vec<String> = entries.into_iter().map(|entry| entry.value).collect_vec();
+            let names: Vec<String> = entries.into_iter().map(|entry| entry.value).collect();
             let is_none = names.is_empty() && key.name == "nemesis";
             return Ok(vec![entry(if is_none { "none".into() } else { names.join(",") }, value)]);
         }

@@ -3,8 +3,6 @@
 use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
-use tribunal_history::collect::CollectVec;
-
 use super::ProjectArgs;
 use crate::exit::{Failure, usage};
 
@@ -69,7 +67,7 @@ pub(super) fn command_beside(file: &Path, command: &str) -> String {
         let is_path = if position == 0 { word.contains('/') } else { Path::new(&path).exists() };
         if is_path { path } else { word.to_owned() }
     };
-    command.split_whitespace().enumerate().map(word).collect_vec().join(" ")
+    command.split_whitespace().enumerate().map(word).collect::<Vec<_>>().join(" ")
 }
 
 #[cfg(test)]

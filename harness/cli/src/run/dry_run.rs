@@ -1,7 +1,6 @@
 //! `tribunal run --dry-run`: prints a plan and does not run it.
 
 use tribunal_cluster::tasks::block_on;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{At, FaultAim, Group, PlanFile, PlannedFault, jsonl};
 use tribunal_runner::unstable::{Settings, prepare_first, prepare_run};
 
@@ -77,7 +76,7 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
 
 /// Description of a group, such as `db  n3 n4 n5: needs 2 of 3`.
 fn group_words(group: &Group) -> String {
-    let nodes: Vec<String> = group.nodes.iter().map(ToString::to_string).collect_vec();
+    let nodes: Vec<String> = group.nodes.iter().map(ToString::to_string).collect();
     let serves = if group.serves { ", serves clients" } else { "" };
     let harmed = if group.harmed { "" } else { ", never harmed" };
     let (name, needs, all) = (&group.name, group.quorum(), nodes.len());

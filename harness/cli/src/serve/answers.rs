@@ -9,7 +9,6 @@ use http_body_util::{Either, Full};
 use hyper::header::HeaderValue;
 use hyper::{Response, StatusCode, Uri, header};
 use tribunal_history::Trial;
-use tribunal_history::collect::CollectVec;
 use tribunal_reports::clean;
 use tribunal_reports::store_pages::{
     Catalog, ComparedRun, ListedRun, Query, RunFiles, Site, content_policy, render_batches,
@@ -105,7 +104,7 @@ impl Answers {
                 Some((name, size))
             };
             let names = folder.names().into_iter().filter(|name| is_run_file(name));
-            files.sizes = names.filter_map(sized).collect_vec();
+            files.sizes = names.filter_map(sized).collect();
         }
         Ok(render_run(&catalog, run, &files))
     }

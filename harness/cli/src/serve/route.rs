@@ -2,7 +2,6 @@
 //!
 //! A stored file has its path in the store as its address, so links between stored pages work.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_reports::store_pages::percent_decoded;
 use tribunal_runner::unstable::is_campaign_result;
 
@@ -42,8 +41,8 @@ impl Route {
     /// Route of the path of an address; `None` if the server has no such address.
     pub(super) fn of(path: &str) -> Option<Route> {
         let names: Vec<String> =
-            path.strip_prefix('/')?.split('/').map(percent_decoded).collect_some()?;
-        let names: Vec<&str> = names.iter().map(String::as_str).collect_vec();
+            path.strip_prefix('/')?.split('/').map(percent_decoded).collect::<Option<Vec<_>>>()?;
+        let names: Vec<&str> = names.iter().map(String::as_str).collect();
         let (last, folders) = names.split_last()?;
         let is_name = |name: &&str| !name.starts_with('.') && !name.contains(['/', '\0']);
         if !names.iter().all(is_name) || folders.contains(&"") {

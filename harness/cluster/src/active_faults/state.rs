@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{ClockKind, Fault, FaultId, FaultKind, Link, NodeId};
 
@@ -122,7 +121,7 @@ impl ActiveFaults {
             .iter()
             .map(|clock| self.clock(node, *clock))
             .filter(|clock| clock.offset_ns != 0 || clock.ppm != 0)
-            .collect_vec()
+            .collect()
     }
 }
 
@@ -163,6 +162,6 @@ impl Touched {
                 (from != to).then_some(Transition::Clock { node: *node, from, to })
             })
         });
-        links.chain(nodes).chain(clocks).collect_vec()
+        links.chain(nodes).chain(clocks).collect()
     }
 }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use tokio::net::unix::pipe::Receiver;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tribunal_history::collect::CollectVec;
 
 use super::{CommandHost, NodeCommand};
 use crate::launching::{ProcessSpec, RecordedProcess, Spawner};
@@ -52,7 +51,7 @@ impl CommandHost for LocalCommands {
             let started = RecordedProcess::start(&spawner, process, context).await;
             let (mut process, pipes) = started.map_err(reason)?;
             let end = Box::pin(async { process.ended().await.map_err(|it| it.to_string()) });
-            read_output(pipes.into_iter().flatten().collect_vec(), output, end).await
+            read_output(pipes.into_iter().flatten().collect::<Vec<_>>(), output, end).await
         })
     }
 }

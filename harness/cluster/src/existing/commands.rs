@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::process::Command;
 use tokio::time::{Instant, timeout_at};
-use tribunal_history::collect::CollectVec;
 
 use crate::LogCapture;
 
@@ -68,7 +67,7 @@ impl CommandOutput {
         let tail = self.log.tail();
         let start = tail.rfind("\n$ ").map_or(0, |at| at + 1);
         let lines = tail[start..].lines().skip_while(|line| line.starts_with("$ "));
-        lines.collect_vec().join("\n").trim().to_owned()
+        lines.collect::<Vec<_>>().join("\n").trim().to_owned()
     }
 }
 

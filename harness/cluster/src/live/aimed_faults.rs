@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultAim, FaultId, FaultKind, Injection, NodeId};
 
@@ -89,7 +88,7 @@ impl AimedFaults {
             let kind = RequestKind::ProgramFault(ProgramFault { id, name, position, outage });
             Pending::Requested(*node, running.supervisors[node].send(kind, by.0))
         };
-        Box::pin(collect(fault.nodes.iter().map(request).collect_vec(), by.1))
+        Box::pin(collect(fault.nodes.iter().map(request).collect::<Vec<_>>(), by.1))
     }
 
     fn start_own(&mut self, running: &Running, fault: &Fault, recipe: &FaultRecipe) -> Parts {
@@ -140,7 +139,7 @@ impl AimedFaults {
         };
         let parts: Parts = match self.recipe(id) {
             Some(_) => self.on_targets(id, |it| Box::pin(async move { it.heal().await })),
-            None => Box::pin(collect(fault.nodes.iter().map(request).collect_vec(), by.1)),
+            None => Box::pin(collect(fault.nodes.iter().map(request).collect::<Vec<_>>(), by.1)),
         };
         tasks::spawn_in(&mut self.tasks, async move {
             let (injection, _) = merge(parts.await);

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::time::Instant;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Action, NodeId};
 
@@ -79,16 +78,17 @@ impl ArrivalTimes {
             .lines()
             .filter_map(|line| line.split_once(' '))
             .filter_map(|(position, time)| Some((position.parse().ok()?, time)))
-            .collect_vec();
+            .collect();
         let up_to = |position: usize| old.partition_point(|it| it.0 <= position);
-        let mut new = old.iter().copied().filter(|it| it.0 < removed.start).collect_vec();
-        new.push_all(
+        let mut new: Vec<_> = old.iter().copied().filter(|it| it.0 < removed.start).collect();
+        new.extend(
             moved.iter().filter_map(|(from, to)| Some((*to, old[..up_to(*from)].last()?.1))),
         );
         let end = moved.last().map_or(removed.start, |(_, to)| *to);
-        new.push_all(old[up_to(removed.end)..].iter().map(|it| (it.0 - removed.end + end, it.1)));
+        new.extend(old[up_to(removed.end)..].iter().map(|it| (it.0 - removed.end + end, it.1)));
         self.lines = new.len();
-        let lines = new.iter().map(|(position, time)| format!("{position} {time}\n")).collect_vec();
+        let lines: Vec<_> =
+            new.iter().map(|(position, time)| format!("{position} {time}\n")).collect();
         self.file = File::create(&self.path)?;
         self.file.write_all(lines.concat().as_bytes())
     }

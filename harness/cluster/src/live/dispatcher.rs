@@ -7,7 +7,6 @@ use tokio::join;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
 
@@ -95,10 +94,10 @@ impl Dispatcher {
             && !host.equip(options)
         {
             let open = |node| Machine::open(options, &self.options.folder, node).map(Arc::new);
-            self.machines = NodeId::all(nodes).map(open).collect_ok()?;
+            self.machines = NodeId::all(nodes).map(open).collect::<Result<Vec<_>, _>>()?;
         }
         let setup = host.open(nodes).await?;
-        self.machines.push_all(host.take_machines().into_iter().map(Arc::new));
+        self.machines.extend(host.take_machines().into_iter().map(Arc::new));
         host.report_losses(&driver_events);
         for (node, place) in &setup.places {
             let Some(logs) = place.launcher.logs() else { continue };
@@ -192,11 +191,11 @@ impl Dispatcher {
             running.request_install(&fault, &transitions, &self.active_faults(), at_latest);
         let collected = collect(requests, deadline);
         let active_faults = Arc::clone(&self.active_faults);
-        let supervisors = running
+        let supervisors: Vec<_> = running
             .supervisors
             .iter()
             .map(|(node, supervisor)| (*node, supervisor.requests.clone()))
-            .collect_vec();
+            .collect();
         tasks::spawn(async move {
             let parts = collected.await;
             let effective = parts.iter().all(NodeOutcome::has_no_effect).then_some(false);
@@ -281,7 +280,7 @@ impl Dispatcher {
             status: Arc::clone(&supervisor.status),
             faults: Arc::clone(&self.active_faults),
         });
-        let nodes = nodes.collect_vec();
+        let nodes: Vec<_> = nodes.collect();
         let (by, driver_events) = (self.before(by, REPORT_MARGIN), running.driver_events.clone());
         tasks::spawn(async move {
             let _ = driver_events.send(DriverEvent::Roles(observe::roles(nodes, by).await));
@@ -290,9 +289,9 @@ impl Dispatcher {
 
     pub(super) fn facts(&self, host: &dyn Host) -> Vec<(String, String)> {
         let mut facts = host.facts();
-        facts.push_all(self.machines.iter().flat_map(|machine| machine.state().facts));
+        facts.extend(self.machines.iter().flat_map(|machine| machine.state().facts));
         for (node, logs) in &self.logs {
-            facts.push_all(logs.cuts().map(|(file, bytes)| {
+            facts.extend(logs.cuts().map(|(file, bytes)| {
                 let cut = format!("cut: {} MiB of its middle are left out", bytes >> 20);
                 (format!("nodes/{node}/{file}"), cut)
             }));
@@ -304,11 +303,11 @@ impl Dispatcher {
     async fn request_all(&self, kind: RequestKind, at_most: Duration) -> Vec<NodeOutcome> {
         let Some(running) = &self.running else { return Vec::new() };
         let by = Instant::now() + at_most;
-        let requests = running
+        let requests: Vec<_> = running
             .supervisors
             .iter()
             .map(|(node, supervisor)| Pending::Requested(*node, supervisor.send(kind.clone(), by)))
-            .collect_vec();
+            .collect();
         collect(requests, by + SUPERVISOR_MARGIN).await
     }
 
@@ -320,7 +319,7 @@ impl Dispatcher {
 
     pub(super) async fn release_all(&mut self) -> HostState {
         self.aimed.cancel().await;
-        let ids: Vec<FaultId> = self.active_faults().active().map(|fault| fault.id).collect_vec();
+        let ids: Vec<FaultId> = self.active_faults().active().map(|fault| fault.id).collect();
         for id in ids {
             self.active_faults().heal(id);
         }
@@ -333,7 +332,7 @@ impl Dispatcher {
             Injection::Indeterminate(reason) => Some(reason),
             Injection::Installed(_) | Injection::Skipped(_) => None,
         };
-        let mut left: Vec<String> = parts.into_iter().filter_map(unsure).collect_vec();
+        let mut left: Vec<String> = parts.into_iter().filter_map(unsure).collect();
         if let Some(cleared) = cleared {
             left.extend(links_answer(by + SUPERVISOR_MARGIN, cleared).await.err());
         }
@@ -375,7 +374,7 @@ async fn links_answer<T>(
 /// then removes their processes.
 async fn end_supervisors(supervisors: SortedMap<NodeId, SupervisorHandle>, by: Instant) {
     // This drops all request channels, which ends the supervisors in parallel.
-    let mut tasks = supervisors.into_values().map(|supervisor| supervisor.task).collect_vec();
+    let mut tasks: Vec<_> = supervisors.into_values().map(|supervisor| supervisor.task).collect();
     if timeout_at(by, join_all(&mut tasks)).await.is_ok() {
         return;
     }

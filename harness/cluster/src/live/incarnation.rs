@@ -7,7 +7,6 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
 use tribunal_history::Nanos;
-use tribunal_history::collect::PushAll;
 
 use super::admin::Admin;
 use super::host::{End, NodeProcess};
@@ -52,7 +51,7 @@ impl Incarnation {
         let pending = Some(process.ready());
         let hints = StartHints::of(&spec);
         let (control, mut host_exits) = (spec.control, spec.host_exits);
-        host_exits.push_all(machine.as_ref().map(|_| tribunal_tracer::FAILURE_EXIT));
+        host_exits.extend(machine.as_ref().map(|_| tribunal_tracer::FAILURE_EXIT));
         let (is_end_requested, is_stopped) = (false, Some(false));
         Incarnation {
             process,

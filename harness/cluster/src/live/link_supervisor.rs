@@ -3,7 +3,6 @@
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Fault, Link};
 
 use super::host::Links;
@@ -82,7 +81,7 @@ fn changes(transitions: &[Transition]) -> Vec<(Link, LinkState)> {
         Transition::Link { link, to, .. } => Some((*link, *to)),
         Transition::Node { .. } | Transition::Clock { .. } => None,
     };
-    transitions.iter().filter_map(change).collect_vec()
+    transitions.iter().filter_map(change).collect()
 }
 
 async fn run(mut links: Box<dyn Links>, mut requests: mpsc::UnboundedReceiver<LinksRequest>) {

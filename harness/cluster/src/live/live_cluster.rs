@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError};
 
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Action, Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 
 use super::dispatcher::Dispatcher;
@@ -150,7 +149,8 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn losses(&self) -> BoxFuture<'_, Vec<Loss>> {
-        let looks = self.dispatcher.machines.iter().map(|it| it.order(Order::Look)).collect_vec();
+        let looks: Vec<_> =
+            self.dispatcher.machines.iter().map(|it| it.order(Order::Look)).collect();
         let losses = self.host.losses();
         Box::pin(async {
             for look in looks {
@@ -175,7 +175,7 @@ impl<H: Host> Cluster for LiveCluster<H> {
             .obstacles()
             .into_iter()
             .chain(unfollowed_calls(&self.dispatcher.machines))
-            .collect_vec()
+            .collect()
     }
 
     fn has_idle_links(&self) -> bool {

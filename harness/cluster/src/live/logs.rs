@@ -7,7 +7,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 use tokio::time::Instant;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use super::awaited_text::AwaitedText;
 use super::bounded_log::BoundedLog;
@@ -49,7 +48,7 @@ impl LastLines {
     /// Last lines, including an unfinished one.
     fn tail(&self) -> String {
         let unfinished = (!self.current.is_empty()).then_some(&self.current);
-        let lines: Vec<&str> = self.tail.iter().chain(unfinished).map(String::as_str).collect_vec();
+        let lines: Vec<&str> = self.tail.iter().chain(unfinished).map(String::as_str).collect();
         lines[lines.len().saturating_sub(TAIL_LINES_MAX)..].join("\n")
     }
 
@@ -152,7 +151,7 @@ impl LogCapture {
             let mut stream = lock(&self.0);
             let kept = stream.log.iter().flat_map(|log| lock(log).kept_texts.clone());
             let awaited = stream.lines.awaited.as_ref().map(|it| it.text.clone());
-            let searched: Vec<String> = kept.chain(awaited).collect_vec();
+            let searched: Vec<String> = kept.chain(awaited).collect();
             stream.filter = SecretFilter::new(Secrets::new(secrets).except(searched.iter()));
         }
         self

@@ -2,7 +2,6 @@
 
 use tokio::sync::oneshot;
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultId, FaultKind, Injection, NodeReading, NodeState};
 
 use super::node_supervisor::{OwnStep, ProgramFault};
@@ -104,8 +103,8 @@ impl NodeOutcome {
 /// Combines the results of all nodes: indeterminate if any result is, else installed if any is,
 /// else skipped.
 pub(super) fn merge(parts: Vec<NodeOutcome>) -> (Injection, Vec<NodeReading>) {
-    let readings = parts.iter().flat_map(|part| part.readings.iter().copied()).collect_vec();
-    let text = parts.iter().map(|part| part.injection.text()).collect_vec().join("; ");
+    let readings: Vec<_> = parts.iter().flat_map(|part| part.readings.iter().copied()).collect();
+    let text = parts.iter().map(|part| part.injection.text()).collect::<Vec<_>>().join("; ");
     let any = |matches: fn(&Injection) -> bool| parts.iter().any(|part| matches(&part.injection));
     let injection = if any(|injection| matches!(injection, Injection::Indeterminate(_))) {
         Injection::Indeterminate(text)

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, timeout_at};
 use tribunal_history::admin::{Ask, Reply};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultKind, Link, LinkFault, NodeId, NodeRole, NodeState, Role, Roles};
 
 use super::node_supervisor::NodeStatus;
@@ -35,7 +34,7 @@ pub(super) async fn roles(nodes: Vec<Observed>, by: Instant) -> Roles {
         let (role, term) = answer.filter(|_| up).unzip();
         NodeRole { node: it.node, role, term: term.unwrap_or(0), up }
     };
-    Roles { nodes: nodes.iter().zip(answers).map(current).collect_vec() }
+    Roles { nodes: nodes.iter().zip(answers).map(current).collect() }
 }
 
 impl Observed {

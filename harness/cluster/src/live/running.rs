@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultId, FaultKind, NodeId};
 
@@ -111,7 +110,7 @@ impl Running {
             Some(to) => send(*node, RequestKind::Outage(to)),
             None => Pending::Known(NodeOutcome::unchanged(format!("{node} {unchanged}"))),
         });
-        each.collect_vec()
+        each.collect()
     }
 }
 

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use base64::Engine as _;
@@ -49,10 +48,10 @@ impl Secrets {
         let mut texts = Vec::new();
         for value in values.iter().filter(|value| value.len() >= LENGTH_MIN) {
             let whole = [value, value.trim()].into_iter().filter(|it| it.len() >= LENGTH_MIN);
-            texts.push_all(whole.map(str::to_owned));
+            texts.extend(whole.map(str::to_owned));
             // A logger may put its prefix before each line of a key.
             let parts = value.lines().map(|line| line.trim().to_owned()).chain(in_base64(value));
-            texts.push_all(parts.filter(|part| part.len() >= PART_LENGTH_MIN));
+            texts.extend(parts.filter(|part| part.len() >= PART_LENGTH_MIN));
         }
         texts.sort_with(Ord::cmp);
         texts.dedup();
@@ -117,7 +116,7 @@ impl std::fmt::Debug for Secrets {
 
 impl Pattern {
     fn new(text: &str, is_secret: bool) -> Pattern {
-        Pattern { characters: text.chars().map(spellings).collect_vec(), is_secret }
+        Pattern { characters: text.chars().map(spellings).collect(), is_secret }
     }
 
     fn compare(&self, bytes: &[u8]) -> Comparison {
@@ -188,13 +187,13 @@ fn spellings(character: char) -> Vec<String> {
         '\u{c}' => &["\\f"],
         _ => &[],
     };
-    all.push_all(special.iter().map(|it| (*it).to_owned()));
+    all.extend(special.iter().map(|it| (*it).to_owned()));
     for mut spelling in escaped {
         for _ in 0..3 {
             let doubled = spelling.replace('\\', "\\\\");
             // An outer literal may escape the quotation mark too.
             let quoted = doubled.replace('"', "\\\"").replace('\'', "\\'");
-            all.push_all([std::mem::replace(&mut spelling, quoted), doubled]);
+            all.extend([std::mem::replace(&mut spelling, quoted), doubled]);
         }
     }
     all.push(plain);

@@ -10,7 +10,6 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, NodeState};
 
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
@@ -51,7 +50,7 @@ impl StepRunner {
             status: Arc::clone(&it.status),
             commands: Arc::clone(&it.commands),
         });
-        let (nodes, driver_events) = (nodes.collect_vec(), running.driver_events.clone());
+        let (nodes, driver_events) = (nodes.collect::<Vec<_>>(), running.driver_events.clone());
         let cluster = Arc::new(SteppedCluster { steps, nodes, driver_events });
         StepRunner { cluster, runtime: Handle::current(), tasks: JoinSet::new() }
     }

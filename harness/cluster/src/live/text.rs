@@ -1,7 +1,6 @@
 //! Text for evidence, shared by all clusters.
 
 use tribunal_history::Link;
-use tribunal_history::collect::CollectVec;
 
 /// Maximum number of links listed by name. For further links only their number is given.
 const NAMED_MAX: usize = 8;
@@ -9,7 +8,7 @@ const NAMED_MAX: usize = 8;
 /// Lists links by name: `2 links: n1→n2, n2→n1`.
 pub fn named_links(links: &[Link]) -> String {
     let count = quantity(links.len() as u64, "link");
-    let mut names = links.iter().take(NAMED_MAX).map(Link::to_string).collect_vec();
+    let mut names: Vec<_> = links.iter().take(NAMED_MAX).map(Link::to_string).collect();
     if links.len() > NAMED_MAX {
         names.push(format!("and {} more", links.len() - NAMED_MAX));
     }

@@ -3,7 +3,6 @@
 use std::borrow::Cow;
 use std::io::Write as _;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::raw_json::{RawJson, compact, string};
@@ -90,7 +89,7 @@ impl<'a> Envelope<'a> {
     pub(super) fn label(&self) -> String {
         let mut label = String::with_capacity(LABEL_CHARS_MAX);
         label.push_str(&self.kind());
-        let mut fields = self.fields.iter().collect_vec();
+        let mut fields: Vec<_> = self.fields.iter().collect();
         fields.retain(|(name, _)| !["type", "msg_id", "in_reply_to"].contains(&&**name));
         if fields.len() > 1 {
             fields.sort_with(Ord::cmp);

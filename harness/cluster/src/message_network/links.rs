@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultId, FaultKind, Link, LinkFault};
 
@@ -30,11 +29,11 @@ impl RoutedLinks {
 fn during(delta: MessageCounters) -> String {
     let lost = delta.cut + delta.replies_lost + delta.lost;
     let figures = [(lost, "lost"), (delta.delayed, "delayed"), (delta.repeated, "delivered twice")];
-    let parts = figures
+    let parts: Vec<_> = figures
         .iter()
         .filter(|(count, _)| *count > 0)
         .map(|(count, how)| format!("{} {how}", quantity(*count, "message")))
-        .collect_vec();
+        .collect();
     if parts.is_empty() { "no message was affected".into() } else { parts.join(", ") }
 }
 

@@ -8,7 +8,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use tokio::sync::{Notify, mpsc};
 use tokio::time::{Instant, timeout_at};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Link, LinkEnd, Nanos, NodeId, Seed};
 
 use super::envelope::Envelope;
@@ -112,7 +111,7 @@ impl Router {
     /// Clears the faults of all links.
     pub(super) fn clear(&self) {
         let clear = |link: &Link| (*link, LinkState::default());
-        let changes = self.state().links.keys().map(clear).collect_vec();
+        let changes: Vec<_> = self.state().links.keys().map(clear).collect();
         self.set(&changes);
     }
 

@@ -2,7 +2,6 @@
 
 use serde_json::{Value, json};
 use tokio::sync::mpsc::error::TrySendError;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Action, Link, LinkEnd, Message, MessageFate, Nanos, NodeId, Seed};
 
@@ -43,14 +42,14 @@ impl Switch {
         log: MessageLog,
     ) -> Switch {
         let ends: Vec<LinkEnd> =
-            NodeId::all(nodes).map(LinkEnd::Node).chain([LinkEnd::Harness]).collect_vec();
+            NodeId::all(nodes).map(LinkEnd::Node).chain([LinkEnd::Harness]).collect();
         let pairs = ends.iter().flat_map(|from| ends.iter().map(|to| (*from, *to)));
         let link = |(from, to)| {
             let link = Link { from, to };
             (link, MessageLink::new(seed.child(&link.to_string())))
         };
         let services = (network.services)(seed.child("services"));
-        let names: Vec<String> = NodeId::all(nodes).map(network.name).collect_vec();
+        let names: Vec<String> = NodeId::all(nodes).map(network.name).collect();
         Switch {
             inboxes: Inboxes::new(&names),
             nodes: names.iter().cloned().zip(NodeId::all(nodes)).collect(),
@@ -158,7 +157,7 @@ impl Switch {
             let body = body.map_err(|error| format!("{dest} cannot read {label}: {error}"))?;
             Some(Request::ToService(body))
         } else if receiver.is_none() && !is_client(dest) {
-            let services = self.services.keys().copied().collect_vec().join(", ");
+            let services = self.services.keys().copied().collect::<Vec<_>>().join(", ");
             let nodes = self.names.join(", ");
             return Err(format!(
                 "there is no {dest}; nodes are {nodes}, services are {services}: {label}"

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Link, Message, Nanos};
 
@@ -84,7 +83,7 @@ impl DelayQueue {
 
     /// Lets the messages of these links wait only for their latency.
     pub(super) fn release(&mut self, links: &SortedSet<Link>) {
-        let freed = self.waiting.extract_if(.., |_, it| links.contains(&it.link)).collect_vec();
+        let freed: Vec<_> = self.waiting.extract_if(.., |_, it| links.contains(&it.link)).collect();
         for ((_, number), transfer) in freed {
             self.waiting.insert((transfer.message.sent + transfer.latency, number), transfer);
         }

@@ -1,6 +1,5 @@
 //! Describes the effect of link faults.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultKind, LinkFault, Nanos};
 
 use crate::LinkCounters;
@@ -23,11 +22,11 @@ pub(super) fn during(delta: LinkCounters, waiting: u64) -> String {
         (delta.passed, "byte", "passed"),
         (delta.over_limit, "connection", "over the harness's own limit"),
     ];
-    let mut parts = figures
+    let mut parts: Vec<_> = figures
         .iter()
         .filter(|(count, _, _)| *count > 0)
         .map(|(count, what, how)| format!("{} {how}", quantity(*count, what)))
-        .collect_vec();
+        .collect();
     parts.splice(..0, delays(delta));
     if parts.is_empty() { "nothing was sent meanwhile".into() } else { parts.join(", ") }
 }

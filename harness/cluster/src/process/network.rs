@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Link, LinkEnd, NodeId, Seed};
 
@@ -74,7 +73,7 @@ impl Network {
 
     /// Network without proxies, for a system that names its ports.
     pub(super) fn direct(ports: Vec<OpenPort>, seed: Seed) -> Network {
-        let reserved = ports.into_iter().map(|port| port.listener).collect_vec();
+        let reserved: Vec<_> = ports.into_iter().map(|port| port.listener).collect();
         Network { _reserved: reserved, ..Network::new(seed) }
     }
 
@@ -185,7 +184,7 @@ impl Network {
             .iter()
             .filter(|((from, _), _)| *from == LinkEnd::Node(node))
             .map(|((_, to), address)| (*to, *address))
-            .collect_vec()
+            .collect()
     }
 
     /// Closes every connection and stops listening.

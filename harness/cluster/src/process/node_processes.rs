@@ -6,7 +6,6 @@ use std::sync::Arc;
 use futures_util::future::select_all;
 use nix::sys::signal::Signal;
 use tokio::time::{Instant, sleep};
-use tribunal_history::collect::CollectVec;
 
 use super::launch::{Launched, ProcessLauncher, STATE_CHECK_INTERVAL};
 use super::offspring::{Offspring, signal_for};
@@ -45,7 +44,7 @@ impl NodeProcesses {
     /// Started processes whose end is the end of the node.
     fn watched(&mut self) -> Vec<&mut Launched> {
         let all = self.started.iter_mut().enumerate();
-        all.filter(|(position, _)| !self.killed.contains(position)).map(|(_, it)| it).collect_vec()
+        all.filter(|(position, _)| !self.killed.contains(position)).map(|(_, it)| it).collect()
     }
 
     /// Kills the other processes of the node after one has ended.
@@ -62,12 +61,12 @@ impl NodeProcesses {
 
 impl NodeProcess for NodeProcesses {
     fn name(&self) -> String {
-        let names = self.started.iter().map(NodeProcess::name).collect_vec();
+        let names: Vec<_> = self.started.iter().map(NodeProcess::name).collect();
         names.join(", ")
     }
 
     fn ready(&self) -> BoxFuture<'static, ()> {
-        let all = self.started.iter().map(NodeProcess::ready).collect_vec();
+        let all: Vec<_> = self.started.iter().map(NodeProcess::ready).collect();
         Box::pin(async move {
             join_all(all).await;
         })
@@ -124,7 +123,7 @@ impl NodeProcess for NodeProcesses {
             let sent = self.signal(signal).await?;
             let watched = self.watched();
             let states = watched.iter().map(|process| process.wait_for_state(stopped, by));
-            let seen: Option<Vec<String>> = join_all(states).await.into_iter().collect_some();
+            let seen: Option<Vec<String>> = join_all(states).await.into_iter().collect();
             Ok(seen.map(|seen| format!("{sent}; {}", seen.join(", "))))
         })
     }
@@ -172,7 +171,7 @@ impl NodeProcess for NodeProcesses {
     }
 
     fn lines_so_far(&self) -> String {
-        let lines = self.started.iter().map(Launched::either_tail).collect_vec();
+        let lines: Vec<_> = self.started.iter().map(Launched::either_tail).collect();
         lines.join("\n").trim().to_owned()
     }
 

@@ -7,7 +7,6 @@ use std::process::{Command, Stdio};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use tribunal_history::NodeId;
-use tribunal_history::collect::PushAll;
 
 use super::offspring::PROGRAM_VARIABLE;
 use super::trees::NODE_VARIABLE;
@@ -135,7 +134,7 @@ impl ProcessSpec {
     ) -> ProcessSpec {
         let NodeCommand { program, args, mut env, outside, .. } = command.clone();
         env.push((RUN_VARIABLE.into(), ledger.mark().to_value()));
-        env.push_all(outside.is_none().then(|| (NODE_VARIABLE.into(), context.node.to_string())));
+        env.extend(outside.is_none().then(|| (NODE_VARIABLE.into(), context.node.to_string())));
         ProcessSpec { program, args, env, data: outside.unwrap_or_else(|| context.data.clone()) }
     }
 

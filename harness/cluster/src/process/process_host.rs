@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Fault, FaultKind, GateKind, LinkEnd, LinkFault, NodeId, Seed};
 
 use super::addresses::Block;
@@ -257,7 +256,7 @@ fn own_addresses(block: &Block, network: &Network, nodes: u16) -> NodeAddresses 
             .expect("invariant: the network was opened for every node");
         (node, (addresses, endpoint))
     };
-    NodeId::all(nodes).map(of_node).collect_vec()
+    NodeId::all(nodes).map(of_node).collect::<Vec<_>>()
 }
 
 /// Addresses of nodes that listen on no port. Clients reach them through the router.
@@ -270,7 +269,7 @@ fn message_addresses(clients: SocketAddr, nodes: u16) -> NodeAddresses {
         peers: Vec::new(),
         ports: Vec::new(),
     };
-    NodeId::all(nodes).map(|node| (node, (addresses.clone(), clients))).collect_vec()
+    NodeId::all(nodes).map(|node| (node, (addresses.clone(), clients))).collect::<Vec<_>>()
 }
 
 /// Addresses of a system that names its ports. The fields for peers and for the controller are not
@@ -290,7 +289,7 @@ fn named_addresses(ports: &[NamedPort], client: &str, nodes: u16) -> NodeAddress
         };
         (node, (addresses, client.address))
     };
-    NodeId::all(nodes).map(of_node).collect_vec()
+    NodeId::all(nodes).map(of_node).collect::<Vec<_>>()
 }
 
 impl Host for ProcessHost {
@@ -317,7 +316,7 @@ impl Host for ProcessHost {
 
     fn obstacles(&self) -> Vec<Check> {
         let udp = self.udp.as_ref().and_then(UdpWatch::obstacle);
-        self.hidden_senders().into_iter().chain(udp).collect_vec()
+        self.hidden_senders().into_iter().chain(udp).collect()
     }
 
     fn report_sends(&self, to: &Observations) {

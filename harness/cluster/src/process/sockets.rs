@@ -2,8 +2,6 @@
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
-use tribunal_history::collect::CollectVec;
-
 use super::socket_diagnosis;
 
 /// Kernel's tables of TCP sockets. The second also contains IPv4 connections of IPv6 sockets.
@@ -21,7 +19,7 @@ pub(super) fn udp_ports(ip: IpAddr) -> Vec<u16> {
         u16::from_str_radix(port, 16).ok().filter(|_| host.ends_with(&wanted))
     };
     let tables = UDP_TABLES.map(|table| std::fs::read_to_string(table).unwrap_or_default());
-    tables.iter().flat_map(|table| table.lines()).filter_map(port).collect_vec()
+    tables.iter().flat_map(|table| table.lines()).filter_map(port).collect()
 }
 
 /// Inode of the socket at `local` that is connected to `remote`; `None` if there is no such socket.

@@ -9,7 +9,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use nix::sys::signal::Signal;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use crate::pidfd::PidFd;
@@ -91,11 +90,14 @@ impl ProcessTrees {
         for _ in 0..SCANS_MAX {
             let members: Vec<Identity> = {
                 let scan = self.scan();
-                scan.into_iter().filter(|(_, owner)| *owner == node).map(|(it, _)| it).collect_vec()
+                scan.into_iter()
+                    .filter(|(_, owner)| *owner == node)
+                    .map(|(it, _)| it)
+                    .collect::<Vec<_>>()
             };
             let is_spared = |pid| signal == Signal::SIGSTOP && procfs::is_tracer(pid);
             let is_new = |it: &Identity| !signalled.contains(it) && !is_spared(it.pid);
-            let new = members.into_iter().filter(is_new).collect_vec();
+            let new: Vec<_> = members.into_iter().filter(is_new).collect();
             if new.is_empty() {
                 return Ok(signalled.len());
             }
@@ -109,11 +111,7 @@ impl ProcessTrees {
 
     /// Ids of the living processes of `node`.
     pub(super) fn pids(&self, node: NodeId) -> Vec<u32> {
-        self.scan()
-            .into_iter()
-            .filter(|(_, owner)| *owner == node)
-            .map(|(it, _)| it.pid)
-            .collect_vec()
+        self.scan().into_iter().filter(|(_, owner)| *owner == node).map(|(it, _)| it.pid).collect()
     }
 
     /// Finds new processes of nodes, removes ended ones, and returns all living ones.

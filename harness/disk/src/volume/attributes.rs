@@ -7,7 +7,6 @@ use nix::fcntl::{AtFlags, readlinkat};
 use nix::sys::stat::{FileStat, UtimensatFlags, fchmod, fstat, fstatat, futimens, utimensat};
 use nix::sys::statvfs::{Statvfs, fstatvfs};
 use nix::sys::time::TimeSpec;
-use tribunal_history::collect::PushAll;
 
 use super::backing::pool_name;
 use super::{Access, Ino, Volume};
@@ -86,7 +85,7 @@ impl Volume {
             return Err(Failure::Limit(what));
         }
         xattrs.retain(|(it, _)| it != name);
-        xattrs.push_all(value.map(|value| (name.to_owned(), value.to_vec())));
+        xattrs.extend(value.map(|value| (name.to_owned(), value.to_vec())));
         Ok(())
     }
 }

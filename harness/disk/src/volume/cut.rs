@@ -3,7 +3,6 @@
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Random, Seed};
 
@@ -84,7 +83,7 @@ impl Volume {
         let candidates = kept.partition_point(|undo| undo.stamp <= horizon);
         let mut lost = kept.split_off(random.between(0, candidates as u64) as usize);
         if kept.len() < candidates {
-            kept.push_all(tear(&mut lost[0], self.options.model, random));
+            kept.extend(tear(&mut lost[0], self.options.model, random));
         }
         let mut loss = Loss::default();
         let mut size = self.inode(ino)?.size;

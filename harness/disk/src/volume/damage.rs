@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 
 use nix::fcntl::OFlag;
 use tribunal_history::Random;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::Stored;
 use super::backing::{open_below, read};
@@ -106,7 +105,7 @@ impl Stored {
                 let drawn = random.below(total);
                 let extent = &extents[extents.partition_point(|it| it.total <= drawn)];
                 let page = (extent.bytes.end - (extent.total - drawn)) / PAGE;
-                lines.push_all(self.damage_page(&root, &extent.path, page, damage, random)?);
+                lines.extend(self.damage_page(&root, &extent.path, page, damage, random)?);
             }
             if !lines.is_empty() {
                 break;
@@ -173,8 +172,7 @@ impl Stored {
         if is_zero(&bytes) {
             return Ok(None);
         }
-        let used: Vec<(u64, u8)> =
-            (start..).zip(bytes).filter(|(_, byte)| *byte != 0).collect_vec();
+        let used: Vec<(u64, u8)> = (start..).zip(bytes).filter(|(_, byte)| *byte != 0).collect();
         let Some(&(offset, old)) = random.pick(&used) else { return Ok(None) };
         let (repairs, path) = (&mut stored.metadata.repairs, path.display());
         let line = if damage == Damage::Truncate {
@@ -182,7 +180,7 @@ impl Stored {
             while size > offset && parts.len() < TRUNCATED_PAGES_MAX {
                 let end = size;
                 size = offset.max(end.saturating_sub(PAGE));
-                parts.push_all(Some((size, read(&file, size, end)?)).filter(|it| !is_zero(&it.1)));
+                parts.extend(Some((size, read(&file, size, end)?)).filter(|it| !is_zero(&it.1)));
             }
             file.set_len(size)?;
             repairs.push(Repair::Truncation { size, old_size, parts });

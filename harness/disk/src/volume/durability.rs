@@ -1,7 +1,5 @@
 //! Rules by which changes become durable. A durable change has no record that could undo it.
 
-use tribunal_history::collect::CollectVec;
-
 use super::{Change, Ino, Stamp, Volume};
 use crate::failure::Result;
 
@@ -82,7 +80,7 @@ impl Volume {
     pub(super) fn dirty(&self) -> Vec<Ino> {
         let all = self.inodes.iter();
         let dirty = all.filter(|(_, it)| !it.undo.is_empty() || !it.unwritten.is_empty());
-        dirty.map(|(ino, _)| *ino).collect_vec()
+        dirty.map(|(ino, _)| *ino).collect()
     }
 
     /// Makes the oldest data durable if the undo logs are too large.

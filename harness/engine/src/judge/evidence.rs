@@ -1,7 +1,6 @@
 //! Judges a finished run by all its evidence.
 
 use tribunal_checkers::Budget;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     Cost, FaultProfile, Finding, GateKind, Nanos, Record, RunState, Trial, Verdict,
 };
@@ -64,7 +63,7 @@ pub fn judge_run(
         (trial.findings, trial.expected) = (sorted.findings, sorted.expected);
         let expected = trial.expected.iter().map(|expected| &expected.finding);
         let defect = checker_defect(trial.findings.iter().chain(expected), evidence.alarm.as_ref());
-        trial.findings.push_all(defect);
+        trial.findings.extend(defect);
     }
     for broken in trial.findings.extract_if(.., |finding| finding.anomaly == Finding::BROKEN) {
         let earlier = trial.harness_error.take().map(|it| it + "; ").unwrap_or_default();
@@ -118,7 +117,7 @@ fn checker_defect<'a>(
     online_violation: Option<&OnlineViolation>,
 ) -> Option<Finding> {
     let OnlineViolation { checker, event, words, time } = online_violation?;
-    let findings = findings.into_iter().collect_vec();
+    let findings: Vec<_> = findings.into_iter().collect();
     let has_run = findings.iter().any(|one| one.checker == *checker);
     let confirms =
         |one: &Finding| (one.checker == *checker || !has_run) && one.verdict != Verdict::Valid;

@@ -1,6 +1,5 @@
 //! Gates that follow from the record of a run and its findings.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Check, Claim, EventKind, FaultFamily, FaultProfile, Function, GateKind, History, Record,
     TestFile, Trial,
@@ -74,7 +73,7 @@ pub(super) fn stall_gate(disturbances: &Disturbances) -> Check {
 fn outside(claim: &Claim, families: &[FaultFamily]) -> Vec<FaultFamily> {
     let widest = claim.rungs.iter().map(|rung| &rung.faults).max_by_key(|all| all.len());
     let is_outside = |family: &FaultFamily| !widest.is_some_and(|all| all.contains(family));
-    let outside = families.iter().copied().filter(is_outside).collect_vec();
+    let outside: Vec<_> = families.iter().copied().filter(is_outside).collect();
     if outside.is_empty() { families.to_vec() } else { outside }
 }
 

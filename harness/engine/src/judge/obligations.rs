@@ -6,7 +6,6 @@ mod prefix_monitor;
 mod prefix_tests;
 
 use tribunal_checkers::{Budget, Checker, IsolationLevel, Monitor};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     Claim, ClaimLevel, FaultProfile, Finding, Nanos, Object, Promise, Record, TestFile, Verdict,
 };
@@ -71,7 +70,7 @@ impl Obligations {
         let of_promise = |promise| Some((Some(promise), workload.checker(promise, report_delay)?));
         let [no_crash, one_leader] = Workload::node_checkers();
         let of_nodes = [(None, no_crash), (of_leaders, one_leader)];
-        let checkers = others.filter_map(of_promise).chain(of_nodes).collect_vec();
+        let checkers: Vec<_> = others.filter_map(of_promise).chain(of_nodes).collect();
         let inventions = workload
             .checker(Promise::NothingInvented, report_delay)
             .filter(|it| it.name() == NOTHING_INVENTED && workload.model.is_none());
@@ -102,7 +101,7 @@ impl Obligations {
     /// Adds checkers of the nodes, which belong to no promise.
     #[must_use]
     pub fn with_checkers(mut self, more: impl IntoIterator<Item = Box<dyn Checker>>) -> Self {
-        self.checkers.push_all(more.into_iter().map(|checker| (None, checker)));
+        self.checkers.extend(more.into_iter().map(|checker| (None, checker)));
         self
     }
 
@@ -148,14 +147,14 @@ impl Obligations {
 
     /// The checkers: those of the promises, strongest first, then those of the nodes.
     pub fn into_checkers(self) -> Vec<Box<dyn Checker>> {
-        self.checkers.into_iter().map(|(_, checker)| checker).collect_vec()
+        self.checkers.into_iter().map(|(_, checker)| checker).collect()
     }
 
     /// Monitors of the checkers whose every violation is a bug. An expected violation must not end
     /// the load.
     pub fn monitors(&self) -> Vec<Box<dyn Monitor>> {
         let binding = self.checkers.iter().filter(|(promise, it)| self.is_binding(*promise, &**it));
-        binding.filter_map(|(_, checker)| checker.monitor()).collect_vec()
+        binding.filter_map(|(_, checker)| checker.monitor()).collect()
     }
 
     /// Monitor that runs the checkers on the record so far, at growing intervals. It reports only

@@ -1,6 +1,5 @@
 //! The one function that gives a verdict.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Finding, GateKind, RunState, Trial, Verdict};
 use tribunal_systems::RIGHTS;
 
@@ -14,7 +13,7 @@ pub fn give_verdict(trial: &mut Trial, at_least: Verdict) {
 /// together. Changes nothing unless these gates alone keep the run from being *valid*.
 pub fn leave_gates_to_batch(trial: &mut Trial) {
     let is_left = |gate: &Check| gate.shared && gate.passed == Some(false);
-    let own: Vec<Check> = trial.gates.iter().filter(|gate| !is_left(gate)).cloned().collect_vec();
+    let own: Vec<Check> = trial.gates.iter().filter(|gate| !is_left(gate)).cloned().collect();
     let in_batch = Grounds { gates: &own, ..Grounds::of(trial) }.verdict();
     if in_batch != Verdict::Valid || trial.state != RunState::Finished {
         return;

@@ -6,7 +6,6 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tribunal_cluster::DriverEvent;
 use tribunal_cluster::tasks;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Nanos, NodeId, OpId, Operation, ProcessId};
 use tribunal_systems::{ClientSecurity, ClientSetUp, UnauthorizedClient};
 
@@ -29,7 +28,7 @@ impl Driver {
             return;
         };
         let serving = self.run.topology().serving().into_iter();
-        let nodes = serving.map(|node| (node, self.endpoint(node))).collect_vec();
+        let nodes: Vec<_> = serving.map(|node| (node, self.endpoint(node))).collect();
         let preparing = callers.prepare(ClientSetUp { nodes, folder: self.folder.clone() });
         tasks::spawn(async move {
             let late = |_| Err("they did not get ready in time".to_owned());
@@ -90,12 +89,12 @@ impl Driver {
             return Vec::new();
         };
         let nodes =
-            || NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect_vec();
+            || NodeId::all(self.nodes).map(|node| (node, self.endpoint(node))).collect::<Vec<_>>();
         let start = |client: &UnauthorizedClient| {
             let mut ended = ended.subscribe();
             tokio::spawn(client.clone().run(nodes(), async move { ended.changed().await }))
         };
-        unauthorized.iter().map(start).collect_vec()
+        unauthorized.iter().map(start).collect()
     }
 
     pub(super) fn endpoint(&self, node: NodeId) -> SocketAddr {

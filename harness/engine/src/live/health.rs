@@ -1,6 +1,5 @@
 //! Checks of the harness that the driver performs.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Nanos, Record};
 
 use crate::judge::Stall;
@@ -19,7 +18,7 @@ pub(super) struct TearDownErrors {
 impl TearDownErrors {
     /// All errors, in order.
     pub(super) fn errors(self) -> Vec<String> {
-        [self.healing, self.collecting, self.tear_down].into_iter().flatten().collect_vec()
+        [self.healing, self.collecting, self.tear_down].into_iter().flatten().collect()
     }
 }
 

@@ -7,7 +7,6 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tribunal_cluster::{DriverEvent, NodeContext, Secrets, SpecFn};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Injection, Outcome, Value};
 
@@ -46,7 +45,7 @@ impl Masking {
 
     fn learn(&self, secrets: &[String]) {
         let mut state = self.state();
-        let new = secrets.iter().filter(|it| !state.values.contains(it)).cloned().collect_vec();
+        let new: Vec<_> = secrets.iter().filter(|it| !state.values.contains(it)).cloned().collect();
         if !new.is_empty() {
             state.values.extend(new);
             state.secrets = Secrets::new(&state.values);

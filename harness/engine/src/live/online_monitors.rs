@@ -2,7 +2,6 @@
 
 use tribunal_checkers::{Alarm, Monitor, Watching};
 use tribunal_cluster::Entry;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, History, Nanos};
 
 /// Monitors of a run and their first violation.
@@ -119,8 +118,7 @@ impl OnlineMonitors {
 
     /// Row of the health table; `None` without monitors.
     pub fn row(&self) -> Option<Check> {
-        let states: Vec<Watching> =
-            self.monitors.iter().map(|monitor| monitor.state()).collect_vec();
+        let states: Vec<Watching> = self.monitors.iter().map(|monitor| monitor.state()).collect();
         let mut figure = match (&self.violation, states.iter().find_map(|state| state.why.as_ref()))
         {
             (None, _) if self.is_retired => "no violation; judged in parts".to_owned(),

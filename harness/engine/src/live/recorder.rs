@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 use tribunal_cluster::Entry;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Dropped, FaultId, FaultRecord, History, HistoryError, NodeId, Record, ValueId, jsonl,
@@ -100,7 +99,7 @@ impl Recorder {
 
     /// Record so far.
     pub(super) fn record_so_far(&mut self) -> &Record {
-        self.record.faults = self.faults.values().cloned().collect_vec();
+        self.record.faults = self.faults.values().cloned().collect();
         &self.record
     }
 
@@ -175,7 +174,7 @@ impl Recorder {
         if let Some(Err(source)) = self.history.file.take().map(LineFile::close) {
             self.error.get_or_insert(StoreError::write(self.history.name, source));
         }
-        self.record.faults = self.faults.into_values().collect_vec();
+        self.record.faults = self.faults.into_values().collect();
         (self.record, self.error)
     }
 }

@@ -11,7 +11,6 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::{Budget, Isolation};
 use tribunal_cluster::Entry;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, History, Nanos, NodeId, Record, with_thousands};
 
 use super::recorder::Recorder;
@@ -314,7 +313,7 @@ fn rows(history: &History, full_at: Option<u64>) -> Vec<Check> {
             format!("the load ended early, with {} operations", with_thousands(operations));
         row(MemoryLimits::FULL, Some(false), figure, MemoryLimits::REMEDY)
     });
-    dropped.into_iter().chain(full).collect_vec()
+    dropped.into_iter().chain(full).collect()
 }
 
 impl MemoryLimits {

@@ -10,7 +10,6 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 use tribunal_cluster::tasks;
 use tribunal_cluster::{Command, DriverEvent};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{At, Check, Nanos, NodeId, NodeState, Plan};
 use tribunal_systems::{ClientSecurity, Security, node_serves};
 
@@ -119,7 +118,7 @@ impl Driver {
         let probes = match &self.access {
             Access::Client(_, ClientSecurity { security, .. }) => {
                 let running = self.run.roles().nodes.iter().filter(|node| node.up);
-                let nodes = running.map(|running| self.endpoint(running.node)).collect_vec();
+                let nodes: Vec<_> = running.map(|running| self.endpoint(running.node)).collect();
                 let served = until_all_serve(nodes, security.clone());
                 let driver_events = self.driver_events.clone();
                 let mut probes = JoinSet::new();

@@ -14,7 +14,6 @@ pub use places::hit_nodes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::{Command, Entry};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     At, CoverageMark, FaultAim, FaultFamily, FaultId, FaultRecord, Injection, Nanos, NodeId,
@@ -147,7 +146,7 @@ impl FaultTracker {
             At::Time(_) | At::After { .. } => None,
         });
         FaultTracker {
-            entries: entries.collect_vec(),
+            entries: entries.collect(),
             nodes: plan.nodes,
             topology: Topology::uniform(plan.nodes),
             seed: plan.seed,
@@ -155,7 +154,7 @@ impl FaultTracker {
             marks: marks.collect(),
             observing_until: None,
             idle_until: None,
-            open: (0..plan.schedule.faults.len()).collect_vec(),
+            open: (0..plan.schedule.faults.len()).collect(),
             listening: Vec::new(),
             counting: Vec::new(),
             unsupported: BTreeMap::new(),
@@ -247,7 +246,7 @@ impl FaultTracker {
             .iter()
             .filter(|entry| entry.stage == Stage::Done && entry.record.installed.is_none())
             .map(|entry| entry.record.planned.id)
-            .collect_vec();
+            .collect();
         if gone.is_empty() {
             return;
         }
@@ -426,11 +425,11 @@ impl FaultTracker {
             .map(|entry| {
                 let planned = &entry.record.planned;
                 let nodes = entry.record.resolved.as_ref().map_or(&[][..], |fault| &fault.nodes);
-                let names = nodes.iter().map(NodeId::to_string).collect_vec();
+                let names: Vec<_> = nodes.iter().map(NodeId::to_string).collect();
                 let words = format!("{} {}", entry.aim.describe(planned), names.join(","));
                 words.trim_end().to_owned()
             })
-            .collect_vec()
+            .collect()
     }
 }
 

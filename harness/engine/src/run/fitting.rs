@@ -2,7 +2,6 @@
 
 use std::sync::{Arc, OnceLock};
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
 use tribunal_nemesis::NemesisInfo;
 use tribunal_systems::{Failover, SystemTimes};
@@ -53,7 +52,7 @@ impl Fitting {
     pub fn amend(&self, plan: &mut Plan, record: &Record, phases: &[PhaseSpan]) {
         let Some(load) = phases.iter().find(|span| span.phase == Phase::Load) else { return };
         if !self.nemeses.is_empty() {
-            plan.schedule.faults = record.faults.iter().map(|it| it.planned.clone()).collect_vec();
+            plan.schedule.faults = record.faults.iter().map(|it| it.planned.clone()).collect();
         }
         // Whole tenths of a second, so that a late timer changes no plan.
         let lasted = load.ended.unwrap_or_default().since(load.began).as_millis() / 100 * 100;

@@ -1,6 +1,5 @@
 //! Last answers of the nodes after the heal.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Nanos, NodeId, Object, Value};
 
@@ -48,7 +47,7 @@ impl LastAnswers {
 
     pub(super) fn note_lack(&mut self, node: NodeId, lacks_changes: bool) {
         self.behind.retain(|it| *it != node);
-        self.behind.push_all(lacks_changes.then_some(node));
+        self.behind.extend(lacks_changes.then_some(node));
     }
 
     /// Whether each node was asked after the last change, and none is known to lack one.

@@ -4,7 +4,6 @@
 //! nodes may lead. Nodes are interchangeable, so the current leader takes the place of the original
 //! leader and vice versa. Operations and faults use this mapping.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Link, LinkEnd, Nanos, NodeId, PlannedFault, Targets};
 use tribunal_nemesis::LeaderInterval;
 
@@ -27,7 +26,7 @@ pub(super) struct NodeMapping {
 impl NodeMapping {
     /// Creates a mapping that maps each node to itself.
     pub(super) fn new(leaders: Vec<(Nanos, NodeId)>, nodes: u16) -> NodeMapping {
-        NodeMapping { leaders, current_nodes: NodeId::all(nodes).collect_vec(), seen: 0 }
+        NodeMapping { leaders, current_nodes: NodeId::all(nodes).collect(), seen: 0 }
     }
 
     /// Handles the leader changes since the last call.
@@ -63,9 +62,9 @@ impl NodeMapping {
         let link = |link: &Link| Link { from: end(link.from), to: end(link.to) };
         let targets = match &planned.targets {
             Targets::Nodes(nodes) => {
-                Targets::Nodes(nodes.iter().map(|node| self.of(*node)).collect_vec())
+                Targets::Nodes(nodes.iter().map(|node| self.of(*node)).collect::<Vec<_>>())
             }
-            Targets::Links(links) => Targets::Links(links.iter().map(link).collect_vec()),
+            Targets::Links(links) => Targets::Links(links.iter().map(link).collect::<Vec<_>>()),
             by_role => by_role.clone(),
         };
         PlannedFault { targets, ..planned.clone() }

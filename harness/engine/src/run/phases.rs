@@ -3,7 +3,6 @@
 use std::collections::VecDeque;
 
 use tribunal_cluster::Command;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     ErrorClass, Function, Nanos, NodeId, NodeState, Object, Operation, Outcome, Phase, PhaseSpan,
@@ -220,7 +219,7 @@ impl Run {
             self.threads.begin(now);
         } else if now >= self.phases.deadline {
             let missing = self.starting_nodes().into_iter().filter(|node| !is_ready(node));
-            let missing = missing.map(|node| node.to_string()).collect_vec();
+            let missing: Vec<_> = missing.map(|node| node.to_string()).collect();
             let names = missing.join(", ");
             self.fail(now, format!("{names} not ready within {}", self.set_up.start_timeout), out);
         }
@@ -244,7 +243,7 @@ impl Run {
     /// Nodes that start in the set-up.
     pub(crate) fn starting_nodes(&self) -> Vec<NodeId> {
         let absent = self.faults.absent_from_start();
-        NodeId::all(self.plan.nodes).filter(|node| !absent.contains(node)).collect_vec()
+        NodeId::all(self.plan.nodes).filter(|node| !absent.contains(node)).collect()
     }
 
     fn load(&mut self, now: Nanos, out: &mut Vec<Command>) {
@@ -330,7 +329,7 @@ impl Run {
                 return;
             }
         }
-        let mut missing: Vec<NodeId> = self.silent_nodes().collect_vec();
+        let mut missing: Vec<NodeId> = self.silent_nodes().collect();
         // Otherwise one silent node would make the first answers of all others final.
         let rereads_early = self.live.is_some() && !self.generator.limits_final_reads();
         if missing.is_empty() && self.generator.limits_final_reads() {
@@ -339,7 +338,7 @@ impl Run {
             {
                 self.phases.recovered.clear();
                 self.phases.probe_at = at;
-                missing = self.silent_nodes().collect_vec();
+                missing = self.silent_nodes().collect::<Vec<_>>();
             }
         } else if (missing.is_empty() || rereads_early) && !self.last_answers.agree() {
             let departed = self.faults.departed();

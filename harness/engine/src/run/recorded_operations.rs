@@ -3,7 +3,6 @@
 
 use std::collections::VecDeque;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Operation, ProcessId, Record, Script, ScriptedOperation};
 
@@ -26,7 +25,7 @@ impl RecordedOperations {
             queue.push_back((*at, position, operation.clone()));
         }
         let threads = processes.into_iter().map(|(process, (node, queue))| (process, node, queue));
-        RecordedOperations { threads: threads.collect_vec() }
+        RecordedOperations { threads: threads.collect() }
     }
 
     /// Process and node of each thread.
@@ -76,5 +75,5 @@ pub fn scripted(record: &Record, load_began: Nanos) -> Vec<ScriptedOperation> {
             },
         })
     });
-    calls.collect_vec()
+    calls.collect()
 }

@@ -5,7 +5,6 @@ mod gate;
 mod live_gates;
 
 use tribunal_cluster::launching::Loss;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Check, ExitRecord, FaultProfile, Function, GateKind, Nanos, NodeId, Outcome, PhaseSpan,
@@ -126,7 +125,7 @@ impl RunSummary {
         let Some(first) = losses.iter().min_by_key(|loss| loss.time) else { return };
         let mut error = format!("{}: {}", first.node, first.text);
         let others = losses.iter().filter(|loss| loss.node != first.node);
-        let others: Vec<String> = others.map(|loss| loss.node.to_string()).collect_vec();
+        let others: Vec<String> = others.map(|loss| loss.node.to_string()).collect();
         if !others.is_empty() {
             error.push_str(&format!("; also lost: {}", others.join(", ")));
         }
@@ -176,7 +175,7 @@ impl Run {
     pub fn summary(&self) -> RunSummary {
         let entries = self.faults.entries();
         let mut health = self.health();
-        health.push_all(self.live.iter().flat_map(|live| self.exercise_rows(live)));
+        health.extend(self.live.iter().flat_map(|live| self.exercise_rows(live)));
         RunSummary {
             phases: self.phases.spans.clone(),
             gates: self.gate_checks(None),
@@ -192,12 +191,12 @@ impl Run {
 
     fn functions_gate(&self) -> Gate {
         let count = |function: &Function| self.gates.succeeded.get(function).copied().unwrap_or(0);
-        let figures = self
+        let figures: Vec<_> = self
             .gates
             .required
             .iter()
             .map(|function| format!("{function} {}", count(function)))
-            .collect_vec();
+            .collect();
         let never_served =
             self.live.is_some() && self.counts.ok == 0 && self.counts.fail + self.counts.info >= 10;
         let remedy = if never_served { Remedy::ReadLogs } else { Remedy::RaiseTimeLimitOrRate };
@@ -222,13 +221,13 @@ impl Run {
             && !self.interrupted
             && self.harness_error.is_none()
             && !self.threads.is_scripted();
-        if was_waited_for { self.silent_nodes().collect_vec() } else { Vec::new() }
+        if was_waited_for { self.silent_nodes().collect::<Vec<_>>() } else { Vec::new() }
     }
 
     fn recovery_gate(&self) -> Gate {
         let recovered = &self.phases.recovered;
-        let missing = self.silent_nodes().map(|node| node.to_string()).collect_vec();
-        let victims = self.faults.disk_victims.iter().map(NodeId::to_string).collect_vec();
+        let missing: Vec<_> = self.silent_nodes().map(|node| node.to_string()).collect();
+        let victims: Vec<_> = self.faults.disk_victims.iter().map(NodeId::to_string).collect();
         let healed = self.phases.healed_at;
         let first_answers =
             recovered.iter().map(|(node, at)| self.phases.settling.answer_of(*node).unwrap_or(*at));

@@ -3,7 +3,6 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use tribunal_cluster::{Command, Entry};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     ErrorClass, Nanos, NodeId, OpId, Operation, Outcome, Plan, ProcessId, RATE_MAX, Random,
@@ -67,10 +66,11 @@ impl Threads {
         let thread_count = plan.concurrency.max(serving.len() as u32);
         let script = plan.script.as_ref().map(RecordedOperations::new);
         let assignments: Vec<(ProcessId, NodeId)> = match &script {
-            Some(script) => script.assignments().collect_vec(),
-            None => {
-                (0..thread_count).map(ProcessId).zip(serving.iter().copied().cycle()).collect_vec()
-            }
+            Some(script) => script.assignments().collect::<Vec<_>>(),
+            None => (0..thread_count)
+                .map(ProcessId)
+                .zip(serving.iter().copied().cycle())
+                .collect::<Vec<_>>(),
         };
         let all = (0..).zip(assignments).map(|(index, (process, node))| Thread {
             process,
@@ -82,7 +82,7 @@ impl Threads {
             renewal: None,
             random: plan.seed.child_at("pace", index).random(),
         });
-        let all: Vec<Thread> = all.collect_vec();
+        let all: Vec<Thread> = all.collect();
         let working = if script.is_some() { all.len() as u32 } else { plan.concurrency };
         let interval = match plan.rate {
             RATE_MAX => Nanos::ZERO,

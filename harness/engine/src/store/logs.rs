@@ -5,7 +5,6 @@ use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{FaultRecord, LogExcerpt, LogMatch, Nanos, NodeId};
 
 use super::RunFolder;
@@ -34,7 +33,9 @@ impl RunFolder {
     /// Texts that indicate a crash in the logs of this run's nodes.
     pub(crate) fn fatal_texts(&self) -> Vec<String> {
         let named = self.trial().ok().and_then(|trial| trial.fatal_texts);
-        named.unwrap_or_else(|| FATAL_TEXTS.iter().map(|text| (*text).to_owned()).collect_vec())
+        named.unwrap_or_else(|| {
+            FATAL_TEXTS.iter().map(|text| (*text).to_owned()).collect::<Vec<_>>()
+        })
     }
 
     /// As [`log_matches`], without the lines that a node logged after a fault harmed its disk.
@@ -147,7 +148,7 @@ fn each_timed_line(path: &Path, take: &mut dyn FnMut(&str, Option<Nanos>)) {
     let mut times: Vec<(u64, Nanos)> = Vec::new();
     each_line(&path.with_extension("times"), |line, _| {
         let Some((position, time)) = line.split_once(' ') else { return };
-        times.push_all(position.parse().ok().zip(time.parse().ok().map(Nanos)));
+        times.extend(position.parse().ok().zip(time.parse().ok().map(Nanos)));
     });
     let mut position = 0;
     each_line(path, |line, bytes| {

@@ -3,7 +3,6 @@
 use std::io;
 
 use tribunal_checkers::Budget;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{AfterPart, Part, PartJudge};
 use tribunal_history::{Check, Dropped, Event, EventKind, History, Nanos, Phase, Record, Trial};
 
@@ -42,7 +41,7 @@ impl RunFolder {
         }
         let witness = trial.violations().find_map(|finding| finding.witness.as_ref());
         let shown: Vec<u32> =
-            witness.iter().flat_map(|it| &it.operations).map(|it| it.index).collect_vec();
+            witness.iter().flat_map(|it| &it.operations).map(|it| it.index).collect();
         let (middle, until) = (shown.last().copied(), end_of_load(trial));
         self.record_with(trial.plan.time_limit, u64::MAX, &|history, position, event| {
             let number = history.number_of(position);
@@ -140,7 +139,7 @@ impl Choosing<'_> {
         let goes = |(position, event): (u32, &Event)| {
             event.kind == EventKind::Invoke && !(self.keeps)(&history, position, event)
         };
-        let is_dropped: Vec<bool> = (0..).zip(history.events()).map(goes).collect_vec();
+        let is_dropped: Vec<bool> = (0..).zip(history.events()).map(goes).collect();
         self.record.history = history;
         self.dropped.add(&self.record, &is_dropped);
         is_dropped

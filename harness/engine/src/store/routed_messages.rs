@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 
 use tribunal_cluster::LoggedMessage;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Message, MessageFate, Messages, Nanos};
 
@@ -71,11 +70,7 @@ impl RunFolder {
         }
         kept.extend(latest);
         let left_out = count - kept.len() as u64;
-        (count > 0).then(|| Messages {
-            until,
-            left_out,
-            messages: kept.into_values().collect_vec(),
-        })
+        (count > 0).then(|| Messages { until, left_out, messages: kept.into_values().collect() })
     }
 
     /// Messages that were sent until `until`, as they were at that time.

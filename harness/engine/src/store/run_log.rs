@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Nanos, RunLine};
 
 use super::StoreError;
@@ -125,7 +124,7 @@ impl RunLog {
     /// # Errors
     /// If the log exists but cannot be read.
     pub fn read_passed(&self) -> Result<Vec<PassedLine>, StoreError> {
-        Ok(self.text()?.lines().filter_map(passed_line).collect_vec())
+        Ok(self.text()?.lines().filter_map(passed_line).collect::<Vec<_>>())
     }
 
     /// Returns true if the store has a log.

@@ -1,7 +1,6 @@
 //! Roles that a run has sampled. They are apart from its record, because they are only drawn.
 
 use tribunal_history::NodeEvent;
-use tribunal_history::collect::CollectVec;
 
 use super::{RunFolder, StoreError};
 
@@ -24,6 +23,6 @@ impl RunFolder {
         bytes
             .split(|byte| *byte == b'\n')
             .filter_map(|it| serde_json::from_slice(it).ok())
-            .collect_vec()
+            .collect()
     }
 }

@@ -10,7 +10,6 @@ use std::io::{self, Read};
 use std::sync::mpsc::{Receiver, Sender, channel};
 
 use super::direct::{Entries, Layout, parse_block};
-use crate::collect::CollectVec;
 
 /// Number of blocks that wait for each parser, or for the reading thread.
 const BLOCKS_PER_THREAD: usize = 2;
@@ -83,7 +82,7 @@ impl Ahead {
     ) -> Option<Ahead> {
         let count = division.threads().min(Division::THREADS_MAX);
         let parsers: Vec<Parser> =
-            (0..count).map_while(|_| Parser::start(layout, has_plain_steps)).collect_vec();
+            (0..count).map_while(|_| Parser::start(layout, has_plain_steps)).collect();
         (!parsers.is_empty()).then(|| Ahead {
             parsers,
             waiting: VecDeque::new(),

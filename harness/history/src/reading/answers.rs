@@ -5,7 +5,6 @@ use std::collections::HashSet;
 use foldhash::fast::FixedState;
 
 use super::steps::are_steps;
-use crate::collect::CollectVec;
 use crate::history::ByProcess;
 use crate::{Completion, EventKind, Function, History, Value, ValueId, Values};
 
@@ -128,7 +127,7 @@ pub fn fill_in_elements(history: &mut History) {
     };
     let is_chosen =
         |it: &Answer| it.argument.is_nil() && !is_acknowledgement(it.value, history.values());
-    let chosen: Vec<Answer> = answers_of(history, adds).filter(is_chosen).collect_vec();
+    let chosen: Vec<Answer> = answers_of(history, adds).filter(is_chosen).collect();
     replace_arguments(&chosen, history);
 }
 

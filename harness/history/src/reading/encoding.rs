@@ -8,7 +8,6 @@ use std::io::{self, Cursor, Read};
 
 use super::ReadError;
 use super::unpack::explain;
-use crate::collect::CollectVec;
 
 /// The byte-order mark of UTF-8.
 const UTF8_MARK: [u8; 3] = [0xef, 0xbb, 0xbf];
@@ -116,7 +115,7 @@ pub fn decode_text(bytes: &[u8]) -> Result<Cow<'_, str>, TextError> {
     let mut text = String::with_capacity(bytes.len() / 2);
     for character in char::decode_utf16(units) {
         let Ok(character) = character else {
-            let before: Vec<u16> = text.encode_utf16().collect_sized();
+            let before: Vec<u16> = text.encode_utf16().collect();
             let (line, character) = line_and_position(&before, u16::from(b'\n'));
             return Err(TextError::Utf16 { line, character });
         };
@@ -182,7 +181,7 @@ impl<R: Read> Utf16<R> {
             true => u16::from_be_bytes([unit[0], unit[1]]),
             false => u16::from_le_bytes([unit[0], unit[1]]),
         });
-        let mut units: Vec<u16> = self.first_half.take().into_iter().chain(units).collect_sized();
+        let mut units: Vec<u16> = self.first_half.take().into_iter().chain(units).collect();
         if read > 0 && units.last().is_some_and(|last| (0xd800..0xdc00).contains(last)) {
             self.first_half = units.pop();
         }

@@ -9,7 +9,6 @@ use super::edn::PRINTED_OBJECT;
 use super::lexer::{Lexer, TextKind, Token};
 use super::source::{ReadFailure, Source, SyntaxProblem};
 use super::{number, text};
-use crate::collect::CollectVec;
 use crate::{Value, ValueId, Values};
 
 /// Maximum depth of nested lists in a value. Deeper values could not be written to a file and read
@@ -219,7 +218,8 @@ impl<'a> Forms<'a> {
         self.frames.pop();
         // Sets, and maps with other names than those of JSON, are lists as in every history.
         if self.has_own_object && (frame.is_map || byte != b'}') {
-            let all = self.members[frame.began..].iter().map(|id| values.get(*id)).collect_sized();
+            let all: Vec<_> =
+                self.members[frame.began..].iter().map(|id| values.get(*id)).collect();
             let value = if frame.is_map { Value::of_map(&all) } else { Some(Value::array(all)) };
             if let Some(value) = value {
                 self.members.truncate(frame.began);

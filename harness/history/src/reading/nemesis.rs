@@ -6,7 +6,6 @@
 
 use super::nemesis_action::{NemesisAction, UNKNOWN, family, kind, nodes};
 use super::times::{TimeField, Times};
-use crate::collect::CollectVec;
 use crate::{
     At, Fault, FaultFamily, FaultId, FaultRecord, Injection, Nanos, PlannedFault, Targets,
 };
@@ -248,7 +247,7 @@ impl Nemesis {
                 ActionEffect::Other => {}
             }
         }
-        faults.into_iter().map(|fault| fault.finish(end, &first_ok)).collect_sized()
+        faults.into_iter().map(|fault| fault.finish(end, &first_ok)).collect()
     }
 }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use super::{Format, KeysInValues, Packing};
-use crate::collect::{CollectVec, PushAll};
 use crate::with_thousands;
 
 /// Maximum number of process names to list.
@@ -107,7 +106,7 @@ impl Notes {
         let events = events + 2 * self.dropped as usize;
         // The invocations that the reader added are no entries of the file.
         let events = if self.has_only_completions { events / 2 } else { events };
-        let names = self.other_names.iter().map(String::as_str).collect_vec();
+        let names: Vec<_> = self.other_names.iter().map(String::as_str).collect();
         let ignored = format!("of other processes ({}) ignored", names.join(", "));
         let in_part = |count: u64| if count < events as u64 { count } else { 0 };
         let (entry, line) = (("entry", "entries"), ("line", "lines"));
@@ -122,11 +121,11 @@ impl Notes {
             (self.resumed, time, "a process continued after an info"),
         ];
         let counters = counters.into_iter().filter(|(count, ..)| *count > 0);
-        let mut lines = counters
+        let mut lines: Vec<_> = counters
             .map(|(count, (one, many), text)| {
                 format!("{} {} {text}", with_thousands(count), if count == 1 { one } else { many })
             })
-            .collect_vec();
+            .collect();
         if events > 0 && self.times_missing >= events as u64 {
             lines.push("no times in the file: line or event numbers are shown instead".into());
         }
@@ -143,7 +142,7 @@ impl Notes {
                     .into(),
             );
         }
-        lines.push_all(self.misnamed_key.map(|name| {
+        lines.extend(self.misnamed_key.map(|name| {
             format!(
                 "the field '{name}' is ignored; if it names an operation's key, rename it 'key'"
             )

@@ -2,7 +2,6 @@
 
 use super::{Notes, Parsed};
 use crate::History;
-use crate::collect::CollectVec;
 
 /// Judge of a history that is still being read.
 pub trait PartJudge {
@@ -40,7 +39,7 @@ impl<'a> Part<'a> {
             history: self.history.clone(),
             warnings: Vec::new(),
             notes: self.notes.clone(),
-            lines: (0..self.history.len() as u32).collect_sized(),
+            lines: (0..self.history.len() as u32).collect(),
             is_cut: false,
             faults: Vec::new(),
             is_ours: self.is_ours,

@@ -9,7 +9,6 @@ use super::indexes::Indexes;
 use super::log::each_line;
 use super::source::Source;
 use super::{PartJudge, ReadError};
-use crate::collect::CollectVec;
 use crate::sorted::{Sort, SortedMap};
 use crate::{EventKind, Function, ValueId};
 
@@ -79,7 +78,7 @@ pub(super) fn read_plume(
         current.steps.push(step);
         Ok(())
     })?;
-    let mut last: Vec<Transaction> = open.into_values().collect_sized();
+    let mut last: Vec<Transaction> = open.into_values().collect();
     last.sort_on_cached(|transaction| transaction.line);
     last.iter_mut().try_for_each(|transaction| add(transaction, assembler))
 }
@@ -107,7 +106,7 @@ fn add(transaction: &mut Transaction, assembler: &mut Assembler) -> Result<(), R
         let key = values.intern_int(step.key);
         values.intern_list(&[names[usize::from(step.is_write)], key, value])
     };
-    let steps: Vec<ValueId> = steps.map(intern).collect_sized();
+    let steps: Vec<ValueId> = steps.map(intern).collect();
     let (function, value) = (Some(Function::Txn), Some(values.intern_list(&steps)));
     assembler.add(&Entry { process, kind: Kind::Known(kind), function, value, ..Entry::new(*line) })
 }

@@ -16,7 +16,6 @@ use super::{
     Answers, Format, KeysInValues, Notes, PartJudge, ReadError, ReadOptions, Written,
     fill_in_elements, split_keys,
 };
-use crate::collect::CollectVec;
 use crate::{FaultRecord, History};
 
 /// A history with the reader's observations.
@@ -185,7 +184,7 @@ fn assemble(
             None if source.zeros() > 0 => return Err(ReadError::Unknown(ZERO_BYTES)),
             None => {
                 return Err(ReadError::Empty {
-                    warnings: unpacking.warning().into_iter().collect_vec(),
+                    warnings: unpacking.warning().into_iter().collect(),
                 });
             }
         },

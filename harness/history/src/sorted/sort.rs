@@ -6,8 +6,6 @@
 
 use std::cmp::Ordering;
 
-use crate::collect::CollectVec;
-
 /// Largest number of items that are sorted by insertion.
 const INSERTION_MAX: usize = 12;
 
@@ -57,7 +55,7 @@ impl<T> Sort<T> for [T] {
 }
 
 fn order_with(count: usize, compare: &dyn Fn(usize, usize) -> Ordering) -> Vec<usize> {
-    let mut order: Vec<usize> = (0..count).collect_sized();
+    let mut order: Vec<usize> = (0..count).collect();
     merge_sort(&mut order, &mut Vec::new(), &|one, other| compare(*one, *other).is_lt());
     order
 }

@@ -3,7 +3,6 @@
 //! Claims know only families, and all own faults have the same. So a level has this family only
 //! with respect to some faults: if it lists all own faults among them.
 
-use crate::collect::CollectVec;
 use crate::{Claim, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultRecord, TestFile};
 
 impl TestFile {
@@ -41,7 +40,7 @@ impl TestFile {
     /// Text of each level of a claim, with the names of own faults.
     pub fn describe_claim(&self, claim: &Claim) -> Vec<String> {
         if self.claimed.is_empty() {
-            return claim.rungs.iter().map(ClaimLevel::describe).collect_vec();
+            return claim.rungs.iter().map(ClaimLevel::describe).collect::<Vec<_>>();
         }
         let describe =
             |(level, own): &(ClaimLevel, Vec<String>)| match (&level.faults[..], &own[..]) {
@@ -49,7 +48,7 @@ impl TestFile {
                 ([], _) => format!("{} under {}", level.promise, own.join(", ")),
                 _ => format!("{}, {}", level.describe(), own.join(", ")),
             };
-        self.claimed.iter().map(describe).collect_vec()
+        self.claimed.iter().map(describe).collect()
     }
 
     /// Names of families, with those of own faults in the place of theirs.
@@ -58,11 +57,11 @@ impl TestFile {
             FaultAim::OWN_FAMILY if !own.is_empty() => own.join(", "),
             family => family.to_string(),
         };
-        families.iter().map(name).collect_vec().join(", ")
+        families.iter().map(name).collect::<Vec<_>>().join(", ")
     }
 }
 
 fn own_names<'a>(aims: &mut dyn Iterator<Item = &'a FaultAim>) -> Vec<&'a str> {
     let names: crate::sorted::SortedSet<&str> = aims.filter_map(|aim| aim.own.as_deref()).collect();
-    names.into_iter().collect_vec()
+    names.into_iter().collect()
 }

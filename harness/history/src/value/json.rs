@@ -8,7 +8,6 @@ use std::fmt::{self, Write};
 use serde::de::IgnoredAny;
 
 use super::Value;
-use crate::collect::CollectVec;
 use crate::reading::number::{Number, parse_json};
 use crate::sorted::SortedMap;
 
@@ -43,7 +42,7 @@ impl Value {
     pub fn object(fields: &[(&str, Value)]) -> Value {
         let sorted: SortedMap<&str, &Value> = fields.iter().map(|(name, it)| (*name, it)).collect();
         let members = sorted.into_iter().flat_map(|(name, it)| [Value::text(name), it.clone()]);
-        marked(OBJECT, members.collect_vec())
+        marked(OBJECT, members.collect::<Vec<_>>())
     }
 
     /// JSON array.
@@ -77,9 +76,9 @@ impl Value {
             other => other.as_text().map(str::to_owned),
         };
         let (pairs, []) = members.as_chunks() else { return None };
-        let names: Vec<String> = pairs.iter().map(name).collect_some()?;
+        let names: Vec<String> = pairs.iter().map(name).collect::<Option<Vec<_>>>()?;
         let fields = names.iter().zip(pairs).map(|(name, [_, value])| (&**name, value.clone()));
-        Some(Value::object(&fields.collect_vec()))
+        Some(Value::object(&fields.collect::<Vec<_>>()))
     }
 
     /// Fields of a JSON object, sorted by name; none for any other value.

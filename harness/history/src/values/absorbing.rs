@@ -2,7 +2,6 @@
 
 use super::store::Borrowed;
 use super::{ValueId, Values, hash};
-use crate::collect::PushAll;
 
 /// Number of values whose slots are fetched from memory together.
 const BATCH_LENGTH: usize = 128;
@@ -61,7 +60,7 @@ impl Values {
                     }
                     Borrowed::List(list) => {
                         members.clear();
-                        members.push_all(list.iter().map(|member| ids.of(*member)));
+                        members.extend(list.iter().map(|member| ids.of(*member)));
                         self.add_steps(&members)
                     }
                     Borrowed::Text(text) => self.intern_text(text),

@@ -4,7 +4,6 @@
 use std::sync::{Arc, OnceLock};
 
 use super::ValueId;
-use crate::collect::PushAll;
 
 /// Longest list whose members are in its entry.
 const SHORT_MAX: usize = 3;
@@ -92,7 +91,7 @@ impl Store {
 
     /// Adds the plain steps of another table, with other ids of their names.
     pub(super) fn extend_steps(&mut self, other: &Store, name: impl Fn(ValueId) -> ValueId) {
-        self.steps.push_all(other.steps.iter().map(|&[it, key, value]| [name(it), key, value]));
+        self.steps.extend(other.steps.iter().map(|&[it, key, value]| [name(it), key, value]));
         self.fit_to_steps();
     }
 

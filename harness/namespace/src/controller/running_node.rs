@@ -13,7 +13,6 @@ use tokio::time::{Instant, sleep};
 use tribunal_cluster::launching::{ProcessOutput, end_of, signal_for};
 use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, End, NodeOutage, NodeProcess, quantity};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, NodeId};
 
 use super::InitParent;
@@ -113,7 +112,7 @@ impl NodeProcess for RunningNode {
     }
 
     fn ready(&self) -> BoxFuture<'static, ()> {
-        let all = self.outputs.iter().map(ProcessOutput::ready).collect_vec();
+        let all: Vec<_> = self.outputs.iter().map(ProcessOutput::ready).collect();
         Box::pin(async move {
             join_all(all).await;
         })
@@ -226,7 +225,7 @@ impl NodeProcess for RunningNode {
     }
 
     fn lines_so_far(&self) -> String {
-        let lines = self.outputs.iter().map(ProcessOutput::either_tail).collect_vec();
+        let lines: Vec<_> = self.outputs.iter().map(ProcessOutput::either_tail).collect();
         lines.join("\n").trim().to_owned()
     }
 

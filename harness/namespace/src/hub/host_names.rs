@@ -9,7 +9,6 @@ use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
 use tribunal_docker::shared::Subnet;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use crate::refusal::{Refusal, Step};
 
@@ -37,11 +36,11 @@ pub(super) fn mount_file(subnet: Subnet, nodes: u16) -> Result<(), Refusal> {
 
 /// Names of the nodes, and the machine's other names for loopback.
 fn text(subnet: Subnet, nodes: u16, of_machine: &str) -> String {
-    let mut lines =
-        NodeId::all(nodes).map(|node| format!("{} {node}\n", subnet.node(node))).collect_vec();
+    let mut lines: Vec<_> =
+        NodeId::all(nodes).map(|node| format!("{} {node}\n", subnet.node(node))).collect();
     let is_node = |word: &str| NodeId::all(nodes).any(|node| node.to_string() == word);
     for line in of_machine.lines() {
-        let words = line.split_whitespace().filter(|word| !is_node(word)).collect_vec();
+        let words: Vec<_> = line.split_whitespace().filter(|word| !is_node(word)).collect();
         if words.len() > 1 && words[0].parse().is_ok_and(|ip: IpAddr| ip.is_loopback()) {
             lines.push(words.join(" ") + "\n");
         }

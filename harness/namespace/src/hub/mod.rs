@@ -15,7 +15,6 @@ use nix::unistd::Pid;
 use tribunal_docker::agent::{self, AgentOptions};
 use tribunal_docker::shared::Subnet;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use crate::protocol::{AGENT_PORT, HubAnswer, HubPlan};
 use crate::refusal::{Refusal, Step};
@@ -90,7 +89,7 @@ impl Hub {
             }
             if is_asked {
                 let sockets = networks.sockets(channel::receive(&self.channel)?.0)?;
-                self.answer(&sockets.iter().map(AsFd::as_fd).collect_vec())?;
+                self.answer(&sockets.iter().map(AsFd::as_fd).collect::<Vec<_>>())?;
             }
         }
     }

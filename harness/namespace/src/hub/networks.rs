@@ -8,7 +8,6 @@ use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use tribunal_docker::shared::Subnet;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use super::devices::{Devices, ETHERNET, LOOPBACK};
 use crate::protocol::{HubPlan, Side, controller_address};
@@ -60,7 +59,7 @@ impl Networks {
         };
         setns(network, CloneFlags::CLONE_NEWNET)?;
         let new = |_| socket(AddressFamily::Inet, SockType::Stream, SockFlag::SOCK_NONBLOCK, None);
-        Ok((0..FILES_MAX).map(new).collect_ok()?)
+        Ok((0..FILES_MAX).map(new).collect::<Result<Vec<_>, _>>()?)
     }
 }
 

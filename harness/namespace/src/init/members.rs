@@ -3,7 +3,6 @@
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tribunal_cluster::launching::{Stat, every_pid};
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use crate::unsafe_calls::reap;
 
@@ -27,12 +26,12 @@ pub(super) fn children() -> impl Iterator<Item = (u32, Stat)> {
 /// All processes of the node, with zombies.
 pub(super) fn members() -> Vec<u32> {
     if has_namespace() {
-        return every_pid().into_iter().filter(|pid| *pid != 1).collect_vec();
+        return every_pid().into_iter().filter(|pid| *pid != 1).collect::<Vec<_>>();
     }
-    let mut others = every_process().collect_vec();
+    let mut others: Vec<_> = every_process().collect();
     let (mut found, mut next) = (vec![std::process::id()], 0);
     while let Some(&parent) = found.get(next) {
-        found.push_all(others.extract_if(.., |(_, stat)| stat.parent == parent).map(|it| it.0));
+        found.extend(others.extract_if(.., |(_, stat)| stat.parent == parent).map(|it| it.0));
         next += 1;
     }
     found.split_off(1)

@@ -14,7 +14,6 @@ use nix::unistd::Pid;
 use tokio::io::AsyncReadExt;
 use tokio::sync::oneshot;
 use tribunal_cluster::launching::{Stat, every_pid, process_name};
-use tribunal_history::collect::PushAll;
 
 use crate::channel::Stream;
 use crate::protocol::send;
@@ -109,7 +108,7 @@ impl Hold<'_> {
                 let Some(id) = id.filter(|id| !self.threads.contains(id)) else { continue };
                 let thread = Pid::from_raw(id as i32);
                 let seized = ptrace::seize(thread, Options::empty());
-                self.threads.push_all(seized.is_ok().then_some(id));
+                self.threads.extend(seized.is_ok().then_some(id));
                 failure = Some(match seized.and_then(|()| ptrace::interrupt(thread)) {
                     Ok(()) => running(),
                     Err(error) => format!("cannot trace process {pid}: {error}"),

@@ -8,7 +8,6 @@ use std::path::{Component, Path};
 use std::sync::Arc;
 
 use tokio::io::AsyncReadExt;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::run_folder::{RunFolder, answer, as_user};
@@ -80,9 +79,8 @@ fn make_room(cache: &Path) -> io::Result<()> {
     let is_digest = |name: &[u8]| name.len() == 64 && name.iter().all(u8::is_ascii_hexdigit);
     let entries = fs::read_dir(cache)?.flatten();
     let entries = entries.filter(|entry| is_digest(entry.file_name().as_encoded_bytes()));
-    let mut entries = entries
-        .map(|it| (it.metadata().and_then(|it| it.modified()).ok(), it.path()))
-        .collect_vec();
+    let mut entries: Vec<_> =
+        entries.map(|it| (it.metadata().and_then(|it| it.modified()).ok(), it.path())).collect();
     entries.sort_with(|a, b| b.cmp(a));
     entries.iter().skip(CACHED_MAX - 1).try_for_each(|(_, path)| fs::remove_file(path))
 }

@@ -9,7 +9,6 @@ use tokio::time::Instant;
 use tribunal_cluster::launching::{Spawner, make_folder};
 use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, ClusterError, Ledger, Unsupported, tasks};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Fault, FaultKind, NodeId};
 
 use super::followed_pod::{Access, FollowedPod};
@@ -58,7 +57,7 @@ impl ExistingPods {
         }
         self.services = own_services(&kubectl.json(&["get", "services"], &[]).await?, &pods);
         self.access.container = container;
-        let mut agents = pods.iter().map(|pod| self.access.add_agent(pod)).collect_vec();
+        let mut agents: Vec<_> = pods.iter().map(|pod| self.access.add_agent(pod)).collect();
         // For the same reason, a wrong image goes to only one pod.
         let mut sessions = vec![Ok(agents.remove(0).await?)];
         sessions.extend(join_all(agents).await);
@@ -121,7 +120,7 @@ impl Provider for ExistingPods {
     }
 
     fn facts(&self) -> Vec<(String, String)> {
-        let pods = self.pods.iter().map(|it| it.state.borrow().pod.clone()).collect_vec();
+        let pods: Vec<_> = self.pods.iter().map(|it| it.state.borrow().pod.clone()).collect();
         let mut facts = self.access.kubectl.facts(&pods);
         for state in self.pods.iter().map(|it| it.state.borrow()).filter(|it| it.restarts > 0) {
             let count = format!(

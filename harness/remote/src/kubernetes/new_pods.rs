@@ -7,7 +7,6 @@ use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, ClusterError, RunOwner};
 use tribunal_docker::{NODE_LABEL, RUN_LABEL};
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use super::inside::{COPY, POD_COMMAND, copied_command};
 use super::kubectl::{Kubectl, refusal};
@@ -111,7 +110,7 @@ impl NewPods {
         let all: String = NodeId::all(nodes).map(|it| self.manifest(it, owned.clone())).collect();
         self.kubectl.call(&["create", "--filename=-"], all.as_bytes()).await?;
         let (selector, began) = (format!("{RUN_LABEL}={}", run_name(&self.mark)), Instant::now());
-        let mut sites: Vec<Option<Site>> = NodeId::all(nodes).map(|_| None).collect_vec();
+        let mut sites: Vec<Option<Site>> = NodeId::all(nodes).map(|_| None).collect();
         while sites.iter().any(Option::is_none) {
             sleep(POLL_INTERVAL).await;
             let found = self.kubectl.pods(&selector).await?;
@@ -127,7 +126,8 @@ impl NewPods {
             }
             // A container does not wait for its agent as long as another may need for its image.
             let due = sites.iter_mut().zip(&self.pods);
-            let due = due.filter(|(site, pod)| site.is_none() && pod.runs("node")).collect_vec();
+            let due: Vec<_> =
+                due.filter(|(site, pod)| site.is_none() && pod.runs("node")).collect();
             let mut agents = Vec::new();
             for (_, pod) in &due {
                 agents.push(self.kubectl.agent((*pod).clone(), "node", &copied_command()));
@@ -143,7 +143,7 @@ impl NewPods {
                 });
             }
         }
-        Ok(sites.into_iter().flatten().collect_vec())
+        Ok(sites.into_iter().flatten().collect::<Vec<_>>())
     }
 }
 
@@ -169,7 +169,10 @@ impl Provider for NewPods {
             let name = run_name(&self.mark);
             // Otherwise the creation of the Job has failed, and its error says all.
             let error = owner::remove(&self.kubectl, &name).await.err().filter(|_| may_have_pods);
-            error.iter().map(|why| format!("job {name}, until its deadline ({why})")).collect_vec()
+            error
+                .iter()
+                .map(|why| format!("job {name}, until its deadline ({why})"))
+                .collect::<Vec<_>>()
         })
     }
 

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use tribunal_cluster::{BoxFuture, ClusterError};
-use tribunal_history::collect::CollectVec;
 
 use super::kubectl::{Kubectl, plain, refusal};
 use crate::Session;
@@ -80,7 +79,7 @@ impl Pod {
 
     fn statuses(&self) -> Vec<&Value> {
         let of = |kind| list(&self.0, &format!("/status/{kind}Statuses"));
-        ["initContainer", "container", "ephemeralContainer"].into_iter().flat_map(of).collect_vec()
+        ["initContainer", "container", "ephemeralContainer"].into_iter().flat_map(of).collect()
     }
 
     /// Status of a container; null if it has none yet.
@@ -162,7 +161,7 @@ impl Kubectl {
 
     pub(super) async fn pods(&self, selector: &str) -> Result<Vec<Pod>, ClusterError> {
         let all = self.json(&["get", "pods", &format!("--selector={selector}")], &[]).await?;
-        Ok(list(&all, "/items").iter().cloned().map(Pod).collect_vec())
+        Ok(list(&all, "/items").iter().cloned().map(Pod).collect::<Vec<_>>())
     }
 
     /// Starts an agent in a running container, in which `program` starts Tribunal.
@@ -197,7 +196,8 @@ impl Kubectl {
     /// Facts for reports.
     pub(super) fn facts(&self, pods: &[Pod]) -> Vec<(String, String)> {
         let place = format!("context {}, namespace {}", self.context(), self.namespace());
-        let pods = pods.iter().map(|it| format!("{} on {}", it.name(), it.machine())).collect_vec();
+        let pods: Vec<_> =
+            pods.iter().map(|it| format!("{} on {}", it.name(), it.machine())).collect();
         vec![("kubernetes".into(), place), ("pods".into(), pods.join(", "))]
     }
 }

@@ -8,7 +8,6 @@ use tokio::time::sleep;
 use tribunal_cluster::commands::read_output;
 use tribunal_cluster::launching::{RecordedProcess, Spawner};
 use tribunal_cluster::{LogCapture, NodeContext};
-use tribunal_history::collect::CollectVec;
 
 use super::followed_pod::FollowedPod;
 use super::pod::text;
@@ -34,7 +33,7 @@ pub(super) async fn read_log(
         {
             let end = Box::pin(async { process.ended().await.map_err(|it| it.to_string()) });
             let output = [log.clone(), LogCapture::without_file()];
-            let _ = read_output(pipes.into_iter().flatten().collect_vec(), output, end).await;
+            let _ = read_output(pipes.into_iter().flatten().collect::<Vec<_>>(), output, end).await;
         }
         (pod, tail) = loop {
             sleep(RESTART_INTERVAL).await;

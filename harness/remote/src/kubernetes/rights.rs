@@ -2,7 +2,6 @@
 
 use serde_json::json;
 use tribunal_cluster::ClusterError;
-use tribunal_history::collect::CollectVec;
 
 use super::kubectl::Kubectl;
 
@@ -21,7 +20,7 @@ pub async fn missing_rights(
     deletes_pods: bool,
 ) -> Result<Vec<&'static str>, ClusterError> {
     let more = if has_selector { FOR_EXISTING_PODS } else { FOR_NEW_PODS };
-    let mut rights = OF_ALL_RUNS.split(", ").chain(more.split(", ")).collect_vec();
+    let mut rights: Vec<_> = OF_ALL_RUNS.split(", ").chain(more.split(", ")).collect();
     rights.extend(deletes_pods.then_some("delete pods"));
     let mut questions = String::new();
     for right in &rights {

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use serde_json::Value;
 use tribunal_cluster::ClusterError;
 use tribunal_history::NodeId;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::kubectl::{Kubectl, plain, refusal};
@@ -51,8 +50,8 @@ impl Selection {
             lines.push(plain(&format!(
                 "{node}  {name} at {address} on {machine}, container {container}"
             )));
-            lines.push_all(pod.refuses_signals().map(|why| format!("    no kill or pause: {why}")));
-            lines.push_all(
+            lines.extend(pod.refuses_signals().map(|why| format!("    no kill or pause: {why}")));
+            lines.extend(
                 pod.refuses_deletion(&container).map(|why| format!("    no delete-pod: {why}")),
             );
         }
@@ -86,12 +85,12 @@ impl Selection {
             return refuse(&what, "add a label that only the pods of one StatefulSet have");
         }
         if let Some(nodes) = nodes.filter(|it| usize::from(*it) != pods.len()) {
-            let names = pods.iter().map(Pod::name).collect_vec().join(", ");
+            let names = pods.iter().map(Pod::name).collect::<Vec<_>>().join(", ");
             let what = format!("{} pods, but the run has {nodes} nodes: {names}", pods.len());
             return refuse(&what, "if these are the right pods, give their number with --nodes");
         }
-        let names =
-            list(&first.0, "/spec/containers").iter().map(|it| text(it, "/name")).collect_vec();
+        let names: Vec<_> =
+            list(&first.0, "/spec/containers").iter().map(|it| text(it, "/name")).collect();
         let container = match (self.container.as_deref(), &names[..]) {
             (Some(name), _) if names.contains(&name) => name,
             (None, [only]) => only,
@@ -155,7 +154,7 @@ pub(super) fn own_services(services: &Value, pods: &[Pod]) -> Vec<Vec<IpAddr>> {
             && selector.iter().any(|(label, it)| label == INDEX_LABEL || it == pods[only].name())
         {
             let own = list(service, "/spec/clusterIPs").iter();
-            addresses[only].push_all(own.filter_map(|it| it.as_str()?.parse::<IpAddr>().ok()));
+            addresses[only].extend(own.filter_map(|it| it.as_str()?.parse::<IpAddr>().ok()));
         }
     }
     addresses

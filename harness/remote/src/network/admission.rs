@@ -5,7 +5,6 @@ use std::net::Ipv4Addr;
 use tribunal_cluster::ClusterError;
 use tribunal_docker::protocol::Abilities;
 use tribunal_docker::shared::common_abilities;
-use tribunal_history::collect::CollectVec;
 
 use super::line::Line;
 use super::members::{Member, own_addresses, scope};
@@ -21,13 +20,13 @@ pub(super) async fn admit(
     lines: &[Line],
     run: &str,
 ) -> Result<Vec<Survey>, ClusterError> {
-    let asked = lines.iter().map(|it| it.ask(Question::Survey)).collect_vec();
+    let asked: Vec<_> = lines.iter().map(|it| it.ask(Question::Survey)).collect();
     let mut surveys = Vec::new();
     for ((name, _), answer) in sites.iter().zip(asked) {
         surveys.push(answer.await.map_err(|why| lost(name, &why))?);
     }
     check(sites, &surveys, &Survey::here().map_err(|why| lost("this machine", &why))?)?;
-    let asked = lines.iter().map(|it| it.ask::<()>(Question::Lock(run.into()))).collect_vec();
+    let asked: Vec<_> = lines.iter().map(|it| it.ask::<()>(Question::Lock(run.into()))).collect();
     for ((name, _), answer) in sites.iter().zip(asked) {
         let remedy = "runs cannot share a machine, so wait or use others";
         answer.await.map_err(|why| refusal(format!("{name}: {why}"), remedy))?;
@@ -57,7 +56,7 @@ fn check(
         }
         if !survey.addresses.contains(&(*address).into()) {
             let usable = survey.addresses.iter().filter(|it| it.is_ipv4()).take(ADDRESSES_MAX);
-            let usable = usable.map(ToString::to_string).collect_vec();
+            let usable: Vec<_> = usable.map(ToString::to_string).collect();
             let what = format!("{address} is no address of {name}, or is translated or loopback");
             return Err(refusal(what, &format!("name one of its own: [{}]", usable.join(", "))));
         }
@@ -79,7 +78,7 @@ pub(super) async fn prepare(members: &[Member], lines: &[Line]) -> Result<Abilit
     }
     let ask = |(slot, line): (_, &Line)| line.ask(Question::Prepare(scope(members, slot)));
     let (asked, mut all): (Vec<_>, _) =
-        (lines.iter().enumerate().map(ask).collect_vec(), Vec::new());
+        (lines.iter().enumerate().map(ask).collect::<Vec<_>>(), Vec::new());
     for (Member { name, .. }, answer) in members.iter().zip(asked) {
         let mut abilities: Abilities = answer.await.map_err(|why| lost(name, &why))?;
         if let Some(why) = abilities.no_cuts {

@@ -11,7 +11,6 @@ use tribunal_cluster::private_network::{Dialler, Gateway};
 use tribunal_docker::agent_client::AgentState;
 use tribunal_docker::protocol::{LinkFigures, Path, Wanted};
 use tribunal_docker::shared::{LinkAgent, Scope, add_up};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::line::Line;
@@ -54,7 +53,7 @@ impl Faults {
         let mut sum = SortedMap::new();
         add_up(&mut sum, &self.past);
         add_up(&mut sum, &self.latest);
-        sum.into_values().collect_vec()
+        sum.into_values().collect()
     }
 }
 
@@ -75,12 +74,12 @@ pub(super) fn own_addresses(all: &[Member], member: &Member) -> Vec<IpAddr> {
         .iter()
         .filter(|it| **it == member.current || holders(*it) == 1)
         .copied()
-        .collect_vec()
+        .collect()
 }
 
 pub(super) fn scope(all: &[Member], slot: usize) -> Scope {
     let peers = all.iter().filter(|it| it.first != all[slot].first);
-    let peers = peers.map(|it| (it.first, own_addresses(all, it))).collect_vec();
+    let peers: Vec<_> = peers.map(|it| (it.first, own_addresses(all, it))).collect();
     Scope { peers, client_ports: all[slot].client_ports.clone() }
 }
 

@@ -18,7 +18,6 @@ use tokio::time::Instant;
 use tribunal_cluster::{Addresses, BoxFuture, ClusterError, Links, SystemPorts, Unsupported};
 use tribunal_docker::protocol::Abilities;
 use tribunal_docker::shared::{ClientProxy, check_agents};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Fault, FaultKind, LinkEnd, NodeId, Seed};
 
 use crate::{Session, Site};
@@ -94,9 +93,9 @@ impl Network {
         sites: &[Site],
         options: NetworkOptions,
     ) -> BoxFuture<'static, Result<WithLinks, ClusterError>> {
-        let lines = sites.iter().map(|it| Line::new(it.session.clone())).collect_vec();
+        let lines: Vec<_> = sites.iter().map(|it| Line::new(it.session.clone())).collect();
         let is_existing = sites.iter().any(|it| it.existing.is_some());
-        let sites = sites.iter().map(|it| (it.name.clone(), it.address)).collect_vec();
+        let sites: Vec<_> = sites.iter().map(|it| (it.name.clone(), it.address)).collect();
         Box::pin(setup::open(sites, lines, is_existing, options))
     }
 
@@ -169,8 +168,8 @@ impl Network {
             (member.current, member.addresses, member.line) = (address, addresses, Some(line));
         }
         let by = Instant::now() + REPEAT_TIMEOUT;
-        let updates =
-            (0..places.len()).map(|it| members.update(it, Update::Repeat, by)).collect_vec();
+        let updates: Vec<_> =
+            (0..places.len()).map(|it| members.update(it, Update::Repeat, by)).collect();
         for update in updates {
             update.await?;
         }

@@ -9,7 +9,6 @@ use tokio::time::{Instant, timeout};
 use tribunal_cluster::ClusterError;
 use tribunal_cluster::tasks::join_all;
 use tribunal_docker::protocol::{Cut, CutFate, Path, Wanted, Way};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Link, NodeId};
 
 use super::line::Line;
@@ -67,7 +66,7 @@ impl Target<'_> {
         &self,
         ports: &[u16],
     ) -> Result<Option<(usize, u16)>, ClusterError> {
-        let mut pending = (0..self.members.len()).filter(|it| *it != self.slot).collect_vec();
+        let mut pending: Vec<_> = (0..self.members.len()).filter(|it| *it != self.slot).collect();
         let (mut example, mut failures) = (None, Vec::new());
         for port in ports.iter().chain(&[0]) {
             let address = self.listen(*port).await;

@@ -7,7 +7,6 @@ use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{Addresses, BoxFuture, ClusterError, Links, private_network};
 use tribunal_docker::protocol::{Abilities, Path};
 use tribunal_docker::shared::{AgentLinks, ClientProxy, LinkAddresses, addresses, link_ports};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, Seed};
 
 use super::line::Line;
@@ -26,9 +25,9 @@ pub(super) async fn open(
 ) -> Result<(Network, Box<dyn Links>), ClusterError> {
     let surveys = admission::admit(&sites, &lines, &options.run_id).await?;
     let (hosts, nodes): (Vec<_>, _) =
-        (sites.iter().map(|it| it.1).collect_vec(), sites.len() as u16);
+        (sites.iter().map(|it| it.1).collect::<Vec<_>>(), sites.len() as u16);
     let new = |(slot, site)| member(slot, site, &surveys[slot], &options);
-    let all = sites.into_iter().enumerate().map(new).collect_vec();
+    let all: Vec<_> = sites.into_iter().enumerate().map(new).collect();
     let mut ports = link_ports(options.ports.as_ref());
     if !options.client_ports.is_empty() {
         ports.peer = Path::ALL_PORTS;
@@ -37,7 +36,7 @@ pub(super) async fn open(
     let abilities =
         if has_faults { admission::prepare(&all, &lines).await? } else { Abilities::default() };
     let target = |slot| Target { members: &all, lines: &lines, slot, is_existing };
-    let targets = (0..all.len()).map(target).collect_vec();
+    let targets: Vec<_> = (0..all.len()).map(target).collect();
     let (clients, facts) = examine(&targets, has_faults.then_some(ports.peer)).await?;
 
     let members = Arc::new(Members { all: Mutex::default(), has_faults });
@@ -63,8 +62,8 @@ pub(super) async fn open(
 
 /// Checks that a run with cuts would accept these sites, without a cut.
 pub(crate) fn check_sites(sites: &[Site]) -> BoxFuture<'static, Result<(), ClusterError>> {
-    let lines = sites.iter().map(|it| Line::new(it.session.clone())).collect_vec();
-    let sites = sites.iter().map(|it| (it.name.clone(), it.address)).collect_vec();
+    let lines: Vec<_> = sites.iter().map(|it| Line::new(it.session.clone())).collect();
+    let sites: Vec<_> = sites.iter().map(|it| (it.name.clone(), it.address)).collect();
     let (ports, client_ports, services) = Default::default();
     let (run_id, seed, link_faults, client_faults) = ("doctor".into(), Seed(0), true, false);
     let options =
@@ -72,7 +71,7 @@ pub(crate) fn check_sites(sites: &[Site]) -> BoxFuture<'static, Result<(), Clust
     Box::pin(async move {
         let surveys = admission::admit(&sites, &lines, &options.run_id).await?;
         let new = |(slot, site)| member(slot, site, &surveys[slot], &options);
-        let all = sites.into_iter().enumerate().map(new).collect_vec();
+        let all: Vec<_> = sites.into_iter().enumerate().map(new).collect();
         admission::prepare(&all, &lines).await.map(drop)
     })
 }
@@ -91,7 +90,7 @@ fn member(
         first: address,
         current: address,
         addresses: options.addresses(slot, address, survey),
-        client_ports: [client].into_iter().chain(named.filter(|it| *it != client)).collect_vec(),
+        client_ports: [client].into_iter().chain(named.filter(|it| *it != client)).collect(),
         is_direct: false,
         proxies: Vec::new(),
         line: None,

@@ -9,7 +9,6 @@ use nix::unistd::Pid;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::{sleep, timeout};
 use tribunal_cluster::{BoxFuture, ClusterError, RUN_VARIABLE};
-use tribunal_history::collect::CollectVec;
 
 use super::SshHost;
 use crate::session::{explained, follow};
@@ -133,7 +132,7 @@ impl Client {
             };
             let output = String::from_utf8_lossy(&output);
             let lines = output.lines().filter_map(|line| line.strip_prefix("tribunal "));
-            let mut lines = lines.map(|line| line.replace(char::is_control, " ")).collect_vec();
+            let mut lines: Vec<_> = lines.map(|line| line.replace(char::is_control, " ")).collect();
             match lines.pop().as_deref() {
                 Some("done") => Ok(lines),
                 _ => Err(problem(explained(failure, errors).await)),

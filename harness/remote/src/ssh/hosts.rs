@@ -5,7 +5,6 @@ use std::path::Path;
 use tokio::sync::Semaphore;
 use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, CleanReport};
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::client::Client;
 use super::host::peer_address;
@@ -51,7 +50,7 @@ impl SshHosts {
                         found.push(Ok(format!("{name}: {address}, {}", folder.display())));
                         sites.push(site);
                     }
-                    Err(problems) => found.push_all(problems.into_iter().map(Err)),
+                    Err(problems) => found.extend(problems.into_iter().map(Err)),
                 }
             }
             let checked = check_sites(&sites);
@@ -76,10 +75,10 @@ impl SshHosts {
                 match self.ask(host, "remove").await {
                     Ok(lines) => {
                         let place = |key| Some(format!("{}:{}", host.name(), value(&lines, key)?));
-                        report.removed.push_all(place("removed "));
-                        report.left.push_all(place("used ").map(|it| it + ": a run uses it"));
+                        report.removed.extend(place("removed "));
+                        report.left.extend(place("used ").map(|it| it + ": a run uses it"));
                     }
-                    Err(problems) => report.left.push_all(problems.into_iter().map(|it| it.what)),
+                    Err(problems) => report.left.extend(problems.into_iter().map(|it| it.what)),
                 }
             }
             report
@@ -152,7 +151,7 @@ impl SshHosts {
                 remedy,
             })
         };
-        let problems: Vec<Problem> = lines.iter().filter_map(problem).collect_vec();
+        let problems: Vec<Problem> = lines.iter().filter_map(problem).collect();
         if problems.is_empty() { Ok(lines) } else { Err(problems) }
     }
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use tribunal_cluster::launching::sweep_own;
 use tribunal_cluster::{BoxFuture, ClusterError, ExistingHost, ExistingNodes, Ledger, Unsupported};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Fault, NodeId};
 
 use super::SshHosts;
@@ -30,7 +29,7 @@ pub struct SshProvider {
 
 impl SshProvider {
     fn names(&self, separator: &str) -> String {
-        self.hosts.hosts.iter().map(|host| &*host.text).collect_vec().join(separator)
+        self.hosts.hosts.iter().map(|host| &*host.text).collect::<Vec<_>>().join(separator)
     }
 }
 
@@ -58,7 +57,7 @@ impl Provider for SshProvider {
     }
 
     fn client_ports(&self) -> Vec<u16> {
-        self.existing.iter().map(|(address, _)| address.port()).collect_vec()
+        self.existing.iter().map(|(address, _)| address.port()).collect()
     }
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {

@@ -1,7 +1,6 @@
 //! Judges a batch as a whole: the gates that its runs share, and its own thresholds.
 
 use tribunal_engine::{PassedLine, RunLog};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, GateKind, Status};
 use tribunal_reports::Passed;
 
@@ -47,7 +46,7 @@ impl RunningBatch<'_> {
             operations,
             faults,
             took,
-            missed: missed.cloned().collect_vec(),
+            missed: missed.cloned().collect(),
         };
         let log = RunLog::of(&self.context.store);
         // An earlier process may have been killed after it stored this line.

@@ -1,8 +1,6 @@
 //! Flags that only a batch accepts. In a project file they are ignored where they have no effect,
 //! so that one profile serves single runs and batches on every cluster.
 
-use tribunal_history::collect::CollectVec;
-
 use crate::clusters::SIM;
 use crate::failure::{Failure, usage};
 use crate::plan::PreparedTest;
@@ -46,7 +44,7 @@ pub(super) fn require_simulations(
 /// Note that names the thresholds of a batch, since runs that meet them leave no report. Empty
 /// without thresholds.
 pub(super) fn thresholds_note(first: &PreparedTest) -> Vec<String> {
-    let names: Vec<String> = first.thresholds.iter().map(ToString::to_string).collect_vec();
+    let names: Vec<String> = first.thresholds.iter().map(ToString::to_string).collect();
     let note = || format!("thresholds of each run: {}", names.join(", "));
-    (!names.is_empty()).then(note).into_iter().collect_vec()
+    (!names.is_empty()).then(note).into_iter().collect()
 }

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use tribunal_engine::BATCH_LOCK;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::{Batch, batch_markdown, render_batch_html};
 
@@ -67,7 +66,7 @@ impl<'a> Document<'a> {
             coverage: &batch.coverage,
             page,
             passed: batch.passed.runs,
-            runs: batch.runs.iter().map(|run| &run.line).collect_vec(),
+            runs: batch.runs.iter().map(|run| &run.line).collect(),
         }
     }
 }

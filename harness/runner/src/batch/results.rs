@@ -2,7 +2,6 @@
 
 use std::path::PathBuf;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{RunLine, Status};
 use tribunal_reports::{Batch, BatchRun, Gap, batch_junit_for_exit};
 
@@ -97,11 +96,10 @@ impl RunningBatch<'_> {
         let (ran, is_interrupted) = (self.ran(), interrupt_counter.is_interrupted());
         self.batch.gap = self.gap(fatal.as_ref(), is_interrupted);
         self.add_notes();
-        let mut statuses: Vec<Status> = self.status.into_iter().collect_vec();
-        statuses.push_all(fatal.as_ref().map(|failure| failure.status));
+        let mut statuses: Vec<Status> = self.status.into_iter().collect();
+        statuses.extend(fatal.as_ref().map(|failure| failure.status));
         // An interrupt after the last run has no effect.
-        statuses
-            .push_all((is_interrupted && ran < self.series.count).then_some(Status::Interrupted));
+        statuses.extend((is_interrupted && ran < self.series.count).then_some(Status::Interrupted));
         let status = statuses.into_iter().reduce(Status::merge).unwrap_or(Status::NothingRan);
         self.status = Some(status);
         self.write();
@@ -117,7 +115,7 @@ impl RunningBatch<'_> {
             failures: fatal
                 .into_iter()
                 .chain(self.unsaved.as_ref().map(Unsaved::failure))
-                .collect_vec(),
+                .collect(),
             page: self.folder.join("index.html"),
             id: self.id,
             asked: self.series.count,

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
 
 use crate::context::Context;
 use crate::environment;
@@ -57,7 +56,7 @@ impl Series {
         let (thresholds, of_runs): (Vec<_>, Vec<_>) = Threshold::parse_all(&settings.threshold)?
             .into_iter()
             .partition(Threshold::is_of_batch);
-        settings.threshold = of_runs.iter().map(ToString::to_string).collect_vec();
+        settings.threshold = of_runs.iter().map(ToString::to_string).collect();
         let seeds = match (settings.seed, &settings.plan) {
             (Some(seed), _) => Seeds::From(seed),
             (None, Some(_)) => Seeds::OfPlan,

@@ -11,7 +11,6 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tribunal_cluster::program_command;
 use tribunal_engine::RunLog;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{RunLine, Status};
 
 use super::RunningBatch;
@@ -32,8 +31,7 @@ impl RunningBatch<'_> {
     /// Shrinks the smallest kept run of each kind of violation, and adds the shrunk runs to the
     /// batch. A run that cannot be shrunk gets a note. The status of the batch stays.
     pub(super) fn shrink_examples(&mut self, interrupt_counter: &InterruptCounter) {
-        let examples: Vec<RunLine> =
-            self.batch.unshrunk_examples().into_iter().cloned().collect_vec();
+        let examples: Vec<RunLine> = self.batch.unshrunk_examples().into_iter().cloned().collect();
         if examples.len() > EXAMPLES_MAX {
             let note = format!("only the first {EXAMPLES_MAX} kinds of violation were shrunk");
             self.batch.notes.push(note);

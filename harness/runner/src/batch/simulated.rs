@@ -8,7 +8,6 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Condvar, Mutex, PoisonError};
 
 use tribunal_history::Status;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 
 use super::RunningBatch;
@@ -245,9 +244,9 @@ impl RunningBatch<'_> {
         let tallies: &Tallies = &self.tallies;
         self.batch.passed = tallies.passed(self.took());
         let note = format!("digest of all traces {:016x}", tallies.digest());
-        self.batch.notes.push_all(tallies.convergence());
+        self.batch.notes.extend(tallies.convergence());
         self.batch.notes.push(note);
-        self.batch.expected = tallies.expected().collect_vec();
+        self.batch.expected = tallies.expected().collect();
     }
 }
 

@@ -1,7 +1,6 @@
 //! Totals over the runs of a batch.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, CoverageMark, GateKind, Nanos, PartitionTotals, Seed};
 use tribunal_reports::Passed;
@@ -165,19 +164,19 @@ impl Tallies {
         };
         let gates = Policy::Batch.judge(&self.evidence).into_iter();
         let missed: Vec<&CoverageMark> =
-            known.iter().filter(|mark| !self.marks.contains_key(mark)).collect_vec();
+            known.iter().filter(|mark| !self.marks.contains_key(mark)).collect();
         let reached = known.len() - missed.len();
         let mut figure = format!("{reached} of {}", known.len());
         if !missed.is_empty() {
             let names: Vec<String> =
-                missed.iter().take(NAMED_MARKS_MAX).map(|mark| mark.to_string()).collect_vec();
+                missed.iter().take(NAMED_MARKS_MAX).map(|mark| mark.to_string()).collect();
             figure.push_str(&format!("; never: {}", names.join(", ")));
         }
         let marks = (self.runs > 0 && !known.is_empty()).then(|| {
             let passed = missed.is_empty().then_some(true);
             row("marks reached", passed, figure, "more runs, or --swarm")
         });
-        gates.chain(marks).collect_vec()
+        gates.chain(marks).collect()
     }
 }
 

@@ -5,7 +5,6 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunFolder, StoreError, leave_gates_to_batch};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{GateKind, RunLine};
 
@@ -46,7 +45,7 @@ impl RunningBatch<'_> {
     /// Adds a thin run to those that wait.
     pub(super) fn wait_for_evidence(&mut self, number: u64, done: &FinishedRun) {
         let failed = done.trial.gates.iter().filter(|gate| gate.passed == Some(false));
-        let lacks = failed.map(|gate| gate.kind()).collect_vec();
+        let lacks: Vec<_> = failed.map(|gate| gate.kind()).collect();
         let (line, step) = self.line_and_step(number, done);
         let run = ThinRun { number, lacks, line, step };
         if !run.has_evidence(&self.tallies) && number + 1 < self.series.count {

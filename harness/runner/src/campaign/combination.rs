@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{BugInfo, Digest, FaultFamily, Plan, Status};
 use tribunal_nemesis::SupportedOn;
@@ -51,7 +50,7 @@ type Draft = SortedMap<usize, Vec<String>>;
 impl Combination {
     /// Command that runs the combination, for users to copy.
     pub(super) fn command(&self, context: &Context, campaign_folder: &Path) -> String {
-        let words = self.words.iter().map(|word| quoted(word)).collect_vec();
+        let words: Vec<_> = self.words.iter().map(|word| quoted(word)).collect();
         let store = quoted(&campaign_folder.join(&self.id).display().to_string());
         let alone = if context.has_project { " --no-project" } else { "" };
         format!("{} {}{alone} --store {store}", context.command, words.join(" "))
@@ -95,7 +94,7 @@ impl CampaignFile {
                     draft.insert(rank("seed"), vec!["--seed".into(), seed.to_string()]);
                 }
                 if !fail_on.is_empty() {
-                    let names: Vec<&str> = fail_on.iter().map(|it| it.name()).collect_vec();
+                    let names: Vec<&str> = fail_on.iter().map(|it| it.name()).collect();
                     let words = vec!["--fail-on".into(), names.join(",")];
                     draft.insert(rank("fail-on"), words);
                 }
@@ -153,7 +152,7 @@ impl CampaignFile {
             None => of_project.to_vec(),
         };
         let all = overlaid(&of_files, &given.thresholds);
-        all.iter().flat_map(|it| ["--threshold".to_owned(), it.to_string()]).collect_vec()
+        all.iter().flat_map(|it| ["--threshold".to_owned(), it.to_string()]).collect()
     }
 
     /// Line of the setting that an error is about; otherwise that of the matrix.
@@ -185,7 +184,7 @@ impl CampaignFile {
                 .iter()
                 .flat_map(|draft| names.iter().map(move |name| with(draft, name)))
                 .take(COMBINATIONS_MAX + 1)
-                .collect_vec();
+                .collect::<Vec<_>>();
         }
         for draft in &mut drafts {
             draft.extend(settings(entry));
@@ -214,7 +213,7 @@ impl CampaignFile {
         let draft = |system: &System, bug: &BugInfo| {
             let mut draft = Draft::new();
             for flag in bug_flags(system, bug) {
-                let words: Vec<String> = flag.split(' ').map(str::to_owned).collect_vec();
+                let words: Vec<String> = flag.split(' ').map(str::to_owned).collect();
                 let name = words[0].trim_start_matches('-');
                 let position = rank(if name == "option" { "options" } else { name });
                 draft.entry(position).or_default().extend(words);
@@ -225,10 +224,9 @@ impl CampaignFile {
         };
         let of_system = |system: &'static System| {
             let planted = system.bugs().iter().filter(|bug| bugs.iter().any(|it| it == bug.name));
-            planted.map(move |bug| draft(system, bug)).collect_vec()
+            planted.map(move |bug| draft(system, bug)).collect::<Vec<_>>()
         };
-        let drafts: Vec<Draft> =
-            SYSTEMS.iter().filter(is_selected).flat_map(of_system).collect_vec();
+        let drafts: Vec<Draft> = SYSTEMS.iter().filter(is_selected).flat_map(of_system).collect();
         if drafts.is_empty() {
             let message = format!("no selected system has the bug '{}'", bugs.join("', '"));
             let failure = Failure::new(Status::Usage, message, "see `tribunal list bugs`");
@@ -244,14 +242,14 @@ fn settings(entry: &Entry) -> Draft {
 }
 
 fn words(draft: &Draft) -> Vec<String> {
-    std::iter::once("run".to_owned()).chain(draft.values().flatten().cloned()).collect_vec()
+    std::iter::once("run".to_owned()).chain(draft.values().flatten().cloned()).collect()
 }
 
 /// Flags that identify a combination which cannot run.
 fn flags_of(draft: &Draft) -> String {
     let flags = ["cluster", "system", "bug", "workload", "nemesis"];
     let words = flags.iter().filter_map(|flag| draft.get(&rank(flag)));
-    words.flatten().cloned().collect_vec().join(" ")
+    words.flatten().cloned().collect::<Vec<_>>().join(" ")
 }
 
 /// Plan of the first run of a combination.
@@ -301,7 +299,7 @@ fn id(plan: &Plan, words: &[String]) -> String {
     let bugs = plan.bugs.names().join("-");
     let parts = [&plan.system, &plan.workload, &plan.nemesis, &plan.cluster, &bugs];
     let parts: Vec<&str> =
-        parts.into_iter().map(String::as_str).filter(|it| !it.is_empty()).collect_vec();
+        parts.into_iter().map(String::as_str).filter(|it| !it.is_empty()).collect();
     let plain = |c: char| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '-' };
     let slug: String = parts.join("-").chars().map(plain).take(SLUG_MAX).collect();
     // Zero bytes separate the words, which cannot contain any.
@@ -332,12 +330,12 @@ fn distinguish(all: &mut [Combination]) {
             let text = all[*position].words.join(" ");
             text.split(" --").skip(1).map(|flag| format!("--{flag}")).collect()
         };
-        let sets: Vec<SortedSet<String>> = positions.iter().map(pairs).collect_vec();
+        let sets: Vec<SortedSet<String>> = positions.iter().map(pairs).collect();
         let is_common = |flag: &&String| sets.iter().all(|set| set.contains(*flag));
         let own = |set: &SortedSet<String>| {
-            set.iter().filter(|flag| !is_common(flag)).cloned().collect_vec().join(" ")
+            set.iter().filter(|flag| !is_common(flag)).cloned().collect::<Vec<_>>().join(" ")
         };
-        let own: Vec<String> = sets.iter().map(own).collect_vec();
+        let own: Vec<String> = sets.iter().map(own).collect();
         for (position, own) in positions.iter().zip(own).filter(|(_, own)| !own.is_empty()) {
             all[*position].name.push_str(&format!(", {own}"));
         }

@@ -6,7 +6,6 @@ use std::path::Path;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_nemesis::NEMESES;
 use tribunal_nodes::CoreInfo;
@@ -178,7 +177,7 @@ impl CampaignFile {
         let entries =
             entries.ok_or_else(|| source.failure(&span, "the matrix is missing", help))?;
         let entries = entries.iter().map(|value| source.entry(value, "matrix", true));
-        let matrix = entries.collect_ok()?;
+        let matrix = entries.collect::<Result<Vec<_>, _>>()?;
         if matrix.is_empty() {
             return Err(source.failure(&span, "the matrix is empty", help));
         }
@@ -231,7 +230,7 @@ impl Source<'_> {
         let expected = if is_matrix { "[[matrix]]" } else { "[defaults]" };
         let table = value.get_ref().as_table();
         let table = table.ok_or_else(|| self.wrong_kind(value, name, expected))?;
-        let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect_vec();
+        let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect();
         known.extend(is_matrix.then_some(BUGS));
         known.extend(SETTINGS.iter().copied());
         known.push(THRESHOLDS);
@@ -264,13 +263,13 @@ impl Source<'_> {
             let parsed = Threshold::parse(it.get_ref().as_str().ok_or_else(expected)?);
             parsed.map_err(|failure| self.with_position(&it.span(), &failure))
         };
-        value.get_ref().as_array().ok_or_else(expected)?.iter().map(threshold).collect_ok()
+        value.get_ref().as_array().ok_or_else(expected)?.iter().map(threshold).collect()
     }
 
     /// Names that a key lists. An error gives the line of the unknown name.
     fn names(&self, value: &Value<'_>, key: &str) -> Result<Vec<String>, Failure> {
         if value.get_ref().as_str() == Some(ALL) {
-            return Ok(all(key).into_iter().map(str::to_owned).collect_vec());
+            return Ok(all(key).into_iter().map(str::to_owned).collect::<Vec<_>>());
         }
         let expected =
             || self.wrong_kind(value, key, &format!("{key} = [\"NAME\", …], or \"all\""));
@@ -318,12 +317,12 @@ impl Source<'_> {
                         format!("{name}={}", text_or_number(value.get_ref())?),
                     ])
                 };
-                let options: Option<Vec<_>> = table.iter().map(option).collect_some();
+                let options: Option<Vec<_>> = table.iter().map(option).collect();
                 options.map(|options| options.concat())
             }),
             Kind::Names if !it.is_str() => it.as_array().and_then(|list| {
                 let names: Option<Vec<_>> =
-                    list.iter().map(|name| name.get_ref().as_str()).collect_some();
+                    list.iter().map(|name| name.get_ref().as_str()).collect();
                 names.map(|names| vec![flag, names.join(",")])
             }),
             _ => text_or_number(it).map(|text| vec![flag, text]),
@@ -374,11 +373,13 @@ fn singular(key: &str) -> &str {
 /// Names that a key accepts, without duplicates.
 fn known(key: &str) -> Vec<&'static str> {
     let mut known: Vec<&str> = match key {
-        "systems" => SYSTEMS.iter().map(|system| system.name).collect_vec(),
-        "workloads" => WORKLOADS.iter().map(|workload| workload.name).collect_vec(),
-        "nemeses" => NEMESES.iter().map(|nemesis| nemesis.name).collect_vec(),
+        "systems" => SYSTEMS.iter().map(|system| system.name).collect::<Vec<_>>(),
+        "workloads" => WORKLOADS.iter().map(|workload| workload.name).collect::<Vec<_>>(),
+        "nemeses" => NEMESES.iter().map(|nemesis| nemesis.name).collect::<Vec<_>>(),
         "clusters" => clusters::names(),
-        _ => SYSTEMS.iter().flat_map(|system| system.bugs()).map(|bug| bug.name).collect_vec(),
+        _ => {
+            SYSTEMS.iter().flat_map(|system| system.bugs()).map(|bug| bug.name).collect::<Vec<_>>()
+        }
     };
     let mut seen = SortedSet::new();
     known.retain(|name| seen.insert(*name));
@@ -391,7 +392,7 @@ fn all(key: &str) -> Vec<&'static str> {
         let core = tribunal_systems::find(name).and_then(System::core);
         key == "systems" && core.is_some_and(CoreInfo::is_faulty_by_design)
     };
-    known(key).into_iter().filter(|name| !is_faulty(name)).collect_vec()
+    known(key).into_iter().filter(|name| !is_faulty(name)).collect()
 }
 
 /// Position of a flag in the printed command. The flags for planted bugs come first, in the order

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Status, Verdict};
 use tribunal_reports::Gap;
@@ -29,7 +28,7 @@ pub fn merge(
     for folder in folders {
         match campaign_folder_in(folder)? {
             Some(campaign_folder) => {
-                records.push_all(
+                records.extend(
                     Record::read_all(&campaign_folder)?
                         .into_iter()
                         .map(|record| (campaign_folder.clone(), record)),
@@ -88,10 +87,8 @@ pub fn merge(
         rows.push((combination, campaign_folder, result));
     }
     let shards: SortedSet<Shard> = records.iter().map(|(_, record)| record.shard).collect();
-    let is_complete: Vec<bool> = rows
-        .iter()
-        .map(|(_, _, result)| result.as_ref().is_some_and(|it| it.complete))
-        .collect_vec();
+    let is_complete: Vec<bool> =
+        rows.iter().map(|(_, _, result)| result.as_ref().is_some_and(|it| it.complete)).collect();
     let gap = gap(&shards, &is_complete, &empty);
     let output = output.unwrap_or_else(|| campaign_folders[0].join("merged"));
     let title = first.name.clone();
@@ -116,14 +113,14 @@ fn campaign_folder_in(folder: &Path) -> Result<Option<PathBuf>, Failure> {
     }
     let entries = std::fs::read_dir(folder.join("campaigns")).into_iter().flatten().flatten();
     let mut campaign_folders: Vec<PathBuf> =
-        entries.map(|it| it.path()).filter(|path| is_campaign_folder(path)).collect_vec();
+        entries.map(|it| it.path()).filter(|path| is_campaign_folder(path)).collect();
     campaign_folders.sort_with(Ord::cmp);
     if campaign_folders.len() > 1 {
         let names: Vec<String> = campaign_folders
             .iter()
             .take(NAMED_MAX)
             .map(|campaign_folder| campaign_folder.display().to_string())
-            .collect_vec();
+            .collect();
         let message = format!("{} has several campaigns", folder.display());
         return Err(Failure::new(
             Status::Usage,
@@ -141,12 +138,11 @@ fn gap(shards: &SortedSet<Shard>, is_complete: &[bool], empty: &[String]) -> Opt
     let lacks = |shard: &Shard| {
         is_complete.iter().enumerate().any(|(position, complete)| shard.has(position) && !complete)
     };
-    let lacking: Vec<Shard> =
-        (1..=of).map(|number| Shard { number, of }).filter(lacks).collect_vec();
+    let lacking: Vec<Shard> = (1..=of).map(|number| Shard { number, of }).filter(lacks).collect();
     let (begun, absent): (Vec<Shard>, Vec<Shard>) =
         lacking.iter().partition(|shard| shards.contains(shard));
     let named = |shards: &[Shard], state: &str| {
-        let names: Vec<String> = shards.iter().take(NAMED_MAX).map(Shard::to_string).collect_vec();
+        let names: Vec<String> = shards.iter().take(NAMED_MAX).map(Shard::to_string).collect();
         let more = shards.len().saturating_sub(NAMED_MAX);
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         let noun = if shards.len() == 1 { "shard" } else { "shards" };
@@ -161,7 +157,7 @@ fn gap(shards: &SortedSet<Shard>, is_complete: &[bool], empty: &[String]) -> Opt
             count => Some(format!("{count} folders have no campaign")),
         },
     ];
-    let words = parts.into_iter().flatten().collect_vec().join("; ");
+    let words = parts.into_iter().flatten().collect::<Vec<_>>().join("; ");
     (!words.is_empty()).then_some(Gap { words, is_failure: false })
 }
 

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
 use tribunal_reports::{Batch, Gap, Part, batch_junit_for_exit};
@@ -126,7 +125,7 @@ impl Outcome<'_> {
                 result.as_ref().map_or(0, |it| it.passed),
             )
         };
-        let figures: Vec<(String, u64)> = self.rows.iter().map(row).collect_vec();
+        let figures: Vec<(String, u64)> = self.rows.iter().map(row).collect();
         let rows =
             self.rows.iter().zip(figures).map(|((combination, _, result), (command, passed))| {
                 Row {
@@ -151,7 +150,7 @@ impl Outcome<'_> {
             missing: batch.gap.as_ref().map(|gap| gap.words.as_str()),
             notes: &batch.notes,
             left_out: self.left_out,
-            combinations: rows.collect_vec(),
+            combinations: rows.collect(),
         };
         write(&self.output.join("campaign.json"), &document)?;
         let json =
@@ -222,9 +221,9 @@ impl Outcome<'_> {
             all.passed.operations = all.passed.operations.saturating_add(batch.passed.operations);
             all.passed.faults = all.passed.faults.saturating_add(batch.passed.faults);
             let row = |row: Check| Check { name: format!("{} in {name}", row.name), ..row };
-            all.coverage.push_all(batch.coverage.into_iter().map(row));
+            all.coverage.extend(batch.coverage.into_iter().map(row));
             all.runs.extend(batch.runs);
-            gaps.push_all(batch.gap.filter(|_| result.is_some()).map(|gap| (name, gap)));
+            gaps.extend(batch.gap.filter(|_| result.is_some()).map(|gap| (name, gap)));
         }
         all.passed.took = took;
         if let (None, Some((name, gap))) = (&all.gap, gaps.first()) {

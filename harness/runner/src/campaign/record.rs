@@ -8,7 +8,6 @@ use std::str::FromStr;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::RunLog;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
 use tribunal_reports::{Batch, BatchRun, Gap, Passed};
@@ -133,10 +132,10 @@ impl Record {
         let paths = files
             .map(|file| file.path())
             .filter(|it| it.extension().is_some_and(|it| it == "json"));
-        let mut paths: Vec<PathBuf> = paths.collect_vec();
+        let mut paths: Vec<PathBuf> = paths.collect();
         paths.sort_on_cached(|path| path.metadata().and_then(|it| it.modified()).ok());
         let records = paths.iter().filter_map(|path| read(path).transpose());
-        let mut records: Vec<Record> = records.collect_ok()?;
+        let mut records: Vec<Record> = records.collect::<Result<Vec<_>, _>>()?;
         if let Some(newest) = records.last().cloned() {
             // Shards of one division that disagree are an error, which the caller reports.
             records.retain(|it| {
@@ -230,14 +229,14 @@ impl StoredResult {
             operations,
             faults,
             took,
-            missed: missed.cloned().collect_vec(),
+            missed: missed.cloned().collect(),
             missing: batch.gap.as_ref().map(|gap| gap.words.clone()),
             is_failure: batch.gap.as_ref().is_some_and(|gap| gap.is_failure),
             expected: batch.expected.clone(),
             partitions: batch.partitions,
             notes: batch.notes.clone(),
             next: ended.next.clone(),
-            runs: batch.runs.iter().map(|run| run.line.clone()).collect_vec(),
+            runs: batch.runs.iter().map(|run| run.line.clone()).collect(),
         }
     }
 
@@ -314,7 +313,7 @@ impl StoredResult {
         };
         let StoredResult { passed: runs, operations, faults, took, is_failure, .. } = *self;
         Ok(Batch {
-            runs: self.runs.iter().map(run).collect_vec(),
+            runs: self.runs.iter().map(run).collect(),
             passed: Passed { runs, operations, faults, took },
             coverage: self.missed.clone(),
             gap: self.missing.clone().map(|words| Gap { words, is_failure }),

@@ -1,7 +1,6 @@
 //! Makes the guesses about a history, and judges the history with each of their alternatives.
 
 use tribunal_checkers::{Budget, Named};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Finding, History, Record, Verdict};
 
 use super::dialect::{
@@ -45,7 +44,7 @@ impl Judge<'_> {
         let history = &mut subject.record.history;
         let has_labels = rename_transactions(history, self.model);
         let written = self.guess_written(history, subject.hints, &mut subject.shown);
-        let values = keys.into_iter().chain(written).collect_vec();
+        let values: Vec<_> = keys.into_iter().chain(written).collect();
         Reading { dialect: Dialect { is_broadcast, has_labels, is_no_fork_test: false }, values }
     }
 
@@ -83,12 +82,10 @@ impl Judge<'_> {
                 let written = is_about_keys
                     .then(|| self.guess_written(&mut history, subject.hints, &mut Shown::default()))
                     .flatten();
-                let reading = Reading { dialect, values: written.into_iter().collect_vec() };
+                let reading = Reading { dialect, values: written.into_iter().collect() };
                 let record = Record { history, ..Record::default() };
                 let verdict = self.verdict((subject, &record), reading, self.model, budget);
-                guess
-                    .alternatives
-                    .push_all(verdict.map(|verdict| Alternative { verdict, ..other }));
+                guess.alternatives.extend(verdict.map(|verdict| Alternative { verdict, ..other }));
             }
             guesses.push(guess);
         }
@@ -111,7 +108,7 @@ impl Judge<'_> {
                 other => {
                     let assumed = "it is assumed that objects began empty";
                     let guess = Guess::new(Topic::Initial, assumed, "--initial nil");
-                    guesses.push(Guess { alternatives: other.into_iter().collect_vec(), ..guess });
+                    guesses.push(Guess { alternatives: other.into_iter().collect(), ..guess });
                 }
             }
         }
@@ -123,7 +120,7 @@ impl Judge<'_> {
                 let reading = Reading { dialect, values: Vec::new() };
                 let verdict = self.verdict((subject, record), reading, Some(other), budget);
                 let flag = format!("--model {}", other.name);
-                guess.alternatives.push_all(verdict.map(|it| Alternative::new(assumed, flag, it)));
+                guess.alternatives.extend(verdict.map(|it| Alternative::new(assumed, flag, it)));
             }
             guesses.push(guess);
         }

@@ -1,6 +1,5 @@
 //! Reasons why a check without a violation is not a pass, or why a violation is not proven.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Check, Finding, Verdict};
 
 use super::missing_end::MissingEnd;
@@ -58,13 +57,13 @@ impl Losses {
                 ("the run was killed or is still running", "wait for its end, or repeat it")
             }
         });
-        gates.push_all(cut.map(|(figure, remedy)| gate("the whole history", figure, remedy)));
+        gates.extend(cut.map(|(figure, remedy)| gate("the whole history", figure, remedy)));
         let parts = [(self.left_out, "left out"), (self.opened, "with an unusable answer")];
         let parts: Vec<String> = parts
             .iter()
             .filter(|(count, _)| *count > 0)
             .map(|(count, what)| format!("{count} {what}"))
-            .collect_vec();
+            .collect();
         if !parts.is_empty() {
             let remedy = "correct the lines that the warnings name";
             gates.push(gate("every entry used as it stands", &parts.join(", "), remedy));

@@ -5,7 +5,6 @@
 //! *unknown*.
 
 use serde::Serialize;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Verdict};
 
 /// Question that a file may leave open.
@@ -115,10 +114,10 @@ pub(super) fn doubted(found: Vec<Finding>, guesses: &[Guess]) -> Vec<Finding> {
         Finding {
             verdict: Verdict::Unknown,
             anomaly: String::new(),
-            details: std::iter::once(finding.summary).chain(finding.details).collect_vec(),
+            details: std::iter::once(finding.summary).chain(finding.details).collect(),
             summary: doubt.clone(),
             ..finding
         }
     };
-    found.into_iter().map(doubted).collect_vec()
+    found.into_iter().map(doubted).collect()
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use tribunal_checkers::{CHECKERS, Named, find_checker};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Call, Function, History};
 use tribunal_reports::clean;
 
@@ -63,7 +62,7 @@ pub(super) fn infer(
         name => name != "causal-reverse",
     };
     let supporting: Vec<&'static Named> =
-        CHECKERS.iter().filter(is_likely).filter(|named| named.knows(&names)).collect_vec();
+        CHECKERS.iter().filter(is_likely).filter(|named| named.knows(&names)).collect();
     let by_functions = match preferred(&supporting)[..] {
         [only] => Some(only),
         _ => None,
@@ -77,7 +76,7 @@ pub(super) fn infer(
             EVENTUAL_MODELS.contains(&name) && (dialect.is_broadcast || history.has_final_marks())
         }
     };
-    if let [meant] = fitting.iter().filter(is_meant).collect_vec()[..] {
+    if let [meant] = fitting.iter().filter(is_meant).collect::<Vec<_>>()[..] {
         return Ok((
             *meant,
             if dialect.has_labels { Evidence::Values } else { Evidence::Maelstrom },
@@ -121,14 +120,14 @@ fn fitting(
         .copied()
         .filter(is_possible)
         .filter(|named| named.fits(calls, history))
-        .collect_vec()
+        .collect()
 }
 
 /// Removes the candidates to which another candidate is preferred.
 fn preferred(candidates: &[&'static Named]) -> Vec<&'static Named> {
     let is_less_preferred =
         |one: &Named| candidates.iter().any(|other| other.rather_than.contains(&one.name));
-    candidates.iter().copied().filter(|one| !is_less_preferred(one)).collect_vec()
+    candidates.iter().copied().filter(|one| !is_less_preferred(one)).collect()
 }
 
 impl Evidence {
@@ -152,7 +151,7 @@ impl Evidence {
 
 impl Ambiguous {
     fn new(names: &BTreeSet<&str>, candidates: &[&'static Named], values_fit: bool) -> Self {
-        let candidates = candidates.iter().map(|named| named.name).collect_vec();
+        let candidates: Vec<_> = candidates.iter().map(|named| named.name).collect();
         Ambiguous { functions: shown(names), candidates, values_fit }
     }
 
@@ -185,7 +184,7 @@ impl Ambiguous {
 /// Lists the first few names, and the number of the others.
 fn shown(names: &BTreeSet<&str>) -> String {
     const SHOWN_MAX: usize = 8;
-    let first = names.iter().take(SHOWN_MAX).map(|name| clean(name, 40)).collect_vec();
+    let first: Vec<_> = names.iter().take(SHOWN_MAX).map(|name| clean(name, 40)).collect();
     let more = names.len().saturating_sub(SHOWN_MAX);
     let rest = if more > 0 { format!(" and {more} more") } else { String::new() };
     first.join(", ") + &rest

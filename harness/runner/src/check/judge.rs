@@ -4,7 +4,6 @@ use std::time::Instant;
 
 use tribunal_checkers::{Budget, Checker, Named, Settings};
 use tribunal_engine::{Circumstances, RunFolder, Sorted};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::reading::{ReadOptions, Written};
 use tribunal_history::{
     Check, FaultProfile, Finding, History, Nanos, Plan, Record, Status, Trial, Value, Verdict,
@@ -162,13 +161,17 @@ impl Judge<'_> {
         let (judges, absent) = self.programs.judges(subject, warnings)?;
         // The result of an invalid run shows only its violation.
         if subject.trial.verdict == Verdict::Invalid {
-            subject.notes.push_all(absent.iter().map(|finding| finding.summary.clone()));
+            subject.notes.extend(absent.iter().map(|finding| finding.summary.clone()));
         }
         let (name, found) = match self.workload(&subject.trial.plan)? {
             Some(it) => (it.name, self.against_claim(subject, (&it, &judges), budget, warnings)?),
             None if judges.parts.object || self.programs.are_given() => (
                 "own",
-                judges.all().iter().flat_map(|it| it.check(&subject.record, budget)).collect_vec(),
+                judges
+                    .all()
+                    .iter()
+                    .flat_map(|it| it.check(&subject.record, budget))
+                    .collect::<Vec<_>>(),
             ),
             None => self.against_model(subject, earlier, budget, warnings)?,
         };
@@ -341,7 +344,7 @@ impl Judge<'_> {
         };
         let (found, guesses) =
             self.weigh((subject, &subject.record), (reading, &model), found, budget);
-        subject.notes.push_all(guesses.iter().filter_map(Guess::note));
+        subject.notes.extend(guesses.iter().filter_map(Guess::note));
         subject.guesses = guesses;
         Ok((model.named.name, found))
     }

@@ -5,7 +5,6 @@ use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use tribunal_checkers::{Budget, Isolation, Named, superseded};
 use tribunal_engine::Successes;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{AfterPart, Part, PartJudge, Written};
 use tribunal_history::{
     Event, EventKind, Finding, History, Status, Value, ValueId, Verdict, with_thousands,
@@ -193,7 +192,7 @@ impl<'a> Parts<'a> {
         subject.losses.cut = Some(Cut::Violation);
         subject.losses.end = MissingEnd::of(history, judge.flags.hides_future());
         let qualify = |it| subject.losses.qualify(it, model.named.name);
-        if worst(&found.into_iter().map(qualify).collect_vec()) == Verdict::Invalid {
+        if worst(&found.into_iter().map(qualify).collect::<Vec<_>>()) == Verdict::Invalid {
             self.cut = Some(Cut::Violation);
         }
         let is_plain = guesses.iter().all(|guess| guess.alternatives.is_empty());
@@ -221,7 +220,7 @@ impl<'a> Parts<'a> {
         }
         Some(Marks {
             is_dropped,
-            opened: opened.iter().map(|it| positions[*it as usize]).collect_vec(),
+            opened: opened.iter().map(|it| positions[*it as usize]).collect(),
         })
     }
 

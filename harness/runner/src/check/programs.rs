@@ -1,7 +1,6 @@
 //! The user's model and checker programs in a check. A stored run holds none, so flags name them.
 
 use tribunal_checkers::own_finding;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Verdict};
 use tribunal_systems::{Foreign, OwnProgram, System, WorkloadPrograms};
 
@@ -67,7 +66,7 @@ impl Programs {
         let model = (needs_model && programs.model.is_none()).then(|| absent(MODEL, "model"));
         let lacks_checker = parts.checker && programs.checker.is_none();
         let checker = lacks_checker.then(|| absent(CHECKER, "checker"));
-        Ok((judges, model.into_iter().chain(checker).collect_vec()))
+        Ok((judges, model.into_iter().chain(checker).collect::<Vec<_>>()))
     }
 
     fn of_folder(

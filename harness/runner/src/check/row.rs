@@ -1,7 +1,6 @@
 //! Result of checking one history, for JSON and tables.
 
 use serde::Serialize;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Finding, Nanos, Status, Verdict};
 use tribunal_reports::{Checked, FileJudgement};
 
@@ -121,5 +120,5 @@ impl Row {
 
 fn reasons(gates: &[Check]) -> Vec<String> {
     let failed = gates.iter().filter(|gate| gate.passed == Some(false));
-    failed.map(|gate| format!("{}: {}", gate.name, gate.figure)).collect_vec()
+    failed.map(|gate| format!("{}: {}", gate.name, gate.figure)).collect()
 }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::de::IgnoredAny;
 use tribunal_checkers::{Inference, IsolationLevel, IsolationLevels, Named, Settings};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{Format, ReadOptions, read};
 use tribunal_history::{Status, Value};
 
@@ -160,7 +159,7 @@ pub fn flags(named: &Named) -> Vec<(String, String)> {
     let parameters = named.parameters().iter();
     parameters
         .map(|it| (flag(it.name), format!("{} [default: {}]", it.about, it.default)))
-        .collect_vec()
+        .collect()
 }
 
 #[cfg(test)]

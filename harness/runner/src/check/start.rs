@@ -2,7 +2,6 @@
 
 use tribunal_checkers::{Budget, Named, Settings};
 use tribunal_engine::{KeyEvents, counterexample_key};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::guess::Alternative;
@@ -39,7 +38,7 @@ pub(super) fn other_start(
     }
     let (starts, verdict) = named.possible_own_starts(record, settings, budget)?;
     let shown = starts.iter().take(STARTS_SHOWN_MAX);
-    let shown = shown.map(|(key, start)| format!("{start} in key {key}")).collect_vec();
+    let shown: Vec<_> = shown.map(|(key, start)| format!("{start} in key {key}")).collect();
     let more = match starts.len().saturating_sub(STARTS_SHOWN_MAX) {
         0 => String::new(),
         more => format!(", and of {more} more keys"),
@@ -66,5 +65,5 @@ pub(super) fn accepted(found: Vec<Finding>, start: &Alternative) -> Vec<Finding>
             ..finding
         }
     };
-    found.into_iter().map(accepted).collect_vec()
+    found.into_iter().map(accepted).collect()
 }

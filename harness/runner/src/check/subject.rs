@@ -5,7 +5,6 @@ use std::io::{ErrorKind, Read};
 use std::path::Path;
 
 use tribunal_engine::{RunFolder, StoreError, Successes};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::{Format, Parsed, PartJudge, ReadError, ReadOptions};
 use tribunal_history::{
     Amendment, BugSet, Cause, Check, Claim, Environment, EventKind, History, Nanos, Plan, Record,
@@ -131,7 +130,7 @@ impl Subject {
             record.faults.iter().map(|it| it.planned.family_name()).collect();
         if !families.is_empty() {
             let word = |family| if family == "unknown" { "unknown faults" } else { family };
-            trial.plan.nemesis = families.into_iter().map(word).collect_vec().join(",");
+            trial.plan.nemesis = families.into_iter().map(word).collect::<Vec<_>>().join(",");
         }
         let bare = Subject::of_record(record);
         Subject { trial, notes, lines, format, is_foreign, hints, losses, dropped, ..bare }
@@ -181,7 +180,7 @@ impl Subject {
     pub(super) fn replace_history(&mut self, (amended, kept): (History, Vec<u32>)) {
         self.record.history = amended;
         if let Some(lines) = &mut self.lines {
-            *lines = kept.iter().map(|event| lines[*event as usize]).collect_vec();
+            *lines = kept.iter().map(|event| lines[*event as usize]).collect::<Vec<_>>();
         }
     }
 

@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
 
 use super::jepsen::{history_in, without_byproducts};
 use crate::context::Context;
@@ -92,7 +91,7 @@ fn files_of(pattern: &str) -> Vec<Target> {
             Ok(path) => Some(Target::File(path)),
             Err(error) => Some(Target::File(error.path().to_path_buf())),
         })
-        .collect_vec();
+        .collect();
     if found.is_empty() { nothing("no file matches".into()) } else { found }
 }
 

@@ -1,7 +1,6 @@
 //! Verdict of a check: combines its findings, those of the run, and the failed gates.
 
 use tribunal_engine::{Successes, claim_gate_if_failed, doubt_after_loss, give_verdict};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, Finding, RunState, Status, Verdict};
 
@@ -14,13 +13,12 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
     let mut successes = subject.successes;
     successes.add(&subject.record.history, &|_| true);
     let Subject { trial, record, losses, doubts, folder, lines, notes, status, .. } = subject;
-    let mut found: Vec<Finding> =
-        found.into_iter().map(|it| losses.qualify(it, model)).collect_vec();
+    let mut found: Vec<Finding> = found.into_iter().map(|it| losses.qualify(it, model)).collect();
     doubt_after_loss(&mut found, &trial.exits);
     let kept = kept_run_findings(&found, std::mem::take(&mut trial.findings));
     if !kept.is_empty() {
         let checkers: SortedSet<&str> = kept.iter().map(|finding| &*finding.checker).collect();
-        let checkers: Vec<&str> = checkers.into_iter().collect_vec();
+        let checkers: Vec<&str> = checkers.into_iter().collect();
         notes.push(format!("the run itself found: {}", checkers.join(", ")));
     }
     trial.findings = [found, kept].concat();
@@ -38,7 +36,7 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
         Some(_) => trial.verdict,
     };
     if folder.is_some() {
-        trial.gates.push_all(claim_gate_if_failed(trial, record));
+        trial.gates.extend(claim_gate_if_failed(trial, record));
     }
     give_verdict(trial, of_run);
     // In state `Running`, the pages would show the run as not checked. A failed gate already
@@ -55,7 +53,7 @@ fn kept_run_findings(found: &[Finding], of_run: Vec<Finding>) -> Vec<Finding> {
         old.verdict != Verdict::Valid
             && !found.iter().any(|new| new.checker == old.checker && new.verdict >= old.verdict)
     };
-    of_run.into_iter().filter(is_missing).collect_vec()
+    of_run.into_iter().filter(is_missing).collect()
 }
 
 /// Failed gate if no operation ended `ok`, because such a history cannot show a violation.

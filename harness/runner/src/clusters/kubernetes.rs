@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use tribunal_cluster::{Cluster, ClusterError};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Object, Status};
 use tribunal_remote::Provider;
 use tribunal_remote::kubernetes::{ExistingPods, Kubectl, NewPods, Selection};
@@ -133,7 +132,7 @@ pub(super) fn pods(parts: LiveParts<'_>) -> Box<dyn Cluster> {
                 let own = parts.containers.get(slot).map_or(&parts.image, |it| &it.image);
                 sites.image.as_ref().or(own.as_ref().map(|it| &it.name)).unwrap_or(&agent).clone()
             };
-            let images = (0..parts.plan.nodes.into()).map(image).collect_vec();
+            let images: Vec<_> = (0..parts.plan.nodes.into()).map(image).collect();
             Box::new(NewPods::new(kubectl, ledger.mark().clone(), agent, images))
         }
     };

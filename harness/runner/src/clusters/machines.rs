@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tribunal_cluster::{ClusterError, MachineOptions, program_command};
 use tribunal_disk::DiskOptions;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Action, DiskFault, FaultFamily, FaultId, FaultKind, PlannedFault};
 use tribunal_systems::Foreign;
 
@@ -116,8 +115,7 @@ impl PreparedTest {
         }
         let refused = self.refused();
         let kind = |it: &PlannedFault| (!refused.contains_key(&it.id)).then(|| it.kind.installed());
-        let mut kinds: Vec<FaultKind> =
-            self.plan.schedule.faults.iter().filter_map(kind).collect_vec();
+        let mut kinds: Vec<FaultKind> = self.plan.schedule.faults.iter().filter_map(kind).collect();
         if self.awaits(Action::Syncs) || self.awaits(Action::Renames) {
             // Only the disk of power cuts sees these calls.
             kinds.push(FaultKind::Power);

@@ -4,7 +4,6 @@
 use std::time::{Duration, Instant};
 
 use tribunal_checkers::Budget;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Amendment, Completion, ErrorClass, FaultProfile, Record, Verdict};
 
 use super::symptoms::{describe, ended_with};
@@ -45,7 +44,7 @@ pub(super) fn examine(test: &PreparedTest, record: &Record) -> Row {
             format!("the run is {} for another reason: {}", finding.verdict, finding.summary);
         return row(Judged::Unknown, found, "see the report");
     }
-    let counts: Vec<usize> = (1..failed.len()).collect_vec();
+    let counts: Vec<usize> = (1..failed.len()).collect();
     let culprit = &failed[counts.partition_point(|count| judge(*count).is_some())];
     row(
         Judged::Wrong,

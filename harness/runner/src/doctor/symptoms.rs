@@ -1,6 +1,5 @@
 //! Mistakes that show in the outcomes and times of the operations under each fault.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     At, Call, Completion, ErrorClass, Event, FaultFamily, FaultRecord, Function, History, Link,
@@ -54,7 +53,7 @@ impl<'a> Symptoms<'a> {
             let from = fault.installed.filter(|_| fault.is_installed())?;
             Some(Window { fault, from, to: load?.began + at + fault.planned.lasts? })
         };
-        let windows = record.faults.iter().filter_map(window).collect_vec();
+        let windows: Vec<_> = record.faults.iter().filter_map(window).collect();
         Symptoms { trial, history: &record.history, calls: record.history.calls(), windows }
     }
 
@@ -76,7 +75,7 @@ impl<'a> Symptoms<'a> {
                 Completion::Info => 2,
             }] += 1;
         }
-        all.into_iter().map(|(f, tried)| Tried { f, ..tried }).collect_vec()
+        all.into_iter().map(|(f, tried)| Tried { f, ..tried }).collect()
     }
 
     /// Every function must succeed at some time.
@@ -162,7 +161,7 @@ impl<'a> Symptoms<'a> {
             passed.extend(calls.into_iter().filter(|call| is_ok(call) && ended(call) < cut.to));
         }
         // A client may know the answer itself, as for the release of a lock that it does not hold.
-        let paused = self.windows_of(FaultFamily::Pause).collect_vec();
+        let paused: Vec<_> = self.windows_of(FaultFamily::Pause).collect();
         let needs_node = |call: &Call| {
             let is_alike = |it: &&Call| name(self.history, it) == name(self.history, call);
             let is_answered = |it: &Call| {
@@ -202,7 +201,7 @@ impl<'a> Symptoms<'a> {
             return row(Judged::Ok, format!("a partition stops messages of {node}"), "");
         }
         let is_served = |call: &Call| {
-            *node == Targets::Nodes(call.node.into_iter().collect_vec())
+            *node == Targets::Nodes(call.node.into_iter().collect::<Vec<_>>())
                 && is_ok(call)
                 && cut.from <= call.invoked_at
                 && ended(call) < cut.to
@@ -229,7 +228,7 @@ impl<'a> Symptoms<'a> {
             let is_earlier = |it: &&Call| it.process == call.process && it.invoked < call.invoked;
             self.calls.iter().rfind(is_earlier).is_some_and(is_ok)
         };
-        self.calls.iter().filter(|call| window.has(call) && was_connected(call)).collect_vec()
+        self.calls.iter().filter(|call| window.has(call) && was_connected(call)).collect()
     }
 
     fn is_undisturbed(&self, call: &Call) -> bool {

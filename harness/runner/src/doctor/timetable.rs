@@ -1,6 +1,5 @@
 //! Faults of an examination, and the times at which its load prepares for them.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     At, FaultFamily, FaultId, Link, LinkHeal, Nanos, NodeId, PartitionShape, PlannedFault,
     PlannedKind, Schedule, Targets,
@@ -58,14 +57,17 @@ impl Timetable {
         if let Some(existing) = &existing {
             // Others may use this cluster, so it loses one node at a time.
             let last = || servers.iter().copied().rev();
-            paused =
-                last().filter(|it| existing[it.slot()].1.pause.is_some()).take(1).collect_vec();
+            paused = last()
+                .filter(|it| existing[it.slot()].1.pause.is_some())
+                .take(1)
+                .collect::<Vec<_>>();
             killed = last().find(|it| existing[it.slot()].1.kill.is_some());
         } else if test.sites.selector.is_some() {
-            paused = killed.into_iter().collect_vec();
+            paused = killed.into_iter().collect::<Vec<_>>();
         } else if !servers.is_empty() {
             // All nodes, here and in the pause, because a client may follow the leader.
-            let replies = Targets::Links(servers.iter().copied().map(Link::replies).collect_vec());
+            let replies =
+                Targets::Links(servers.iter().copied().map(Link::replies).collect::<Vec<_>>());
             for _ in 0..CUTS {
                 let kind = PlannedKind::ClientCut { at_heal: LinkHeal::Reset };
                 table.add(FaultFamily::Client, kind, replies.clone(), CUT);
@@ -93,7 +95,7 @@ impl Timetable {
     }
 
     pub(super) fn schedule(&self) -> Schedule {
-        Schedule::new(self.rounds.iter().map(|round| round.fault.clone()).collect_vec())
+        Schedule::new(self.rounds.iter().map(|round| round.fault.clone()).collect::<Vec<_>>())
     }
 
     fn add(&mut self, family: FaultFamily, kind: PlannedKind, targets: Targets, lasts: Nanos) {

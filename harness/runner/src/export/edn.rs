@@ -1,7 +1,6 @@
 //! Values as EDN.
 
 use tribunal_history::Value;
-use tribunal_history::collect::CollectVec;
 
 /// A value. Lists are vectors, and JSON objects are maps with texts as keys.
 pub(super) fn edn(value: &Value) -> String {
@@ -11,7 +10,7 @@ pub(super) fn edn(value: &Value) -> String {
         (_, Some(members)) => format!("[{}]", joined(members, &edn)),
         _ if value.fields().next().is_some() => {
             let field = |(name, value)| format!("{} {}", string(name), edn(value));
-            format!("{{{}}}", value.fields().map(field).collect_vec().join(", "))
+            format!("{{{}}}", value.fields().map(field).collect::<Vec<_>>().join(", "))
         }
         // Numbers, truth values and the empty map look the same in both formats.
         _ => value.to_json(),
@@ -20,7 +19,7 @@ pub(super) fn edn(value: &Value) -> String {
 
 /// Members of a collection, without its brackets.
 pub(super) fn joined(members: &[Value], write: &dyn Fn(&Value) -> String) -> String {
-    members.iter().map(write).collect_vec().join(" ")
+    members.iter().map(write).collect::<Vec<_>>().join(" ")
 }
 
 /// A string in ASCII, which no terminal and no locale of the reader changes.

@@ -1,6 +1,5 @@
 //! Faults as operations of Jepsen's nemesis.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, Record};
 
@@ -23,12 +22,12 @@ pub(super) fn entries(record: &Record) -> Vec<(Nanos, String)> {
         };
         let nodes = resolved.nodes.iter().map(|node| string(&node.to_string()));
         let links = resolved.links.iter().map(|it| format!(r#"["{}" "{}"]"#, it.from, it.to));
-        let targets = nodes.chain(links).collect_vec().join(" ");
+        let targets = nodes.chain(links).collect::<Vec<_>>().join(" ");
         let times = [fault.begun.or(fault.installed), fault.installed, fault.healed, fault.healed];
         for (time, function) in times.into_iter().zip([&start, &start, &stop, &stop]) {
             let fields =
                 format!(":type :info, :process :nemesis, :f {function}, :value [{targets}]");
-            entries.push_all(time.map(|time| (time, fields)));
+            entries.extend(time.map(|time| (time, fields)));
         }
     }
     entries.sort_on_cached(|(time, _)| *time);

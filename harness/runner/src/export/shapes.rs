@@ -1,6 +1,5 @@
 //! Operations in the shapes that the models of Jepsen, Knossos and Elle expect.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Event, EventKind, Function, History, Object, Value};
 
@@ -101,7 +100,7 @@ fn map(value: &Value) -> String {
         return edn(value);
     }
     let entries = pairs().map(|(key, value)| format!("{} {}", name(key), edn(value)));
-    format!("{{{}}}", entries.collect_vec().join(", "))
+    format!("{{{}}}", entries.collect::<Vec<_>>().join(", "))
 }
 
 /// Step of a transaction, as `[:append 3 7]`.

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::Instant;
 
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
 use tribunal_reports::hunt::{FindingState, HuntFinding};
 
 use super::RunningHunt;
@@ -35,7 +34,7 @@ impl RunningHunt<'_> {
     ) -> Result<(), Failure> {
         self.report.runs.invalid += 1;
         self.add_status(Status::Invalid);
-        let names: Vec<String> = kinds.iter().map(ToString::to_string).collect_vec();
+        let names: Vec<String> = kinds.iter().map(ToString::to_string).collect();
         let findings = &mut self.report.findings;
         let unseen = names.iter().position(|name| !findings.iter().any(|it| it.shows(name)));
         let known = findings.iter_mut().find(|it| it.fails() && names.first() == Some(&it.kind));

@@ -4,7 +4,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tribunal_history::Status;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_reports::hunt::HuntReport;
 
@@ -65,19 +64,19 @@ pub fn merge_hunts(
             }
         }
     }
-    let ids: Vec<String> = parts.iter().map(|(_, part)| part.id.clone()).collect_vec();
+    let ids: Vec<String> = parts.iter().map(|(_, part)| part.id.clone()).collect();
     // The result of an earlier night must not stand in for a shard that did not run this time.
     if ids.iter().any(|id| !state.merged.contains(id)) {
         parts.retain(|(_, part)| !state.merged.contains(&part.id));
     }
-    let shards: Vec<Shard> = parts.iter().map(|(shard, _)| *shard).collect_vec();
+    let shards: Vec<Shard> = parts.iter().map(|(shard, _)| *shard).collect();
     for (shard, part) in parts {
-        missing.push_all(part.missing.as_ref().map(|why| format!("shard {shard}: {why}")));
+        missing.extend(part.missing.as_ref().map(|why| format!("shard {shard}: {why}")));
         report.absorb(part);
     }
     let of = shards.iter().map(|shard| shard.of).max().unwrap_or(1);
     let absent = (1..=of).map(|number| Shard { number, of }).filter(|it| !shards.contains(it));
-    missing.push_all(absent.map(|shard| format!("shard {shard} is missing")));
+    missing.extend(absent.map(|shard| format!("shard {shard} is missing")));
     if !missing.is_empty() {
         report.missing = Some(missing[..missing.len().min(NAMED_MAX)].join("; "));
         for code in [&mut report.status, &mut report.exit] {
@@ -91,7 +90,7 @@ pub fn merge_hunts(
     results::add_memory(&mut report, &memory);
     results::write(&output, &report, "").map_err(|error| unsaved(&output, &error))?;
     // A missing shard may still run, and be merged with these.
-    state.merged.push_all(ids.into_iter().filter(|_| missing.is_empty()));
+    state.merged.extend(ids.into_iter().filter(|_| missing.is_empty()));
     first.save(context, &state, &memory).map_err(|error| unsaved(&first.path, &error))?;
     Ok(Some(EndedHunt { report, failures: Vec::new(), page, store: output }))
 }
@@ -105,10 +104,8 @@ fn hunts_in(folders: &[PathBuf]) -> Result<(Vec<StateFolder>, Vec<String>), Fail
         let has_campaign = folder.join("campaigns").is_dir();
         let inside = entries(&folder.join("hunts")).into_iter().filter(|_| !has_campaign);
         let hunts = inside.chain([folder.clone()]).filter(|it| !shard_files(it).is_empty());
-        found.push_all(hunts.map(StateFolder::at));
-        empty.push_all(
-            (found.len() == before).then(|| format!("{} has no shard", folder.display())),
-        );
+        found.extend(hunts.map(StateFolder::at));
+        empty.extend((found.len() == before).then(|| format!("{} has no shard", folder.display())));
     }
     if let Some(other) = found.iter().find(|it| it.name() != found[0].name()) {
         let (one, other) = (found[0].path.display(), other.path.display());
@@ -120,7 +117,7 @@ fn hunts_in(folders: &[PathBuf]) -> Result<(Vec<StateFolder>, Vec<String>), Fail
 
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect_vec();
+    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
     paths.sort_with(Ord::cmp);
     paths
 }

@@ -4,7 +4,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::PassedLine;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Check, Status};
 use tribunal_reports::hunt::HuntReport;
@@ -58,14 +57,13 @@ pub(super) fn begun(planned: &PlannedHunt, id: String, state: &State) -> HuntRep
     let runs = state.nights.iter().map(|night| night.runs).fold(0, u64::saturating_add);
     report
         .notes
-        .push_all((runs > 0).then(|| format!("continues after {runs} runs of earlier hunts")));
+        .extend((runs > 0).then(|| format!("continues after {runs} runs of earlier hunts")));
     report
 }
 
 /// Adds the things that the search has reached.
 pub(super) fn add_memory(report: &mut HuntReport, memory: &Memory) {
-    report.reached =
-        memory.reached().into_iter().map(|(sort, n)| (sort.to_owned(), n)).collect_vec();
+    report.reached = memory.reached().into_iter().map(|(sort, n)| (sort.to_owned(), n)).collect();
     (report.kept, report.rarest_events) = (memory.kept(), memory.events());
     report.rarest_events.sort_with(|a, b| a.1.cmp(&b.1));
     report.rarest_events.truncate(EVENTS_MAX);
@@ -143,8 +141,7 @@ impl RunningHunt<'_> {
         (report.nights, report.seconds) = (self.state.nights.clone(), self.night.seconds);
         report.page = self.folder.join(PAGE).display().to_string();
         report.digest = self.planned.is_simulated().then(|| format!("{:016x}", tallies.digest()));
-        report.counted =
-            self.counts.remarks.iter().map(|(what, n)| (what.clone(), *n)).collect_vec();
+        report.counted = self.counts.remarks.iter().map(|(what, n)| (what.clone(), *n)).collect();
         report.not_reached = Some(self.scope.not_reached(&tallies.evidence));
         self.state.note_topics(&self.policy.tried_in_vain(&tallies.evidence), &tallies.evidence);
         // A violation needs no evidence.
@@ -188,8 +185,8 @@ impl RunningHunt<'_> {
     /// Stores one log line with the passed runs and the missed gates, for `index`.
     fn log_totals(&self, report: &HuntReport) {
         let Passed { runs, operations, faults, took } = report.as_batch().passed;
-        let missed =
-            report.coverage.iter().filter(|row| row.passed == Some(false)).cloned().collect_vec();
+        let missed: Vec<_> =
+            report.coverage.iter().filter(|row| row.passed == Some(false)).cloned().collect();
         let (tribunal_passed, batch) = (PassedLine::VERSION, report.id.clone());
         let line = PassedLine { tribunal_passed, batch, runs, operations, faults, took, missed };
         run_log::append_passed(self.context, &line);

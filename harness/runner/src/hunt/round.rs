@@ -4,7 +4,6 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{GateKind, Record, Status, Trial, Verdict};
 
 use super::planned::PlannedHunt;
@@ -63,7 +62,7 @@ impl Inspection {
                 .into_iter()
                 .map(|it| it.0)
                 .filter(|it| !it.is_expected)
-                .collect_vec(),
+                .collect(),
             doubt: gate.map(|gate| format!("the gate '{}'", gate.name)).or(checker),
         }
     }
@@ -77,7 +76,7 @@ pub(super) fn perform(
     turns: &[Turn],
     stop: &InterruptCounter,
 ) -> Vec<Result<Tried, Failure>> {
-    let results = Mutex::new(turns.iter().map(|_| None).collect_vec());
+    let results = Mutex::new(turns.iter().map(|_| None).collect::<Vec<_>>());
     let next = AtomicUsize::new(0);
     let work = || {
         while !stop.is_interrupted() {
@@ -99,7 +98,7 @@ pub(super) fn perform(
         }
         work();
     });
-    results.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().flatten().collect_vec()
+    results.into_inner().unwrap_or_else(PoisonError::into_inner).into_iter().flatten().collect()
 }
 
 fn perform_one(

@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Nanos, Status};
 use tribunal_reports::hunt::{FindingState, HuntFinding, Night};
@@ -101,7 +100,7 @@ impl State {
     /// Findings that are not known to be gone.
     pub(super) fn open_findings(&self) -> Vec<HuntFinding> {
         let all = self.findings.iter().map(|(_, finding)| finding);
-        all.filter(|it| it.state != FindingState::Gone).cloned().collect_vec()
+        all.filter(|it| it.state != FindingState::Gone).cloned().collect()
     }
 
     pub(super) fn add_night(&mut self, night: &Night) {
@@ -134,7 +133,7 @@ impl State {
         let mut seen = BTreeSet::new();
         self.topics.retain(|it| seen.insert(it.topic.clone()));
         self.topics.truncate(TOPICS_MAX);
-        self.merged.push_all(other.merged.iter().cloned());
+        self.merged.extend(other.merged.iter().cloned());
         self.merged.sort_with(|a, b| b.cmp(a));
         self.merged.dedup();
         self.merged.truncate(MERGED_MAX);
@@ -149,7 +148,7 @@ pub(super) fn test_name(finding: &HuntFinding) -> &Path {
 /// The first words of a text, as a part of a file's name.
 pub(super) fn file_name(text: &str) -> String {
     let words = text.split(|it: char| !it.is_ascii_alphanumeric()).filter(|it| !it.is_empty());
-    words.collect_vec().join("-").to_lowercase().chars().take(60).collect()
+    words.collect::<Vec<_>>().join("-").to_lowercase().chars().take(60).collect()
 }
 
 /// Folder `hunts/NAME` of a store.

@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 
 use super::{archive, failed};
@@ -25,7 +24,7 @@ pub(super) fn with_neighbours(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure
                     break;
                 }
             }
-            all.push_all(neighbour.exists().then_some(neighbour));
+            all.extend(neighbour.exists().then_some(neighbour));
         }
         all.push(path);
     }

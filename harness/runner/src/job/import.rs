@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use tribunal_cluster::LEDGER_FILE;
 use tribunal_engine::{RunFolder, RunLog};
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::archive;
@@ -57,7 +56,7 @@ fn text(path: &Path) -> io::Result<String> {
 fn add(from: &Path, store: &Path) -> Result<(), Box<dyn Error>> {
     for kind in ["runs", "batches"] {
         let entries = fs::read_dir(from.join(kind)).into_iter().flatten().flatten();
-        let mut folders: Vec<PathBuf> = entries.map(|entry| entry.path()).collect_vec();
+        let mut folders: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
         folders.sort_with(Ord::cmp);
         for folder in folders.iter().filter(|it| it.is_dir()) {
             let target = store.join(folder.strip_prefix(from)?);

@@ -4,7 +4,6 @@ use std::path::{Component, Path, PathBuf};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use tribunal_history::Digest;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_systems::{is_folder, maelstrom_command};
 
 use super::carried::{packed, real, with_neighbours};
@@ -78,7 +77,7 @@ impl Nightly<'_> {
             format!("--shards={}", self.shards),
             format!("--keep-nights={}", self.keep_nights),
         ];
-        words.push_all(self.campaign.of_project.iter().map(|it| format!("--threshold={it}")));
+        words.extend(self.campaign.of_project.iter().map(|it| format!("--threshold={it}")));
         words
     }
 }
@@ -108,7 +107,7 @@ pub fn slurm_script(context: &Context, nightly: &Nightly<'_>) -> Result<String, 
         ("store", word(&context.store)?),
         ("minutes", seconds.div_ceil(60).to_string()),
         ("warning", (seconds / 4).clamp(1, 300).to_string()),
-        ("arguments", words.iter().map(|it| quoted(it)).collect_vec().join(" ")),
+        ("arguments", words.iter().map(|it| quoted(it)).collect::<Vec<_>>().join(" ")),
     ];
     Ok(nightly.fill(include_str!("slurm.sh"), &values))
 }

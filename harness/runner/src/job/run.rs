@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use tribunal_history::Status;
-use tribunal_history::collect::PushAll;
 use tribunal_remote::kubernetes::Kubectl;
 use tribunal_systems::is_folder;
 
@@ -138,7 +137,7 @@ fn carry(
 /// The pod has the store and the folders under their paths on this machine, so the paths in its
 /// output and in its plans are right here too.
 fn mounts(store: &str, mut paths: Vec<String>) -> String {
-    paths.push_all([POD_FOLDER.into(), store.into()]);
+    paths.extend([POD_FOLDER.into(), store.into()]);
     list(&paths, &|path| {
         let part = match path {
             POD_FOLDER => String::new(),

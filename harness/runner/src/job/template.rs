@@ -2,8 +2,6 @@
 
 use std::fmt::Write;
 
-use tribunal_history::collect::CollectVec;
-
 /// Fills each place once, so a value that looks like a place stays text.
 pub(super) fn filled(template: &str, values: &[(&str, String)]) -> String {
     let (mut text, mut rest) = (String::new(), template);
@@ -42,5 +40,5 @@ pub(super) fn secrets(names: &[String]) -> String {
 
 /// List of YAML, on one line.
 pub(super) fn list(texts: &[String], item: &dyn Fn(&str) -> String) -> String {
-    format!("[{}]", texts.iter().map(|text| item(text)).collect_vec().join(", "))
+    format!("[{}]", texts.iter().map(|text| item(text)).collect::<Vec<_>>().join(", "))
 }

@@ -5,7 +5,6 @@
 
 use tribunal_checkers::{Checker, Isolation, IsolationLevel, IsolationLevels, judge_of};
 use tribunal_engine::Obligations;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{ClaimLevel, Object, Plan, Promise};
 use tribunal_systems::Foreign;
 
@@ -24,7 +23,7 @@ pub fn isolation_levels(names: &str) -> Result<IsolationLevels, Failure> {
     IsolationLevels::named(names).map_err(|name| match IsolationLevels::advice(name) {
         Some(advice) => usage(format!("no checker decides the consistency model '{name}'"), advice),
         None => {
-            let known = IsolationLevel::with_names().map(IsolationLevel::name).collect_vec();
+            let known: Vec<_> = IsolationLevel::with_names().map(IsolationLevel::name).collect();
             suggest::unknown("consistency model", name, &known)
         }
     })

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use tribunal_history::Setting;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_nodes::NodeOption;
 use tribunal_systems::{Foreign, SYSTEMS, System};
@@ -90,7 +89,7 @@ fn known(system: &dyn SystemUnderTest) -> Vec<&str> {
     let nodes = SYSTEMS.iter().flat_map(System::options).map(|option| option.name);
     let clusters = CLUSTERS.iter().flat_map(|cluster| cluster.options.iter().copied());
     let workloads = GeneratorOptions::NAMES.iter().copied();
-    let mut known: Vec<&str> = nodes.chain(workloads).chain(clusters).collect_vec();
+    let mut known: Vec<&str> = nodes.chain(workloads).chain(clusters).collect();
     known.extend(own);
     known.push(LEVEL);
     known.extend(system.programs().iter().flat_map(|_| DISK_OPTIONS));

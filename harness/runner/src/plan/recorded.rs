@@ -1,7 +1,6 @@
 //! Explicit plan of a run that has ended, from which shrinking and experiments remove parts.
 
 use tribunal_engine::scripted;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     At, FaultAim, FaultRecord, Nanos, Phase, PhaseSpan, Plan, PlannedFault, Record, Schedule,
     Script,
@@ -33,7 +32,7 @@ pub(crate) fn record_plan(plan: &Plan, record: &Record, phases: &[PhaseSpan]) ->
     let faults = plan.schedule.faults.iter().filter_map(record_of);
     let faults = faults.filter_map(|fault| resolved(fault, load, healed));
     Some(Plan {
-        schedule: Schedule::new(faults.collect_vec()),
+        schedule: Schedule::new(faults.collect::<Vec<_>>()),
         script: Some(Script { operations, weather }),
         time_limit: ended.since(load).max(LOAD_MIN),
         ..plan.clone()

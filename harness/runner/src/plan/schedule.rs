@@ -1,7 +1,6 @@
 //! Fault schedule of a plan: from a file, from a stored plan, or drawn for `--nemesis`.
 
 use tribunal_engine::Fitting;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{At, FaultAim, FaultFamily, FaultNames, Plan, Schedule, Targets, Topology};
 use tribunal_nemesis::{
     AimError, AimedSpec, ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, validate,
@@ -162,7 +161,7 @@ fn require_marks(schedule: &Schedule, system: &dyn SystemUnderTest) -> Result<()
     });
     let Some((id, mark)) = unknown else { return Ok(()) };
     let (name, known) = (mark.name(), system.marks().iter());
-    let known: Vec<&str> = known.map(|mark| mark.name()).collect_vec();
+    let known: Vec<&str> = known.map(|mark| mark.name()).collect();
     Err(usage(
         format!("fault {id} waits for '{name}', which system '{}' never reports", system.name()),
         if known.is_empty() {
@@ -193,7 +192,7 @@ pub fn spec(text: &str) -> Result<String, Failure> {
 pub fn spec_for_any_folder(text: &str) -> Result<String, Failure> {
     match text.parse::<Spec>() {
         Err(SpecError::Unknown { .. }) => {
-            Ok(text.split(',').map(str::trim).collect_vec().join(","))
+            Ok(text.split(',').map(str::trim).collect::<Vec<_>>().join(","))
         }
         _ => spec(text),
     }
@@ -220,7 +219,7 @@ fn refusal(error: AimError, names: &FaultNames) -> Failure {
         }
         AimError::Spec(SpecError::Unknown { name }) => {
             let own = names.own.iter().map(|fault| fault.name.as_str());
-            let known = own.chain(NEMESES.iter().map(|nemesis| nemesis.name)).collect_vec();
+            let known: Vec<_> = own.chain(NEMESES.iter().map(|nemesis| nemesis.name)).collect();
             let mut failure = suggest::unknown("nemesis", &name, &known);
             let has_names = names
                 .groups

@@ -1,7 +1,6 @@
 //! Machines of a run, from the settings that name them.
 
 use tribunal_history::Setting;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::SettingSources;
 use crate::failure::{Failure, usage};
@@ -26,7 +25,7 @@ pub(super) fn sites(
     sites.read_hosts_file()?;
     for (key, _, value) in sites.entries() {
         let setting = |value| Setting { name: key.into(), value, origin: "flag".into() };
-        sources.decided.push_all(value.clone().map(setting));
+        sources.decided.extend(value.clone().map(setting));
     }
     Ok(sites)
 }
@@ -45,7 +44,7 @@ impl SiteSettings {
         }
         let text = read_text(file.as_ref(), HOSTS_FILE_BYTES_MAX)?;
         let lines = text.lines().filter_map(|line| line.split('#').next()).map(str::trim);
-        let hosts: Vec<&str> = lines.filter(|line| !line.is_empty()).collect_vec();
+        let hosts: Vec<&str> = lines.filter(|line| !line.is_empty()).collect();
         if hosts.is_empty() {
             return Err(usage(format!("{file} names no host"), "write one on each line"));
         }

@@ -3,7 +3,6 @@
 //! Runs with the same size, timeouts and faults find the same bugs repeatedly. Runs that each omit
 //! most features find others (Groce et al., *Swarm Testing*, ISSTA 2012).
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Claim, FaultFamily, Nanos, Random, Seed};
 use tribunal_nemesis::{NEMESES, NemesisInfo, SupportedOn};
@@ -105,7 +104,7 @@ fn nemesis(
         .filter(|nemesis| is_drawn(nemesis) && claimed(nemesis.family))
         .filter(|nemesis| is_possible(nemesis))
         .map(|nemesis| nemesis.name)
-        .collect_vec();
+        .collect();
     random.shuffle(&mut names);
     let most = names.len().min(5) as u64;
     let count = if most == 0 { 0 } else { random.between(1, most) };

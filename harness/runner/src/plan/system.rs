@@ -3,7 +3,6 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Digest, UserMix};
 use tribunal_systems::{
     FolderError, Foreign, MAELSTROM, SYSTEMS, System, is_folder, load_maelstrom, maelstrom_command,
@@ -66,7 +65,7 @@ fn workload(
     system: &dyn SystemUnderTest,
 ) -> Result<Workload, Failure> {
     let own = own_workloads(system)?;
-    let served: Vec<&'static Workload> = own.into_iter().chain(served(system)).collect_vec();
+    let served: Vec<&'static Workload> = own.into_iter().chain(served(system)).collect();
     let name = sources.settings.workload.clone();
     let register = served.iter().find(|workload| workload.name == "register");
     let first_object = system.core().and_then(|core| core.objects.first());
@@ -77,7 +76,7 @@ fn workload(
     if let Some(own) = sources.context.own.workload.as_ref().filter(|own| own.info.name == name) {
         return own.for_system(system);
     }
-    let names = served.iter().map(|workload| workload.name).collect_vec();
+    let names: Vec<_> = served.iter().map(|workload| workload.name).collect();
     let name = meant(&name, &names);
     let is_named = |it: &str| it == name || OWN_FORMS.contains(&(name.as_str(), it));
     if let Some(workload) = served.iter().find(|workload| is_named(workload.name)) {
@@ -85,7 +84,7 @@ fn workload(
     }
     if tribunal_workloads::find(&name).is_none() {
         let built_in = WORKLOADS.iter().map(|workload| workload.name);
-        let known = built_in.chain(names).collect_vec();
+        let known: Vec<_> = built_in.chain(names).collect();
         return Err(suggest::unknown("workload", &name, &known));
     }
     Err(usage(
@@ -99,7 +98,11 @@ fn workload(
 /// # Errors
 /// If its folder defines an invalid one.
 pub(crate) fn workload_names(system: &dyn SystemUnderTest) -> Result<Vec<&'static str>, Failure> {
-    Ok(own_workloads(system)?.into_iter().chain(served(system)).map(|it| it.name).collect_vec())
+    Ok(own_workloads(system)?
+        .into_iter()
+        .chain(served(system))
+        .map(|it| it.name)
+        .collect::<Vec<_>>())
 }
 
 /// Determines the system.
@@ -138,7 +141,7 @@ fn named(
         return maelstrom(sources, command, stored);
     }
     if !is_folder(name) {
-        let names = SYSTEMS.iter().map(|system| system.name).collect_vec();
+        let names: Vec<_> = SYSTEMS.iter().map(|system| system.name).collect();
         return tribunal_systems::find(name).ok_or_else(|| {
             let failure = suggest::unknown("system", name, &names);
             match Path::new(&name).join("system.toml").is_file() {
@@ -201,7 +204,7 @@ pub(crate) fn load(folder: &str) -> Result<&'static System, Failure> {
     }
     let failed = |error: FolderError| usage(error.to_string(), error.help);
     let system = tribunal_systems::load(Path::new(folder)).map_err(failed)?;
-    let known = WORKLOADS.iter().map(|workload| workload.name).collect_vec();
+    let known: Vec<_> = WORKLOADS.iter().map(|workload| workload.name).collect();
     let named = system.programs().and_then(Foreign::workloads).unwrap_or_default();
     for name in named {
         if !known.contains(&name.as_str()) {
@@ -242,7 +245,7 @@ fn own_workloads(system: &dyn SystemUnderTest) -> Result<Vec<&'static Workload>,
             false => Err(failed("no checker decides whether it keeps the claim".into())),
         }
     };
-    mixes.iter().map(workload).collect_ok()
+    mixes.iter().map(workload).collect()
 }
 
 /// Definition of the workload with this name; `None` for a built-in one.
@@ -260,7 +263,7 @@ pub(super) fn own_mix(
 
 /// Workloads that a system supports and for whose promises there are checkers.
 pub fn served_by(system: &System) -> Vec<&'static Workload> {
-    served(system).collect_vec()
+    served(system).collect()
 }
 
 fn served(system: &dyn SystemUnderTest) -> impl Iterator<Item = &'static Workload> {

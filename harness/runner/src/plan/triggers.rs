@@ -1,7 +1,6 @@
 //! Refuses events and places with which a fault could never begin or end as written.
 
 use tribunal_cluster::observations::{CONNECTION, DATA};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Action, FaultAim, Nanos, PartitionShape, Place, PlannedFault, PlannedKind, Targets, Trigger,
     stable_words,
@@ -73,7 +72,9 @@ impl PreparedTest {
         let has_labels = || self.system.programs().is_some_and(|it| it.messages().is_some());
         Some(match action {
             Action::Becomes => vec!["leader", "candidate", "follower"],
-            Action::Reaches => self.system.marks().iter().map(|mark| mark.name()).collect_vec(),
+            Action::Reaches => {
+                self.system.marks().iter().map(|mark| mark.name()).collect::<Vec<_>>()
+            }
             Action::Sends if !is_simulated && !has_labels() => vec![CONNECTION, DATA],
             Action::Syncs if is_simulated => Vec::new(),
             Action::Starts => Vec::new(),

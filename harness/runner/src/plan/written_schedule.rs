@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     At, FaultAim, FaultFamily, FaultId, FaultNames, Nanos, Place, PlannedFault, PlannedKind,
     Schedule, Targets, TestFile, Trigger,
@@ -72,7 +71,7 @@ impl WrittenSchedule {
                 overlaps,
             }
         };
-        let faults = schedule.faults.iter().map(write).collect_vec();
+        let faults: Vec<_> = schedule.faults.iter().map(write).collect();
         WrittenSchedule { tribunal_schedule: schedule.tribunal_schedule, faults }
     }
 

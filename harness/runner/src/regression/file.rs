@@ -4,7 +4,6 @@ use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultAim, Plan, Status};
 
 use super::layout;
@@ -70,7 +69,7 @@ pub(crate) fn write_regression(
     let is_foreign = trial.fatal_texts.is_some();
     let private =
         trial.plan.options.iter().filter(|(name, value)| is_foreign && is_private(name, value));
-    let options_to_give: Vec<String> = private.map(|(name, _)| name.clone()).collect_vec();
+    let options_to_give: Vec<String> = private.map(|(name, _)| name.clone()).collect();
     plan.options.retain(|name, _| !options_to_give.contains(name));
     let options: String =
         options_to_give.iter().map(|it| format!(" --option {}=VALUE", quoted(it))).collect();

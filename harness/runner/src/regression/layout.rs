@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use tribunal_history::collect::CollectVec;
 
 use crate::settings::parse_time_with_unit;
 
@@ -58,12 +57,12 @@ fn indented(value: &Value, margin: &str) -> String {
     let (line, inner) = (value.to_string(), format!("{margin}  "));
     let (open, parts, close): (_, Vec<String>, _) = match value {
         _ if line.len() <= LINE_MAX => return line,
-        Value::Array(items) => ('[', items.iter().map(Value::to_string).collect_vec(), ']'),
+        Value::Array(items) => ('[', items.iter().map(Value::to_string).collect::<Vec<_>>(), ']'),
         Value::Object(fields) => {
             let field = |(name, value): (&String, &Value)| {
                 format!("{}: {}", Value::from(name.as_str()), indented(value, &inner))
             };
-            ('{', fields.iter().map(field).collect_vec(), '}')
+            ('{', fields.iter().map(field).collect::<Vec<_>>(), '}')
         }
         _ => return line,
     };

@@ -4,7 +4,6 @@ use std::time::Instant;
 
 use serde_json::json;
 use tribunal_engine::RunFolder;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, RunLine, Status};
 
 use super::Replayed;
@@ -104,7 +103,7 @@ fn announce(
     match recorded_failures {
         [] => context.say("  the run did not fail, so any failure is new"),
         some => {
-            let words: Vec<String> = some.iter().map(ToString::to_string).collect_vec();
+            let words: Vec<String> = some.iter().map(ToString::to_string).collect();
             context.say(format!("  it failed by {}", words.join("; ")));
         }
     }

@@ -1,6 +1,5 @@
 //! Plan for repeating a recorded run on a live cluster.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     At, FaultRecord, Injection, Nanos, NodeEvent, NodeId, Note, Phase, Plan, PlannedFault, Setting,
     Status,
@@ -33,9 +32,9 @@ pub(super) fn plan_for_cluster(
     let mut aims = stored.aims(bundle.as_ref())?;
     let mut left_out = Vec::new();
     cluster.clone_into(&mut plan.cluster);
-    left_out.push_all(without_foreign_options(&mut plan, cluster));
+    left_out.extend(without_foreign_options(&mut plan, cluster));
     if settings.keeps_targets == Some(true) {
-        left_out.push_all(use_recorded_faults(&mut plan, stored, context)?);
+        left_out.extend(use_recorded_faults(&mut plan, stored, context)?);
         record_aims(&mut aims);
     }
     let names_leaders = plan.script.is_some() && settings.keeps_targets != Some(true);
@@ -58,12 +57,11 @@ pub(super) fn plan_for_cluster(
 fn without_foreign_options(plan: &mut Plan, cluster: &str) -> Option<String> {
     let others = CLUSTERS.iter().filter(|other| other.name != cluster);
     let foreign = |name: &str| others.clone().any(|other| other.options.contains(&name));
-    let names: Vec<String> =
-        plan.options.keys().filter(|name| foreign(name)).cloned().collect_vec();
+    let names: Vec<String> = plan.options.keys().filter(|name| foreign(name)).cloned().collect();
     let words: Vec<String> = names
         .iter()
         .filter_map(|name| Some(format!("{name}={}", plan.options.remove(name)?)))
-        .collect_vec();
+        .collect();
     let reason = format!("not supported by cluster {cluster}");
     (!words.is_empty()).then(|| format!("options {}: {reason}", words.join(", ")))
 }
@@ -77,7 +75,7 @@ fn use_recorded_faults(
     let (load, record) = (load_began(stored)?, stored.record(context)?);
     let planned = plan.schedule.faults.len();
     plan.schedule.faults =
-        record.faults.iter().filter_map(|fault| recorded_fault(fault, load)).collect_vec();
+        record.faults.iter().filter_map(|fault| recorded_fault(fault, load)).collect();
     let missing = planned.saturating_sub(plan.schedule.faults.len());
     let words = format!("{missing} of {planned} faults: they were not installed in the run");
     Ok((missing > 0).then_some(words))
@@ -98,7 +96,7 @@ fn leaders(stored: &StoredRun, context: &Context) -> Result<Vec<(Nanos, NodeId)>
         }
     }
     let leaders = tracker.intervals().iter();
-    Ok(leaders.map(|interval| (interval.from.since(load), interval.node)).collect_vec())
+    Ok(leaders.map(|interval| (interval.from.since(load), interval.node)).collect::<Vec<_>>())
 }
 
 fn load_began(stored: &StoredRun) -> Result<Nanos, Failure> {

@@ -4,7 +4,6 @@ use std::sync::atomic::AtomicU32;
 
 use serde::Serialize;
 use tribunal_engine::{HISTORY_FILES, record_files};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::jsonl;
 use tribunal_history::{
     Bundle, Digest, Divergence, RunState, Status, StoredTrace, Verdict, with_thousands,
@@ -121,7 +120,7 @@ fn compare(stored: &StoredRun, bundle: &Bundle, trace: &StoredTrace, now: &Repea
             let history = jsonl::read(&recorded[..]).map(|it| it.history).unwrap_or_default();
             recorded = jsonl::to_bytes(&history);
         }
-        differences.push_all(difference(&recorded, &content).map(|it| it.describe(name)));
+        differences.extend(difference(&recorded, &content).map(|it| it.describe(name)));
     }
     let traced = now.details.stored();
     let divergence = trace.diverges_from(&traced);
@@ -138,7 +137,7 @@ fn compare(stored: &StoredRun, bundle: &Bundle, trace: &StoredTrace, now: &Repea
         this_is: this.to_string(),
         is_same_program: this.is_surely(&bundle.program),
         verdict: now.trial.verdict,
-        failures: failure_kinds(&now.trial).iter().map(ToString::to_string).collect_vec(),
+        failures: failure_kinds(&now.trial).iter().map(ToString::to_string).collect(),
     }
 }
 

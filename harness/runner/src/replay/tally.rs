@@ -1,7 +1,6 @@
 //! Totals over the live runs of one schedule.
 
 use serde::Serialize;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 use tribunal_history::{Injection, Record, Status, with_thousands};
 
@@ -207,16 +206,16 @@ impl Tally {
         if !original_failed || !self.other.is_empty() {
             lines.push(format!("  any failure in {}", self.rate_of_any().describe()));
         }
-        lines.iter().map(|line| line.trim_end().to_owned()).collect_vec()
+        lines.iter().map(|line| line.trim_end().to_owned()).collect()
     }
 }
 
 /// Lists the most frequent entries with their counts.
 fn listed(counts: &SortedMap<String, u64>) -> String {
-    let mut all = counts.iter().collect_vec();
+    let mut all: Vec<_> = counts.iter().collect();
     all.sort_on_cached(|(_, count)| std::cmp::Reverse(**count));
     let mut parts: Vec<String> =
-        all.iter().take(LISTED_MAX).map(|(what, count)| format!("{count} × {what}")).collect_vec();
+        all.iter().take(LISTED_MAX).map(|(what, count)| format!("{count} × {what}")).collect();
     let rest: u64 = all.iter().skip(LISTED_MAX).map(|(_, count)| **count).sum();
     if rest > 0 {
         parts.push(format!("{rest} × other"));

@@ -12,7 +12,6 @@ use tribunal_cluster::tasks::block_on;
 use tribunal_engine::{
     Evidence, LiveOptions, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted,
 };
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Plan, PlanFile, RunState, Status, StoredTrace, TestFile, Trial};
 use tribunal_reports::accepted_junit;
 
@@ -67,7 +66,7 @@ pub(crate) fn attempt_once(
     let origin = Instant::now();
     let mut begun = trial::begun(folder.id(), &started, &prepared);
     begun.environment = environment::describe(&prepared.plan);
-    begun.environment.facts.push_all(prepared.test().groups_line().map(|it| ("groups".into(), it)));
+    begun.environment.facts.extend(prepared.test().groups_line().map(|it| ("groups".into(), it)));
     write_inputs(&folder, &begun, prepared.test())?;
     if position.is_none() {
         announce(&context, &begun);
@@ -166,7 +165,7 @@ fn perform(
             // The run may have added faults.
             prepared.fitting.test.faults.clone_from(&run_output.record.test().faults);
             if begun.plan != prepared.plan {
-                run_output.harness_errors.push_all(
+                run_output.harness_errors.extend(
                     write_inputs(folder, &begun, prepared.test()).err().map(|it| it.message),
                 );
             }

@@ -3,7 +3,6 @@
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
 use tribunal_cluster::commands::FAILED_CHECK;
 use tribunal_engine::{Obligations, PROGRESS};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Claim, FaultProfile, Object, Plan, Promise};
 use tribunal_reports::clean;
@@ -53,7 +52,7 @@ fn unknown_anomalies(claim: &Claim) -> Vec<String> {
     let known = anomalies(claim);
     let warning = |name: &String| {
         let is_alike = |known: &&str| known.contains(": ") == name.contains(": ");
-        let alike: Vec<&str> = known.iter().map(String::as_str).filter(is_alike).collect_vec();
+        let alike: Vec<&str> = known.iter().map(String::as_str).filter(is_alike).collect();
         let advice = match suggest::nearest(name, &alike) {
             Some(nearest) => format!("did you mean '{nearest}'?"),
             None => "write the anomaly as a finding names it".to_owned(),
@@ -61,7 +60,7 @@ fn unknown_anomalies(claim: &Claim) -> Vec<String> {
         let name = clean(name, NAME_MAX);
         format!("the claim allows '{name}', but no checker reports this anomaly; {advice}")
     };
-    allowed.into_iter().filter(|name| !known.contains(*name)).map(warning).collect_vec()
+    allowed.into_iter().filter(|name| !known.contains(*name)).map(warning).collect()
 }
 
 /// Every anomaly that a run can report, alone and after the name of its checker. One claim serves

@@ -11,7 +11,6 @@ use tribunal_cluster::{ClusterError, DISK_IS_FULL};
 use tribunal_engine::{
     Evidence, MemoryLimits, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
 };
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial};
 use tribunal_reports::{Grades, junit, render_graded_html, summary_markdown};
@@ -88,7 +87,7 @@ pub(super) fn judged(
     trial.environment.facts.extend(run_output.facts);
     trial.timings = run_output.timings;
     let errors: Vec<String> =
-        summary.harness_error.into_iter().chain(run_output.harness_errors).collect_vec();
+        summary.harness_error.into_iter().chain(run_output.harness_errors).collect();
     trial.harness_error = (!errors.is_empty()).then(|| errors.join("; "));
     trial.state = match (&trial.harness_error, summary.interrupted || run_output.cut_short) {
         (Some(_), _) => RunState::HarnessError,

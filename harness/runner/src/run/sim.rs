@@ -14,7 +14,6 @@ use std::time::Instant;
 use tribunal_checkers::Monitor;
 use tribunal_cluster::{DriverEvent, Entry};
 use tribunal_engine::{OnlineMonitors, Run, RunFolder, RunOptions, RunOutput, RunSummary};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     CoverageMark, Digest, History, Message, Messages, Nanos, NodeId, Plan, Record, RunState,
     StoredTrace, TraceStep, Trial,
@@ -58,7 +57,7 @@ impl SimDetails {
             events: self.events,
             lasted: self.lasted,
             digest: Digest(self.trace.hash()),
-            steps: steps.collect_vec(),
+            steps: steps.collect(),
         }
     }
 }
@@ -72,7 +71,7 @@ pub(crate) fn drive(
 ) -> (RunOutput, SimDetails) {
     let (mut run_output, details) = simulate_in_memory(prepared, options, None, interrupts);
     let unsaved = folder.write_record(&run_output.record).err();
-    run_output.harness_errors.push_all(unsaved.map(|error| error.to_string()));
+    run_output.harness_errors.extend(unsaved.map(|error| error.to_string()));
     (run_output, details)
 }
 
@@ -135,7 +134,7 @@ fn simulate_with(
     };
     let record = std::mem::take(&mut simulated.record);
     let run_output = RunOutput {
-        health: monitors.row().into_iter().collect_vec(),
+        health: monitors.row().into_iter().collect(),
         cut_short: interrupts.load(Ordering::Relaxed) > seen_interrupts + 1,
         timings: vec![("simulate".into(), wall)],
         violation: monitors.violation().cloned(),
@@ -155,7 +154,7 @@ fn run_output(
     let progress = progress(prepared, &summary, simulated.ended, &record);
     RunOutput {
         health: Vec::new(),
-        harness_errors: simulated.problem.iter().map(gave_up).collect_vec(),
+        harness_errors: simulated.problem.iter().map(gave_up).collect(),
         longest_gap: Nanos::ZERO,
         has_nodes: true,
         cut_short: false,
@@ -163,7 +162,7 @@ fn run_output(
         facts: facts(&prepared.plan, simulated, &record),
         timings: Vec::new(),
         violation: None,
-        findings: simulated.violation.iter().map(finding).chain(progress).collect_vec(),
+        findings: simulated.violation.iter().map(finding).chain(progress).collect(),
         record,
         summary,
     }
@@ -237,7 +236,8 @@ pub(crate) fn messages(
 fn sim_options(prepared: &PreparedTest) -> SimOptions {
     let plan = &prepared.plan;
     let object = prepared.workload.object;
-    let without_core = || Config { object, ..Config::new(NodeId::all(plan.nodes).collect_vec()) };
+    let without_core =
+        || Config { object, ..Config::new(NodeId::all(plan.nodes).collect::<Vec<_>>()) };
     let Clients::Frames(client) = prepared.system.clients(plan, object) else {
         unreachable!("invariant: preparing the test refused systems that cannot be simulated");
     };
@@ -259,7 +259,7 @@ fn sim_options(prepared: &PreparedTest) -> SimOptions {
 
 /// Facts about the simulation for the report. They are equal on every machine.
 fn facts(plan: &Plan, simulated: &Simulated, record: &Record) -> Vec<(String, String)> {
-    let marks = simulated.marks.iter().map(ToString::to_string).collect_vec();
+    let marks: Vec<_> = simulated.marks.iter().map(ToString::to_string).collect();
     let operations = (record.history.len() / 2).max(1) as f64;
     let traffic = (simulated.message_bytes > 0).then(|| {
         let [messages, bytes] =
@@ -277,7 +277,7 @@ fn facts(plan: &Plan, simulated: &Simulated, record: &Record) -> Vec<(String, St
     .into_iter()
     .chain(traffic)
     .map(|(name, value)| (name.to_owned(), value))
-    .collect_vec()
+    .collect()
 }
 
 /// Monitors of the history, and interrupts by the user.

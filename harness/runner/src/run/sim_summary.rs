@@ -6,7 +6,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicU32;
 
 use tribunal_engine::leave_gates_to_batch;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
@@ -121,7 +120,7 @@ pub(crate) fn summarize(mut trial: Trial, record: &Record) -> SimSummary {
         trial.findings.iter().find(|it| it.checker == "converges" && it.verdict == Verdict::Valid);
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load);
     let converged = agreed.and_then(|it| Some(it.at?.since(load?.ended?)));
-    let shared_gates = trial.gates.iter().filter(|gate| gate.shared).cloned().collect_vec();
+    let shared_gates: Vec<_> = trial.gates.iter().filter(|gate| gate.shared).cloned().collect();
     let verdict = Some(trial.verdict);
     leave_gates_to_batch(&mut trial);
     SimSummary {
@@ -235,15 +234,13 @@ pub(crate) fn repeat_simulation(prepared: &PreparedTest, interrupts: &AtomicU32)
 /// Kinds of failure of a run, in order of its findings.
 pub(crate) fn failure_kinds(trial: &Trial) -> Vec<FailureKind> {
     let bad = trial.findings.iter().filter(|finding| finding.verdict == Verdict::Invalid);
-    bad.map(FailureKind::of).collect_vec()
+    bad.map(FailureKind::of).collect()
 }
 
 /// Kinds of violation that the system's claim allows.
 pub(crate) fn expected_failure_kinds(trial: &Trial) -> Vec<FailureKind> {
     let expected = trial.expected.iter();
-    expected
-        .map(|it| FailureKind { is_expected: true, ..FailureKind::of(&it.finding) })
-        .collect_vec()
+    expected.map(|it| FailureKind { is_expected: true, ..FailureKind::of(&it.finding) }).collect()
 }
 
 /// Kinds of failure and the record of a simulation.
@@ -282,7 +279,7 @@ pub(crate) fn examine(prepared: &PreparedTest, interrupts: &AtomicU32) -> Examin
 pub(crate) fn timed_failures(trial: &Trial) -> Vec<(FailureKind, Option<Nanos>)> {
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load).map(|span| span.began);
     let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
-    let mut bad = trial.violations().map(|it| it.at).zip(kinds).collect_vec();
+    let mut bad: Vec<_> = trial.violations().map(|it| it.at).zip(kinds).collect();
     bad.sort_on_cached(|(at, kind)| (kind.is_expected, at.unwrap_or(Nanos::MAX)));
     let mut failures = Vec::new();
     for (at, kind) in bad {

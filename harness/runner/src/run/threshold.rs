@@ -6,7 +6,6 @@ use std::cell::LazyCell;
 use std::cmp::Ordering;
 use std::fmt;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, Record, RunFigures, Setting, Trial, Verdict};
 use tribunal_reports::{Grade, Grades, run_figures};
 
@@ -189,7 +188,7 @@ pub(crate) fn is_missed(trial: &Trial) -> bool {
 /// The thresholds of `upper`, after those of `lower` whose figure `upper` does not limit.
 pub(crate) fn overlaid(lower: &[Threshold], upper: &[Threshold]) -> Vec<Threshold> {
     let is_kept = |it: &&Threshold| upper.iter().all(|other| other.figure != it.figure);
-    lower.iter().filter(is_kept).chain(upper).cloned().collect_vec()
+    lower.iter().filter(is_kept).chain(upper).cloned().collect()
 }
 
 #[cfg(test)]

@@ -1,6 +1,5 @@
 //! Description of a run at its start.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Environment, RunState, Trial, Verdict};
 
 use crate::clusters;
@@ -26,7 +25,7 @@ pub(super) fn begun(run_id: String, started: &str, prepared: &PreparedTest) -> T
         exits: Vec::new(),
         findings: Vec::new(),
         expected: Vec::new(),
-        thresholds: prepared.thresholds.iter().map(Threshold::pending).collect_vec(),
+        thresholds: prepared.thresholds.iter().map(Threshold::pending).collect(),
         removals: Vec::new(),
         verdict: Verdict::Unknown,
         harness_error: None,
@@ -70,5 +69,5 @@ fn commands(run_id: &str, prepared: &PreparedTest) -> Vec<(String, String)> {
     };
     let programs = if prepared.test().own.is_empty() { "" } else { &system };
     let others = [command(CHECK_AGAIN, "check", programs), command("show it as text", "show", "")];
-    repeat.into_iter().chain(others).collect_vec()
+    repeat.into_iter().chain(others).collect()
 }

@@ -1,6 +1,5 @@
 //! `--fail-on`: the results that count as failures.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{RunLine, Status};
 
 use crate::failure::Failure;
@@ -46,7 +45,7 @@ impl FailOn {
     /// # Errors
     /// If a name is unknown.
     pub fn list(names: &str) -> Result<Vec<FailOn>, Failure> {
-        names.split(',').map(FailOn::named).collect_ok()
+        names.split(',').map(FailOn::named).collect()
     }
 }
 

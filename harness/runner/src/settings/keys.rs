@@ -2,8 +2,6 @@
 
 use std::path::PathBuf;
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 use crate::failure::Failure;
 use crate::settings::{FailOn, Settings};
 use crate::suggest;
@@ -142,7 +140,7 @@ pub fn named(name: &str) -> Result<&'static Key, Failure> {
 
 /// Names of all keys.
 pub fn names() -> Vec<&'static str> {
-    KEYS.iter().map(|key| key.name).collect_vec()
+    KEYS.iter().map(|key| key.name).collect()
 }
 
 /// Whether the command that repeats a run needs a flag with the value of this setting.
@@ -177,9 +175,9 @@ impl Key {
             Field::Seed(it) => it.is_some(),
             Field::Switch(it) => *it,
             Field::FailOn(it) => !it.is_empty(),
-            Field::Texts(it) => return it.iter().map(|value| self.slot(value)).collect_vec(),
+            Field::Texts(it) => return it.iter().map(|value| self.slot(value)).collect::<Vec<_>>(),
         };
-        is_given.then(|| self.slot("")).into_iter().collect_vec()
+        is_given.then(|| self.slot("")).into_iter().collect()
     }
 
     /// Adds the flags that give the value of this key.
@@ -220,7 +218,7 @@ impl Key {
             Field::Seed(it) => *it = value.parse().ok(),
             Field::Switch(it) => return std::mem::replace(it, value == "true") != *it,
             Field::Texts(it) if self.kind == Kind::Names => {
-                it.push_all(value.split(',').map(str::to_owned));
+                it.extend(value.split(',').map(str::to_owned));
             }
             Field::Texts(it) => it.push(value.to_owned()),
             Field::FailOn(it) => it.extend(FailOn::list(value).unwrap_or_default()),

@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Setting, Status};
 
 use super::Entry;
@@ -101,7 +100,7 @@ impl Origin {
             }
             None => vec![format!("--{key} "), format!("--{key}:")],
         };
-        forms.push_all(value.split(',').map(|part| format!("{key} '{part}'")));
+        forms.extend(value.split(',').map(|part| format!("{key} '{part}'")));
         if self.key.kind == Kind::System {
             forms.push(format!("{value}/system.toml"));
         }

@@ -1,6 +1,5 @@
 //! The faults of a failed run in words.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Action, Direction, FaultAim, FaultRecord, Link, Nanos, PartitionShape, Place, PlannedFault,
     PlannedKind, Targets,
@@ -44,7 +43,7 @@ pub(super) fn schedule_lines(run: &FinishedRun) -> Vec<String> {
     };
     let more = faults.len().saturating_sub(LISTED_FAULTS_MAX);
     let more = (more > 0).then(|| format!("  and {more} more in schedule.json"));
-    faults.iter().take(LISTED_FAULTS_MAX).map(line).chain(more).collect_vec()
+    faults.iter().take(LISTED_FAULTS_MAX).map(line).chain(more).collect()
 }
 
 fn phrase(fault: &FaultRecord, run: &FinishedRun) -> String {
@@ -97,7 +96,7 @@ fn targets(fault: &FaultRecord, aim: &FaultAim, run: &FinishedRun) -> String {
     let planned = &fault.planned.targets;
     let is_cut = matches!(fault.planned.kind, PlannedKind::Partition { .. });
     let is_one_way = is_cut && planned.are_named() && !links.iter().all(has_reverse);
-    let names: Vec<String> = nodes.iter().map(ToString::to_string).collect_vec();
+    let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
     let names = names.join(" and ");
     let group = aim.group.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
     match (aim.place, role) {
@@ -108,7 +107,7 @@ fn targets(fault: &FaultRecord, aim: &FaultAim, run: &FinishedRun) -> String {
         _ if nodes.is_empty() || is_one_way => {
             let once = links.iter().filter(|link| link.from < link.to || !has_reverse(link));
             let arrow = |link| if has_reverse(link) { "↔" } else { "→" };
-            let all = once.map(|it| format!("{}{}{}", it.from, arrow(it), it.to)).collect_vec();
+            let all: Vec<_> = once.map(|it| format!("{}{}{}", it.from, arrow(it), it.to)).collect();
             if all.len() > LINKS_MAX { format!("{} links", all.len()) } else { all.join(" and ") }
         }
         _ if nodes.len() > 1 && nodes.len() == usize::from(run.trial.plan.nodes) => {

@@ -1,6 +1,5 @@
 //! Stores and describes the small run.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Plan, RunLine, Setting, Status};
 use tribunal_reports::rate_words;
 
@@ -61,7 +60,7 @@ impl Reduced {
         let (needs, rate) = (needs(&self.run), self.rate());
         let mut lines = self.effort_lines();
         lines.extend(schedule_lines(&self.run));
-        lines.push_all([format!("  needs: {needs}"), format!("  fails: {rate}")]);
+        lines.extend([format!("  needs: {needs}"), format!("  fails: {rate}")]);
         let faults = (self.before.schedule.faults.len(), self.run.trial.plan.schedule.faults.len());
         let stopped = self.stop_remark();
         self.restate(&[
@@ -138,7 +137,7 @@ impl Reduced {
         if plan.script.is_none() {
             changed.push(("concurrency", plan.concurrency.to_string()));
             changed.push(("nemesis", plan.nemesis.clone()));
-            changed.push_all(plan.options.get("keys").map(|keys| ("option keys", keys.clone())));
+            changed.extend(plan.options.get("keys").map(|keys| ("option keys", keys.clone())));
         }
         for (name, value) in changed.iter().chain(results).cloned() {
             settings.retain(|setting| setting.name != name);

@@ -1,16 +1,14 @@
 //! Size of a failing plan.
 
 use tribunal_history::Plan;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 
 /// Describes the change from one plan to a smaller one. Both have a script, or neither.
 pub(super) fn change(before: &Plan, after: &Plan) -> String {
     let pairs = figures(before).into_iter().zip(figures(after));
-    let mut parts: Vec<String> = pairs
-        .map(|((name, before), (_, after))| format!("{name} {before} → {after}"))
-        .collect_vec();
-    parts.push_all(after.script.as_ref().map(|script| match script.weather.as_deref() {
+    let mut parts: Vec<String> =
+        pairs.map(|((name, before), (_, after))| format!("{name} {before} → {after}")).collect();
+    parts.extend(after.script.as_ref().map(|script| match script.weather.as_deref() {
         None => "random delays kept".to_owned(),
         Some([]) => "no random delays".to_owned(),
         Some(spans) => format!("random delays in {} spans", spans.len()),

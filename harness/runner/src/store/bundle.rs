@@ -9,7 +9,6 @@ use std::io::Read;
 
 use serde::Deserialize;
 use tribunal_engine::{HISTORY_FILES, RunFolder, StoreError};
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Bundle, Digest, Plan, Program, Schedule, Status, StoredTrace, Trial};
 
 use crate::failure::Failure;
@@ -40,7 +39,7 @@ pub(crate) fn write(
         files.push(changes::described(folder, name)?);
     }
     let mut formats = formats();
-    formats.push_all(stop_on_violation.then(|| (PREFIXES.to_owned(), 1)));
+    formats.extend(stop_on_violation.then(|| (PREFIXES.to_owned(), 1)));
     let bundle = Bundle {
         tribunal_bundle: Bundle::VERSION,
         program: program(),

@@ -14,7 +14,6 @@ pub use stored_files::parse_trial;
 use std::path::{Component, Path, PathBuf};
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoredItem, run_remains};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::store_pages::{
@@ -60,9 +59,8 @@ pub fn write_index(
             reason = reason.or(add_store(&mut batch, &part, folder)?);
         }
         let is_empty = before == (batch.runs.len(), batch.passed.runs);
-        missing.push_all(
-            reason.or_else(|| is_empty.then(|| format!("{} has no run", store.display()))),
-        );
+        missing
+            .extend(reason.or_else(|| is_empty.then(|| format!("{} has no run", store.display()))));
     }
     omit_oldest(&mut batch);
     batch.gap = gap(&missing, stores.len());
@@ -84,11 +82,11 @@ pub fn write_index(
 fn with_logs(store: &Path) -> Vec<PathBuf> {
     let entries = |path: &Path| -> Vec<PathBuf> {
         let names = OpenFolder::open(path, Links::Follow).map(|folder| folder.names());
-        names.unwrap_or_default().into_iter().map(|name| path.join(name)).collect_vec()
+        names.unwrap_or_default().into_iter().map(|name| path.join(name)).collect()
     };
     let combinations = entries(&store.join("campaigns")).into_iter().flat_map(|it| entries(&it));
     let all = std::iter::once(store.to_path_buf()).chain(combinations);
-    all.filter(|store| RunLog::of(store).exists()).collect_vec()
+    all.filter(|store| RunLog::of(store).exists()).collect()
 }
 
 /// Contents of the stores for pages in `folder`, with the title and the gap of their summary.
@@ -99,11 +97,8 @@ fn catalog(summary: &Batch, stores: &[PathBuf], folder: &Path) -> Result<Catalog
         // Joining an empty name adds the slash, unless the path is empty.
         places.push(path.join("").to_string_lossy().into_owned());
     }
-    let stores: Vec<(&Path, &str)> = stores
-        .iter()
-        .zip(&places)
-        .map(|(path, place)| (path.as_path(), place.as_str()))
-        .collect_vec();
+    let stores: Vec<(&Path, &str)> =
+        stores.iter().zip(&places).map(|(path, place)| (path.as_path(), place.as_str())).collect();
     let mut catalog = StoreReader::new(Links::Follow).read(&summary.title, &stores);
     catalog.notes.splice(..0, summary.gap.iter().map(|gap| gap.words.clone()));
     Ok(catalog)
@@ -126,7 +121,7 @@ fn describe(stores: &[PathBuf]) -> String {
 
 /// Reason for missing runs: the stores that could not be read. `None` if all were read.
 fn gap(missing: &[String], of: usize) -> Option<Gap> {
-    let named = missing.iter().take(NAMED_MAX).cloned().collect_vec().join(", ");
+    let named = missing.iter().take(NAMED_MAX).cloned().collect::<Vec<_>>().join(", ");
     let more = missing.len().saturating_sub(NAMED_MAX);
     let more = if more > 0 { format!(" and {more} more") } else { String::new() };
     let count = missing.len();
@@ -154,9 +149,9 @@ fn add_store(batch: &mut Batch, store: &Path, folder: &Path) -> Result<Option<St
         Ok((lines, warnings)) => {
             batch.notes.extend(warnings);
             add_passed(batch, &RunLog::of(store).read_passed().unwrap_or_default(), &lines);
-            batch.notes.push_all(unlogged_runs(store, &lines));
+            batch.notes.extend(unlogged_runs(store, &lines));
             let relative_path = relative_path(folder, store)?;
-            batch.runs.push_all(lines.into_iter().map(|line| {
+            batch.runs.extend(lines.into_iter().map(|line| {
                 // Link only to a report that exists in the store: the run's folder may have been
                 // removed, and an untrusted log may contain any path.
                 let path = line.report.as_deref().map(Path::new).filter(|path| is_within(path));
@@ -183,7 +178,7 @@ fn add_passed(batch: &mut Batch, passed: &[PassedLine], runs: &[RunLine]) {
         *of_batch = of_batch.saturating_add(line.runs);
         let name = |row: &Check| format!("{} in batch {}", row.name, line.batch);
         let missed = line.missed.iter().map(|row| Check { name: name(row), ..row.clone() });
-        batch.coverage.push_all(missed);
+        batch.coverage.extend(missed);
     }
     // The time of a batch already includes all of its runs, so add only the time of other runs.
     let counted: SortedSet<&str> = passed.iter().map(|line| line.batch.as_str()).collect();
@@ -231,7 +226,7 @@ pub(crate) fn relative_path(from: &Path, to: &Path) -> Result<PathBuf, Failure> 
     std::fs::create_dir_all(from).map_err(failed)?;
     let (from, to) = (absolute(from).map_err(failed)?, absolute(to).map_err(failed)?);
     let (from, to): (Vec<_>, Vec<_>) =
-        (from.components().collect_vec(), to.components().collect_vec());
+        (from.components().collect::<Vec<_>>(), to.components().collect::<Vec<_>>());
     let shared = from.iter().zip(&to).take_while(|(a, b)| a == b).count();
     let mut relative_path: PathBuf = from[shared..].iter().map(|_| Component::ParentDir).collect();
     relative_path.extend(&to[shared..]);

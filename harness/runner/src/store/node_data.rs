@@ -5,7 +5,6 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::bytes_in;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, NodeId, Status};
 use tribunal_reports::clean;
 
@@ -66,7 +65,7 @@ impl DataLimits {
         // A node may have replaced any of these folders by a link.
         let is_own =
             |path: &PathBuf| path.is_dir() && path.canonicalize().is_ok_and(|it| it == *path);
-        let folders: Vec<PathBuf> = folders.filter(is_own).collect_vec();
+        let folders: Vec<PathBuf> = folders.filter(is_own).collect();
         let bytes = folders.iter().map(|it| bytes_in(it)).fold(0, u64::saturating_add);
         if bytes <= limit {
             return None;

@@ -8,7 +8,6 @@ use std::sync::{Arc, OnceLock};
 
 use futures_util::FutureExt as _;
 use tribunal_cluster::BoxFuture;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 use tribunal_reports::clean;
 use tribunal_systems::{Caller, Callers, Remark};
@@ -97,7 +96,8 @@ impl Callers for OwnCallers {
         let error = first_error.get().filter(|_| !has_outcome.load(Ordering::Relaxed));
         let error = error.map(|it| format!("the clients had only errors, first: {it}"));
         let panic = first_panic.get().map(|it| format!("a client panicked: {it}"));
-        let errors = panic.iter().chain(&error).map(|it| clean(it, ERROR_CHARS_MAX)).collect_vec();
+        let errors: Vec<_> =
+            panic.iter().chain(&error).map(|it| clean(it, ERROR_CHARS_MAX)).collect();
         Box::pin(std::future::ready(errors))
     }
 }

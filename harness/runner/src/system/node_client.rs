@@ -1,6 +1,5 @@
 //! Simulated client of a caller's nodes. They have no sessions, so it sends each operation once.
 
-use tribunal_history::collect::PushAll;
 use tribunal_history::{ErrorClass, Nanos, Operation, Outcome};
 use tribunal_nodes::{Answer, Hello, Request, RequestBody, Response, decode_frame, encode_frame};
 use tribunal_systems::{Client, ClientEffect, ClientEvent};
@@ -51,7 +50,7 @@ impl NodeClient {
         let NodeClient { unsent, is_waiting, .. } = std::mem::take(self);
         out.push(ClientEffect::Close);
         let outcome = unsent.map(|_| Outcome::Fail(class));
-        out.push_all(
+        out.extend(
             outcome.or(is_waiting.then_some(Outcome::Info(class))).map(ClientEffect::Complete),
         );
     }
@@ -67,7 +66,7 @@ impl Client for NodeClient {
                 }
                 // Give up before the deadline, at which even an unsent operation ends as `info`.
                 let half = Nanos(by.since(now).0 / 2);
-                out.push_all([ClientEffect::Connect, ClientEffect::WakeAt(now + half)]);
+                out.extend([ClientEffect::Connect, ClientEffect::WakeAt(now + half)]);
             }
             ClientEvent::Frame(frame) if self.is_greeted => match outcome(&frame) {
                 Some(outcome) => {

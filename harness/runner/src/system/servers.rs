@@ -9,7 +9,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tribunal_cluster::{Control, NodeContext, NodeSpec, Probe, RoleSource, SpecFn, SystemPorts};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, FaultId, Nanos, Object, Plan, PlannedFault, Role};
 use tribunal_systems::{Callers, Clients, Failover, Foreign, SystemTimes};
 
@@ -72,7 +71,7 @@ impl Servers {
     /// `addresses.ports` of a node's context has them for all nodes, the one for clients first.
     pub fn ports(self, client: (&str, u16), others: &[(&str, u16)]) -> Servers {
         let all = std::iter::once(&client).chain(others);
-        let numbers = all.map(|(name, number)| ((*name).to_owned(), *number)).collect_vec();
+        let numbers: Vec<_> = all.map(|(name, number)| ((*name).to_owned(), *number)).collect();
         Servers { ports: Some(SystemPorts { numbers, client: client.0.to_owned() }), ..self }
     }
 
@@ -177,8 +176,8 @@ fn node_spec(command: &Command, control: Control) -> NodeSpec {
     let variables = command.get_envs().filter_map(|(name, value)| Some((text(name), text(value?))));
     NodeSpec {
         program: path.unwrap_or_else(|| name.into()),
-        args: command.get_args().map(text).collect_vec(),
-        env: variables.collect_vec(),
+        args: command.get_args().map(text).collect(),
+        env: variables.collect(),
         files: Vec::new(),
         ready: Probe::ClientPort,
         host_exits: Vec::new(),

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use humantime::format_duration;
 use tribunal_history::Status;
-use tribunal_history::collect::CollectVec;
 use tribunal_reports::Style;
 
 use super::{Test, outside_runtime};
@@ -52,7 +51,7 @@ impl Hunt {
     /// Files with the regression tests of the failures.
     pub fn regressions(&self) -> Vec<&Path> {
         let failing = self.0.report.findings.iter().filter(|finding| finding.fails());
-        failing.map(|finding| Path::new(&finding.regression)).collect_vec()
+        failing.map(|finding| Path::new(&finding.regression)).collect()
     }
 
     /// Path of the HTML page.

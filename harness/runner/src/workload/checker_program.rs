@@ -1,7 +1,6 @@
 //! Checker that is a user's program.
 
 use tribunal_checkers::{Budget, Checker, own_finding, own_witness};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, Completion, Finding, History, Record, Value, Verdict};
 use tribunal_reports::clean;
@@ -41,7 +40,7 @@ impl CheckerProgram {
         budget: &Budget,
     ) -> Result<Vec<Finding>, String> {
         let calls = history.calls();
-        let operations = calls.iter().map(|call| self.operation(call, history)).collect_vec();
+        let operations: Vec<_> = calls.iter().map(|call| self.operation(call, history)).collect();
         let fields = [("operations", Value::array(operations))];
         program.ask("start", &[], budget.stop)?;
         let mut ask = || {
@@ -110,11 +109,11 @@ fn findings(
         kept.push((own_finding(CHECKER, Verdict::Valid, "", summary), 0));
     }
     let counted = |(mut finding, more): (Finding, usize)| {
-        finding.details.push_all((more > 0).then(|| format!("and {more} more of this kind")));
+        finding.details.extend((more > 0).then(|| format!("and {more} more of this kind")));
         finding.cost.operations = of.1.len() as u64;
         finding
     };
-    Ok(kept.into_iter().map(counted).collect_vec())
+    Ok(kept.into_iter().map(counted).collect::<Vec<_>>())
 }
 
 fn finding(
@@ -139,7 +138,7 @@ fn finding(
     };
     let places: SortedSet<usize> =
         optional_list(json, "operations")?.iter().map(place).collect::<Result<_, _>>()?;
-    let shown: Vec<Call> = places.into_iter().map(|place| calls[place]).collect_vec();
+    let shown: Vec<Call> = places.into_iter().map(|place| calls[place]).collect();
     Ok(Finding {
         at: shown.iter().map(|call| call.completed_at.unwrap_or(call.invoked_at)).max(),
         witness: (!shown.is_empty()).then(|| own_witness(history, &shown, &summary)),

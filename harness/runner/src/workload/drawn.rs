@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, NodeId, Object, Operation, Outcome, Random, Value};
 use tribunal_workloads::{Generator, GeneratorOptions, WORKLOADS};
@@ -56,7 +55,7 @@ impl Drawn {
             };
         Drawn {
             next,
-            clients: (0..options.concurrency).map(random).collect_vec(),
+            clients: (0..options.concurrency).map(random).collect(),
             last_unique: 0,
             has_one_key: options.has_one_key || object.is_eventual(),
             keys: SortedSet::new(),
@@ -84,7 +83,7 @@ impl Generator for Drawn {
         let function = self.probe.function;
         let shows_key = function.is_read() || matches!(function, Function::Drain | Function::Poll);
         let read = |key: &Value| Operation { key: key.clone(), ..self.probe.clone() };
-        self.keys.iter().filter(|_| shows_key).map(read).collect_vec()
+        self.keys.iter().filter(|_| shows_key).map(read).collect()
     }
 
     fn probe(&self) -> Operation {

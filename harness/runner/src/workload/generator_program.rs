@@ -2,7 +2,6 @@
 
 use std::cell::{OnceCell, RefCell};
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Function, Nanos, NodeId, Object, Operation, Outcome, Value};
 use tribunal_systems::{OwnProgram, RunningProgram};
 use tribunal_workloads::{Generator, GeneratorOptions};
@@ -45,7 +44,7 @@ impl GeneratorProgram {
         let fields = [("seed", seed), ("clients", Value::Int(options.concurrency.into()))];
         let started = generator.ask("start", &fields, &|answer| {
             let functions = list(answer, "functions")?.iter().map(|it| generator.function(it));
-            let functions: Vec<_> = functions.collect_ok()?;
+            let functions: Vec<_> = functions.collect::<Result<Vec<_>, _>>()?;
             if functions.is_empty() {
                 return Err("`functions` is empty".into());
             }
@@ -136,13 +135,16 @@ impl Generator for GeneratorProgram {
             ("key", form.json(&operation.key)),
             ("value", form.json(&operation.value)),
         ];
-        fields.push_all(result.map(|result| ("result", result)));
+        fields.extend(result.map(|result| ("result", result)));
         self.outcomes.get_mut().push(Value::object(&fields));
     }
 
     fn final_reads(&self) -> Vec<Operation> {
         let read = |answer: &Value| {
-            list(answer, "operations")?.iter().map(|json| self.operation(json)).collect_ok()
+            list(answer, "operations")?
+                .iter()
+                .map(|json| self.operation(json))
+                .collect::<Result<Vec<_>, _>>()
         };
         let ask = || self.ask("final", &[self.take_outcomes()], &read).unwrap_or_default();
         self.final_reads.get_or_init(ask).clone()

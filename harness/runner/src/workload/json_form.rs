@@ -1,6 +1,5 @@
 //! Values of a history as the JSON that a user's programs see.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::reading::repeats_its_argument;
 use tribunal_history::{Function, Value};
 
@@ -22,7 +21,7 @@ impl JsonForm {
         match value {
             _ if self == JsonForm::Exact => value.clone(),
             Value::List(members) => {
-                Value::array(members.iter().map(|it| self.json(it)).collect_vec())
+                Value::array(members.iter().map(|it| self.json(it)).collect::<Vec<_>>())
             }
             Value::Text(text) => text.parse().map_or_else(|_| value.clone(), Value::truth),
             Value::Nil | Value::Int(_) => value.clone(),

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use tribunal_checkers::{Checker, own_finding};
 use tribunal_engine::Obligations;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Claim, FaultProfile, Finding, OwnParts, Plan, Verdict};
 use tribunal_systems::{OwnProgram, WorkloadPrograms};
 use tribunal_workloads::Workload;
@@ -47,7 +46,7 @@ impl Judges {
 
     /// The model, then the checkers.
     pub(crate) fn all(&self) -> Vec<Box<dyn Checker>> {
-        self.model.iter().chain(&self.checkers).map(|make| make()).collect_vec()
+        self.model.iter().chain(&self.checkers).map(|make| make()).collect()
     }
 
     /// The workload as [`Obligations`] must see it: a user's model may be weaker than the object's,

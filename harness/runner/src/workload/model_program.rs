@@ -6,7 +6,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tribunal_checkers::{Budget, Checker, Next, OwnLinearizable, OwnModel};
-use tribunal_history::collect::PushAll;
 use tribunal_history::{Finding, Record, Value};
 use tribunal_reports::clean;
 use tribunal_systems::{OwnProgram, RunningProgram};
@@ -108,7 +107,7 @@ impl OwnModel for Started {
     ) -> Result<Next, String> {
         let (f, json) = (Value::text(function), self.form.json(value));
         let mut fields = vec![("state", state.clone()), ("f", f), ("value", json)];
-        fields.push_all(result.map(|result| ("result", self.form.result(function, value, result))));
+        fields.extend(result.map(|result| ("result", self.form.result(function, value, result))));
         let mut program = self.program();
         let answer = program.ask("step", &fields, &|| self.is_stopped.load(Ordering::Relaxed))?;
         let why = answer.field("why").and_then(Value::as_text).unwrap_or_default();

@@ -3,7 +3,6 @@
 use std::io;
 
 use tribunal_history::Random;
-use tribunal_history::collect::CollectVec;
 use tribunal_nodes::{Disk, DiskError, DiskOperation};
 
 use super::failpoint::InjectedFault;
@@ -171,7 +170,7 @@ impl SimDisk {
 impl Disk for SimDisk {
     fn list(&mut self) -> Result<Vec<String>, DiskError> {
         self.begin_operation(DiskOperation::List, DIRECTORY)?;
-        Ok(self.names.shown().keys().map(ToString::to_string).collect_vec())
+        Ok(self.names.shown().keys().map(ToString::to_string).collect::<Vec<_>>())
     }
 
     fn len(&mut self, file: &str) -> Result<Option<u64>, DiskError> {

@@ -1,6 +1,5 @@
 use std::ops::Range;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{NodeId, Random, Seed};
 use tribunal_nodes::DiskOperation;
@@ -297,6 +296,6 @@ impl SimDisk {
                 let dirty = if id == writing { file.dirty_blocks() } else { 0..0 };
                 blocks.filter(move |block| !dirty.contains(block)).map(move |block| (id, block))
             })
-            .collect_vec()
+            .collect()
     }
 }

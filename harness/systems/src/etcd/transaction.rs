@@ -2,7 +2,6 @@
 //! the steps itself, and writes in a second request if none of the keys that it used has changed.
 
 use serde_json::{Value as Json, json};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, Function, Object, Operation, Outcome, Value};
 use tribunal_nodes::machine::State;
@@ -26,7 +25,7 @@ pub(super) async fn perform(
     let keys = keys(operation, |_| true);
     let range =
         |key| json!({ "request_range": { "key": encoded(key), "serializable": serializable } });
-    let body = json!({ "success": keys.iter().map(range).collect_vec() });
+    let body = json!({ "success": keys.iter().map(range).collect::<Vec<_>>() });
     let answer = connection.request("POST", PATH, body.to_string().as_bytes()).await;
     let (status, answer) = answer
         .map_err(|error| remark.explain(Outcome::Fail(ErrorClass::ConnectionLost), &error))?;
@@ -85,7 +84,7 @@ fn prepare(
         state.apply(0, &Operation::new(Function::Put, key.clone(), found_value(range)?)).ok()?;
         // A missing key has the revision 0.
         let revision = range["kvs"][0]["mod_revision"].as_str().unwrap_or("0");
-        compare.push_all(depended_on.contains(key).then(|| {
+        compare.extend(depended_on.contains(key).then(|| {
             json!({ "key": encoded(key), "target": "MOD", "result": "EQUAL", "mod_revision": revision })
         }));
     }
@@ -95,7 +94,7 @@ fn prepare(
         Some(json!({ "request_put": { "key": encoded(&key), "value": encoded(&value) } }))
     };
     let puts = keys(operation, |name| name != "r").into_iter().map(put);
-    let puts: Vec<Json> = puts.collect_some()?;
+    let puts: Vec<Json> = puts.collect::<Option<Vec<_>>>()?;
     let commit = (!puts.is_empty()).then(|| json!({ "compare": compare, "success": puts }));
     Some((steps.to_vec(), commit))
 }

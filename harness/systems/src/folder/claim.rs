@@ -1,7 +1,6 @@
 //! The `[[claim]]` tables of `system.toml`.
 
 use toml::Spanned;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{ClaimLevel, FaultAim, FaultFamily, Promise};
 
 use super::file::{self, SystemFile};
@@ -49,11 +48,11 @@ pub(super) fn levels(
     if file.claims.is_empty() {
         let level = ClaimLevel::new(USUAL_FAULTS.to_vec(), Promise::Linearizable);
         let own = file.faults.iter().filter(|fault| !fault.loses_data());
-        let own = own.map(|fault| fault.name.get_ref().clone()).collect_vec();
+        let own: Vec<_> = own.map(|fault| fault.name.get_ref().clone()).collect();
         return Ok(vec![Level { level, own, options: Vec::new(), workloads: Vec::new() }]);
     }
     let own = file.own_workloads.iter().map(|workload| &workload.get_ref().name);
-    let served: Vec<&Spanned<String>> = file.workloads.iter().chain(own).collect_vec();
+    let served: Vec<&Spanned<String>> = file.workloads.iter().chain(own).collect();
     let read = |claim: &Spanned<file::Claim>| {
         let file::Claim { faults, promise, allows, options, workloads } = claim.get_ref();
         let is_known = |name: &String| known_options.iter().any(|(it, _)| it == name);
@@ -63,7 +62,7 @@ pub(super) fn levels(
         }
         if let Some(name) = workloads.iter().find(|name| !served.contains(name)) {
             let message = format!("the system does not serve the workload '{}'", name.get_ref());
-            let names: Vec<&str> = served.iter().map(|name| name.get_ref().as_str()).collect_vec();
+            let names: Vec<&str> = served.iter().map(|name| name.get_ref().as_str()).collect();
             return Err(source.error(
                 name.span(),
                 message,
@@ -71,18 +70,15 @@ pub(super) fn levels(
             ));
         }
         let (families, own) = named_faults(faults, file, source)?;
-        let allows = allows.iter().map(|name| without_item(name)).collect_vec();
+        let allows: Vec<_> = allows.iter().map(|name| without_item(name)).collect();
         Ok(Level {
             own,
             level: ClaimLevel { allows, ..ClaimLevel::new(families, *promise) },
-            options: options
-                .iter()
-                .map(|(name, value)| (name.clone(), value.to_text()))
-                .collect_vec(),
-            workloads: workloads.iter().map(|name| name.get_ref().clone()).collect_vec(),
+            options: options.iter().map(|(name, value)| (name.clone(), value.to_text())).collect(),
+            workloads: workloads.iter().map(|name| name.get_ref().clone()).collect(),
         })
     };
-    let levels: Vec<Level> = file.claims.iter().map(read).collect_ok()?;
+    let levels: Vec<Level> = file.claims.iter().map(read).collect::<Result<Vec<_>, _>>()?;
     match served.iter().find(|name| !levels.iter().any(|level| level.is_about(name.get_ref()))) {
         Some(name) => {
             let message = format!("no [[claim]] is about the workload '{}'", name.get_ref());
@@ -115,7 +111,7 @@ fn named_faults(
         } else if let Some(family) = usable.clone().find(|it| it.as_str() == text) {
             families.push(*family);
         } else {
-            let known: Vec<&str> = usable.map(|it| it.as_str()).chain(defined).collect_vec();
+            let known: Vec<&str> = usable.map(|it| it.as_str()).chain(defined).collect();
             let help = format!("write one of: {}", known.join(", "));
             return Err(source.error(name.span(), format!("unknown fault '{text}'"), help));
         }

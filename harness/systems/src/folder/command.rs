@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use toml::Spanned;
 use tribunal_cluster::commands::{CommandFn, NodeCommand};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Plan};
 
 use super::FolderSystem;
@@ -99,9 +98,9 @@ impl Command {
         command.name.clone_from(&self.name);
         command.program =
             program(&self.program.fill(values), values, matches!(site, Site::Elsewhere));
-        command.args = self.args.iter().map(|text| text.fill(values)).collect_vec();
+        command.args = self.args.iter().map(|text| text.fill(values)).collect();
         command.env =
-            self.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect_vec();
+            self.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect();
         command.save.clone_from(&self.save);
         command.secrets = secrets;
         command.within = self.within.to_duration();

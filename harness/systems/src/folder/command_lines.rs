@@ -1,7 +1,6 @@
 //! Commands of a folder as `--dry-run` prints them: with example addresses, and without secrets.
 
 use tribunal_cluster::NodeCommands;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{NodeId, Plan};
 
 use super::FolderSystem;
@@ -27,14 +26,14 @@ impl FolderSystem {
             };
             let own = self.described.processes.iter().filter(|it| it.group == values.group());
             let lines = own.map(|it| process_line(it, &values));
-            lines.map(|line| format!("{node}  {line}")).collect_vec()
+            lines.map(|line| format!("{node}  {line}")).collect::<Vec<_>>()
         };
-        let mut lines: Vec<String> = NodeId::all(plan.nodes).flat_map(of_node).collect_vec();
+        let mut lines: Vec<String> = NodeId::all(plan.nodes).flat_map(of_node).collect();
         for (node, (address, commands)) in NodeId::all(plan.nodes).zip(&self.described.existing) {
             lines.push(format!("{node}  runs already at {address}"));
             let NodeCommands { kill, start, pause, resume } = commands;
             let commands = [kill, start, pause, resume].into_iter().flatten();
-            lines.push_all(commands.map(|command| format!("{node}  fault: {}", command.join(" "))));
+            lines.extend(commands.map(|command| format!("{node}  fault: {}", command.join(" "))));
         }
         lines.extend(self.step_lines(plan));
         if let Some(ClientProgram { program, args, .. }) = self.client_program(plan, false) {
@@ -43,13 +42,13 @@ impl FolderSystem {
         lines.extend(self.fault_lines(plan));
         let own = self.workload_programs(plan).unwrap_or_default();
         let own = [own.generator, own.model, own.checker].into_iter().flatten();
-        lines.push_all(own.map(|program| format!("{}  {}", program.kind, program.line())));
+        lines.extend(own.map(|program| format!("{}  {}", program.kind, program.line())));
         lines
     }
 }
 
 fn process_line(process: &Process, values: &Values<'_>) -> String {
-    let args: Vec<String> = process.args.iter().map(|text| text.fill(values)).collect_vec();
+    let args: Vec<String> = process.args.iter().map(|text| text.fill(values)).collect();
     let program = process.program.fill(values);
     let line = command_line(if program.is_empty() { "ENTRYPOINT" } else { &program }, &args);
     match (&*values.groups[process.group].name, process.name.as_deref()) {

@@ -9,7 +9,6 @@ use tribunal_cluster::container::{
     ContainerSettings, NodeContainer, ParseLimit, is_host_name, parse_cpus, parse_memory,
     parse_pids,
 };
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Plan};
 
@@ -82,8 +81,8 @@ impl Reader<'_> {
         let path = |text: &Text| self.inner_path(text.get_ref(), text, &[]);
         fixed.user.clone_from(&table.user);
         fixed.workdir = table.workdir.as_ref().map(path).transpose()?;
-        fixed.volumes = table.volumes.iter().map(path).collect_ok()?;
-        fixed.tmpfs = table.tmpfs.iter().map(path).collect_ok()?;
+        fixed.volumes = table.volumes.iter().map(path).collect::<Result<Vec<_>, _>>()?;
+        fixed.tmpfs = table.tmpfs.iter().map(path).collect::<Result<Vec<_>, _>>()?;
         for (target, source) in table.copy.iter().chain(&table.secrets) {
             fixed
                 .copies
@@ -96,9 +95,13 @@ impl Reader<'_> {
         Ok(Container {
             fixed,
             hostname: table.hostname.as_ref().map(|it| self.host(it)).transpose()?,
-            hosts: table.hosts.iter().map(|it| self.host(it)).collect_ok()?,
+            hosts: table.hosts.iter().map(|it| self.host(it)).collect::<Result<Vec<_>, _>>()?,
             texts,
-            secrets: table.secrets.values().map(|it| self.secret(it)).collect_ok()?,
+            secrets: table
+                .secrets
+                .values()
+                .map(|it| self.secret(it))
+                .collect::<Result<Vec<_>, _>>()?,
         })
     }
 
@@ -216,7 +219,7 @@ impl FolderSystem {
             made.settings = group.container.as_ref().map(|it| it.settings(&values, plan));
             made
         };
-        NodeId::all(plan.nodes).map(of_node).collect_vec()
+        NodeId::all(plan.nodes).map(of_node).collect()
     }
 }
 
@@ -229,9 +232,9 @@ impl Container {
     fn settings(&self, values: &Values<'_>, plan: &Plan) -> ContainerSettings {
         let mut settings = self.fixed.clone();
         settings.hostname = self.hostname.as_ref().map(|it| it.fill(values));
-        settings.hosts = self.hosts.iter().map(|it| it.fill(values)).collect_vec();
+        settings.hosts = self.hosts.iter().map(|it| it.fill(values)).collect();
         settings.texts =
-            self.texts.iter().map(|(path, it)| (path.clone(), it.fill(values))).collect_vec();
+            self.texts.iter().map(|(path, it)| (path.clone(), it.fill(values))).collect();
         // The user's options come before the folder's limits.
         settings.memory.take_if(|_| plan.options.contains_key("container-memory"));
         settings.nano_cpus.take_if(|_| plan.options.contains_key("container-cpus"));

@@ -5,7 +5,6 @@ use std::path::Path;
 
 use toml::Spanned;
 use tribunal_cluster::{ExistingNodes, SystemPorts};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, UserMix};
 use tribunal_nodes::NodeCount;
@@ -135,7 +134,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         source.error(at, error.message.as_str(), "see docs/own-system.md")
     })?;
     let options = file.options.iter().map(|(name, value)| (name.clone(), value.to_text()));
-    let options: Vec<(String, String)> = options.collect_vec();
+    let options: Vec<(String, String)> = options.collect();
     if file.workloads.is_empty() && file.own_workloads.is_empty() {
         let help = "add workloads = [\"register\"], or a [[workload]] of your own";
         return Err(source.error(file.name.span(), "the system serves no workload", help));
@@ -144,8 +143,8 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
     let reader = Reader { source, names, group: 0, lists: &SortedMap::new() };
     let existing = reader.existing(&file)?;
     let groups = reader.groups(&file, existing.len() as u16)?;
-    let ports = groups.iter().flat_map(|group| group.ports.clone()).collect_vec();
-    let lists: Vec<String> = file.lists.keys().cloned().collect_vec();
+    let ports: Vec<_> = groups.iter().flat_map(|group| group.ports.clone()).collect();
+    let lists: Vec<String> = file.lists.keys().cloned().collect();
     let names = Names { ports: &ports, lists: &lists, groups: &groups, ..names };
     let lists = Reader { names, ..reader }.lists(&file.lists)?;
     let reader = Reader { names, lists: &lists, ..reader };
@@ -156,7 +155,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         cluster: file.cluster.as_ref().map(|name| cluster(name, source)).transpose()?,
         nodes: groups::total(&groups),
         groups: groups.clone(),
-        workloads: file.workloads.iter().map(|name| name.get_ref().clone()).collect_vec(),
+        workloads: file.workloads.iter().map(|name| name.get_ref().clone()).collect(),
         own_workloads: reader.own_workloads(&file)?,
         workload_commands: reader.workload_commands(&file)?,
         lists: lists.clone(),
@@ -315,7 +314,7 @@ impl Reader<'_> {
     }
 
     pub(super) fn client_port(&self, file: &SystemFile) -> Result<String, FolderError> {
-        let known: Vec<&str> = self.names.ports.iter().map(|(name, _)| &**name).collect_vec();
+        let known: Vec<&str> = self.names.ports.iter().map(|(name, _)| &**name).collect();
         let help = format!("name one of [ports]: {}", known.join(", "));
         let Some(port) = &file.client.port else {
             return Err(self.error(file.name.span(), "[client] has no `port`", help));
@@ -355,7 +354,7 @@ impl Reader<'_> {
             let text = self.template(&file.text, Place::StoredFile)?;
             Ok(File { group: self.group, path, text, once: file.once, on: file.on })
         };
-        files.iter().map(read).collect_ok()
+        files.iter().map(read).collect()
     }
 
     pub(super) fn templates(
@@ -363,7 +362,7 @@ impl Reader<'_> {
         texts: &[file::Text],
         place: Place,
     ) -> Result<Vec<Template>, FolderError> {
-        texts.iter().map(|text| self.template(text, place)).collect_ok()
+        texts.iter().map(|text| self.template(text, place)).collect()
     }
 
     pub(super) fn environment(
@@ -373,7 +372,7 @@ impl Reader<'_> {
     ) -> Result<Vec<(String, Template)>, FolderError> {
         let read =
             |(name, text): (&String, &file::Text)| Ok((name.clone(), self.template(text, place)?));
-        texts.iter().map(read).collect_ok()
+        texts.iter().map(read).collect()
     }
 
     fn client(&self, file: &SystemFile) -> Result<Client, FolderError> {

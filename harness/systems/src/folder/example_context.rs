@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 
 use tribunal_cluster::{Addresses, NamedPort, NodeContext, PortAddress, SystemPorts};
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 /// Context with example addresses, for commands that are only shown, and for client programs, whose
 /// arguments contain no addresses.
@@ -17,7 +16,7 @@ pub(super) fn example_context(ports: &SystemPorts, nodes: u16) -> NodeContext {
                 listen: address(node.0, *number),
                 address: address(128 + node.0, *number),
             })
-            .collect_vec(),
+            .collect(),
     };
     let nowhere = address(1, 0);
     NodeContext {
@@ -30,7 +29,7 @@ pub(super) fn example_context(ports: &SystemPorts, nodes: u16) -> NodeContext {
             client: nowhere,
             admin: nowhere,
             peers: Vec::new(),
-            ports: ports.numbers.iter().map(named).collect_vec(),
+            ports: ports.numbers.iter().map(named).collect(),
         },
         run_id: "RUN".into(),
         token: String::new(),

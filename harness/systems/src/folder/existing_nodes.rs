@@ -3,7 +3,6 @@
 use std::net::{SocketAddr, ToSocketAddrs};
 
 use tribunal_cluster::{ExistingNodes, NodeCommands};
-use tribunal_history::collect::CollectVec;
 
 use super::description::{NODES_MAX, Reader};
 use super::file::{self, SystemFile};
@@ -28,7 +27,10 @@ impl Reader<'_> {
                 "[[node]] names nodes that run already; the others describe how to start one";
             return Err(self.error(first.span(), message, help));
         }
-        file.existing.iter().map(|node| self.existing_node(node.get_ref())).collect_ok()
+        file.existing
+            .iter()
+            .map(|node| self.existing_node(node.get_ref()))
+            .collect::<Result<Vec<_>, _>>()
     }
 
     fn existing_node(

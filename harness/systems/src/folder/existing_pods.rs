@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use tribunal_cluster::commands::{CommandFn, NodeCommand};
 use tribunal_cluster::own_faults::{FaultRecipe, NodeFate};
-use tribunal_history::collect::PushAll;
 use tribunal_history::{FaultFamily, Nanos, Object, OwnFault, PlannedKind, Targets};
 
 use super::description::Client;
@@ -64,7 +63,7 @@ impl FolderSystem {
         described.is_in_pods = true;
         for level in &mut described.claim {
             let survives_kills = level.level.faults.contains(&FaultFamily::Kill);
-            level.own.push_all(survives_kills.then(|| Self::DELETE_POD.into()));
+            level.own.extend(survives_kills.then(|| Self::DELETE_POD.into()));
         }
         Ok(system)
     }

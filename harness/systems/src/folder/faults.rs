@@ -5,7 +5,6 @@ mod reading;
 use std::sync::Arc;
 
 use tribunal_cluster::own_faults::{FaultRecipe, NodeFate, SpecWithOptions, SystemFaults};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{FaultNames, Nanos, OwnFault, Plan};
 
 pub(super) use reading::FaultTable;
@@ -40,17 +39,17 @@ impl FolderSystem {
         let (described, mut names) = (&self.described, FaultNames::default());
         let members = groups::members(&described.groups, plan.nodes);
         for (position, group) in described.groups.iter().enumerate().filter(|(_, it)| it.harmed) {
-            let processes = self.process_names(position).into_iter().flatten().collect_vec();
+            let processes: Vec<_> = self.process_names(position).into_iter().flatten().collect();
             names.groups.push((group.name.clone(), members[position].len() as u16, processes));
         }
-        names.own = described.faults.iter().map(|fault| fault.own.clone()).collect_vec();
-        names.own.push_all(self.pod_deletion().map(|(own, _)| own));
+        names.own = described.faults.iter().map(|fault| fault.own.clone()).collect();
+        names.own.extend(self.pod_deletion().map(|(own, _)| own));
         names
     }
 
     fn process_names(&self, group: usize) -> Vec<Option<String>> {
         let own = self.described.processes.iter().filter(|process| process.group == group);
-        own.map(|process| process.name.clone()).collect_vec()
+        own.map(|process| process.name.clone()).collect()
     }
 
     /// Meaning of these names for a cluster.
@@ -58,10 +57,10 @@ impl FolderSystem {
         let mut all = SystemFaults::default();
         for (group, nodes) in groups::members(&self.described.groups, plan.nodes).iter().enumerate()
         {
-            all.processes.push_all(nodes.iter().map(|_| self.process_names(group)));
+            all.processes.extend(nodes.iter().map(|_| self.process_names(group)));
         }
-        all.recipes = self.described.faults.iter().map(|it| self.recipe(it, plan)).collect_vec();
-        all.recipes.push_all(self.pod_deletion().map(|(_, recipe)| recipe));
+        all.recipes = self.described.faults.iter().map(|it| self.recipe(it, plan)).collect();
+        all.recipes.extend(self.pod_deletion().map(|(_, recipe)| recipe));
         all
     }
 
@@ -96,7 +95,7 @@ impl FolderSystem {
             options: &options,
             with_environment: false,
         };
-        fault.options.iter().map(|(name, text)| (name.clone(), text.fill(&values))).collect_vec()
+        fault.options.iter().map(|(name, text)| (name.clone(), text.fill(&values))).collect()
     }
 
     /// Commands and options of the own faults, each for an example target, without secrets.

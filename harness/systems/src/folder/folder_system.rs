@@ -6,7 +6,6 @@ use std::sync::Arc;
 use tribunal_cluster::commands::Moment;
 use tribunal_cluster::launching::SYSTEM_COPY;
 use tribunal_cluster::{Control, ExistingNodes, NodeSpec, SpecFn, SystemImage, SystemPorts};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, TestFile, UserMix};
 
@@ -50,7 +49,7 @@ impl FolderSystem {
         let mut test = TestFile::default();
         test.groups = groups::stored(&self.described.groups, plan.nodes);
         test.claimed =
-            self.levels(plan).iter().map(|it| (it.level.clone(), it.own.clone())).collect_vec();
+            self.levels(plan).iter().map(|it| (it.level.clone(), it.own.clone())).collect();
         test
     }
 
@@ -60,7 +59,7 @@ impl FolderSystem {
         let holds = |level: &&Level| {
             level.is_about(&plan.workload) && level.options.iter().all(|it| values.contains(it))
         };
-        self.described.claim.iter().filter(holds).collect_vec()
+        self.described.claim.iter().filter(holds).collect()
     }
 
     /// Programs of the plan's workload; `None` if it has none.
@@ -79,7 +78,7 @@ impl FolderSystem {
         let value = |(name, default): &(String, String)| {
             (name.clone(), plan.options.get(name).unwrap_or(default).clone())
         };
-        self.described.options.iter().map(value).collect_vec()
+        self.described.options.iter().map(value).collect()
     }
 
     /// Whether the nodes run in containers whose image the system names.
@@ -134,7 +133,7 @@ impl FolderSystem {
             let inner = source.strip_prefix(&self.here).unwrap_or(&source).to_path_buf();
             (source, copy.join(inner))
         };
-        files_of(&self.here).into_iter().map(target).collect_vec()
+        files_of(&self.here).into_iter().map(target).collect()
     }
 
     /// Folder of `system.toml`, as the nodes see it.
@@ -158,8 +157,8 @@ impl FolderSystem {
     /// Relative programs of the nodes, and the text after each of their `{here}`.
     fn uses_of_folder(&self, with_commands: bool) -> Vec<&str> {
         let Description { processes, files, lists, .. } = &*self.described;
-        let commands =
-            self.described.commands().filter(|it| with_commands && !it.is_outside).collect_vec();
+        let commands: Vec<_> =
+            self.described.commands().filter(|it| with_commands && !it.is_outside).collect();
         let programs = processes.iter().map(|process| &process.program);
         let programs = programs.chain(commands.iter().map(|it| &it.program));
         let args = processes.iter().flat_map(|process| &process.args);
@@ -170,7 +169,7 @@ impl FolderSystem {
         let all = programs.clone().chain(args).chain(env).chain(texts).chain(parts);
         let is_relative = |name: &&str| name.contains('/') && !name.starts_with('/');
         let relative = programs.filter_map(Template::as_text).filter(is_relative);
-        all.flat_map(Template::after_here).chain(relative).collect_vec()
+        all.flat_map(Template::after_here).chain(relative).collect()
     }
 
     /// Whether the client is a program of the user, and not built in.
@@ -207,8 +206,8 @@ impl FolderSystem {
         let fill = |text: &Template| self.fill_for_client(text, plan, with_environment);
         Some(ClientProgram {
             program: fill(program),
-            args: args.iter().map(fill).collect_vec(),
-            env: env.iter().map(|(name, text)| (name.clone(), fill(text))).collect_vec(),
+            args: args.iter().map(fill).collect(),
+            env: env.iter().map(|(name, text)| (name.clone(), fill(text))).collect(),
             folder: self.here.clone(),
             workload: plan.workload.clone(),
             options: self.option_values(plan),
@@ -269,16 +268,16 @@ impl Foreign for FolderSystem {
     }
 
     fn claim(&self) -> Claim {
-        Claim { rungs: self.described.claim.iter().map(|it| it.level.clone()).collect_vec() }
+        Claim { rungs: self.described.claim.iter().map(|it| it.level.clone()).collect() }
     }
 
     fn claim_about(&self, workload: &str) -> Claim {
         let levels = self.described.claim.iter().filter(|level| level.is_about(workload));
-        Claim { rungs: levels.map(|it| it.level.clone()).collect_vec() }
+        Claim { rungs: levels.map(|it| it.level.clone()).collect() }
     }
 
     fn claim_of(&self, plan: &Plan) -> Claim {
-        Claim { rungs: self.levels(plan).iter().map(|it| it.level.clone()).collect_vec() }
+        Claim { rungs: self.levels(plan).iter().map(|it| it.level.clone()).collect() }
     }
 
     fn ports(&self) -> Option<SystemPorts> {

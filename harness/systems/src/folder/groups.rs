@@ -7,7 +7,6 @@ mod roles;
 mod tests;
 
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 use tribunal_nodes::NodeCount;
 
 pub(super) use format::GroupTable;
@@ -54,9 +53,9 @@ pub(super) fn total(groups: &[Group]) -> NodeCount {
 /// turn by one node, each within its range.
 pub(super) fn members(groups: &[Group], nodes: u16) -> Vec<Vec<NodeId>> {
     if groups.len() == 1 {
-        return vec![NodeId::all(nodes).collect_vec()];
+        return vec![NodeId::all(nodes).collect::<Vec<_>>()];
     }
-    let mut sizes: Vec<u16> = groups.iter().map(|group| group.nodes.default).collect_vec();
+    let mut sizes: Vec<u16> = groups.iter().map(|group| group.nodes.default).collect();
     let mut sum: u16 = sizes.iter().sum();
     for _ in 0..sum.abs_diff(nodes) {
         for (size, group) in sizes.iter_mut().zip(groups) {
@@ -68,7 +67,7 @@ pub(super) fn members(groups: &[Group], nodes: u16) -> Vec<Vec<NodeId>> {
         }
     }
     let mut all = NodeId::all(sum);
-    sizes.into_iter().map(|size| all.by_ref().take(size.into()).collect_vec()).collect_vec()
+    sizes.into_iter().map(|size| all.by_ref().take(size.into()).collect::<Vec<_>>()).collect()
 }
 
 /// The groups as a run stores them; none if the file names none.
@@ -80,5 +79,5 @@ pub(super) fn stored(groups: &[Group], nodes: u16) -> Vec<tribunal_history::Grou
         stored.has_roles = group.role_port.is_some();
         stored
     };
-    named.map(store).collect_vec()
+    named.map(store).collect()
 }

@@ -26,7 +26,6 @@ mod workloads;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Object};
 
@@ -110,7 +109,7 @@ fn files_of(folder: &Path) -> Vec<PathBuf> {
     while let Some(next) = folders.pop()
         && files.len() < FILES_MAX
     {
-        let mut entries = std::fs::read_dir(next).into_iter().flatten().flatten().collect_vec();
+        let mut entries: Vec<_> = std::fs::read_dir(next).into_iter().flatten().flatten().collect();
         // The same files must be found on every machine, also if there are too many.
         entries.sort_on_cached(std::fs::DirEntry::file_name);
         for entry in entries {

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use tribunal_cluster::{Companion, Control, NodeSpec, Probe};
-use tribunal_history::collect::CollectVec;
 
 use super::container::Container;
 use super::description::{Client, Description, Process, Ready};
@@ -21,8 +20,8 @@ pub(super) fn node_spec(
     let own = described.processes.iter().filter(|process| process.group == values.group());
     let mut processes = own.map(|process| Companion {
         program: program(&process.program.fill(values), values, is_elsewhere),
-        args: process.args.iter().map(|text| text.fill(values)).collect_vec(),
-        env: process.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect_vec(),
+        args: process.args.iter().map(|text| text.fill(values)).collect(),
+        env: process.env.iter().map(|(name, text)| (name.clone(), text.fill(values))).collect(),
         ready: ready::probe(&process.ready, values),
     });
     // Nodes that Tribunal did not start have no process in the description.
@@ -32,7 +31,7 @@ pub(super) fn node_spec(
         env: Vec::new(),
         ready: Probe::ClientPort,
     });
-    let companions = processes.collect_vec();
+    let companions: Vec<_> = processes.collect();
     NodeSpec {
         program: first.program,
         args: first.args,
@@ -58,19 +57,23 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
             Ready::ClientPort | Ready::Started | Ready::Line(_) | Ready::Printed(_) => None,
         };
         let texts = env.chain(&process.args).chain([&process.program]).chain(ready);
-        texts.cloned().collect_vec()
+        texts.cloned().collect::<Vec<_>>()
     };
     let client = match &described.client {
-        Client::Program { program, args, env, .. } => {
-            env.iter().map(|(_, text)| text).chain(args).chain([program]).cloned().collect_vec()
-        }
+        Client::Program { program, args, env, .. } => env
+            .iter()
+            .map(|(_, text)| text)
+            .chain(args)
+            .chain([program])
+            .cloned()
+            .collect::<Vec<_>>(),
         Client::Builtin(_) => Vec::new(),
     };
     let commands = described.commands().flat_map(|command| command.texts().cloned());
     let of_workloads = described.workload_commands.iter().flat_map(|it| it.templates());
     let commands = commands.chain(of_workloads.cloned());
     let texts: Vec<Template> =
-        described.processes.iter().flat_map(process).chain(client).chain(commands).collect_vec();
+        described.processes.iter().flat_map(process).chain(client).chain(commands).collect();
     let containers = described.groups.iter().filter_map(|group| group.container.as_ref());
     let texts = texts.iter().chain(containers.clone().flat_map(Container::templates));
     let names = texts.flat_map(Template::placeholders).filter_map(|it| match it {
@@ -80,7 +83,7 @@ pub(super) fn secrets(described: &Description) -> Vec<String> {
     names
         .filter_map(|name| std::env::var(name).ok())
         .chain(containers.flat_map(|it| it.secrets.clone()))
-        .collect_vec()
+        .collect()
 }
 
 /// Files to write before this start. Texts for the same path are joined.

@@ -2,7 +2,6 @@
 
 use toml::Spanned;
 use tribunal_history::Nanos;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use super::description::{Place, Process, Reader, Ready};
@@ -55,7 +54,7 @@ impl Reader<'_> {
                 },
             })
         };
-        processes.get_ref().iter().map(read).collect_ok()
+        processes.get_ref().iter().map(read).collect()
     }
 
     /// Sign for a process without `ready`: the port of the clients, or the only port of its group.

@@ -1,7 +1,6 @@
 //! The table `[ranges]` of `system.toml`: values that a hunt may give to options.
 
 use serde::Deserialize;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Random, Seed};
 
 use super::FolderSystem;
@@ -56,7 +55,7 @@ impl OptionRange {
                 (min <= max).then_some(OptionRange::Numbers(min, max))
             }
             WrittenRange::Values(values) => (!values.is_empty()).then(|| {
-                OptionRange::Values(values.iter().map(OptionValue::to_text).collect_vec())
+                OptionRange::Values(values.iter().map(OptionValue::to_text).collect::<Vec<_>>())
             }),
         }
     }
@@ -79,9 +78,7 @@ impl FolderSystem {
     #[doc(hidden)]
     pub fn draw_options(&self, seed: Seed) -> Vec<(String, String)> {
         let ranges = self.described.ranges.iter();
-        ranges
-            .map(|(name, it)| (name.clone(), it.draw(&mut seed.child(name).random())))
-            .collect_vec()
+        ranges.map(|(name, it)| (name.clone(), it.draw(&mut seed.child(name).random()))).collect()
     }
 }
 

@@ -9,7 +9,6 @@ use std::ops::RangeInclusive;
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_cluster::commands::Moment;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::command::Command;
@@ -111,7 +110,7 @@ impl Reader<'_> {
             return Ok([(0, on)]
                 .into_iter()
                 .chain(rest.map(|group| (group, On::All)))
-                .collect_vec());
+                .collect::<Vec<_>>());
         };
         let names = match given.get_ref() {
             GroupNames::One(name) => std::slice::from_ref(name),

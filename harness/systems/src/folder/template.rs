@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 
 use tribunal_cluster::NodeContext;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::groups::{self, Group};
@@ -294,12 +293,12 @@ impl Values<'_> {
                 option.map(|(_, value)| value.clone()).unwrap_or_default()
             }
             Placeholder::List(name) => self.lists.get(name).map_or_else(String::new, |list| {
-                let parts = self
+                let parts: Vec<_> = self
                     .members(list.group.unwrap_or_else(|| self.group()))
                     .into_iter()
                     .filter(|node| list.own || *node != self.node)
                     .map(|node| self.part(list, node))
-                    .collect_vec();
+                    .collect();
                 parts.join(&list.join)
             }),
             Placeholder::Port { side, name, part } => {

@@ -4,7 +4,6 @@ use std::path::Path;
 use std::time::Duration;
 
 use toml::Spanned;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Object, UserMix};
 
 use super::description::{Place, Reader};
@@ -61,7 +60,7 @@ impl WorkloadCommands {
             Some(OwnProgram {
                 kind,
                 program: fill(words.first()?),
-                args: words[1..].iter().map(fill).collect_vec(),
+                args: words[1..].iter().map(fill).collect(),
                 folder: folder.to_path_buf(),
                 within: self.within,
                 secrets: secrets.to_vec(),
@@ -138,7 +137,7 @@ impl Reader<'_> {
 fn model_command(workload: &file::OwnWorkload) -> Option<Vec<file::Text>> {
     let model = workload.model.as_ref()?;
     let Model::Program(words) = model.get_ref() else { return None };
-    Some(words.iter().map(|word| Spanned::new(model.span(), word.clone())).collect_vec())
+    Some(words.iter().map(|word| Spanned::new(model.span(), word.clone())).collect::<Vec<_>>())
 }
 
 /// Reason why the keys of a workload do not fit together.

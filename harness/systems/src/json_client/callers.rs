@@ -9,7 +9,6 @@ use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, LEDGER_FILE, Ledger, Logs};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 
@@ -261,7 +260,7 @@ impl Callers for JsonCallers {
         };
         Box::pin(async move {
             join_all(idle.into_iter().map(Child::end)).await;
-            errors.into_iter().collect_vec()
+            errors.into_iter().collect::<Vec<_>>()
         })
     }
 }

@@ -10,7 +10,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::time::timeout;
 use tribunal_cluster::{LogCapture, RUN_VARIABLE, Secrets, private_network};
-use tribunal_history::collect::CollectVec;
 
 use super::ClientProgram;
 use super::message::{Answer, Request};
@@ -195,7 +194,7 @@ impl Child {
         let _ = timeout(LAST_LINES_TIMEOUT, &mut self.reading_errors).await;
         // Show only the last lines, because these say most in a stack trace.
         let tail = self.errors.tail();
-        let lines: Vec<&str> = tail.lines().collect_vec();
+        let lines: Vec<&str> = tail.lines().collect();
         let lines = lines[lines.len().saturating_sub(LAST_LINES)..].join("\n");
         let status = match self.process.try_wait() {
             Ok(Some(status)) => format!("it ended ({status})"),

@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Deserializer, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Role, Value};
 
@@ -78,7 +77,7 @@ impl Answer {
         }
         let all = Value::from_json(str::from_utf8(line).map_err(|error| error.to_string())?)?;
         let others = all.fields().filter(|(name, _)| *name != "value");
-        let others = others.map(|(name, value)| (name, value.clone())).collect_vec();
+        let others: Vec<_> = others.map(|(name, value)| (name, value.clone())).collect();
         let answer = Answer::read(Value::object(&others).to_json().as_bytes(), false)?;
         Ok(Answer { value: all.field("value").cloned(), ..answer })
     }

@@ -16,7 +16,6 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tribunal_cluster::{LogCapture, Secrets};
 use tribunal_history::Value;
-use tribunal_history::collect::{CollectVec, PushAll};
 
 use super::child::{ANSWER_BYTES_MAX, SHOWN_CHARS_MAX};
 use crate::program::command_line;
@@ -51,7 +50,7 @@ impl OwnProgram {
     /// Command whose words are separated by blanks; `None` if there are none.
     pub fn parse(kind: &'static str, line: &str) -> Option<OwnProgram> {
         let mut words = line.split_whitespace().map(str::to_owned);
-        let (program, args) = (words.next()?, words.collect_vec());
+        let (program, args) = (words.next()?, words.collect::<Vec<_>>());
         let (folder, within) = (".".into(), OwnProgram::WITHIN);
         Some(OwnProgram { kind, program, args, folder, within, secrets: Vec::new() })
     }
@@ -179,7 +178,7 @@ impl RunningProgram {
         self.read_errors();
         self.log.finish();
         let tail = self.log.tail();
-        let lines: Vec<&str> = tail.lines().collect_vec();
+        let lines: Vec<&str> = tail.lines().collect();
         let lines = lines[lines.len().saturating_sub(LAST_LINES)..].join("\n");
         let lines = if lines.is_empty() { lines } else { format!("; its last lines:\n{lines}") };
         format!("{}: {}{lines}", self.name, self.mask(error))
@@ -204,7 +203,7 @@ impl RunningProgram {
                 Err(_) => {}
             }
             let mut pipes = vec![PollFd::new(self.output.as_fd(), PollFlags::POLLIN)];
-            pipes.push_all(self.errors.iter().map(|it| PollFd::new(it.as_fd(), PollFlags::POLLIN)));
+            pipes.extend(self.errors.iter().map(|it| PollFd::new(it.as_fd(), PollFlags::POLLIN)));
             if !unsent.is_empty() {
                 pipes.push(PollFd::new(self.input.as_fd(), PollFlags::POLLOUT));
             }

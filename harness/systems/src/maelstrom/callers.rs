@@ -9,7 +9,6 @@ use serde_json::{Value as Json, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tribunal_cluster::{Body, BoxFuture, parse_json};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{ErrorClass, Function, NodeId, Operation, Outcome, ProcessId};
 
@@ -55,7 +54,7 @@ impl Callers for MaelstromCallers {
     fn close(&self) -> BoxFuture<'_, Vec<String>> {
         let errors =
             std::mem::take(&mut *self.errors.lock().unwrap_or_else(PoisonError::into_inner));
-        Box::pin(std::future::ready(errors.into_values().flatten().collect_vec()))
+        Box::pin(std::future::ready(errors.into_values().flatten().collect::<Vec<_>>()))
     }
 }
 

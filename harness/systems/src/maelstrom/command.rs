@@ -4,7 +4,6 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use tribunal_history::Digest;
-use tribunal_history::collect::CollectVec;
 
 use crate::folder::FolderError;
 use crate::program::{command_line, in_path};
@@ -31,9 +30,9 @@ impl NodeCommand {
     pub(super) fn parse(text: &str) -> Result<NodeCommand, FolderError> {
         let listed = serde_json::from_slice::<Vec<String>>(text.as_bytes());
         let words: Vec<&str> = match &listed {
-            Ok(words) => words.iter().map(String::as_str).collect_vec(),
+            Ok(words) => words.iter().map(String::as_str).collect::<Vec<_>>(),
             _ if Path::new(text).is_file() => vec![text],
-            _ => text.split_whitespace().collect_vec(),
+            _ => text.split_whitespace().collect::<Vec<_>>(),
         };
         let Some((program, args)) = words.split_first() else {
             return Err(error(text, "the program is missing", "write --maelstrom ./node"));
@@ -43,7 +42,7 @@ impl NodeCommand {
             Ok(path) if path.exists() => path.display().to_string(),
             _ => (*arg).to_owned(),
         };
-        let args: Vec<String> = args.iter().map(absolute).collect_vec();
+        let args: Vec<String> = args.iter().map(absolute).collect();
         let digest = digest(&program, &args);
         Ok(NodeCommand { program, args, digest })
     }

@@ -9,7 +9,6 @@ use serde_json::{Value as Json, json};
 use tokio::time::sleep;
 use tribunal_cluster::{Body, BoxFuture, NodeContext, ReadyQuestion};
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use super::callers::Connection;
 use super::name_of;
@@ -35,9 +34,9 @@ pub(super) fn question(
     next_id: Arc<AtomicU64>,
 ) -> ReadyQuestion {
     let node = name_of(context.node);
-    let all: Vec<String> = NodeId::all(context.nodes).map(name_of).collect_vec();
+    let all: Vec<String> = NodeId::all(context.nodes).map(name_of).collect();
     let init = json!({ "type": "init", "node_id": node, "node_ids": all });
-    let messages = init.as_object().cloned().into_iter().chain(neighbours).collect_vec();
+    let messages: Vec<_> = init.as_object().cloned().into_iter().chain(neighbours).collect();
     let introduction =
         Arc::new(Introduction { endpoint: context.addresses.client, node, messages, next_id });
     ReadyQuestion(Arc::new(move || -> BoxFuture<'static, bool> {

@@ -2,7 +2,6 @@
 
 use serde_json::{Map, Value as Json, json};
 use tribunal_cluster::Body;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Operation, Value};
 
 use super::request::{from_json, list_from_json, to_json};
@@ -34,7 +33,7 @@ pub(super) fn request(operation: &Operation) -> Json {
         }
         "commit" => json!({ "type": "commit_offsets", "offsets": offsets(operation) }),
         "committed" => {
-            let keys = keys(operation).map(Value::to_string).collect_vec();
+            let keys: Vec<_> = keys(operation).map(Value::to_string).collect();
             json!({ "type": "list_committed_offsets", "keys": keys })
         }
         _ => json!({ "type": "poll", "offsets": offsets(operation) }),
@@ -49,7 +48,7 @@ pub(super) fn result(operation: &Operation, answer: &Body) -> Option<Value> {
         let found = keys(operation).map(|key| (key, &map[key.to_string()]));
         let found = found.filter(|(_, value)| !value.is_null());
         let pairs = found.map(|(key, value)| Some(Value::pair(key.clone(), read(value)?)));
-        Some(Value::List(pairs.collect_some()?.into()))
+        Some(Value::List(pairs.collect::<Option<Vec<_>>>()?.into()))
     };
     match operation.function.as_str() {
         "send" => Some(Value::pair(from_json(answer.get("offset")?), operation.value.clone())),

@@ -15,7 +15,6 @@ use std::sync::Arc;
 use tribunal_cluster::{
     Control, MessageLatency, MessageNetwork, NodeContext, NodeSpec, PROTOCOL_ERROR, Probe, SpecFn,
 };
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Claim, ClaimLevel, Digest, FaultFamily, Nanos, NodeId, Object, Plan, PlannedFault, Promise,
@@ -61,7 +60,7 @@ pub fn has_maelstrom_rules(plan: &Plan) -> bool {
 
 /// Names of the workloads for programs written for Maelstrom.
 pub fn maelstrom_workloads() -> Vec<&'static str> {
-    WORKLOADS.iter().map(|workload| workload.name).collect_vec()
+    WORKLOADS.iter().map(|workload| workload.name).collect()
 }
 
 /// System whose nodes run this program, for one workload.
@@ -80,7 +79,7 @@ pub fn load_maelstrom(command: &str, workload: &str) -> Result<&'static System, 
         help: format!("choose one of: {}", maelstrom_workloads().join(", ")),
     })?;
     let mut options = vec![(topology::OPTION.to_owned(), Topology::DEFAULT.to_owned())];
-    options.push_all(MessageLatency::OPTIONS.map(|(name, value)| (name.into(), value.into())));
+    options.extend(MessageLatency::OPTIONS.map(|(name, value)| (name.into(), value.into())));
     options.push((RULES_OPTION.to_owned(), "tribunal".to_owned()));
     let system = MaelstromSystem {
         command,
@@ -130,7 +129,7 @@ impl Foreign for MaelstromSystem {
         let topology = plan.options.get(topology::OPTION).map_or(Topology::DEFAULT, String::as_str);
         let topology = Topology::find(topology).unwrap_or_default();
         let has_topology = self.workload.name == "broadcast";
-        let next_ids = (0..plan.nodes).map(|_| Arc::new(1.into())).collect_vec();
+        let next_ids: Vec<_> = (0..plan.nodes).map(|_| Arc::new(1.into())).collect();
         Box::new(move |context: &NodeContext| {
             let next_id = next_ids.get(context.node.slot()).cloned().unwrap_or_default();
             let neighbours = has_topology.then(|| topology.message(context.nodes));
@@ -217,7 +216,7 @@ impl Foreign for MaelstromSystem {
         let line = self.command.line();
         NodeId::all(plan.nodes)
             .map(|node| format!("{node}  {line}   ({} in messages)", name_of(node)))
-            .collect_vec()
+            .collect()
     }
 
     fn refuses(&self, fault: &PlannedFault) -> Option<&'static str> {

@@ -3,7 +3,6 @@
 use serde_json::json;
 use tribunal_cluster::Body;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use super::{Neighbours, name_of};
 
@@ -53,22 +52,22 @@ impl Topology {
                 [parent]
                     .into_iter()
                     .chain((1..=width).map(|it| Some(node * width + it)))
-                    .collect_vec()
+                    .collect::<Vec<_>>()
             }
             Topology::Total => {
-                (0..nodes).map(|other| (other != node).then_some(other)).collect_vec()
+                (0..nodes).map(|other| (other != node).then_some(other)).collect::<Vec<_>>()
             }
         }
     }
 
     fn neighbours(self, nodes: u16) -> Neighbours {
-        let names: Vec<String> = NodeId::all(nodes).map(name_of).collect_vec();
+        let names: Vec<String> = NodeId::all(nodes).map(name_of).collect();
         let mut neighbours = Neighbours::new();
         for (node, name) in names.iter().enumerate() {
             let others = self.around(node, names.len()).into_iter();
             neighbours.insert(
                 name.clone(),
-                others.filter_map(|it| names.get(it?).cloned()).collect_vec(),
+                others.filter_map(|it| names.get(it?).cloned()).collect::<Vec<_>>(),
             );
         }
         neighbours

@@ -2,7 +2,6 @@
 
 use serde_json::{Value as Json, json};
 use tribunal_cluster::Body;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Function, Object, Operation, Outcome, Promise, UserMix, Value};
 
 use super::kafka;
@@ -209,7 +208,7 @@ fn require_type<'a>(asked: &'a Body, answer: &Body) -> Result<&'a str, String> {
 }
 
 fn lacks_result(asked: &str, answer: &Body) -> String {
-    let fields = answer.keys().map(String::as_str).collect_vec();
+    let fields: Vec<_> = answer.keys().map(String::as_str).collect();
     format!(
         "{asked}_ok lacks its result, or that has the wrong type; it has: {}",
         fields.join(", ")

@@ -6,7 +6,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_cluster::BoxFuture;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId};
 
@@ -64,7 +63,7 @@ impl Callers for ClusterCallers {
 
     fn close(&self) -> BoxFuture<'_, Vec<String>> {
         let mut errors = self.errors.lock().unwrap_or_else(PoisonError::into_inner);
-        Box::pin(std::future::ready(std::mem::take(&mut *errors).into_iter().collect_vec()))
+        Box::pin(std::future::ready(std::mem::take(&mut *errors).into_iter().collect::<Vec<_>>()))
     }
 }
 
@@ -130,7 +129,7 @@ impl ClusterCaller {
         let Some(words) = command(self.object, operation) else {
             return Outcome::Fail(ErrorClass::Rejected);
         };
-        let words: Vec<&str> = words.iter().map(String::as_str).collect_vec();
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let is_read =
             matches!(operation.function, Function::Read | Function::Contains | Function::Peek);
         let is_local_read = self.local_reads && is_read;

@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use super::cluster::Announced;
 use super::resp::{Connection, Reply};
@@ -71,9 +70,9 @@ async fn introduce(members: &mut [Member]) -> Result<(), String> {
         member.command(&["CLUSTER", "SET-CONFIG-EPOCH", &epoch]).await?;
         if index < masters {
             let slots = SLOTS * index / masters..SLOTS * (index + 1) / masters;
-            let slots: Vec<String> = slots.map(|slot| slot.to_string()).collect_vec();
+            let slots: Vec<String> = slots.map(|slot| slot.to_string()).collect();
             let words = ["CLUSTER", "ADDSLOTS"].into_iter();
-            let words: Vec<&str> = words.chain(slots.iter().map(String::as_str)).collect_vec();
+            let words: Vec<&str> = words.chain(slots.iter().map(String::as_str)).collect();
             member.command(&words).await?;
         }
         for [host, port, bus_port] in &earlier {
@@ -145,14 +144,14 @@ impl Member {
             Ok(other) => format!("{other:?}"),
             Err(error) => error.to_string(),
         };
-        let command = words.iter().take(2).copied().collect_vec().join(" ");
+        let command = words.iter().take(2).copied().collect::<Vec<_>>().join(" ");
         Err(format!("{} does not execute {command}: {reply}", self.node))
     }
 
     /// Servers that this server lists in `CLUSTER NODES`, including itself.
     async fn entries(&mut self) -> Result<Vec<Entry>, String> {
         let text = self.command(&["CLUSTER", "NODES"]).await?;
-        Ok(text.lines().filter_map(Entry::parse).collect_vec())
+        Ok(text.lines().filter_map(Entry::parse).collect::<Vec<_>>())
     }
 
     /// Entry of `CLUSTER NODES` in which the server describes itself.
@@ -199,7 +198,7 @@ impl Entry {
     /// Parses a line such as `07c3… 127.0.0.1:6379@16379,name myself,master - 0 0 1 connected
     /// 0-5460`. `None` if it has another form.
     fn parse(line: &str) -> Option<Entry> {
-        let words: Vec<&str> = line.split(' ').collect_vec();
+        let words: Vec<&str> = line.split(' ').collect();
         let [id, address, flags, master, _, _, _, _, slots @ ..] = &words[..] else { return None };
         let mut parts = address.split(',');
         let (address, bus_port) = parts.next()?.split_once('@')?;
@@ -209,7 +208,7 @@ impl Entry {
         let by_name = name.map(|name| format!("{name}:{port}"));
         Some(Entry {
             id: (*id).to_owned(),
-            addresses: [address.to_owned()].into_iter().chain(by_name).collect_vec(),
+            addresses: [address.to_owned()].into_iter().chain(by_name).collect(),
             bus_port: bus_port.to_owned(),
             is_own: flags.split(',').any(|flag| flag == "myself"),
             master: (*master).to_owned(),

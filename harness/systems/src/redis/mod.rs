@@ -10,7 +10,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_cluster::{BoxFuture, RoleSource};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId, Role, Value,
@@ -87,7 +86,7 @@ impl RedisCallers {
 impl Callers for RedisCallers {
     fn prepare(&self, set_up: ClientSetUp) -> BoxFuture<'static, Result<(), String>> {
         let mut nodes = self.nodes.lock().unwrap_or_else(PoisonError::into_inner);
-        *nodes = Arc::new(Nodes::new(set_up.nodes.into_iter().map(|it| it.1).collect_vec()));
+        *nodes = Arc::new(Nodes::new(set_up.nodes.into_iter().map(|it| it.1).collect::<Vec<_>>()));
         Box::pin(std::future::ready(Ok(())))
     }
 
@@ -149,7 +148,7 @@ impl Caller for RedisCaller {
             let Some(words) = command(self.object, operation) else {
                 return Outcome::Fail(ErrorClass::Rejected);
             };
-            let words: Vec<&str> = words.iter().map(String::as_str).collect_vec();
+            let words: Vec<&str> = words.iter().map(String::as_str).collect();
             match connection.command(&words).await {
                 Ok(reply) => {
                     self.remark = remark(&reply, address, self.endpoint);
@@ -180,7 +179,7 @@ fn command(object: Object, operation: &Operation) -> Option<Vec<String>> {
     let text = |value: &Value| serde_json::to_string(value).unwrap_or_default();
     let script = |script: &str, args: &[&Value]| {
         let fixed = ["EVAL".to_owned(), script.to_owned(), "1".to_owned(), text(key)];
-        fixed.into_iter().chain(args.iter().map(|arg| text(arg))).collect_vec()
+        fixed.into_iter().chain(args.iter().map(|arg| text(arg))).collect::<Vec<_>>()
     };
     let on_key = |name: &str| Some(vec![name.to_owned(), text(key)]);
     let with_value = |name: &str| Some(vec![name.to_owned(), text(key), text(value)]);
@@ -229,7 +228,7 @@ fn outcome(object: Object, operation: &Operation, reply: Reply) -> Outcome {
     }
     let result = match (object, operation.function, reply) {
         (Object::Set, Function::Read, Reply::List(elements)) => {
-            let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect_some();
+            let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect();
             elements.map(|mut elements| {
                 elements.sort_with(Ord::cmp);
                 Value::List(elements.into())
@@ -258,7 +257,7 @@ fn value(reply: Reply) -> Option<Value> {
         Reply::Int(number) => Some(Value::Int(number)),
         Reply::Text(text) => Some(stored_value(text.as_bytes())),
         Reply::List(elements) => {
-            let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect_some();
+            let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect();
             elements.map(|elements| Value::List(elements.into()))
         }
         Reply::Error(_) => None,

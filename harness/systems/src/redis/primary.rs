@@ -7,7 +7,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use futures_util::future::select_ok;
 use tokio::net::lookup_host;
 use tribunal_history::Role;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedMap;
 
 use super::resp::{Connection, Reply};
@@ -85,7 +84,7 @@ impl Nodes {
                 primary.as_ref()?
             ))
         };
-        self.strangers().iter().filter_map(error).collect_vec()
+        self.strangers().iter().filter_map(error).collect()
     }
 }
 

@@ -13,7 +13,6 @@
 
 use std::fmt::Write as _;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{
     Call, Completion, EventKind, History, Nanos, NodeId, Value, ValueId, Values,
@@ -86,15 +85,12 @@ impl Columns {
         values(&|call| (call.key, false));
         values(&|call| (call.argument, false));
         values(&|call| call.result().map_or_else(|| (error(call), true), |it| (it, false)));
-        let mut functions = functions.into_iter().collect_vec();
+        let mut functions: Vec<_> = functions.into_iter().collect();
         functions.sort_on_cached(|(_, position)| *position);
         (texts.bytes <= TEXT_BYTES_MAX).then(|| Columns {
             bytes,
-            functions: functions
-                .iter()
-                .map(|it| clean(history.function_name(it.0), 40))
-                .collect_vec(),
-            nodes: nodes.iter().map(ToString::to_string).collect_vec(),
+            functions: functions.iter().map(|it| clean(history.function_name(it.0), 40)).collect(),
+            nodes: nodes.iter().map(ToString::to_string).collect(),
             texts: texts.all,
         })
     }

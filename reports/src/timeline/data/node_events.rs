@@ -1,7 +1,6 @@
 //! Events of the nodes for the timeline: states, roles, log lines and messages, in order of time.
 
 use serde_json::{Value, json};
-use tribunal_history::collect::PushAll;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, NodeEvent, NodeId, Note, Record};
 
@@ -25,7 +24,7 @@ pub(super) fn rows(
 ) -> Value {
     let mut events: Vec<(Nanos, String, &str, String)> = Vec::new();
     for event in &record.node_events {
-        events.push_all(match event {
+        events.extend(match event {
             NodeEvent::State { time, node, state, detail, .. } => {
                 let detail = if detail.is_empty() { String::new() } else { format!(": {detail}") };
                 Some((*time, node.to_string(), "state", format!("{state}{detail}")))
@@ -39,7 +38,7 @@ pub(super) fn rows(
             NodeEvent::Note { .. } => None,
         });
     }
-    events.push_all(
+    events.extend(
         log_lines.iter().map(|(time, node, text)| (*time, node.to_string(), "log", text.clone())),
     );
     for message in record.messages.iter().flat_map(|it| &it.messages) {

@@ -1,6 +1,5 @@
 //! Slots in which an element was certainly in the container.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::lifetimes::Lifetime;
@@ -26,7 +25,7 @@ impl Cover {
                 let (from, to) = covered(lifetime)?;
                 Some((from, to, number))
             })
-            .collect_vec();
+            .collect();
         spans.sort_ascending();
         let mut cover = Cover { starts: Vec::new(), reach: Vec::new(), stretches: Vec::new() };
         let mut furthest = [(0, 0); 2];

@@ -7,7 +7,6 @@
 //! come last. In a bag, no element is higher than another. The proof that these slots give a legal
 //! order is in `docs/checkers/priority-queue.md`.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::cover::{Cover, covered};
@@ -95,7 +94,7 @@ struct SlotChooser<'a, E> {
 
 impl<'a, E: Copy + Ord> SlotChooser<'a, E> {
     fn new(lifetimes: &'a Lifetimes<E>, is_priority_queue: bool) -> Self {
-        let mut by_rank: Vec<u32> = (0..lifetimes.lifetimes.len() as u32).collect_sized();
+        let mut by_rank: Vec<u32> = (0..lifetimes.lifetimes.len() as u32).collect();
         if is_priority_queue {
             by_rank.sort_on(|lifetime| std::cmp::Reverse(lifetimes.elements[*lifetime as usize]));
         }
@@ -122,7 +121,7 @@ impl<'a, E: Copy + Ord> SlotChooser<'a, E> {
         }
         self.place_empties()?;
         self.placed.sort_ascending();
-        Ok(self.placed.iter().map(|(_, _, operation)| *operation as usize).collect_sized())
+        Ok(self.placed.iter().map(|(_, _, operation)| *operation as usize).collect::<Vec<_>>())
     }
 
     /// Places the operations of one element.
@@ -201,17 +200,16 @@ impl<'a, E: Copy + Ord> SlotChooser<'a, E> {
         let last = self.lifetimes.slots.last[observer as usize].min(lifetime.take_last);
         let chain = Cover::new(higher).chain(first, last, NONE).unwrap_or_default();
         let mut needed = vec![lifetime.put, observer];
-        needed.push_all((observer == lifetime.take).then_some(lifetime.last_observer));
+        needed.extend((observer == lifetime.take).then_some(lifetime.last_observer));
         // The take ends the window of a peek, so it belongs to the contradiction.
-        needed.push_all(
-            (last < self.lifetimes.slots.last[observer as usize]).then_some(lifetime.take),
-        );
+        needed
+            .extend((last < self.lifetimes.slots.last[observer as usize]).then_some(lifetime.take));
         for number in &chain {
             needed.extend(self.lifetimes.lifetimes[*number as usize].presence());
         }
         let elements = chain.iter().chain([&number]);
         ElementConflict::of(
-            elements.map(|number| self.lifetimes.elements[*number as usize]).collect_sized(),
+            elements.map(|number| self.lifetimes.elements[*number as usize]).collect::<Vec<_>>(),
             needed,
         )
     }

@@ -5,7 +5,6 @@
 //! such element needs a crashed take of its own that had begun by the deadline. Assigning takes in
 //! the order of the deadlines succeeds whenever any assignment does (Jackson 1955).
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::element_conflict::ElementConflict;
@@ -46,7 +45,7 @@ impl CrashedTakes {
     pub(super) fn new(slots: &Slots, crashed_takes: &[u32]) -> CrashedTakes {
         let mut operations = crashed_takes.to_vec();
         operations.sort_on(|taker| (slots.first[*taker as usize], *taker));
-        let begins = operations.iter().map(|taker| slots.first[*taker as usize]).collect_sized();
+        let begins: Vec<_> = operations.iter().map(|taker| slots.first[*taker as usize]).collect();
         CrashedTakes { begins, operations }
     }
 

@@ -1,6 +1,5 @@
 //! Contradictions between elements of a container, and the conflicts that show them.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::lifetimes::{Lifetime, NONE};
@@ -102,7 +101,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
                 && operation.elements().iter().any(|element| self.elements.contains(element))
                 && self.needed.binary_search(position).is_err()
         };
-        let more: Vec<u32> = (0..).zip(operations).filter(is_more).map(|(at, _)| at).collect_vec();
+        let more: Vec<u32> = (0..).zip(operations).filter(is_more).map(|(at, _)| at).collect();
         self.needed.extend_from_slice(&more);
         self.needed.sort_ascending();
         !more.is_empty()

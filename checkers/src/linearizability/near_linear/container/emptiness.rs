@@ -6,7 +6,6 @@
 //! elements only grows with time, so each answer can choose its slot independently. The proof is in
 //! `docs/checkers/queues.md`.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use super::cover::{Cover, covered};
@@ -46,7 +45,7 @@ impl<'a, E: Copy + Ord> Emptiness<'a, E> {
             .map(|(number, lifetime)| {
                 (lifetime.until.max(lifetime.put_last.saturating_add(1)), number)
             })
-            .collect_vec();
+            .collect();
         gone.sort_ascending();
         Emptiness { lifetimes, crashed_takes, shortest, gone }
     }
@@ -68,7 +67,7 @@ impl<'a, E: Copy + Ord> Emptiness<'a, E> {
             let place = chosen.partition_point(|slot| slot < since);
             chosen.get(place).map(|slot| Due { slot: *slot, lifetime: *lifetime })
         });
-        Ok(due.collect_vec())
+        Ok(due.collect::<Vec<_>>())
     }
 
     /// A possible slot for each answer that found the container empty. Takes O(n log n) time.

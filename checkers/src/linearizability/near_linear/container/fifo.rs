@@ -12,7 +12,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::sort_unstable_on;
 
 use super::cover::Cover;
@@ -48,7 +47,7 @@ fn judge<E: Copy + Ord>(lifetimes: &Lifetimes<E>) -> Result<Vec<usize>, ElementC
     let values = Sorter::new(&lifetimes.lifetimes).sort().map_err(|cycle| {
         let elements =
             cycle.lifetimes.iter().map(|lifetime| lifetimes.elements[*lifetime as usize]);
-        ElementConflict::of(elements.collect_sized(), cycle.needed)
+        ElementConflict::of(elements.collect::<Vec<_>>(), cycle.needed)
     })?;
     Ok(Writer::new(lifetimes, &values, &empties).write())
 }
@@ -91,10 +90,10 @@ pub(crate) fn never_empty<E: Copy + Ord>(
     let chain = cover.chain(first, last, NONE).unwrap_or_default();
     let lifetime = |number: &u32| &lifetimes.lifetimes[*number as usize];
     let mut needed: Vec<u32> =
-        chain.iter().flat_map(|number| lifetime(number).presence()).collect_vec();
+        chain.iter().flat_map(|number| lifetime(number).presence()).collect();
     needed.push(operation);
     ElementConflict::of(
-        chain.iter().map(|number| lifetimes.elements[*number as usize]).collect_sized(),
+        chain.iter().map(|number| lifetimes.elements[*number as usize]).collect::<Vec<_>>(),
         needed,
     )
 }
@@ -227,7 +226,7 @@ impl<'a> Sorter<'a> {
             self.by_seen.head(),
             self.by_seen.order.get(self.second).copied(),
         ];
-        let mut lifetimes: Vec<u32> = heads.into_iter().flatten().collect_vec();
+        let mut lifetimes: Vec<u32> = heads.into_iter().flatten().collect();
         let pairs = [(0, 1), (0, 2), (1, 2)];
         for (one, other) in pairs {
             let (Some(one), Some(other)) =
@@ -249,7 +248,7 @@ impl<'a> Sorter<'a> {
         let steps = round.into_iter().filter_map(|(one, other)| {
             self.precedes(lifetimes.get(one).copied()?, lifetimes.get(other).copied()?)
         });
-        let needed = steps.flatten().collect_vec();
+        let needed: Vec<_> = steps.flatten().collect();
         Cycle { lifetimes, needed }
     }
 
@@ -365,7 +364,6 @@ impl<'a, E: Copy> Writer<'a, E> {
     }
 
     fn write_empties(&mut self, from: usize, to: usize) {
-        self.order
-            .push_all(self.empties[from..to].iter().map(|(_, operation)| *operation as usize));
+        self.order.extend(self.empties[from..to].iter().map(|(_, operation)| *operation as usize));
     }
 }

@@ -4,7 +4,6 @@
 //! first operation that contradicts its presence. If a crashed take had begun by then, it removes
 //! the element just before that operation. An element that contradicts no operation stays.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::crashed_takes::{CrashedTakes, Judge};
@@ -113,7 +112,7 @@ fn complete<E>(
     base.write(order, &loose, &insertions, crashed_takes).ok_or_else(|| {
         let candidates =
             loose.iter().zip(&insertions).filter(|(_, insertion)| insertion.due < order.len());
-        candidates.map(|(value, _)| value.lifetime).collect_vec()
+        candidates.map(|(value, _)| value.lifetime).collect::<Vec<_>>()
     })
 }
 
@@ -131,10 +130,10 @@ impl<'a, E> Base<'a, E> {
             kinds[*operation as usize] = Step::Peek(*lifetime);
         }
         // Artificial takes are numbered in the order of their elements.
-        kinds.push_all((0..).zip(&lifetimes.lifetimes).filter_map(|(number, lifetime)| {
+        kinds.extend((0..).zip(&lifetimes.lifetimes).filter_map(|(number, lifetime)| {
             lifetime.is_peeked_and_loose().then_some(Step::Leave(number))
         }));
-        let steps = order.iter().map(|operation| kinds[*operation]).collect_sized();
+        let steps: Vec<_> = order.iter().map(|operation| kinds[*operation]).collect();
         let first = |operation: &usize| slots.first.get(*operation).copied().unwrap_or(0);
         let last = |operation: &usize| slots.last.get(*operation).copied().unwrap_or(FOREVER);
         let mut earliest = vec![0; order.len() + 1];
@@ -163,7 +162,7 @@ impl<'a, E> Base<'a, E> {
             let to = self.earliest.partition_point(|slot| *slot <= of.put_last);
             LooseElement { lifetime, places: (from, to - 1) }
         });
-        leaves.chain(others).collect_vec()
+        leaves.chain(others).collect()
     }
 
     /// Builds the complete order; `None` if there are too few crashed takes. The crashed takes are
@@ -187,7 +186,7 @@ impl<'a, E> Base<'a, E> {
             .iter()
             .map(|insertion| insertion.due)
             .filter(|due| *due < order.len())
-            .collect_vec();
+            .collect();
         due.sort_ascending();
         let mut written = Vec::with_capacity(self.lifetimes.slots.first.len());
         let (mut puts, mut due) = (puts.into_iter().peekable(), due.into_iter().peekable());
@@ -225,7 +224,7 @@ pub(super) fn by_empty<E>(base: &Base<'_, E>, loose: &[LooseElement]) -> Vec<Ins
     loose
         .iter()
         .map(|value| Insertion { place: value.places.1, due: next[value.places.1] })
-        .collect_sized()
+        .collect()
 }
 
 /// Insertions for a priority queue: an element must be gone at the next answer with a lower
@@ -243,7 +242,7 @@ pub(super) fn by_lower<E: Copy + Ord>(
         }
     }
     answers.sort_ascending();
-    let mut order: Vec<usize> = (0..loose.len()).collect_sized();
+    let mut order: Vec<usize> = (0..loose.len()).collect();
     order.sort_on(|value| element(loose[*value].lifetime));
     let (mut answers, mut lower) = (answers.into_iter().peekable(), SortedSet::new());
     for value in order {
@@ -292,7 +291,7 @@ pub(super) fn by_element_below<E>(base: &Base<'_, E>, loose: &[LooseElement]) ->
             let place = latest.between(value.places.0, value.places.1);
             Insertion { place, due: latest.due[place] }
         })
-        .collect_sized()
+        .collect()
 }
 
 /// Finds, for any range of places, the first one with the latest `due` (a sparse table).
@@ -305,13 +304,13 @@ struct Latest {
 
 impl Latest {
     fn new(due: Vec<usize>) -> Latest {
-        let mut latest = Latest { levels: vec![(0..due.len() as u32).collect_sized()], due };
+        let mut latest = Latest { levels: vec![(0..due.len() as u32).collect::<Vec<_>>()], due };
         let mut width = 1;
         while 2 * width <= latest.due.len() {
             let below = &latest.levels[latest.levels.len() - 1];
-            let level = (0..=latest.due.len() - 2 * width)
+            let level: Vec<_> = (0..=latest.due.len() - 2 * width)
                 .map(|from| latest.later(below[from], below[from + width]))
-                .collect_sized();
+                .collect();
             latest.levels.push(level);
             width *= 2;
         }

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::sort_unstable_on;
 
 use super::element_conflict::{ElementConflict, SEVERAL_AT_ONCE};
@@ -119,7 +118,7 @@ impl<E: Copy> Lifetimes<E> {
             .peeks
             .iter()
             .map(|peek| Peek { lifetime: numbers[peek.lifetime as usize], ..*peek });
-        let peeks = peeks.filter(|peek| peek.lifetime != NONE).collect_vec();
+        let peeks: Vec<_> = peeks.filter(|peek| peek.lifetime != NONE).collect();
         let slots = self.slots.clone();
         Lifetimes {
             slots,

@@ -8,7 +8,6 @@
 //! Two parts are our own: a peek needs a slot in which only its own element was certainly present,
 //! and the algorithm also returns the order. The proofs are in `docs/checkers/stack.md`.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, sort_unstable_on};
 
 use super::cover::{Cover, covered};
@@ -179,13 +178,13 @@ impl<'a, E> Eliminator<'a, E> {
         }
         let mut windows = Vec::with_capacity(2 * lifetimes.lifetimes.len() + lifetimes.peeks.len());
         for (lifetime, of) in (0..).zip(&lifetimes.lifetimes) {
-            windows.push_all(push_and_pop_windows(of, count).map(|(first, last)| Window {
+            windows.extend(push_and_pop_windows(of, count).map(|(first, last)| Window {
                 first,
                 last,
                 lifetime,
             }));
         }
-        windows.push_all(lifetimes.peeks.iter().map(|peek| {
+        windows.extend(lifetimes.peeks.iter().map(|peek| {
             let (first, last) = peek_window(lifetimes, peek);
             Window { first, last, lifetime: peek.lifetime }
         }));
@@ -218,9 +217,8 @@ impl<'a, E> Eliminator<'a, E> {
     fn run(mut self) -> Vec<Option<Stay>> {
         self.find_chosen();
         self.register_peeks();
-        let mut open: Vec<u32> = (0..self.windows.len() as u32)
-            .filter(|index| !self.found[*index as usize])
-            .collect_vec();
+        let mut open: Vec<u32> =
+            (0..self.windows.len() as u32).filter(|index| !self.found[*index as usize]).collect();
         sort_unstable_on(&mut open, &|index| self.windows[*index as usize].first.into());
         let mut tree = EndTree::new(open.iter().map(|index| self.windows[*index as usize].last));
         loop {

@@ -1,6 +1,5 @@
 //! Judges bags: does every take have a put of its own?
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::coverage;
@@ -44,11 +43,13 @@ pub(crate) fn attempt<D: Discipline>(operations: &[Interval<Container<D>>]) -> O
     // All completed puts are included, and crashed puts too, because an unused element does no
     // harm.
     let mut order: Vec<(u64, bool, u32)> = Vec::with_capacity(operations.len());
-    order.push_all(takes.iter().map(|take| (take.moment, true, take.operation)));
-    order.push_all(puts.iter().map(|put| (put.moment, false, put.operation)));
+    order.extend(takes.iter().map(|take| (take.moment, true, take.operation)));
+    order.extend(puts.iter().map(|put| (put.moment, false, put.operation)));
     order.sort_ascending();
     assert!(order.iter().all(|(moment, ..)| *moment != NEVER));
-    Attempt::Legal(order.into_iter().map(|(_, _, operation)| operation as usize).collect_sized())
+    Attempt::Legal(
+        order.into_iter().map(|(_, _, operation)| operation as usize).collect::<Vec<_>>(),
+    )
 }
 
 /// Checks whether an element was taken more often than it was put, for any discipline and for
@@ -100,7 +101,7 @@ fn unmatched<E: Copy + Ord>(puts: &[Event<E>], takes: &[Event<E>]) -> Option<Ele
         }
         let own = puts.get(put).filter(|put| put.element == take.element);
         if own.is_none_or(|put| put.moment > take.moment) {
-            let needed = takes[from..=index].iter().map(|take| take.operation).collect_sized();
+            let needed: Vec<_> = takes[from..=index].iter().map(|take| take.operation).collect();
             return Some(ElementConflict::of(vec![take.element], needed));
         }
         put += 1;

@@ -8,8 +8,6 @@
 //! there is one. Otherwise one of the conflicting deadlines is moved to an earlier slot, which is a
 //! guess.
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 use super::crashed_takes::{CrashedTakes, Due, Judge};
 use super::element_conflict::ElementConflict;
 use super::lifetimes::{Lifetimes, NONE};
@@ -38,7 +36,7 @@ pub(super) fn refine<E: Copy + Ord>(
     let mut due = Vec::new();
     for lifetime in candidates.iter().copied() {
         let slot = trials.latest(lifetime).ok_or(None)?;
-        due.push_all((slot != FOREVER).then_some(Due { slot, lifetime }));
+        due.extend((slot != FOREVER).then_some(Due { slot, lifetime }));
     }
     if let Err(count) = crashed_takes.suffice(&mut due) {
         return Err(trials.contradiction(&due[..count]));
@@ -154,7 +152,7 @@ impl<E: Copy + Ord> Trials<'_, E> {
             }
             let Some(slot) = self.latest(number) else { continue };
             let others = due.iter().copied().filter(|due| due.lifetime != number);
-            let mut moved: Vec<Due> = others.chain([Due { slot, lifetime: number }]).collect_vec();
+            let mut moved: Vec<Due> = others.chain([Due { slot, lifetime: number }]).collect();
             let is_later = best.as_ref().is_none_or(|(best, _)| slot > *best);
             if is_later && crashed_takes.suffice(&mut moved).is_ok() {
                 best = Some((slot, moved));

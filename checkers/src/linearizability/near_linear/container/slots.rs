@@ -1,7 +1,6 @@
 //! Divides a history into slots: the periods between a beginning and an end that directly follows
 //! it.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 
 use crate::linearizability::interval::NEVER;
@@ -61,7 +60,7 @@ impl Slots {
 
 /// The moments with their positions, ascending.
 fn sorted(moments: impl Iterator<Item = u64>) -> Vec<(u64, u32)> {
-    let mut sorted: Vec<(u64, u32)> = moments.zip(0..).collect_sized();
+    let mut sorted: Vec<(u64, u32)> = moments.zip(0..).collect();
     if !sorted.is_sorted() {
         sorted.sort_ascending();
     }
@@ -71,7 +70,7 @@ fn sorted(moments: impl Iterator<Item = u64>) -> Vec<(u64, u32)> {
 /// Positions in ascending order of `keys`; equal keys in ascending order of positions.
 pub(crate) fn order_by_key(keys: impl Iterator<Item = u32>) -> Vec<u32> {
     let mut packed: Vec<u64> =
-        keys.zip(0_u64..).map(|(key, position)| u64::from(key) << 32 | position).collect_sized();
+        keys.zip(0_u64..).map(|(key, position)| u64::from(key) << 32 | position).collect();
     packed.sort_ascending();
-    packed.into_iter().map(|packed| packed as u32).collect_sized()
+    packed.into_iter().map(|packed| packed as u32).collect()
 }

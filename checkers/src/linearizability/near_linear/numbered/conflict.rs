@@ -1,7 +1,6 @@
 //! Turns contradictions between numbered changes into conflicts: a few operations that have no
 //! legal order by themselves.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 
 use super::{Changes, Failure, Numbered};
@@ -57,7 +56,7 @@ impl<M: Numbered> Changes<'_, M> {
     /// crashed operations that may have made a change.
     pub(crate) fn forms(&self, positions: &[usize], kept: &[u64]) -> (Vec<Interval<M>>, bool) {
         let own = positions.iter().filter_map(|at| M::effect(&self.operations[*at]).number());
-        let kept: Vec<u64> = kept.iter().copied().chain(own).collect_vec();
+        let kept: Vec<u64> = kept.iter().copied().chain(own).collect();
         let mut all: SortedSet<usize> = positions.iter().copied().collect();
         // Crashed operations, each with a change that it may have made.
         let mut crashed: SortedMap<usize, u64> = SortedMap::new();
@@ -80,7 +79,7 @@ impl<M: Numbered> Changes<'_, M> {
         let form = |position: &usize| {
             M::reduced_form(&self.operations[*position], &kept, crashed.get(position).copied())
         };
-        let mut conflict: Vec<Interval<M>> = all.iter().map(form).collect_sized();
+        let mut conflict: Vec<Interval<M>> = all.iter().map(form).collect();
         conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         (conflict, !crashed.is_empty())
     }

@@ -4,7 +4,6 @@
 //! If several operations show the same contradiction, those that give the smallest conflict are
 //! chosen.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 
 use super::Operation;
@@ -152,7 +151,7 @@ impl<'a> BlockConflicts<'a> {
         };
         let wrote = (written != NONE).then_some(Half { position, cluster: written, wrote: true });
         let found = (found != NONE).then_some(Half { position, cluster: found, wrote: false });
-        wrote.into_iter().chain(found).collect_sized()
+        wrote.into_iter().chain(found).collect()
     }
 
     /// Conflict of an operation `later` that ended before `earlier` began, although the values that
@@ -274,14 +273,14 @@ impl<'a> BlockConflicts<'a> {
     /// of their values.
     fn candidates(&self, zone: &Zone, (early, late): (u32, u32)) -> Vec<Pair> {
         let mut positions = vec![early, late, zone.last_begin.1 as u32];
-        positions.push_all(zone.first_end.map(|(_, position)| position as u32));
+        positions.extend(zone.first_end.map(|(_, position)| position as u32));
         let positions = self.with_writers(&positions);
         let halves: Vec<Half> = positions
             .iter()
             .flat_map(|position| self.halves(*position))
             .filter(|half| self.chains.place(half.cluster).0 == zone.block)
-            .collect_vec();
-        halves.iter().flat_map(|one| halves.iter().map(move |other| (*one, *other))).collect_vec()
+            .collect();
+        halves.iter().flat_map(|one| halves.iter().map(move |other| (*one, *other))).collect()
     }
 
     /// Builds the conflict of these halves and stores it in `best` if it is better. `chains`

@@ -1,6 +1,5 @@
 //! Builds a conflict. Each operation is reduced to the effects that the contradiction needs.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedMap};
 
 use super::Operation;
@@ -116,11 +115,8 @@ impl<'a> ConflictBuilder<'a> {
         }
         let needed = |halves: &Halves| usize::from(halves.found) + usize::from(halves.wrote);
         let effects = self.halves.values().map(needed).sum();
-        let mut conflict: Vec<Operation> = self
-            .halves
-            .iter()
-            .map(|(position, halves)| self.form(*position, *halves))
-            .collect_sized();
+        let mut conflict: Vec<Operation> =
+            self.halves.iter().map(|(position, halves)| self.form(*position, *halves)).collect();
         conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         Some((effects, conflict))
     }
@@ -137,7 +133,7 @@ impl<'a> ConflictBuilder<'a> {
             .map(|(position, _)| {
                 (self.found_by(*position), self.clusters.written[*position as usize])
             })
-            .collect_vec();
+            .collect();
         let mut open = self.crashed.clone();
         loop {
             let before = open.len();

@@ -1,7 +1,6 @@
 //! Turns contradictions between texts into conflicts: a few operations that have no legal order by
 //! themselves.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 
 use super::conflict_builder::ConflictBuilder;
@@ -135,7 +134,7 @@ impl<'a> Contradictions<'a> {
         let is_wanted = |(at, placed): &(usize, &Placed)| {
             *at == 0 || wanted.contains(&(placed.position as usize))
         };
-        members.iter().enumerate().filter(is_wanted).map(|(_, placed)| *placed).collect_vec()
+        members.iter().enumerate().filter(is_wanted).map(|(_, placed)| *placed).collect()
     }
 
     fn keep_if_better(&self, best: &mut Best, members: &[Placed]) {

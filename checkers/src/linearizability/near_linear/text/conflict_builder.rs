@@ -1,6 +1,5 @@
 //! Builds a conflict. The texts read in it are reduced to a few tokens.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::{Sort, SortedSet};
 
 use super::Operation;
@@ -77,7 +76,7 @@ impl<'a> ConflictBuilder<'a> {
         }
         self.read_whole();
         let operations = self.positions.iter().map(|position| self.form(*position));
-        let mut conflict: Vec<Operation> = operations.collect_sized();
+        let mut conflict: Vec<Operation> = operations.collect();
         conflict.sort_on_cached(|operation| (operation.begin, operation.call));
         conflict
     }

@@ -9,7 +9,6 @@ use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
 use tribunal_cluster::tasks::block_on;
-use tribunal_history::collect::CollectVec;
 
 use super::lines::find_key;
 use crate::exit::{Exit, Failure};
@@ -52,7 +51,7 @@ impl Config {
         }
         let program = PROGRAMS.into_iter().find(|it| is_usable(it)).ok_or_else(no_compose)?;
         let config = |flags: &[&str]| {
-            let args = args.iter().map(String::as_str).collect_vec();
+            let args: Vec<_> = args.iter().map(String::as_str).collect();
             let failed = |reason: String| {
                 let message = format!("`{} config` failed: {reason}", program.join(" "));
                 Failure::new(Exit::Environment, message, "try this command by itself")
@@ -139,7 +138,7 @@ pub(super) fn items(value: &Value) -> &[Value] {
 
 /// Entries of a map; none for any other value.
 pub(super) fn entries(value: &Value) -> Vec<(&str, &Value)> {
-    value.as_object().into_iter().flatten().map(|(key, value)| (key.as_str(), value)).collect_vec()
+    value.as_object().into_iter().flatten().map(|(key, value)| (key.as_str(), value)).collect()
 }
 
 /// A single value as text; empty for null.

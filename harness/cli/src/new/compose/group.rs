@@ -3,7 +3,6 @@
 
 use serde_json::Value;
 use tribunal_history::NodeId;
-use tribunal_history::collect::CollectVec;
 
 use super::service::Found;
 use super::variables::{free_name, is_of_placeholder};
@@ -34,7 +33,7 @@ impl Group {
         let Group { name, image, nodes, settings, texts, .. } = self;
         let mut text = format!("[[group]]\nname = \"{name}\"\nimage = {}\n", quoted(image));
         let earlier = all.iter().filter(|it| self.is_after(it));
-        let after = earlier.map(|it| it.name.clone()).collect_vec();
+        let after: Vec<_> = earlier.map(|it| it.name.clone()).collect();
         if *nodes > 1 {
             let votes = after.is_empty() || !self.serves;
             text += &format!(
@@ -66,9 +65,9 @@ impl Group {
 pub(super) fn join(mut rest: Vec<Group>, found: &mut Found) -> Vec<Group> {
     let mut groups: Vec<Group> = Vec::new();
     while let Some(first) = rest.first().cloned() {
-        let mut alike = rest
+        let mut alike: Vec<_> = rest
             .extract_if(.., |it| it.stem() == first.stem() && it.image == first.image)
-            .collect_vec();
+            .collect();
         if let Some(joined) = as_one(&alike) {
             alike = vec![joined];
         }
@@ -96,7 +95,7 @@ pub(super) fn join(mut rest: Vec<Group>, found: &mut Found) -> Vec<Group> {
 fn as_one(alike: &[Group]) -> Option<Group> {
     let first = alike.first()?;
     let port = alike.iter().find_map(|it| it.port);
-    let parts = alike.iter().map(|it| numbers_apart(&it.texts)).collect_vec();
+    let parts: Vec<_> = alike.iter().map(|it| numbers_apart(&it.texts)).collect();
     let fits = |it: &Group| {
         it.nodes == 1
             && it.port.or(port) == port
@@ -121,14 +120,14 @@ fn as_one(alike: &[Group]) -> Option<Group> {
         }
         texts += &format!("{start}{{group.index}}");
     }
-    let services = alike.iter().map(|it| it.services[0].clone()).collect_vec();
+    let services: Vec<_> = alike.iter().map(|it| it.services[0].clone()).collect();
     Some(Group { services, nodes: alike.len() as u64, port, texts, ..first.clone() })
 }
 
 /// Splits a text before and after each number.
 fn numbers_apart(text: &str) -> Vec<&str> {
     let parts = text.as_bytes().chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
-    parts.flat_map(str::from_utf8).collect_vec()
+    parts.flat_map(str::from_utf8).collect()
 }
 
 /// Guesses the groups to which clients connect: those at the front, with a published port.
@@ -161,5 +160,5 @@ pub(super) fn key(text: &str) -> String {
 
 /// An array of TOML.
 pub(super) fn list(texts: &[String]) -> String {
-    format!("[{}]", texts.iter().map(|it| quoted(it)).collect_vec().join(", "))
+    format!("[{}]", texts.iter().map(|it| quoted(it)).collect::<Vec<_>>().join(", "))
 }

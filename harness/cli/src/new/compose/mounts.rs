@@ -3,7 +3,6 @@
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
-use tribunal_history::collect::CollectVec;
 
 use super::config::{items, scalar};
 use super::group::{list, quoted};
@@ -14,7 +13,7 @@ impl Service<'_> {
     pub(super) fn mounts(&mut self) {
         let mut volumes = Vec::new();
         let without_options = |it| scalar(it).split(':').next().unwrap_or_default().to_owned();
-        let mut tmpfs = items(&self.keys["tmpfs"]).iter().map(without_options).collect_vec();
+        let mut tmpfs: Vec<_> = items(&self.keys["tmpfs"]).iter().map(without_options).collect();
         for mount in items(&self.keys["volumes"]) {
             let (source, target) = (scalar(&mount["source"]), scalar(&mount["target"]));
             match self.kind_of(mount, &source) {

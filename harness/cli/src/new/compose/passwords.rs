@@ -2,8 +2,6 @@
 
 use std::ops::Range;
 
-use tribunal_history::collect::CollectVec;
-
 use super::text::WORD_END;
 
 /// Endings of a word in the name of a secret, as in `PGPASSWORD` or `--requirepass`.
@@ -47,7 +45,8 @@ pub(super) fn is_secret_name(name: &str, value: &str) -> bool {
 /// Places of passwords: in URLs, after `NAME=` or `NAME:`, and after flags.
 pub(super) fn find_passwords(text: &str) -> Vec<Range<usize>> {
     let is_of_name = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
-    let flags = SHORT_FLAGS.iter().filter(|it| text.contains(it.0)).map(|it| it.1).collect_vec();
+    let flags: Vec<_> =
+        SHORT_FLAGS.iter().filter(|it| text.contains(it.0)).map(|it| it.1).collect();
     let (mut found, mut at) = (Vec::new(), 0);
     while let Some(skipped) = text[at..].find(is_of_name) {
         let start = at + skipped;

@@ -1,7 +1,6 @@
 //! Entry point, command, environment and health check of a service.
 
 use serde_json::Value;
-use tribunal_history::collect::CollectVec;
 
 use super::config::{entries, items, scalar};
 use super::group::{key, list, quoted};
@@ -51,7 +50,7 @@ impl Service<'_> {
         if text.as_ref().is_ok_and(has_other_words) {
             self.refuse(path, "a variable is not exactly one word; set it, or write a list");
         }
-        self.template(path, text).split_terminator(WORD_END).map(String::from).collect_vec()
+        self.template(path, text).split_terminator(WORD_END).map(String::from).collect()
     }
 
     fn health_check(&mut self) -> Vec<String> {
@@ -63,7 +62,9 @@ impl Service<'_> {
         };
         let words = match &self.written["healthcheck"]["test"] {
             Value::String(line) => vec![self.template(&path, Text::parse(line))],
-            written => self.words(&path, written, &check["test"]).into_iter().skip(1).collect_vec(),
+            written => {
+                self.words(&path, written, &check["test"]).into_iter().skip(1).collect::<Vec<_>>()
+            }
         };
         [shell, words].concat()
     }

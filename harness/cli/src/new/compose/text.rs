@@ -1,7 +1,5 @@
 //! Texts of a Compose file, with variables such as `${PORT:-80}`.
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 use super::passwords::{find_passwords, is_secret_name};
 
 /// Stands for a variable in [`Text::plain`].
@@ -54,7 +52,7 @@ impl Text {
     /// not exactly one word takes the place of its variable, because an option is always one.
     pub(super) fn into_words(self) -> Text {
         let (mut words, mut variables) = (Text::default(), self.variables.into_iter());
-        let mut rest: Vec<char> = self.plain.chars().rev().collect_vec();
+        let mut rest: Vec<char> = self.plain.chars().rev().collect();
         let (mut quote, mut is_in_word) = (None, false);
         while let Some(next) = rest.pop() {
             match (next, quote) {
@@ -63,7 +61,7 @@ impl Text {
                     if let (Some(default), None) = (&variable.default, quote)
                         && (default.contains([' ', '"', '\'']) || default.is_empty() && !is_in_word)
                     {
-                        rest.push_all(default.chars().rev());
+                        rest.extend(default.chars().rev());
                         continue;
                     }
                     words.variables.push(variable);

@@ -4,7 +4,6 @@
 use std::ops::Range;
 
 use serde_json::Value;
-use tribunal_history::collect::PushAll;
 
 use super::config::{entries, items, scalar};
 use super::passwords::{find_passwords, is_secret_name};
@@ -49,8 +48,8 @@ impl Variables {
             Variables { written: written.to_string().replace("$$", ""), ..Variables::default() };
         let mut texts = Vec::new();
         for (service, keys) in entries(&resolved["services"]) {
-            all.public.push_all([service, "password", "secret"].map(String::from));
-            all.public.push_all(scalar(&keys["image"]).split(['/', ':']).map(String::from));
+            all.public.extend([service, "password", "secret"].map(String::from));
+            all.public.extend(scalar(&keys["image"]).split(['/', ':']).map(String::from));
             for (name, value) in entries(&keys["environment"]) {
                 let value = scalar(value).replace("$$", "$");
                 if is_secret_name(name, &value) {
@@ -105,7 +104,7 @@ impl Variables {
             _ => plain,
         };
         let mut places = find_passwords(plain);
-        places.push_all(is_secret_name(key, value).then_some(0..plain.len()));
+        places.extend(is_secret_name(key, value).then_some(0..plain.len()));
         for (password, _) in &self.passwords {
             if password.len() < SEARCHED_BYTES_MIN || self.public.contains(password) {
                 continue;

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use tribunal_disk::{Discarded, Disk};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{Check, GateKind, Nanos};
 use tribunal_tracer::Clock;
 
@@ -31,7 +30,7 @@ impl LocalMachine {
             let text = counts.map(|(count, noun)| quantity(count, noun)).join(", ");
             facts.push((format!("disk of {node}"), text));
         }
-        let gaps: Vec<String> = self.gaps().into_iter().map(|(text, _)| text).collect_vec();
+        let gaps: Vec<String> = self.gaps().into_iter().map(|(text, _)| text).collect();
         if !gaps.is_empty() {
             facts.push((format!("calls of {node} that were not followed"), gaps.join("; ")));
         }
@@ -87,8 +86,8 @@ pub(super) fn discarded_text(all: &[Discarded]) -> String {
         );
         format!("{} ({}{change}, {synced})", it.file, quantity(it.bytes, "byte"))
     };
-    let mut lines: Vec<String> = all.iter().take(FILES_MAX).map(line).collect_vec();
-    lines.push_all((all.len() > FILES_MAX).then(|| format!("{} more", all.len() - FILES_MAX)));
+    let mut lines: Vec<String> = all.iter().take(FILES_MAX).map(line).collect();
+    lines.extend((all.len() > FILES_MAX).then(|| format!("{} more", all.len() - FILES_MAX)));
     let bytes = quantity(all.iter().map(|it| it.bytes).sum(), "byte");
     format!("{bytes} discarded: {}", lines.join(", "))
 }

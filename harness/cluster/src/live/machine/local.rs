@@ -8,7 +8,6 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_disk::{Damage, Disk};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{CrashPoint, FaultId, NodeId};
 use tribunal_tracer::Control;
 
@@ -80,7 +79,7 @@ impl LocalMachine {
             Order::HoldAt(CrashPoint::Send, _) => {}
             Order::HoldAt(point, count) => disk.hold_at(*point, *count),
             Order::HoldSyncs => {
-                answer.lines.push_all(self.held());
+                answer.lines.extend(self.held());
                 disk.hold_syncs();
             }
             Order::Disarm => disk.disarm(),
@@ -91,7 +90,7 @@ impl LocalMachine {
                 let ended = ids.iter().filter(|id| faults.iter().all(|it| it.0 != **id));
                 answer.count = ended.map(|id| disk.delivered(*id)).sum();
                 disk.set_faults(faults);
-                *ids = faults.iter().map(|it| it.0).collect_vec();
+                *ids = faults.iter().map(|it| it.0).collect::<Vec<_>>();
             }
             Order::Settle(is_cut) => answer.lines.push(discarded_text(&disk.settle(*is_cut)?)),
             Order::Flip(bits) => answer.lines = disk.damage(Damage::Flip { bits: *bits })?,
@@ -134,7 +133,7 @@ impl MachinePlace for Arc<LocalMachine> {
             has_failed: self.disk.as_ref().is_some_and(|disk| disk.errors() > 0),
             struck,
             facts: self.facts(),
-            gaps: gaps.map(|(text, gaps)| (format!("{}: {text}", self.node), gaps)).collect_vec(),
+            gaps: gaps.map(|(text, gaps)| (format!("{}: {text}", self.node), gaps)).collect(),
         }
     }
 }

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tribunal_disk::DiskOptions;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{CrashPoint, DiskFault, FaultKind, NodeId, Seed};
 use tribunal_tracer::Needs;
 
@@ -50,7 +49,7 @@ impl MachineOptions {
     /// Reads these words. The program is that of the process which starts the node.
     #[doc(hidden)]
     pub fn from_text(text: &str) -> Option<MachineOptions> {
-        let words: Vec<&str> = text.split(' ').collect_vec();
+        let words: Vec<&str> = text.split(' ').collect();
         let [seed, clocks, syncs, sends, model, micros, bytes_max] = words[..] else { return None };
         let [clocks, syncs, sends] = [clocks, syncs, sends].map(|word| word == "true");
         let [seed, micros, bytes_max] = [seed, micros, bytes_max].map(|word| word.parse().ok());

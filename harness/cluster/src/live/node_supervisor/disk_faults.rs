@@ -1,7 +1,6 @@
 //! Errors and damage of a node's disk. After either, the node may stop or refuse to start.
 
 use tokio::time::{Instant, timeout_at};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{DiskFault, FaultId, FaultKind, NodeState};
 
 use super::{NodeSupervisor, Start, next_event};
@@ -38,7 +37,7 @@ impl NodeSupervisor {
             FaultKind::Disk(fault) => Some((it.id, fault)),
             _ => None,
         });
-        all.collect_vec()
+        all.collect()
     }
 
     /// Returns the number of calls that were struck by the faults which end.

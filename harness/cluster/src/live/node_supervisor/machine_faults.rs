@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{ClockKind, FaultId, FaultKind};
 
 use super::NodeSupervisor;
@@ -25,7 +24,7 @@ impl NodeSupervisor {
     }
 
     fn kinds_in_force(&self) -> Vec<FaultKind> {
-        self.machine_faults.iter().map(|fault| fault.kind).collect_vec()
+        self.machine_faults.iter().map(|fault| fault.kind).collect()
     }
 
     pub(super) async fn install_on_machine(

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use tokio::time::Instant;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{FaultId, NodeState};
 
 use super::{Data, Files, NodeSupervisor};
@@ -90,7 +89,7 @@ impl NodeSupervisor {
         let context = NodeContext { incarnation, ..context.clone() };
         let usual = (self.options.spec)(&context);
         let Some(spec) = &self.own.spec else { return usual };
-        let options = self.own.options.iter().map(|(_, it)| it.clone()).collect_vec();
+        let options: Vec<_> = self.own.options.iter().map(|(_, it)| it.clone()).collect();
         NodeSpec { control: usual.control, ..(spec.0)(&context, &options) }
     }
 
@@ -124,7 +123,7 @@ impl NodeSupervisor {
             }
             OwnStep::Options(id, options, spec) => {
                 self.own.options.retain(|(other, _)| *other != id);
-                self.own.options.push_all(options.into_iter().map(|option| (id, option)));
+                self.own.options.extend(options.into_iter().map(|option| (id, option)));
                 self.own.spec = Some(spec);
             }
             OwnStep::Start => return self.start_for_own_fault(by).await,

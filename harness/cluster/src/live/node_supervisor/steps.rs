@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
-use tribunal_history::collect::CollectVec;
 
 use super::NodeSupervisor;
 use crate::NodeSpec;
@@ -30,7 +29,7 @@ impl NodeSupervisor {
     fn commands_at(&self, moment: Moment) -> Vec<NodeCommand> {
         let all = self.options.steps.iter().flat_map(|steps| steps.at(moment));
         let own = all.filter(|step| step.node == self.options.node);
-        own.map(|step| self.commands.fill(&step.command)).collect_vec()
+        own.map(|step| self.commands.fill(&step.command)).collect()
     }
 
     /// Runs the steps before the start, if the node has no data.

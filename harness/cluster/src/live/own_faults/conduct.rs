@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::Instant;
-use tribunal_history::collect::PushAll;
 use tribunal_history::{FaultId, Nanos, NodeId, NodeState};
 
 use super::patience::{LOOK_INTERVAL, Patience};
@@ -161,7 +160,7 @@ impl Conduct {
     async fn set_options(&self, are_on: bool, evidence: &mut Evidence) -> Result<(), Halt> {
         let Some((mut options, spec)) = self.recipe.options.clone() else { return Ok(()) };
         options.retain(|_| are_on);
-        evidence.push_all(options.iter().map(|(name, value)| format!("option {name}={value}")));
+        evidence.extend(options.iter().map(|(name, value)| format!("option {name}={value}")));
         self.step(OwnStep::Options(self.id, options, spec), evidence).await
     }
 

@@ -3,7 +3,6 @@
 use std::sync::{Arc, PoisonError};
 
 use tokio::sync::mpsc;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Cost, Finding, NodeState, Verdict};
 
 use super::{StepRunner, SteppedCluster};
@@ -75,7 +74,7 @@ fn judge(step: &Step, violation: i32, end: &CommandEnd) -> StepResult {
         }
         _ => Ok(Finding {
             anomaly: FAILED_CHECK.into(),
-            details: end.last_lines.lines().map(String::from).collect_vec(),
+            details: end.last_lines.lines().map(String::from).collect(),
             ..finding(step, Verdict::Invalid, &format!("ended with exit status {violation}"))
         }),
     }

@@ -1,7 +1,6 @@
 //! Judges a copy of the record so far, at growing intervals.
 
 use tribunal_checkers::{Alarm, Budget, Checker};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     ClaimLevel, Event, FaultRecord, Finding, Nanos, NodeEvent, NodeState, Promise, Record, Value,
     ValueId, Verdict,
@@ -63,7 +62,7 @@ impl PrefixJudge {
             let is_binding = obligations.is_binding(promise, &**checker);
             Scope { anomalies, has_monitor: is_binding && checker.monitor().is_some() }
         };
-        let scopes = obligations.checkers.iter().map(scope).collect_vec();
+        let scopes: Vec<_> = obligations.checkers.iter().map(scope).collect();
         let mut record = Record::default();
         record.set_test(obligations.test.clone());
         PrefixJudge { obligations, scopes, record, due: INTERVAL_MIN }
@@ -73,7 +72,7 @@ impl PrefixJudge {
     pub(super) fn left_to_the_end(&self) -> Vec<&'static str> {
         let all = self.obligations.checkers.iter().zip(&self.scopes);
         let left = all.filter(|(_, scope)| scope.anomalies.is_empty() && !scope.has_monitor);
-        left.map(|((_, checker), _)| checker.name()).collect_vec()
+        left.map(|((_, checker), _)| checker.name()).collect()
     }
 
     pub(super) fn add(&mut self, addition: Addition) {

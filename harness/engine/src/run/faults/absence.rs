@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, NodeState, Roles};
 use tribunal_nemesis::{Resolved, resolve_in};
 
@@ -57,7 +56,8 @@ impl FaultTracker {
     pub(in crate::run) fn departed(&self) -> BTreeSet<NodeId> {
         let mut all = nodes(self.entries().iter().filter(|entry| entry.has_left()));
         let others = NodeId::all(self.nodes).filter(|it| !self.disk_victims.contains(it));
-        if !self.disk_victims.is_empty() && self.topology.has_quorum_in(&others.collect_vec()) {
+        if !self.disk_victims.is_empty() && self.topology.has_quorum_in(&others.collect::<Vec<_>>())
+        {
             all.extend(&self.disk_victims);
         }
         all

@@ -1,6 +1,5 @@
 //! Changes of the schedule during a run.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{At, FaultId, Nanos, PlannedFault};
 
@@ -12,7 +11,7 @@ impl FaultTracker {
         let is_due = |entry: &FaultEntry| {
             entry.stage == Stage::Waiting && self.begins(entry, load).is_some_and(|at| at <= now)
         };
-        (0..self.entries.len()).filter(|index| is_due(&self.entries[*index])).collect_vec()
+        (0..self.entries.len()).filter(|index| is_due(&self.entries[*index])).collect()
     }
 
     /// Whether a fault has still to begin or to end during the load.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Direction, Fault, FaultFamily, FaultId, Link, NodeId, PartitionShape, Place, PlannedKind,
     Roles, Targets,
@@ -32,7 +31,7 @@ impl FaultTracker {
         roles: &Roles,
     ) -> Result<Targets, String> {
         let event = entry.start.as_ref().and_then(|wait| wait.event);
-        let node: Vec<NodeId> = event.iter().map(|it| it.node).collect_vec();
+        let node: Vec<NodeId> = event.iter().map(|it| it.node).collect();
         let peer = || match event.and_then(|it| it.peer) {
             Some(peer) => vec![peer],
             None => self.others(entry, &node, roles),
@@ -59,7 +58,7 @@ impl FaultTracker {
         roles: &Roles,
     ) -> Option<Targets> {
         let is_free = !matches!(entry.record.planned.targets, Targets::Turn(_));
-        let down: Vec<NodeId> = down.iter().copied().collect_vec();
+        let down: Vec<NodeId> = down.iter().copied().collect();
         named(entry, self.others(entry, &down, roles)).filter(|_| is_free)
     }
 
@@ -72,7 +71,8 @@ impl FaultTracker {
     /// Nodes outside `taken`, as many and with the roles that the fault's targets ask for.
     fn others(&self, entry: &FaultEntry, taken: &[NodeId], roles: &Roles) -> Vec<NodeId> {
         let planned = &entry.record.planned;
-        let mut free = NodeId::all(self.nodes).filter(|it| self.may_hit(entry, *it)).collect_vec();
+        let mut free: Vec<_> =
+            NodeId::all(self.nodes).filter(|it| self.may_hit(entry, *it)).collect();
         let count = match planned.targets {
             Targets::All => free.len(),
             Targets::Majority | Targets::MajorityWithLeader => free.len() / 2 + 1,
@@ -110,7 +110,7 @@ pub fn hit_nodes(fault: &Fault, nodes: u16) -> Vec<NodeId> {
     }
     let touching = |node: NodeId| fault.links.iter().filter(|link| link.touches(node)).count();
     let most = NodeId::all(nodes).map(touching).max();
-    let mut hit = NodeId::all(nodes).filter(|it| Some(touching(*it)) == most).collect_vec();
+    let mut hit: Vec<_> = NodeId::all(nodes).filter(|it| Some(touching(*it)) == most).collect();
     if hit.len() == usize::from(nodes) {
         hit.retain(|node| !fault.severed().contains(&Link::between(NodeId(1), *node)));
     }

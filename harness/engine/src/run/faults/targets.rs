@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::Command;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Fault, FaultId, Link, Nanos, NodeId, PartitionShape, Place, PlannedFault, PlannedKind, Role,
@@ -33,12 +32,12 @@ impl FaultEntry {
         let cut: BTreeSet<Link> = fault.severed().iter().copied().collect();
         let is_cut_off = |node: &NodeId| {
             let reached = NodeId::all(nodes).filter(|it| !cut.contains(&Link::between(*node, *it)));
-            !topology.has_quorum_in(&reached.collect_vec())
+            !topology.has_quorum_in(&reached.collect::<Vec<_>>())
         };
         match self.record.planned.kind {
             PlannedKind::Partition {
                 shape: PartitionShape::One | PartitionShape::Halves, ..
-            } => NodeId::all(nodes).filter(is_cut_off).collect_vec(),
+            } => NodeId::all(nodes).filter(is_cut_off).collect::<Vec<_>>(),
             // The node may go on, so nobody need take over.
             PlannedKind::Disk(_) => Vec::new(),
             _ if self.aim.process.is_some() => Vec::new(),
@@ -94,8 +93,8 @@ impl FaultTracker {
                 let spared = self.spared.get(&fault.id);
                 if let Some(spared) = spared.filter(|it| fault.nodes.iter().any(|n| it.contains(n)))
                 {
-                    let free =
-                        NodeId::all(self.nodes).filter(|it| !down.contains(it)).collect_vec();
+                    let free: Vec<_> =
+                        NodeId::all(self.nodes).filter(|it| !down.contains(it)).collect();
                     let others = without(spared, &fault.nodes, (&planned.targets, roles), free);
                     if others.is_empty() {
                         let reason = format!("{} has no commands for this fault", fault.nodes[0]);
@@ -211,7 +210,7 @@ fn without(
     // Begin after the chosen node, so that not every fault gets the same substitute.
     free.sort_on(|node| Some(node) < chosen.first());
     let kept = chosen.iter().copied().filter(|node| !spared.contains(node));
-    let mut nodes: Vec<NodeId> = kept.chain(free).take(chosen.len()).collect_vec();
+    let mut nodes: Vec<NodeId> = kept.chain(free).take(chosen.len()).collect();
     nodes.sort_ascending();
     nodes
 }

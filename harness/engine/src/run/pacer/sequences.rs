@@ -1,6 +1,5 @@
 //! A second and a third fault during a planned one.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Action, FaultAim, Nanos};
 use tribunal_nemesis::draw_sequence;
 
@@ -38,7 +37,7 @@ impl Run {
         }
         let planned = self.plan.schedule.faults.iter().enumerate();
         let usable = planned.filter(|(at, _)| self.is_for_sequences(live, *at));
-        let models = usable.map(|(at, it)| (at, live.fitting.nemeses[at], it)).collect_vec();
+        let models: Vec<_> = usable.map(|(at, it)| (at, live.fitting.nemeses[at], it)).collect();
         let elects = live.roles.failovers > 0 && lost.iter().any(|node| first.led_before(*node));
         let drawn = draw_sequence(&first.record.planned, elects, &models, self.plan.seed);
         for (like, fault, aim) in drawn {

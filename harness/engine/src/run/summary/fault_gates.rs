@@ -1,6 +1,5 @@
 //! Gates of the faults of any run: they had an effect, met operations, and were healed.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultFamily, GateKind, Injection};
 
 use super::{Gate, Remedy};
@@ -14,7 +13,7 @@ pub(super) fn healing_gate(entries: &[FaultEntry]) -> Option<Gate> {
     let lasting = |entry: &&FaultEntry| {
         entry.record.installed.is_some() && !entry.record.planned.is_departure()
     };
-    let begun = entries.iter().filter(lasting).collect_vec();
+    let begun: Vec<_> = entries.iter().filter(lasting).collect();
     let is_healed = |entry: &&&FaultEntry| match &entry.record.healing {
         // `Skipped` means that the cluster has no such fault in force.
         Some(Injection::Installed(_) | Injection::Skipped(_)) => true,
@@ -45,9 +44,9 @@ pub(super) fn family_gates(
     entries: &[FaultEntry],
     has_commands: bool,
 ) -> Vec<Gate> {
-    let family_entries = entries.iter().filter(|entry| entry.name() == wanted).collect_vec();
-    let mut installed =
-        family_entries.iter().filter(|entry| entry.record.is_installed()).collect_vec();
+    let family_entries: Vec<_> = entries.iter().filter(|entry| entry.name() == wanted).collect();
+    let mut installed: Vec<_> =
+        family_entries.iter().filter(|entry| entry.record.is_installed()).collect();
     let skipped = family_entries.iter().filter_map(|entry| match &entry.record.injection {
         Some(Injection::Skipped(reason)) => Some(reason.as_str()),
         _ => None,

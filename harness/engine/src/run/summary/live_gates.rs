@@ -1,7 +1,6 @@
 //! Gates of a live run that depend on what its system does under faults.
 
 use tribunal_cluster::quantity;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Check, FaultFamily, GateKind, Nanos, with_thousands};
 use tribunal_systems::Failover;
 
@@ -181,6 +180,6 @@ impl Run {
         [health_row(Check::EXERCISED, None, figure)]
             .into_iter()
             .chain(times.into_iter().filter_map(row))
-            .collect_vec()
+            .collect()
     }
 }

@@ -2,7 +2,6 @@
 
 use super::Assembler;
 use crate::ProcessId;
-use crate::collect::CollectVec;
 use crate::reading::{AfterPart, Part, PartJudge};
 
 impl Assembler {
@@ -33,7 +32,7 @@ impl Assembler {
             });
             let moved = |position: usize| kept.partition_point(|it| (*it as usize) < position);
             self.notes.dropped += (self.history.len() - rest.len()) as u64 / 2;
-            self.lines = kept.iter().map(|position| self.lines[*position as usize]).collect_sized();
+            self.lines = kept.iter().map(|position| self.lines[*position as usize]).collect();
             self.times.move_events(&moved);
             self.nemesis.move_events(&moved);
             self.history = rest;

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{At, FaultAim, FaultId, Nanos, Place, PlannedFault, Random, Schedule};
 
 use crate::settings::Settings;
@@ -72,7 +71,7 @@ impl Candidate {
     /// Keeps some faults of a kept run. Those that followed a removed one keep their times.
     pub(super) fn retain(&mut self, is_kept: &mut dyn FnMut(&mut Step) -> bool) {
         self.steps.retain_mut(is_kept);
-        let ids: Vec<FaultId> = self.steps.iter().map(|step| step.fault.id).collect_vec();
+        let ids: Vec<FaultId> = self.steps.iter().map(|step| step.fault.id).collect();
         for Step { fault, aim, began } in &mut self.steps {
             if matches!(fault.at, At::After { fault, .. } if !ids.contains(&fault)) {
                 let delay = aim.on.as_ref().map(|on| on.delay + Nanos::from_millis(1));
@@ -87,7 +86,8 @@ impl Candidate {
         let mut settings = self.settings_without_faults(given);
         if !self.steps.is_empty() {
             let faults = self.steps.iter().map(|step| step.fault.clone());
-            (settings.nemesis, settings.faults) = (None, Some(Schedule::new(faults.collect_vec())));
+            (settings.nemesis, settings.faults) =
+                (None, Some(Schedule::new(faults.collect::<Vec<_>>())));
             settings.aims.extend(self.steps.iter().map(|step| (step.fault.id, step.aim.clone())));
         } else if let Some(names) = self.flags.get("nemesis") {
             settings.nemesis = Some(names.clone());
@@ -113,7 +113,7 @@ impl Candidate {
         }
         // Of two values of an option, the later one counts.
         let drawn = self.options.iter().map(|(name, value)| format!("{name}={value}"));
-        settings.options = drawn.chain(given.options.iter().cloned()).collect_vec();
+        settings.options = drawn.chain(given.options.iter().cloned()).collect();
         settings
     }
 }

@@ -1,6 +1,5 @@
 //! Choices for protocol cores. Simulations are cheap, so runs are short, many and very different.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Action, ClaimLevel, Nanos, Random, Seed, Trigger};
 use tribunal_nodes::Config;
 
@@ -87,10 +86,10 @@ fn draw_within(search: &Search, tries: u32, random: &mut Random) -> Result<Candi
     }
     let weights = LOADS.map(|load| load.2 * search.memory.yields.judged(LOAD, &name_of(load)));
     let load @ (style, ..) = LOADS[weighted(random, &weights).unwrap_or(0)];
-    let mut drawn = (0..if style.is_mild() { 2 } else { SETTINGS_DRAWN })
+    let mut drawn: Vec<_> = (0..if style.is_mild() { 2 } else { SETTINGS_DRAWN })
         .map(|_| settings(search, random))
-        .collect_vec();
-    let weights: Vec<u64> = drawn.iter().map(|it| search.memory.yields.weight(it)).collect_vec();
+        .collect();
+    let weights: Vec<u64> = drawn.iter().map(|it| search.memory.yields.weight(it)).collect();
     let mut candidate = drawn.swap_remove(weighted(random, &weights).unwrap_or(0));
     candidate.variant = variant;
     words.iter().for_each(|(name, word)| candidate.set_option(name, word));
@@ -239,7 +238,7 @@ fn variant(search: &Search, random: &mut Random) -> (u32, Vec<(&'static str, &'s
             continue;
         }
         let speeds = option.words.iter().map(|word| search.memory.yields.speed(option.name, word));
-        if let Some(at) = weighted(random, &speeds.collect_vec()) {
+        if let Some(at) = weighted(random, &speeds.collect::<Vec<_>>()) {
             number = number * option.words.len() + at;
             words.push((option.name, option.words[at]));
         }

@@ -1,7 +1,6 @@
 //! Memory of a hunt: how often it reached each thing, and the runs that reached rare ones.
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Action, Random, Trigger};
 
 use super::menu::weighted;
@@ -87,7 +86,7 @@ impl From<Vec<(u32, u32)>> for Counts {
 
 impl From<Counts> for Vec<(u32, u32)> {
     fn from(counts: Counts) -> Self {
-        (0..).zip(counts.0).filter(|(_, count)| *count > 0).collect_vec()
+        (0..).zip(counts.0).filter(|(_, count)| *count > 0).collect::<Vec<_>>()
     }
 }
 
@@ -101,7 +100,7 @@ impl Memory {
     /// Number of things reached, for each sort.
     pub(crate) fn reached(&self) -> Vec<(&'static str, u64)> {
         let reached = |counts: &[u32]| counts.iter().filter(|count| **count > 0).count() as u64;
-        SORTS.into_iter().zip(self.counts.0.chunks(THINGS_OF_SORT).map(reached)).collect_vec()
+        SORTS.into_iter().zip(self.counts.0.chunks(THINGS_OF_SORT).map(reached)).collect()
     }
 
     /// Number of kept runs.
@@ -112,7 +111,7 @@ impl Memory {
     /// Kinds of events, each with the number of runs that had it.
     pub(crate) fn events(&self) -> Vec<(String, u64)> {
         let words = |it: &KnownEvent| format!("{} {}", it.action.as_str(), it.shape);
-        self.events.iter().map(|it| (words(it).trim_end().to_owned(), it.runs.into())).collect_vec()
+        self.events.iter().map(|it| (words(it).trim_end().to_owned(), it.runs.into())).collect()
     }
 
     /// Adds what another shard has learnt. Both may have begun with the same memory, so counts are
@@ -165,7 +164,7 @@ impl Memory {
                 let time = began.iter().find(|(id, _)| *id == step.fault.id);
                 time.map(|(_, time)| step.began = *time).is_some()
             });
-            let points = points.into_iter().step_by(new.div_ceil(POINTS_MAX)).collect_vec();
+            let points: Vec<_> = points.into_iter().step_by(new.div_ceil(POINTS_MAX)).collect();
             self.keep(Kept { candidate, points, cost });
         }
         new
@@ -228,7 +227,7 @@ impl Memory {
             };
             u64::from(event.runs) * share * 100 / each.max(9).isqrt()
         };
-        let weights: Vec<u64> = self.events.iter().map(weight).collect_vec();
+        let weights: Vec<u64> = self.events.iter().map(weight).collect();
         let event = &self.events[weighted(random, &weights)?];
         Some(Trigger::new(event.action, &event.shape))
     }

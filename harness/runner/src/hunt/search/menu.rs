@@ -1,6 +1,5 @@
 //! Nemeses from which a hunt draws its faults.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{ClaimLevel, FaultFamily, Random};
 use tribunal_nemesis::{AimedSpec, ChangingMembers, NEMESES, NemesisInfo};
 
@@ -44,14 +43,14 @@ impl Menu {
                 });
                 let own = names.own.iter().map(|fault| fault.name.as_str());
                 let own = own.filter(|name| is_possible(name, given, usual));
-                built_in.map(|it| it.name).chain(own).collect_vec().join(",")
+                built_in.map(|it| it.name).chain(own).collect::<Vec<_>>().join(",")
             }
         };
         let mut items = Vec::new();
         for name in list.split(',') {
             let (spec, is_own) = (aimed_spec(name, &names)?, names.own(name).is_some());
             let info = spec.nemeses().next();
-            items.push_all(info.map(|info| Item { name: name.to_owned(), spec, info, is_own }));
+            items.extend(info.map(|info| Item { name: name.to_owned(), spec, info, is_own }));
         }
         Ok(Menu { items, is_given: given.nemesis.is_some() })
     }
@@ -73,7 +72,7 @@ impl Menu {
                 && (item.is_own || has_nodes_for(test, item.info.family))
                 && item.info.missing_option(members).is_none()
         };
-        self.items.iter().filter(fits).collect_vec()
+        self.items.iter().filter(fits).collect()
     }
 }
 
@@ -105,7 +104,7 @@ pub(super) fn level(test: &PreparedTest, random: &mut Random) -> usize {
     let strict = |it: &ClaimLevel| it.allows.is_empty().then_some(1 + 3 * it.faults.len() as u64);
     let levels = test.claim().rungs;
     let weak = (levels.iter().filter_map(strict).sum::<u64>() / 8).max(2);
-    let weights: Vec<u64> = levels.iter().map(|level| strict(level).unwrap_or(weak)).collect_vec();
+    let weights: Vec<u64> = levels.iter().map(|level| strict(level).unwrap_or(weak)).collect();
     weighted(random, &weights).unwrap_or(0)
 }
 

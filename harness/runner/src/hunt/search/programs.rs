@@ -12,7 +12,6 @@ mod times;
 
 pub(super) use times::MeasuredTimes;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Nanos, Random, Seed};
 use tribunal_systems::Foreign;
 
@@ -141,7 +140,7 @@ fn level(search: &Search, test: &PreparedTest, random: &mut Random) -> usize {
 fn nemeses_in_turn(source: &Sequences<'_>, is_given: bool, turn: usize) -> String {
     let suits =
         |item: &&&Item| is_given || item.is_own || stock::stands_for_family(item, &source.items);
-    let mut names: Vec<&str> = source.items.iter().filter(suits).map(|it| &*it.name).collect_vec();
+    let mut names: Vec<&str> = source.items.iter().filter(suits).map(|it| &*it.name).collect();
     let Some(first) = (turn * NEMESES_PER_RUN).checked_rem(names.len()) else {
         return "none".into();
     };

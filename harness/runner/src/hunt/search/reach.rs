@@ -3,7 +3,6 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{Moment, MomentKind, Timeline, hit_nodes};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial, Verdict,
@@ -102,7 +101,7 @@ impl Reach {
             let group = test.test().group_name(node).unwrap_or_default();
             NodeView { group: Digest::of(group.as_bytes()).0, ..NodeView::default() }
         };
-        let nodes = NodeId::all(test.plan.nodes).map(view).collect_vec();
+        let nodes: Vec<_> = NodeId::all(test.plan.nodes).map(view).collect();
         let span = (load.began, load.ended.unwrap_or(Nanos::MAX));
         let times =
             test.system.programs().map(|_| MeasuredTimes::of(span, &record.faults, timeline));
@@ -145,8 +144,8 @@ impl Reach {
             record.faults.iter().filter_map(|it| Some((it.planned.id, it.installed?.since(from))));
         Reach {
             points: pass.points,
-            events: events.collect_vec(),
-            began: began.collect_vec(),
+            events: events.collect(),
+            began: began.collect(),
             cost: timeline.moments.len() as u32,
             ..Reach::default()
         }
@@ -160,7 +159,7 @@ fn changes(record: &Record, nodes: u16) -> Vec<Change> {
         let family = fault.planned.family;
         for node in fault.resolved.iter().flat_map(|it| hit_nodes(it, nodes)) {
             for (time, is_heal) in [(fault.installed, false), (fault.healed, true)] {
-                changes.push_all(time.map(|time| Change { time, node, family, is_heal }));
+                changes.extend(time.map(|time| Change { time, node, family, is_heal }));
             }
         }
     }

@@ -1,6 +1,5 @@
 //! Draws faults, and ties them to events and to each other.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{
     Action, At, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultLimit, Nanos, PacketFault,
     PartitionShape, Place, PlannedKind, Random, Seed, Targets, Trigger,
@@ -157,7 +156,7 @@ impl<'a> Sequences<'a> {
     /// delays and lengths.
     pub(super) fn add_repeated(&mut self, candidate: &mut Candidate, from: Nanos) {
         let length = one_of(self.random, &[1, 1, 1, 2, 2, 3]);
-        let sequence = (0..length).filter_map(|at| self.tied_fault(at > 0)).collect_vec();
+        let sequence: Vec<_> = (0..length).filter_map(|at| self.tied_fault(at > 0)).collect();
         let Some((first, _)) = sequence.first() else { return };
         let rest = match first.aim.on {
             Some(_) if self.random.chance(1, 2) => self.time(-6, 0),
@@ -190,15 +189,15 @@ impl<'a> Sequences<'a> {
         }
         let mut places = vec![None];
         if let Some(on) = &step.aim.on {
-            places.push_all([Some(Place::Node); 3]);
+            places.extend([Some(Place::Node); 3]);
             if matches!(on.event, Action::Sends | Action::Receives) {
-                places.push_all([Some(Place::Peer); 2]);
+                places.extend([Some(Place::Peer); 2]);
             }
-            places.push_all(step.is_of_links().then_some(Some(Place::Link)));
+            places.extend(step.is_of_links().then_some(Some(Place::Link)));
         }
         if follows {
             // `follow` sets the id.
-            places.push_all([Place::SameAs(FaultId(0)), Place::OtherThan(FaultId(0))].map(Some));
+            places.extend([Place::SameAs(FaultId(0)), Place::OtherThan(FaultId(0))].map(Some));
         }
         step.aim.place = one_of(self.random, &places).filter(|_| step.has_centre());
         let delay = if step.aim.on.is_some() { Nanos::ZERO } else { self.time(-4, 2) };
@@ -213,7 +212,7 @@ impl<'a> Sequences<'a> {
 
     /// As [`Sequences::fault`], from some of the nemeses.
     pub(super) fn fault_among(&mut self, is_wanted: &dyn Fn(&Item) -> bool) -> Option<Step> {
-        let items: Vec<&Item> = self.items.iter().copied().filter(|it| is_wanted(it)).collect_vec();
+        let items: Vec<&Item> = self.items.iter().copied().filter(|it| is_wanted(it)).collect();
         let item = *self.random.pick(&items)?;
         self.fault_of(item)
     }
@@ -342,7 +341,7 @@ impl<'a> Sequences<'a> {
             let share = if self.own_families.contains(&family) { share * 12 } else { share };
             share * 1_000 * part(item) / parts[family as usize]
         };
-        let weights: Vec<u64> = self.items.iter().map(weight).collect_vec();
+        let weights: Vec<u64> = self.items.iter().map(weight).collect();
         Some(self.items[weighted(self.random, &weights)?])
     }
 
@@ -373,7 +372,7 @@ impl<'a> Sequences<'a> {
             }
             family == item.info.family || is_claimed && has_nodes_for(self.test, family)
         };
-        schedule.faults.into_iter().zip(aims).map(step).filter(fits).collect_vec()
+        schedule.faults.into_iter().zip(aims).map(step).filter(fits).collect()
     }
 }
 

@@ -3,7 +3,6 @@
 
 mod cuts;
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     FaultFamily, FaultId, LinkHeal, Nanos, NodeId, Place, PlannedKind, Targets,
 };
@@ -74,7 +73,7 @@ struct Storm<'a, 'b> {
 impl Storm<'_, '_> {
     fn add(mut self) {
         let all = if self.election().is_some() { WITH_ELECTIONS } else { WITHOUT_ELECTIONS };
-        let weights: Vec<u64> = all.iter().map(|(_, weight)| *weight).collect_vec();
+        let weights: Vec<u64> = all.iter().map(|(_, weight)| *weight).collect();
         let (kind, _) = all[weighted(self.source.random, &weights).unwrap_or(0)];
         let (end, is_partial) =
             (self.candidate.steps.len() + self.room, kind == Kind::Cuts(Cuts::Partial));
@@ -91,7 +90,7 @@ impl Storm<'_, '_> {
         }
         let added = self.candidate.steps[first..].iter().map(|step| &step.fault);
         let outages = added.filter(|it| !is_partial && it.family != FaultFamily::Client);
-        let outages = outages.map(|it| it.id).collect_vec();
+        let outages: Vec<_> = outages.map(|it| it.id).collect();
         // Timers end most wrong states early. A claim that covers clocks must not rely on them.
         let are_timed = matches!(kind, Kind::Cuts(Cuts::OfLeader) | Kind::Waves);
         let is_of_clock = |item: &Item| item.info.family == FaultFamily::Clock;

@@ -2,7 +2,6 @@
 
 use tribunal_checkers::Checker;
 use tribunal_engine::{KeyEvents, counterexample_key};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, Event, EventKind, Finding, Function, History, ProcessId, Record, Trial,
@@ -48,7 +47,7 @@ fn explanation(finding: &Finding, history: &History, checker: &dyn Checker) -> O
     };
     // Only the first violation of the key is examined, because each later one may need a copy of
     // another operation.
-    let lengths: Vec<usize> = (1..=events.len()).collect_vec();
+    let lengths: Vec<usize> = (1..=events.len()).collect();
     let first = lengths.partition_point(|end| judge(&events[..*end]) != Some(Verdict::Invalid));
     let events = &events[..*lengths.get(first)?];
     let calls = of_key.record_with(events)?.history.calls();
@@ -83,8 +82,7 @@ fn candidates(calls: Vec<Call>) -> impl Iterator<Item = Call> {
             && call.completion != Completion::Fail
     };
     let last = calls.last().map(|call| call.invoked_at).unwrap_or_default();
-    let mut recent: Vec<Call> =
-        calls.into_iter().rev().filter(changes).take(RECENT_MAX).collect_vec();
+    let mut recent: Vec<Call> = calls.into_iter().rev().filter(changes).take(RECENT_MAX).collect();
     recent.sort_on_cached(|it| {
         std::cmp::Reverse(it.completed_at.unwrap_or(last).since(it.invoked_at))
     });
@@ -104,7 +102,7 @@ fn with_copies(events: &[Event], call: &Call, is_count: bool) -> Vec<Event> {
     for (position, event) in (0..).zip(events) {
         let ends = position == call.completed && event.kind == EventKind::Ok && !stays_open;
         if position == call.invoked || ends {
-            all.push_all(copies.clone().map(|id| Event { process: ProcessId(id), ..*event }));
+            all.extend(copies.clone().map(|id| Event { process: ProcessId(id), ..*event }));
         }
         all.push(*event);
     }

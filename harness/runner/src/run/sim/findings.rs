@@ -1,7 +1,6 @@
 //! Findings of the simulator itself: violated invariants, and missing progress.
 
 use tribunal_engine::{PROGRESS, RunSummary};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Cost, Finding, Nanos, NodeEvent, NodeId, Note, Record, Verdict};
 use tribunal_nodes::Config;
 use tribunal_sim::{Conditions, Violation};
@@ -47,7 +46,7 @@ pub(super) fn progress(
     if waited < progress_bound(&config) || network.stalls_longer_than(timeout) {
         return None;
     }
-    let nodes = summary.unserved.iter().map(ToString::to_string).collect_vec();
+    let nodes: Vec<_> = summary.unserved.iter().map(ToString::to_string).collect();
     let events = &record.node_events;
     let details = summary.unserved.iter().map(|node| last_state(*node, events));
     Some(Finding {
@@ -59,7 +58,7 @@ pub(super) fn progress(
             "{PROGRESS} is violated: for {waited} after the last heal no operation on {} ended ok",
             nodes.join(", ")
         ),
-        details: details.collect_vec(),
+        details: details.collect(),
         at: Some(ended),
         misfit: None,
         witness: None,
@@ -96,7 +95,7 @@ fn last_state(node: NodeId, events: &[NodeEvent]) -> String {
         }
         _ => None,
     });
-    let known = state.into_iter().chain(role).collect_vec();
+    let known: Vec<_> = state.into_iter().chain(role).collect();
     match known.is_empty() {
         true => format!("{node}: no state is known"),
         false => format!("{node}: {}", known.join(", ")),

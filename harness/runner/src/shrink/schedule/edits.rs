@@ -1,7 +1,6 @@
 //! Changes of a candidate that keep its sequences of faults intact. A failed run of the candidate
 //! gives the times and targets that its plan leaves open.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{At, FaultAim, FaultId, FaultRecord, Nanos, Place, PlannedFault, Targets};
 
 use crate::plan::nemesis_of_given;
@@ -120,8 +119,7 @@ impl Candidate {
             Some(Place::SameAs(id)) => Some(id),
             _ => None,
         };
-        let ids: Vec<FaultId> =
-            self.plan.schedule.faults.iter().map(|fault| fault.id).collect_vec();
+        let ids: Vec<FaultId> = self.plan.schedule.faults.iter().map(|fault| fault.id).collect();
         for id in ids {
             let place = self.test.aim(id).place;
             if place.and_then(Place::earlier) != Some(gone) {

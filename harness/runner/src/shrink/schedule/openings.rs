@@ -1,6 +1,5 @@
 //! First candidates: guesses from the time of the failure, the smallest first.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{At, FaultId, Nanos, Place};
 
 use super::edits::{GAP, end_of};
@@ -52,10 +51,10 @@ fn with_their_causes(
 ) -> Vec<FaultId> {
     let first = failed.faults.get(from).map_or(Nanos::MAX, |(start, _)| *start);
     let in_force = failed.faults[..to].iter().filter(|it| end_of(it) >= first);
-    let mut kept: Vec<FaultId> = in_force.map(|(_, fault)| fault.planned.id).collect_vec();
+    let mut kept: Vec<FaultId> = in_force.map(|(_, fault)| fault.planned.id).collect();
     for fault in original.plan.schedule.faults.iter().rev() {
         if kept.contains(&fault.id) {
-            kept.push_all(original.test.aim(fault.id).place.and_then(Place::earlier));
+            kept.extend(original.test.aim(fault.id).place.and_then(Place::earlier));
             if let At::After { fault: earlier, .. } = fault.at {
                 kept.push(earlier);
             }

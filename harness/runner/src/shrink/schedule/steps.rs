@@ -1,6 +1,5 @@
 //! Steps that make a schedule or its load smaller.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::{FaultId, Nanos};
 
 use super::edits::{GAP, rounded_up};
@@ -31,11 +30,11 @@ pub(super) enum Step {
 
 /// Steps in order of their expected gain. Some may change nothing.
 pub(super) fn by_gain(candidate: &Candidate, failed: &FailedRun) -> Vec<Step> {
-    let ids: Vec<FaultId> = candidate.plan.schedule.faults.iter().map(|it| it.id).collect_vec();
+    let ids: Vec<FaultId> = candidate.plan.schedule.faults.iter().map(|it| it.id).collect();
     let is_idle = |id: &FaultId| {
         failed.fault(*id).is_none_or(|(start, _)| failed.at.is_some_and(|at| at < *start))
     };
-    let mut steps = vec![Step::Without(ids.iter().copied().filter(is_idle).collect_vec())];
+    let mut steps = vec![Step::Without(ids.iter().copied().filter(is_idle).collect::<Vec<_>>())];
     // A much shorter load makes all later runs cheaper.
     let shorter = Step::EarlierEnd.of(candidate, failed).plan.time_limit;
     if shorter.times(2) <= candidate.plan.time_limit {
@@ -45,14 +44,14 @@ pub(super) fn by_gain(candidate: &Candidate, failed: &FailedRun) -> Vec<Step> {
     let mut size = ids.len().max(2);
     while size > 1 {
         size = size.div_ceil(2);
-        steps.push_all(ids.chunks(size).map(|some| Step::Without(some.to_vec())));
+        steps.extend(ids.chunks(size).map(|some| Step::Without(some.to_vec())));
     }
-    steps.push_all([Step::ClosedGaps, Step::EarlierEnd]);
+    steps.extend([Step::ClosedGaps, Step::EarlierEnd]);
     for step in [Step::WithoutOn, Step::WithoutUntil, Step::HalvedFault] {
-        steps.push_all(ids.iter().copied().map(step));
+        steps.extend(ids.iter().copied().map(step));
     }
     if candidate.plan.script.is_none() {
-        steps.push_all([Step::FewerClients, Step::FewerKeys, Step::HalvedGaps]);
+        steps.extend([Step::FewerClients, Step::FewerKeys, Step::HalvedGaps]);
     }
     steps
 }

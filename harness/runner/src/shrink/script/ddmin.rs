@@ -1,7 +1,5 @@
 //! Delta debugging: finds a minimal set of items that still fails.
 
-use tribunal_history::collect::CollectVec;
-
 /// Returns a subset of `items` that still fails. No single item can be removed from it, unless the
 /// search was stopped early. Tests complements of subsets, first of halves, then of smaller parts.
 /// `items` itself must fail.
@@ -26,7 +24,7 @@ pub(super) fn ddmin<T: Clone>(items: &[T], mut fails: impl FnMut(&[T]) -> Option
         let mut shrank = false;
         while from < kept.len() && kept.len() >= 2 {
             let to = (from + size).min(kept.len());
-            let rest: Vec<T> = kept[..from].iter().chain(&kept[to..]).cloned().collect_vec();
+            let rest: Vec<T> = kept[..from].iter().chain(&kept[to..]).cloned().collect();
             match if rest.is_empty() { Some(false) } else { fails(&rest) } {
                 Some(true) => (kept, shrank) = (rest, true),
                 Some(false) => from = to,

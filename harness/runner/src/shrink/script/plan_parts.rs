@@ -1,6 +1,5 @@
 //! Parts of a recorded plan that shrinking tries: windows, spans of time, and keys.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{At, Nanos, Plan, Schedule, ScriptedOperation, Span};
 
@@ -51,12 +50,12 @@ pub(super) fn window(plan: &Plan, original: &Schedule, from: Nanos, lasts: Nanos
 pub(super) fn spans(lasts: Nanos) -> Vec<Span> {
     let step = lasts.0.div_ceil(SPANS).max(1);
     let span = |number: u64| Span { from: Nanos(number * step), to: Nanos((number + 1) * step) };
-    (0..SPANS).map(span).collect_vec()
+    (0..SPANS).map(span).collect()
 }
 
 /// Distinct keys of a plan's operations, in ascending order.
 pub(super) fn distinct_keys<K: Ord>(plan: &Plan, key: impl Fn(&ScriptedOperation) -> K) -> Vec<K> {
     let operations = plan.script.iter().flat_map(|script| &script.operations);
     let keys: SortedSet<K> = operations.map(key).collect();
-    keys.into_iter().collect_vec()
+    keys.into_iter().collect()
 }

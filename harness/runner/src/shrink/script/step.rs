@@ -1,6 +1,5 @@
 //! Single steps that simplify a plan beyond removing groups of items.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{
     At, Link, LinkEnd, Nanos, NodeId, Plan, PlannedFault, PlannedKind, ScriptedOperation, Targets,
@@ -88,7 +87,7 @@ impl Step {
 
 /// Steps that remove one fault, the last fault first.
 pub(super) fn fewer_faults(plan: &Plan) -> Vec<Step> {
-    (0..plan.schedule.faults.len()).rev().map(Step::WithoutFault).collect_vec()
+    (0..plan.schedule.faults.len()).rev().map(Step::WithoutFault).collect()
 }
 
 /// Steps that merge two faults of the same kind. Partitions match regardless of the shape that
@@ -104,13 +103,13 @@ pub(super) fn merged_faults(plan: &Plan) -> Vec<Step> {
         one.kind.installed() == other.kind.installed()
             && (nodes(one) && nodes(other) || links(one) && links(other))
     };
-    pairs.filter(alike).map(|(one, other)| Step::Merged(one, other)).collect_vec()
+    pairs.filter(alike).map(|(one, other)| Step::Merged(one, other)).collect()
 }
 
 /// Steps that remove one operation, the last operation first.
 pub(super) fn fewer_operations(plan: &Plan) -> Vec<Step> {
     let count = plan.script.as_ref().map_or(0, |script| script.operations.len());
-    (0..count).rev().map(Step::WithoutOperation).collect_vec()
+    (0..count).rev().map(Step::WithoutOperation).collect()
 }
 
 /// Steps that remove one target from a fault with several targets.
@@ -124,14 +123,14 @@ pub(super) fn fewer_targets(plan: &Plan) -> Vec<Step> {
         let count = if count > 1 { count } else { 0 };
         (0..count).rev().map(move |target| Step::WithoutTarget(number, target))
     };
-    plan.schedule.faults.iter().enumerate().flat_map(of).collect_vec()
+    plan.schedule.faults.iter().enumerate().flat_map(of).collect()
 }
 
 /// Steps that halve the duration of one fault.
 pub(super) fn shorter_faults(plan: &Plan) -> Vec<Step> {
     let faults = plan.schedule.faults.iter().enumerate();
     let long = faults.filter(|(_, fault)| fault.lasts.is_some_and(|lasts| lasts > DURATION_MIN));
-    long.map(|(number, _)| Step::ShorterFault(number)).collect_vec()
+    long.map(|(number, _)| Step::ShorterFault(number)).collect()
 }
 
 /// Steps that replace one fault of nodes by a simpler kind, such as a kill.
@@ -147,25 +146,25 @@ pub(super) fn simpler_kinds(plan: &Plan) -> Vec<Step> {
         };
         kinds.iter().map(move |kind| Step::SimplerKind(number, *kind))
     };
-    plan.schedule.faults.iter().enumerate().flat_map(of).collect_vec()
+    plan.schedule.faults.iter().enumerate().flat_map(of).collect()
 }
 
 /// Steps that remove one node, the last node first.
 pub(super) fn fewer_nodes(plan: &Plan) -> Vec<Step> {
     let nodes = if plan.nodes > NODES_MIN { plan.nodes } else { 0 };
-    NodeId::all(nodes).collect_vec().into_iter().rev().map(Step::WithoutNode).collect_vec()
+    NodeId::all(nodes).collect::<Vec<_>>().into_iter().rev().map(Step::WithoutNode).collect()
 }
 
 /// Steps that reset all options, then single options. The options for timeouts are reset together.
 pub(super) fn fewer_options(plan: &Plan) -> Vec<Step> {
-    let names: Vec<String> = plan.options.keys().cloned().collect_vec();
+    let names: Vec<String> = plan.options.keys().cloned().collect();
     let is_of_timeouts = |name: &String| TIMEOUTS.contains(&name.as_str());
     let (timeouts, others): (Vec<_>, Vec<_>) = names.iter().cloned().partition(is_of_timeouts);
     let mut groups = vec![names, timeouts];
-    groups.push_all(others.into_iter().map(|name| vec![name]));
+    groups.extend(others.into_iter().map(|name| vec![name]));
     groups.dedup();
     groups.retain(|names| !names.is_empty());
-    groups.into_iter().map(Step::WithoutOptions).collect_vec()
+    groups.into_iter().map(Step::WithoutOptions).collect()
 }
 
 /// The step [`Step::WithoutRandomDelays`], unless the plan already has no random durations.
@@ -177,10 +176,10 @@ pub(super) fn without_random_delays(plan: &Plan) -> Vec<Step> {
 /// Steps that halve one gap between events, the longest gap first.
 pub(super) fn shorter_gaps(plan: &Plan) -> Vec<Step> {
     let mut times: Vec<Nanos> = vec![Nanos::ZERO];
-    times.push_all(plan.script.iter().flat_map(|it| &it.operations).map(|operation| operation.at));
+    times.extend(plan.script.iter().flat_map(|it| &it.operations).map(|operation| operation.at));
     for fault in &plan.schedule.faults {
         if let At::Time(at) = fault.at {
-            times.push_all([at, at + fault.lasts.unwrap_or_default()]);
+            times.extend([at, at + fault.lasts.unwrap_or_default()]);
         }
     }
     times.sort_with(Ord::cmp);
@@ -188,9 +187,9 @@ pub(super) fn shorter_gaps(plan: &Plan) -> Vec<Step> {
         .windows(2)
         .filter(|pair| pair[1] - pair[0] > DURATION_MIN.times(2))
         .map(|pair| (Nanos((pair[1] - pair[0]).0 / 2), pair[0]))
-        .collect_vec();
+        .collect();
     found.sort_with(|one, other| other.cmp(one));
-    found.into_iter().map(|(by, from)| Step::ShorterGap { from, by }).collect_vec()
+    found.into_iter().map(|(by, from)| Step::ShorterGap { from, by }).collect()
 }
 
 fn merge(fault: &mut PlannedFault, other: &PlannedFault) {

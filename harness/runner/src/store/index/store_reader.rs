@@ -7,7 +7,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tribunal_engine::{BATCH_LOCK, RUN_LOG};
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
 use tribunal_history::{RunLine, RunState};
 use tribunal_reports::Passed;
@@ -128,7 +127,7 @@ impl StoreReader {
         for id in unlogged {
             let folder = folders.as_ref().and_then(|folders| self.folder(folders, &id));
             let run = folder.and_then(|folder| self.unlogged_run(&folder, &id, place));
-            self.catalog.runs.push_all(run);
+            self.catalog.runs.extend(run);
         }
         self.add_batches(store, place, &log, subject);
     }
@@ -189,7 +188,7 @@ impl StoreReader {
                 }
             }
         }
-        self.catalog.batches.push_all(batches.into_values());
+        self.catalog.batches.extend(batches.into_values());
     }
 
     /// Adds the contents of its folder to a batch. `None` if the folder is not that of a batch.
@@ -241,15 +240,15 @@ impl StoreReader {
         for id in folder.names().into_iter().filter(|id| id != "shards") {
             let Some(store) = self.folder(folder, &id) else { continue };
             if is_campaign_result(&id) {
-                pages.push_all(store.file("index.html").is_ok().then_some(id));
+                pages.extend(store.file("index.html").is_ok().then_some(id));
             } else {
                 let subject =
                     subjects.get(id.as_str()).or_else(|| subjects.get(without_digest(&id)));
                 self.add_store(&store, &format!("{path}{id}/"), subject.and_then(Option::as_ref));
             }
         }
-        let combinations =
-            record.combinations.iter().map(|it| format!("{path}{}/", it.id)).collect_vec();
+        let combinations: Vec<_> =
+            record.combinations.iter().map(|it| format!("{path}{}/", it.id)).collect();
         let name = name.to_owned();
         self.catalog.campaigns.push(ListedCampaign { name, path, combinations, pages });
     }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use tribunal_engine::PassedLine;
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{Record, RunLine, RunState, Status as RunResult, Trial};
 use tribunal_reports::store_pages::{Status, Subject};
 use tribunal_reports::{Ending, run_line};
@@ -178,7 +177,8 @@ impl CombinationName {
         let (cluster, rest) = rest.split_once(')')?;
         let (workload, nemesis) = workload_and_nemesis(tested)?;
         let planted = rest.strip_prefix(", planted: ").into_iter().flat_map(|it| it.split(", "));
-        let bugs = planted.take_while(|it| !it.starts_with("--")).map(str::to_owned).collect_vec();
+        let bugs: Vec<_> =
+            planted.take_while(|it| !it.starts_with("--")).map(str::to_owned).collect();
         Some(Subject { system: system.into(), workload, nemesis, cluster: cluster.into(), bugs })
     }
 }

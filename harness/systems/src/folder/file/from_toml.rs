@@ -11,7 +11,6 @@ use serde::de::value::StrDeserializer;
 use serde::de::{self, DeserializeOwned, DeserializeSeed, Deserializer, Expected, Visitor};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue, ValueDeserializer};
-use tribunal_history::collect::{CollectVec, PushAll};
 
 /// Reads a TOML document.
 ///
@@ -77,7 +76,7 @@ struct Items<'a>(std::vec::IntoIter<Item<'a>>);
 impl<'a> Item<'a> {
     fn elements(&self) -> Option<Items<'a>> {
         let Item::Value(value) = self else { return None };
-        let items = value.get_ref().as_array()?.iter().map(Item::Value).collect_vec();
+        let items: Vec<_> = value.get_ref().as_array()?.iter().map(Item::Value).collect();
         Some(Items(items.into_iter()))
     }
 
@@ -88,11 +87,11 @@ impl<'a> Item<'a> {
         if serde_spanned::de::is_spanned(name) {
             let parts = [Item::Offset(span.start), Item::Offset(span.end), self.clone()];
             for (field, part) in fields.iter().zip(parts) {
-                items.push_all([Item::Key(field, span.clone()), part]);
+                items.extend([Item::Key(field, span.clone()), part]);
             }
         } else {
             for (key, value) in value.get_ref().as_table()? {
-                items.push_all([Item::Key(key.get_ref(), key.span()), Item::Value(value)]);
+                items.extend([Item::Key(key.get_ref(), key.span()), Item::Value(value)]);
             }
         }
         Some(Items(items.into_iter()))

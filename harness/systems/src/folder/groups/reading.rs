@@ -3,7 +3,6 @@
 use toml::Spanned;
 use tribunal_cluster::SystemPorts;
 use tribunal_history::NodeId;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedMap;
 use tribunal_nodes::NodeCount;
 
@@ -73,7 +72,7 @@ impl Reader<'_> {
     fn position(&self, groups: &[Group], name: &Text) -> Result<usize, FolderError> {
         let found = groups.iter().position(|group| group.name == *name.get_ref());
         found.filter(|_| are_named(groups)).ok_or_else(|| {
-            let known: Vec<&str> = groups.iter().map(|group| &*group.name).collect_vec();
+            let known: Vec<&str> = groups.iter().map(|group| &*group.name).collect();
             let help = match are_named(groups) {
                 true => format!("name one of: {}", known.join(", ")),
                 false => "add a [[group]] with this name, or leave `group` out".into(),
@@ -177,7 +176,7 @@ impl Reader<'_> {
         if let Some(port) = ports.values().find(|port| *port.get_ref() == 0) {
             return Err(self.error(port.span(), "a port has a number from 1", "choose one"));
         }
-        Ok(ports.iter().map(|(name, port)| (name.clone(), *port.get_ref())).collect_vec())
+        Ok(ports.iter().map(|(name, port)| (name.clone(), *port.get_ref())).collect::<Vec<_>>())
     }
 
     /// Ports that the cluster opens on every node. With groups it gets each number once, under a
@@ -241,7 +240,7 @@ impl Reader<'_> {
             if !file.starts_no_nodes() {
                 described.processes.extend(reader.processes(processes, container.is_some())?);
             }
-            described.fatal.push_all(processes.get_ref().iter().flat_map(|it| it.fatal.clone()));
+            described.fatal.extend(processes.get_ref().iter().flat_map(|it| it.fatal.clone()));
             described.start_timeout = described.start_timeout.max(reader.start_timeout(processes)?);
         }
         Ok(())

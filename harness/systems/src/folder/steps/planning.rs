@@ -2,7 +2,6 @@
 
 use tribunal_cluster::NodeContext;
 use tribunal_cluster::commands::{Moment, Stage, Step, Steps};
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{NodeId, Plan};
 
 use crate::FolderSystem;
@@ -21,9 +20,9 @@ impl FolderSystem {
             return None;
         }
         let stages = groups.iter().zip(members(groups, plan.nodes));
-        let mut stages =
-            stages.map(|(group, nodes)| Stage { nodes, after: group.after.clone() }).collect_vec();
-        stages.push(Stage { nodes: Vec::new(), after: (0..groups.len()).collect_vec() });
+        let mut stages: Vec<_> =
+            stages.map(|(group, nodes)| Stage { nodes, after: group.after.clone() }).collect();
+        stages.push(Stage { nodes: Vec::new(), after: (0..groups.len()).collect() });
         Some(Steps { steps, stages, start_timeout: self.described.start_timeout.to_duration() })
     }
 
@@ -57,7 +56,7 @@ impl FolderSystem {
     pub(in crate::folder) fn step_lines(&self, plan: &Plan) -> Vec<String> {
         let (groups, mut lines) = (&self.described.groups, Vec::new());
         for group in groups.iter().filter(|group| !group.after.is_empty()) {
-            let earlier: Vec<&str> = group.after.iter().map(|it| &*groups[*it].name).collect_vec();
+            let earlier: Vec<&str> = group.after.iter().map(|it| &*groups[*it].name).collect();
             lines.push(format!("{}  starts after {}", group.name, earlier.join(", ")));
         }
         let context = example_context(&self.described.ports, plan.nodes);

@@ -1,7 +1,5 @@
 //! Judges queues with drains: a drain counts as a series of takes.
 
-use tribunal_history::collect::CollectVec;
-
 use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
 use crate::linearizability::interval::NEVER;
@@ -78,8 +76,7 @@ impl<D: Discipline> Split<D> {
     /// operation comes between the takes of a drain.
     fn order(&self) -> Option<Vec<usize>> {
         let Attempt::Legal(order) = super::attempt(&self.parts) else { return None };
-        let mut wholes: Vec<usize> =
-            order.into_iter().map(|part| self.wholes[part]).collect_sized();
+        let mut wholes: Vec<usize> = order.into_iter().map(|part| self.wholes[part]).collect();
         wholes.dedup();
         let mut known = vec![false; self.wholes.last().map_or(0, |last| last + 1)];
         let is_whole = wholes.iter().all(|whole| !std::mem::replace(&mut known[*whole], true));

@@ -2,8 +2,6 @@
 //!
 //! A *loose* element is one that no completed take removed.
 
-use tribunal_history::collect::{CollectVec, PushAll};
-
 use super::super::crashed_takes::{CrashedTakes, Due};
 use super::super::element_conflict::ElementConflict;
 use super::super::emptiness::Emptiness;
@@ -33,7 +31,7 @@ pub(super) fn order_with_crashed_takes<E: Copy + Ord>(
     let released = lifetimes.released();
     let left =
         (0..).zip(&lifetimes.lifetimes).filter(|(_, lifetime)| lifetime.is_peeked_and_loose());
-    let left: Vec<u32> = left.map(|(number, _)| number).collect_vec();
+    let left: Vec<u32> = left.map(|(number, _)| number).collect();
     if left.len() > PEEKED_LOOSE_MAX {
         return Err(None);
     }
@@ -54,7 +52,7 @@ pub(super) fn order_with_crashed_takes<E: Copy + Ord>(
         return Ok(order);
     }
     let loose = (0..).zip(&lifetimes.lifetimes).filter(|(_, lifetime)| lifetime.take == NONE);
-    let candidates: Vec<u32> = loose.map(|(number, _)| number).collect_vec();
+    let candidates: Vec<u32> = loose.map(|(number, _)| number).collect();
     refine(lifetimes, crashed_takes, &candidates, |lifetimes| judge(lifetimes).map_err(Some))
         .map_err(|found| contradiction.or(found))
 }
@@ -109,7 +107,7 @@ impl<'a, E: Copy + Ord> Deadlines<'a, E> {
             slots[lifetime as usize] = slots[lifetime as usize].min(slot);
         }
         let due = (0..).zip(slots).filter(|(_, slot)| *slot != FOREVER);
-        let mut due: Vec<Due> = due.map(|(lifetime, slot)| Due { slot, lifetime }).collect_vec();
+        let mut due: Vec<Due> = due.map(|(lifetime, slot)| Due { slot, lifetime }).collect();
         match crashed_takes.suffice(&mut due) {
             Ok(()) => Ok(due),
             Err(count) => Err(shortage(self.lifetimes, &due[..count], &self.via)),
@@ -143,7 +141,7 @@ impl<'a, E: Copy + Ord> Deadlines<'a, E> {
                     if self.limits[*lifetime as usize] == FOREVER {
                         self.limits[*lifetime as usize] = limit;
                         self.via[*lifetime as usize] = next;
-                        open.push_all(
+                        open.extend(
                             (lifetimes[*lifetime as usize].first_observer != NONE)
                                 .then_some(*lifetime),
                         );
@@ -175,9 +173,8 @@ fn shortage<E: Copy + Ord>(
 ) -> ElementConflict<E> {
     let lifetime = |number: u32| &lifetimes.lifetimes[number as usize];
     let limit = due.iter().map(|due| due.slot).max().unwrap_or(0);
-    let mut members: Vec<u32> = due.iter().map(|due| due.lifetime).collect_sized();
-    let mut needed: Vec<u32> =
-        members.iter().map(|number| lifetime(*number).put_proof).collect_sized();
+    let mut members: Vec<u32> = due.iter().map(|due| due.lifetime).collect();
+    let mut needed: Vec<u32> = members.iter().map(|number| lifetime(*number).put_proof).collect();
     let last = members.iter().copied().max_by_key(|number| lifetime(*number).put_last);
     let mut next = last.map_or(NONE, |last| via[last as usize]);
     while next != NONE {
@@ -190,7 +187,7 @@ fn shortage<E: Copy + Ord>(
         *operation != NONE && lifetimes.slots.last[*operation as usize] <= limit
     });
     ElementConflict::of(
-        members.iter().map(|number| lifetimes.elements[*number as usize]).collect_sized(),
+        members.iter().map(|number| lifetimes.elements[*number as usize]).collect::<Vec<_>>(),
         needed,
     )
 }

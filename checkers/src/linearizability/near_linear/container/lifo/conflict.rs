@@ -1,6 +1,5 @@
 //! Finds a few elements of a stack that contradict each other.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::SortedSet;
 
 use super::super::cover::Cover;
@@ -28,7 +27,7 @@ pub(super) fn contradiction<E: Copy + Ord>(
     stays: &[Option<Stay>],
 ) -> Option<ElementConflict<E>> {
     let unjudged = |(_, stay): &(u32, &Option<Stay>)| stay.is_none();
-    let stuck: Vec<u32> = (0..).zip(stays).filter(unjudged).map(|(number, _)| number).collect_vec();
+    let stuck: Vec<u32> = (0..).zip(stays).filter(unjudged).map(|(number, _)| number).collect();
     let windows = Windows { lifetimes, peeks: lifetimes.peeks_by_element() };
     let cover = windows.cover(stuck.iter());
     let stride = stuck.len().div_ceil(STARTS_MAX).max(1);
@@ -44,13 +43,13 @@ pub(super) fn contradiction<E: Copy + Ord>(
         // The conflict contains the push and the pop in any case; of the peeks, one is enough.
         let is_stuck =
             |(operation, _, _): &(u32, u32, u32)| *operation == put || *operation == take;
-        let stuck = windows.covered(&cover, *number).collect_vec();
+        let stuck: Vec<_> = windows.covered(&cover, *number).collect();
         if !stuck.iter().any(is_stuck) {
-            needed.push_all(stuck.first().map(|(operation, _, _)| *operation));
+            needed.extend(stuck.first().map(|(operation, _, _)| *operation));
         }
     }
     let elements = set.iter().map(|number| lifetimes.elements[*number as usize]);
-    Some(ElementConflict::of(elements.collect_sized(), needed))
+    Some(ElementConflict::of(elements.collect::<Vec<_>>(), needed))
 }
 
 /// Windows of the operations of each element.

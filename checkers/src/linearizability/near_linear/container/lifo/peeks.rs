@@ -1,6 +1,5 @@
 //! Inserts the peeks into an order of the other operations of a stack.
 
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 
 use super::super::lifetimes::{Lifetimes, NONE};
@@ -10,7 +9,9 @@ use super::Placed;
 /// has no such place. Takes O(n log n) time.
 pub(super) fn inserted<E>(lifetimes: &Lifetimes<E>, placed: &[Placed]) -> Option<Vec<usize>> {
     if lifetimes.peeks.is_empty() {
-        return Some(placed.iter().map(|(_, _, operation)| *operation as usize).collect_sized());
+        return Some(
+            placed.iter().map(|(_, _, operation)| *operation as usize).collect::<Vec<_>>(),
+        );
     }
     let tops = tops(lifetimes, placed);
     let mut peeks: Vec<(usize, u32)> = Vec::with_capacity(lifetimes.peeks.len());
@@ -36,7 +37,7 @@ pub(super) fn inserted<E>(lifetimes: &Lifetimes<E>, placed: &[Placed]) -> Option
         }
         order.push(*operation as usize);
     }
-    order.push_all(peeks.map(|(_, peek)| peek as usize));
+    order.extend(peeks.map(|(_, peek)| peek as usize));
     Some(order)
 }
 
@@ -61,7 +62,7 @@ fn tops<E>(lifetimes: &Lifetimes<E>, placed: &[Placed]) -> Vec<(u32, usize, usiz
             number => stack.push(number),
         }
     }
-    tops.push_all(stack.last().map(|top| (*top, since, placed.len())));
+    tops.extend(stack.last().map(|top| (*top, since, placed.len())));
     tops.sort_ascending();
     tops
 }

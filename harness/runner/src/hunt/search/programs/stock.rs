@@ -1,6 +1,5 @@
 //! Faults from which the sequences of a live run are made, as the menu's nemeses draw them.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{FaultAim, FaultFamily, Nanos, PlannedFault, PlannedKind, Random};
 use tribunal_nemesis::is_of_both_clocks;
 
@@ -73,10 +72,10 @@ impl Stock {
     /// # Panics
     /// If the stock is empty.
     pub(super) fn pick(&self, wanted: &[FaultFamily], random: &mut Random) -> Sample {
-        let families = wanted.iter().filter(|it| self.has(**it)).collect_vec();
+        let families: Vec<_> = wanted.iter().filter(|it| self.has(**it)).collect();
         let family = random.pick(&families);
         let suits = |sample: &&Sample| family.is_none_or(|it| **it == sample.fault.family);
-        let samples: Vec<&Sample> = self.samples.iter().filter(suits).collect_vec();
+        let samples: Vec<&Sample> = self.samples.iter().filter(suits).collect();
         (*random.pick(&samples).expect("invariant: the stock has a fault")).clone()
     }
 }

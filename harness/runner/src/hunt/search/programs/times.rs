@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::Timeline;
-use tribunal_history::collect::{CollectVec, PushAll};
 use tribunal_history::sorted::Sort;
 use tribunal_history::{Action, FaultFamily, FaultRecord, Nanos, Targets};
 use tribunal_systems::{Failover, SystemTimes};
@@ -57,7 +56,7 @@ impl MeasuredTimes {
             let kind = &timeline.kinds[moment.kind];
             kind.action == Action::Becomes && kind.shape == "leader"
         });
-        let elections: Vec<Nanos> = elections.map(|moment| moment.time).collect_vec();
+        let elections: Vec<Nanos> = elections.map(|moment| moment.time).collect();
         let mut found = MeasuredTimes { set_ups: vec![began], ..MeasuredTimes::default() };
         for FaultRecord { planned, installed, healed, .. } in faults {
             let (Some(installed), Some(healed)) = (*installed, *healed) else { continue };
@@ -71,7 +70,7 @@ impl MeasuredTimes {
             );
             if is_outage && planned.targets == Targets::Leader {
                 let elected = elections.iter().find(|time| (installed..healed).contains(time));
-                found.failovers.push_all(elected.map(|time| time.since(installed)));
+                found.failovers.extend(elected.map(|time| time.since(installed)));
             }
         }
         found

@@ -1,6 +1,5 @@
 //! Cuts of the links between nodes in a storm.
 
-use tribunal_history::collect::CollectVec;
 use tribunal_history::{
     Action, Direction, Link, LinkHeal, Nanos, NodeId, PartitionShape, Place, PlannedKind, Targets,
     Trigger,
@@ -103,7 +102,7 @@ impl Storm<'_, '_> {
     }
 
     fn shuffled_nodes(&mut self) -> Vec<NodeId> {
-        let mut nodes = NodeId::all(self.source.test.plan.nodes).collect_vec();
+        let mut nodes: Vec<_> = NodeId::all(self.source.test.plan.nodes).collect();
         self.source.random.shuffle(&mut nodes);
         nodes
     }
@@ -134,5 +133,5 @@ impl Storm<'_, '_> {
 }
 
 fn links(from: &[NodeId], to: &[NodeId]) -> Vec<Link> {
-    from.iter().flat_map(|from| to.iter().map(|to| Link::between(*from, *to))).collect_vec()
+    from.iter().flat_map(|from| to.iter().map(|to| Link::between(*from, *to))).collect()
 }
