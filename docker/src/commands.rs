@@ -11,7 +11,7 @@ use bollard::models::{ContainerCreateBody, ExecConfig, HostConfig};
 use bollard::query_parameters::AttachContainerOptionsBuilder;
 use tokio::time::sleep;
 use tribunal_cluster::commands::{CommandHost, NodeCommand};
-use tribunal_cluster::{BoxFuture, End, Ledger, LogCapture, NodeContext, tasks};
+use tribunal_cluster::{BoxFuture, End, Ledger, LogCapture, NodeContext};
 
 use crate::disk_keeper::DISK_KEEPER_COMMAND;
 use crate::engine::queries::Container;
@@ -49,7 +49,7 @@ impl Drop for IfAbandoned {
     fn drop(&mut self) {
         if let Some(work) = self.0.take().filter(|_| tokio::runtime::Handle::try_current().is_ok())
         {
-            tasks::spawn(work);
+            tokio::spawn(work);
         }
     }
 }

@@ -12,7 +12,6 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Gid, Pid, Uid, setgid, setgroups, setuid};
 use tokio::process::Command;
 use tokio::signal::unix::{SignalKind, signal};
-use tribunal_cluster::tasks::block_on;
 
 use crate::equipment::SHARED_FOLDER;
 use crate::image::{DATA, NOBODY};
@@ -30,7 +29,7 @@ pub(crate) const KILLED: &str = "[tribunal: SIGKILL to all processes]";
 /// If the disk cannot be mounted, as anywhere but in a node's container.
 pub fn run_disk_keeper(command: &[OsString]) -> io::Result<i32> {
     let (program, args) = command.split_first().ok_or(io::ErrorKind::InvalidInput)?;
-    block_on(&tokio::runtime::Builder::new_current_thread().enable_all().build()?, async {
+    tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         let mut request = signal(SignalKind::from_raw(KILL_REQUEST as i32))?;
         tribunal_disk::mount(SHARED_FOLDER.as_ref(), DATA.as_ref()).map_err(io::Error::other)?;
         setgroups(&[])?;

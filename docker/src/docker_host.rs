@@ -6,9 +6,9 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::time::{Instant, sleep};
 use tribunal_cluster::container::NodeContainer;
-use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{
     BoxFuture, ClusterError, Host, HostSetup, Ledger, LedgerEntry, LiveCluster, LiveOptions, Logs,
     NodePlacement, SystemImage, SystemPorts, Unsupported,

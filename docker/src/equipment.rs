@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use bollard::models::{ContainerCreateBody, DeviceMapping, Mount, MountType};
 use bytes::Bytes;
+use tokio::task::spawn_blocking;
 use tribunal_cluster::Equipment;
-use tribunal_cluster::tasks::spawn_blocking;
 
 use crate::disk_keeper::DISK_KEEPER_COMMAND;
 use crate::image::pack_below;

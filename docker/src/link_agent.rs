@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::TryFutureExt;
 use tokio::task::JoinHandle;
 use tokio::time::{Duration, Instant, MissedTickBehavior, interval};
-use tribunal_cluster::{BoxFuture, tasks};
+use tribunal_cluster::BoxFuture;
 
 use crate::agent_client::{AgentClient, AgentState};
 use crate::protocol::{Path, Wanted};
@@ -53,7 +53,7 @@ pub(crate) struct AgentKeepAlive {
 impl AgentKeepAlive {
     pub(crate) fn new(client: Arc<dyn LinkAgent>) -> AgentKeepAlive {
         let task_client = Arc::clone(&client);
-        let task = tasks::spawn(async move {
+        let task = tokio::spawn(async move {
             let mut timer = interval(KEEP_ALIVE_INTERVAL);
             timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
             loop {

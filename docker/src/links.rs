@@ -4,8 +4,8 @@
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use tokio::time::Instant;
-use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, LinkGate, LinkState, Links};
 use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Fault, FaultId, Link, LinkEnd, LinkHeal, NodeId, Seed};

@@ -21,7 +21,6 @@ use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tribunal_cluster::commands::CommandHost;
 use tribunal_cluster::launching::{empty_folder, write_files};
-use tribunal_cluster::tasks;
 use tribunal_cluster::{
     BoxFuture, ClusterError, End, Equipment, Launcher, Ledger, LogCapture, Logs, NodeContext,
     NodeProcess, NodeSpec, Probe, ReadyQuestion,
@@ -118,7 +117,7 @@ impl ContainerLauncher {
         let attached = docker.attach_container(&id, Some(attach)).await;
         let attached = attached.map_err(|error| refused("its output cannot be read", &error))?;
         let [stdout, stderr] = self.logs.captures(&spec.ready, &spec.secrets);
-        let capturing = tasks::spawn(capture(attached, stdout.clone(), stderr.clone()));
+        let capturing = tokio::spawn(capture(attached, stdout.clone(), stderr.clone()));
         if let Err(error) = containers::start(&self.engine, &id).await {
             capturing.abort();
             return Err(refused("its container does not start", &error));
@@ -126,7 +125,7 @@ impl ContainerLauncher {
         let (ended, end) = watch::channel(None);
         let is_kill_requested = Arc::new(AtomicBool::new(false));
         let agent = labels::agent_name(self.ledger.mark(), node);
-        let watching = tasks::spawn(wait(
+        let watching = tokio::spawn(wait(
             self.engine.clone(),
             (id.clone(), agent),
             Arc::clone(&is_kill_requested),

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
+use futures_util::future::join_all;
 use tokio::time::{Duration, Instant, sleep};
-use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{CleanReport, ClusterError, Liveness, RunOwner};
 use tribunal_history::sorted::{Sort, SortedMap};
 

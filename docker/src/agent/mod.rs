@@ -23,8 +23,8 @@ use thiserror::Error;
 use tokio::net::TcpListener;
 use tokio::signal::unix::SignalKind;
 use tokio::sync::{Mutex, watch};
+use tokio::task::spawn_blocking;
 use tokio::time::Instant;
-use tribunal_cluster::tasks::{block_on, spawn_blocking};
 
 use crate::agent_client::{AgentClient, AgentClientError};
 use crate::protocol::{Abilities, Wanted};
@@ -119,7 +119,7 @@ pub async fn run(options: AgentOptions) -> Result<(), AgentError> {
 pub fn run_on_this_thread(options: AgentOptions) -> Result<(), AgentError> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| AgentError::Broken(error.to_string()))?;
-    let ended = block_on(&runtime, run(options));
+    let ended = runtime.block_on(run(options));
     // Dropping the runtime would wait for blocked threads, possibly forever.
     runtime.shutdown_background();
     ended

@@ -7,11 +7,10 @@ use futures_util::{SinkExt, StreamExt};
 use nix::sys::socket::{setsockopt, sockopt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Mutex, Semaphore, watch};
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep_until, timeout};
 use tokio_util::codec::{Framed, LinesCodec};
 use tracing::warn;
-use tribunal_cluster::tasks;
-use tribunal_cluster::tasks::spawn_blocking;
 
 use super::namespace::Namespace;
 use crate::protocol::{
@@ -97,7 +96,7 @@ impl Server {
                 continue;
             };
             let server = Arc::clone(&self);
-            tasks::spawn(async move {
+            tokio::spawn(async move {
                 server.serve_connection(stream).await;
                 drop(place);
             });

@@ -13,7 +13,6 @@ use hyper::header::{HOST, HeaderValue};
 use hyper_util::rt::TokioIo;
 use tokio::net::{TcpStream, UnixStream};
 use tokio_util::either::Either;
-use tribunal_cluster::tasks;
 
 /// Socket on which an engine listens.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,7 +43,7 @@ impl Transport {
         };
         let (mut sender, connection) = http1::handshake(TokioIo::new(socket)).await?;
         // The task ends when the answer ends or is dropped. Its error also fails the answer.
-        tasks::spawn(async { drop(connection.with_upgrades().await) });
+        tokio::spawn(async { drop(connection.with_upgrades().await) });
         // Only requests to a proxy have the whole URL in their first line.
         if let Some(path) = request.uri().path_and_query() {
             *request.uri_mut() = path.clone().into();

@@ -17,8 +17,8 @@ use bollard::query_parameters::{CreateImageOptionsBuilder, RemoveImageOptions};
 use futures_util::TryStreamExt;
 use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
 use tribunal_cluster::ClusterError;
-use tribunal_cluster::tasks::spawn_blocking;
 use tribunal_history::sorted::SortedMap;
 
 use crate::engine::{Engine, cannot, error_text, status};

@@ -3,7 +3,6 @@
 
 use std::time::Duration;
 
-use tribunal_cluster::tasks::block_on;
 use tribunal_docker::agent::{AgentError, AgentOptions};
 use tribunal_docker::{TOKEN_VARIABLE, agent};
 
@@ -24,9 +23,9 @@ pub(crate) fn command(args: &AgentArgs) -> Result<Exit, Failure> {
         Ok(AgentOptions { listen: args.listen, token, patience: CONTROLLER_TIMEOUT })
     };
     let ended = match args.action {
-        AgentAction::Probe => block_on(&runtime, agent::probe()).map(|it| output::json(&it)),
+        AgentAction::Probe => runtime.block_on(agent::probe()).map(|it| output::json(&it)),
         AgentAction::Run => agent::run_on_this_thread(options()?),
-        AgentAction::Heal => block_on(&runtime, agent::heal(options()?)),
+        AgentAction::Heal => runtime.block_on(agent::heal(options()?)),
     };
     // Dropping the runtime would wait for blocked threads, possibly forever.
     runtime.shutdown_background();

@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{interval, sleep, timeout};
-use tribunal_cluster::tasks::{block_on, spawn};
 use tribunal_history::NodeId;
 use tribunal_history::sorted::SortedMap;
 
@@ -45,7 +44,7 @@ pub(crate) fn command(args: &NodeArgs) -> Result<Exit, Failure> {
     let options = serde_json::from_slice(&text).map_err(|error| bad(error.to_string()))?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| bad(error.to_string()))?;
-    block_on(&runtime, run_node(options)).map_err(|error| bad(error.to_string()))?;
+    runtime.block_on(run_node(options)).map_err(|error| bad(error.to_string()))?;
     Ok(Exit::Valid)
 }
 
@@ -54,11 +53,11 @@ async fn run_node(options: Options) -> std::io::Result<()> {
     let clients = TcpListener::bind(options.client).await?;
     println!("ready {}", options.node);
     for (_, address) in options.peers.clone() {
-        spawn(send_numbers(options.node, address));
+        tokio::spawn(send_numbers(options.node, address));
     }
     let received = Received::default();
-    spawn(receive(peers, Arc::clone(&received)));
-    spawn(echo(clients));
+    tokio::spawn(receive(peers, Arc::clone(&received)));
+    tokio::spawn(echo(clients));
     let mut ticks = interval(PRINT_INTERVAL);
     loop {
         ticks.tick().await;
@@ -93,7 +92,7 @@ async fn send_numbers(me: NodeId, address: SocketAddr) {
 async fn receive(listener: TcpListener, received: Received) {
     while let Ok((stream, _)) = listener.accept().await {
         let received = Arc::clone(&received);
-        spawn(async move {
+        tokio::spawn(async move {
             let mut lines = BufReader::new(stream).lines();
             while let Ok(Some(line)) = lines.next_line().await {
                 let mut fields = line.split(' ').map(|word| word.parse::<u64>().unwrap_or(0));
@@ -112,7 +111,7 @@ async fn receive(listener: TcpListener, received: Received) {
 /// Sends each client its own data back.
 async fn echo(listener: TcpListener) {
     while let Ok((mut stream, _)) = listener.accept().await {
-        spawn(async move {
+        tokio::spawn(async move {
             let (input, mut output) = stream.split();
             let _ = tokio::io::copy(&mut BufReader::new(input), &mut output).await;
         });

@@ -1,6 +1,5 @@
 //! `tribunal clean`: removes the processes, containers and networks that killed runs left.
 
-use tribunal_cluster::tasks::block_on;
 use tribunal_cluster::{CleanReport, ClusterError, Ledger, ledgers};
 use tribunal_docker::{Engine, remove_images};
 use tribunal_history::sorted::Sort;
@@ -22,10 +21,9 @@ pub(crate) fn command(cli: &Cli, args: &CleanArgs) -> Result<Exit, Failure> {
     let mut sites = args.hosts.settings();
     (sites.context, sites.namespace) = (args.context.clone(), args.namespace.clone());
     let cleaned = match sites.has_any("ssh") {
-        true => block_on(&runtime()?, sites.ssh_hosts(&Vec::new())?.clean()),
+        true => runtime()?.block_on(sites.ssh_hosts(&Vec::new())?.clean()),
         false if sites.has_any("kubernetes") => {
-            block_on(&runtime()?, kubernetes::clean(&sites.kubectl()?))
-                .map_err(kubernetes_failure)?
+            runtime()?.block_on(kubernetes::clean(&sites.kubectl()?)).map_err(kubernetes_failure)?
         }
         false => remove_remains(cli)?,
     };
@@ -92,7 +90,7 @@ fn on_engine<T>(
 ) -> Result<T, ClusterError> {
     let runtime =
         runtime().map_err(|it| ClusterError::Environment { what: it.message, remedy: it.help })?;
-    block_on(&runtime, async { work(Engine::connect().await?).await })
+    runtime.block_on(async { work(Engine::connect().await?).await })
 }
 
 /// Removes the node images that no container uses.

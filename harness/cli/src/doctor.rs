@@ -14,7 +14,6 @@ use std::path::Path;
 
 use nix::sys::resource::{Resource, getrlimit};
 use serde::Serialize;
-use tribunal_cluster::tasks::block_on;
 use tribunal_nemesis::{NEMESES, SupportedOn};
 use tribunal_runner::unstable::{Context, Settings, environment, prepare};
 
@@ -47,7 +46,7 @@ pub(crate) fn command(cli: &Cli, args: &DoctorArgs) -> Result<Exit, Failure> {
     }
     let sites = args.sites.settings();
     if args.cluster.as_deref().map_or(sites.has_any("kubernetes"), |it| it == "kubernetes") {
-        let findings = block_on(&crate::clean::runtime()?, pods::findings(&sites))?;
+        let findings = crate::clean::runtime()?.block_on(pods::findings(&sites))?;
         return Ok(hosts::print(cli, &findings));
     }
     if args.cluster.as_deref().is_some_and(|it| it != "ssh") {

@@ -4,7 +4,6 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
-use tribunal_cluster::tasks::{block_on, spawn};
 use tribunal_runner::Interrupt;
 
 /// Signals within this time of a counted one are the same interrupt. `timeout` signals a program
@@ -24,7 +23,7 @@ pub(crate) fn listen() -> mpsc::UnboundedReceiver<()> {
         let interrupts = interrupts.clone();
         let Ok(mut signals) = signal(kind) else { continue };
         let last_counted = Arc::clone(&last_counted);
-        spawn(async move {
+        tokio::spawn(async move {
             while signals.recv().await.is_some() {
                 let mut last = last_counted.lock().unwrap_or_else(PoisonError::into_inner);
                 if last.is_some_and(|last| last.elapsed() < SAME_INTERRUPT) {
@@ -63,7 +62,7 @@ pub(crate) fn forward_to(interrupt: Interrupt) -> std::io::Result<()> {
             listen()
         };
         std::thread::Builder::new().name("signals".into()).spawn(move || {
-            while block_on(&runtime, signals.recv()).is_some() {
+            while runtime.block_on(signals.recv()).is_some() {
                 lock().iter().flatten().for_each(Interrupt::send);
             }
         })?;

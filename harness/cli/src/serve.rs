@@ -11,7 +11,6 @@ use std::io::ErrorKind;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::Path;
 
-use tribunal_cluster::tasks::block_on;
 use tribunal_runner::unstable::{Links, OpenFolder};
 
 use crate::args::{Cli, Format};
@@ -53,7 +52,7 @@ pub(crate) fn command(cli: &Cli, args: &ServeArgs) -> Result<Exit, Failure> {
         .enable_all()
         .build()
         .map_err(failed)?;
-    let served = block_on(&runtime, async {
+    let served = runtime.block_on(async {
         listener.set_nonblocking(true)?;
         let listener = tokio::net::TcpListener::from_std(listener)?;
         let mut interrupts = interrupts::listen();

@@ -15,7 +15,6 @@ use tokio::net::unix::pipe;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until, timeout};
-use tribunal_cluster::tasks;
 
 use crate::channel;
 
@@ -207,7 +206,7 @@ impl Tunnel {
         let (mut ports, readings) = (self.ports(), self.readings.clone());
         while ports.readers.try_join_next().is_some() {}
         ports.open += 1;
-        tasks::spawn_in(&mut ports.readers, async move {
+        ports.readers.spawn(async move {
             reader.await;
             let _ = readings.send((id, Vec::new(), Vec::new())).await;
         });

@@ -12,7 +12,6 @@ use tokio::io::{
 };
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
-use tribunal_cluster::tasks;
 use tribunal_history::sorted::SortedMap;
 
 /// Silence after which the other end counts as gone. An agent then has three seconds to heal.
@@ -155,7 +154,7 @@ impl Channel {
         let (received, mut inbox) = mpsc::channel::<Vec<u8>>(WINDOW + 1);
         let (window, channel) = (Arc::new(Semaphore::new(WINDOW)), Arc::clone(self));
         self.streams().insert(id, Port { received, window: Arc::clone(&window) });
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let (mut from, mut to) = split(ours);
             let send = async {
                 let mut bytes = vec![0; FRAME_BYTES_MAX];
@@ -209,11 +208,11 @@ mod tests {
         let ((channel, outbox), (reader, writer)) = (Channel::new(), split(pipe));
         let echo = |_: &[u8], stream| {
             let (mut from, mut to) = split(stream);
-            tasks::spawn(async move { drop(tokio::io::copy(&mut from, &mut to).await) });
+            tokio::spawn(async move { drop(tokio::io::copy(&mut from, &mut to).await) });
         };
         let own = Arc::clone(&channel);
         let pipes: (Reader, Writer) = (Box::new(reader), Box::new(writer));
-        (channel, tasks::spawn(async move { drop(own.run(pipes, outbox, &echo).await) }))
+        (channel, tokio::spawn(async move { drop(own.run(pipes, outbox, &echo).await) }))
     }
 
     #[tokio::test]

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use tokio::time::Instant;
 use tribunal_cluster::launching::{Loss, Machine, data_folder, make_folder};
-use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{
     BoxFuture, Cause, ClusterError, DriverEvent, DriverEvents, Host, HostSetup, Ledger,
-    LiveCluster, LiveOptions, MachineOptions, NodePlacement, SystemPorts, Unsupported, tasks,
+    LiveCluster, LiveOptions, MachineOptions, NodePlacement, SystemPorts, Unsupported,
 };
 use tribunal_docker::protocol::Abilities;
 use tribunal_docker::shared::check_agents;
@@ -194,7 +194,7 @@ impl Host for RemoteHost {
     fn report_losses(&mut self, to: &DriverEvents) {
         for presence in self.visits.iter().flat_map(|visit| &visit.presence) {
             let (lost, to) = (presence.lost(), to.clone());
-            tasks::spawn(async move {
+            tokio::spawn(async move {
                 let Some(Loss { node, text: detail, .. }) = lost.await else { return };
                 let (state, cause) = (NodeState::Down, Cause::Harness);
                 let _ = to.send(DriverEvent::Node { node, state, cause, detail });

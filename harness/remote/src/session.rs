@@ -9,7 +9,6 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 use tokio::process::{Child, ChildStderr, ChildStdout};
 use tokio::sync::{mpsc, watch};
 use tokio::time::timeout;
-use tribunal_cluster::tasks;
 
 use crate::channel::{Channel, Stream};
 use crate::protocol::{GREETING, Service, VERSION};
@@ -59,7 +58,7 @@ impl Session {
         }
         let ((channel, outbox), (close, mut closed)) = (Channel::new(), mpsc::channel(1));
         let ((ended, end), own) = (watch::channel(None), Arc::clone(&channel));
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let failure = tokio::select! {
                 why = own.run((Box::new(stdout), Box::new(stdin)), outbox, &|_, _| {}) => Some(why),
                 _ = closed.recv() => {
@@ -125,7 +124,7 @@ async fn failure_at_exit(child: &mut Child) -> Option<String> {
 /// The end of what a program prints.
 pub(crate) fn follow(mut stderr: ChildStderr) -> watch::Receiver<Vec<u8>> {
     let (tail, followed) = watch::channel(Vec::new());
-    tasks::spawn(async move {
+    tokio::spawn(async move {
         let mut bytes = vec![0; ERROR_BYTES_MAX];
         while let Ok(count @ 1..) = stderr.read(&mut bytes).await {
             tail.send_modify(|tail| {

@@ -7,8 +7,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
-use super::tasks;
-
 /// Delay after a failed accept. If the process has no free file descriptors, the next accept would
 /// fail at once.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(50);
@@ -38,7 +36,7 @@ pub(super) async fn accept_each<F>(
             continue;
         };
         let served = serve(stream);
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             served.await;
             drop(permit);
         });

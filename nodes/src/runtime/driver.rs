@@ -8,7 +8,6 @@ use tribunal_history::admin::{Ask, Reply};
 use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Random, Role};
 
-use super::tasks;
 use crate::erased::{AnyCore, AnyMessage, CoreOutput, ReadyEffect};
 use crate::store::StoreError;
 use crate::tls::Right;
@@ -287,7 +286,7 @@ impl Driver {
     ) {
         let (count_sender, answered) = oneshot::channel();
         drop(self.store.send(ask(count_sender)));
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let answer = match answered.await {
                 Ok(unsynced) => Reply::Disk { unsynced },
                 Err(_) => Reply::Refused { reason: "the store has stopped".to_owned() },

@@ -33,7 +33,6 @@ mod peer_in;
 mod peer_out;
 mod start;
 mod store_thread;
-mod tasks;
 mod timers;
 
 pub use error::NodeError;

@@ -1,6 +1,5 @@
 //! Features of the Docker engine.
 
-use tribunal_cluster::tasks::block_on;
 use tribunal_cluster::{ClusterError, THIS_PROGRAM};
 use tribunal_docker::{Survey, survey};
 
@@ -44,7 +43,7 @@ fn survey_engine() -> Result<Survey, ClusterError> {
         what: format!("cannot start the runtime: {error}"),
         remedy: "see the limits of processes and memory".into(),
     })?;
-    block_on(&runtime, survey(THIS_PROGRAM.as_ref()))
+    runtime.block_on(survey(THIS_PROGRAM.as_ref()))
 }
 
 fn families(survey: &Survey) -> String {

@@ -1,7 +1,6 @@
 //! `tribunal doctor --cluster ssh`: starts an agent on each host, and prints what fails.
 
 use tribunal_cluster::THIS_PROGRAM;
-use tribunal_cluster::tasks::block_on;
 use tribunal_runner::unstable::SiteSettings;
 
 use super::Finding;
@@ -11,7 +10,7 @@ use crate::{clean, output};
 
 pub(super) fn command(cli: &Cli, sites: &SiteSettings) -> Result<Exit, Failure> {
     let (hosts, mut findings) = (sites.ssh_hosts(&Vec::new())?, Vec::new());
-    for result in block_on(&clean::runtime()?, hosts.examine(THIS_PROGRAM.as_ref())) {
+    for result in clean::runtime()?.block_on(hosts.examine(THIS_PROGRAM.as_ref())) {
         let (ok, found, remedy) = match result {
             Ok(found) => (true, found, ""),
             Err(problem) => (false, problem.what, problem.remedy),

@@ -1,6 +1,5 @@
 //! `tribunal run --dry-run`: prints a plan and does not run it.
 
-use tribunal_cluster::tasks::block_on;
 use tribunal_history::{At, FaultAim, Group, PlanFile, PlannedFault, jsonl};
 use tribunal_runner::unstable::{Settings, prepare_first, prepare_run};
 
@@ -29,7 +28,7 @@ pub(crate) fn dry_run(cli: &Cli, settings: &Settings) -> Result<(), Failure> {
             "warning: {share} be installed here: {reason}; choose another --nemesis or --cluster"
         ));
     }
-    let pods = block_on(&clean::runtime()?, prepared.pods())?;
+    let pods = clean::runtime()?.block_on(prepared.pods())?;
     if cli.format == Format::Json {
         pods.iter().for_each(output::progress);
         output::json(&PlanFile { plan: &prepared.plan, test: prepared.test() });

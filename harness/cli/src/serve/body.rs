@@ -9,9 +9,7 @@ use std::task::{Context, Poll, ready};
 
 use http_body_util::{Either, Full};
 use hyper::body::{Bytes, Frame};
-use tokio::task::JoinError;
-use tribunal_cluster::BoxFuture;
-use tribunal_cluster::tasks::spawn_blocking;
+use tokio::task::{JoinHandle, spawn_blocking};
 
 /// Number of bytes that are read at a time.
 const CHUNK_BYTES: u64 = 64 << 10;
@@ -23,7 +21,7 @@ pub(super) struct FileBody {
     file: Arc<File>,
     /// Positions that are not read yet.
     rest: std::ops::Range<u64>,
-    reading: Option<BoxFuture<'static, Result<io::Result<Vec<u8>>, JoinError>>>,
+    reading: Option<JoinHandle<io::Result<Vec<u8>>>>,
 }
 
 impl FileBody {
@@ -53,7 +51,7 @@ impl hyper::body::Body for FileBody {
                 file.read_exact_at(&mut chunk, start).map(|()| chunk)
             })
         });
-        let chunk = ready!(task.as_mut().poll(context));
+        let chunk = ready!(Pin::new(task).poll(context));
         (*reading, rest.start) = (None, start + length);
         let chunk = chunk.unwrap_or_else(|error| Err(io::Error::other(error)));
         Poll::Ready(Some(chunk.map(|chunk| Frame::data(chunk.into()))))

@@ -11,7 +11,7 @@ use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
-use tribunal_cluster::tasks::{spawn, spawn_blocking};
+use tokio::task::spawn_blocking;
 
 use super::answers::{Answers, Refusal};
 use super::body::Body;
@@ -41,7 +41,7 @@ pub(super) async fn accept(listener: TcpListener, answers: Answers) -> Infallibl
             continue;
         };
         let answers = Arc::clone(&answers);
-        spawn(async move {
+        tokio::spawn(async move {
             let _permit = permit;
             // An error or a timeout concerns only this client, who sees the connection close.
             let _ = tokio::time::timeout(CONNECTION_TIMEOUT, converse(stream, answers)).await;

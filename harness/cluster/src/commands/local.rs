@@ -12,9 +12,7 @@ use tokio::time::timeout;
 use super::{CommandHost, NodeCommand};
 use crate::launching::{ProcessSpec, RecordedProcess, Spawner};
 use crate::process::output::capture;
-use crate::{
-    BoxFuture, ClusterError, End, Ledger, LogCapture, NodeContext, private_network, tasks,
-};
+use crate::{BoxFuture, ClusterError, End, Ledger, LogCapture, NodeContext, private_network};
 
 /// Time limit for the rest of the output of a command that has ended. A daemon may keep it open.
 const REST_TIMEOUT: Duration = Duration::from_secs(1);
@@ -75,7 +73,7 @@ pub async fn read_output(
     let mut readers = JoinSet::new();
     for (pipe, log) in pipes.into_iter().zip(output) {
         let pipe = Receiver::from_owned_fd(pipe).map_err(|it| it.to_string())?;
-        tasks::spawn_in(&mut readers, capture(pipe, log));
+        readers.spawn(capture(pipe, log));
     }
     let end = end.await;
     let _ = timeout(REST_TIMEOUT, async { while readers.join_next().await.is_some() {} }).await;

@@ -13,7 +13,6 @@ use tribunal_history::NodeId;
 use tribunal_history::admin::{Ask, FromNode, Reply, Request};
 use tribunal_history::sorted::SortedMap;
 
-use crate::tasks;
 use crate::{Connection, DriverEvent, DriverEvents, Handshake};
 
 /// Maximum length of a line from a node.
@@ -58,7 +57,7 @@ impl Admin {
     /// dropped.
     pub(super) fn open(options: AdminOptions) -> (Admin, JoinHandle<()>) {
         let (requests, pending_requests) = mpsc::channel(QUEUED_MAX);
-        (Admin { requests }, tasks::spawn(run_channel(options, pending_requests)))
+        (Admin { requests }, tokio::spawn(run_channel(options, pending_requests)))
     }
 
     /// Sends a request and waits for the reply until `by`; returns `None` if there is no reply. A

@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tribunal_history::sorted::SortedMap;
@@ -12,8 +13,7 @@ use super::node_request::{NodeOutcome, RequestKind, merge};
 use super::node_supervisor::ProgramFault;
 use super::own_faults::{Conduct, FaultRecipe, NodeFate, Progress, SystemFaults};
 use super::running::{Pending, Running, collect};
-use crate::tasks::join_all;
-use crate::{ActiveFaults, BoxFuture, DriverEvent, NodeOutage, tasks};
+use crate::{ActiveFaults, BoxFuture, DriverEvent, NodeOutage};
 
 /// Results of all targets of a fault.
 type Parts = BoxFuture<'static, Vec<NodeOutcome>>;
@@ -66,7 +66,7 @@ impl AimedFaults {
         };
         let (id, active, driver_events) =
             (fault.id, Arc::clone(&self.active), running.driver_events.clone());
-        tasks::spawn_in(&mut self.tasks, async move {
+        self.tasks.spawn(async move {
             let (injection, readings) = merge(parts.await);
             if !matches!(injection, Injection::Skipped(_)) {
                 let inert = Fault { kind: FaultKind::HandOver, ..fault };
@@ -141,7 +141,7 @@ impl AimedFaults {
             Some(_) => self.on_targets(id, |it| Box::pin(async move { it.heal().await })),
             None => Box::pin(collect(fault.nodes.iter().map(request).collect::<Vec<_>>(), by.1)),
         };
-        tasks::spawn_in(&mut self.tasks, async move {
+        self.tasks.spawn(async move {
             let (injection, _) = merge(parts.await);
             let _ = driver_events.send(DriverEvent::Healed { id, injection, effective: None });
         });

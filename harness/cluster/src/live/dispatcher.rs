@@ -3,6 +3,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::join;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -21,8 +22,6 @@ use super::node_supervisor::{NodeStatus, NodeSupervisor, NodeSupervisorOptions};
 use super::running::{Pending, Running, SupervisorHandle, collect, forget};
 use super::{observe, supported};
 use crate::commands::Steps;
-use crate::tasks;
-use crate::tasks::join_all;
 use crate::{
     ActiveFaults, Cause, ClusterError, DriverEvent, DriverEvents, HostState, SpecFn, Unsupported,
 };
@@ -135,7 +134,7 @@ impl Dispatcher {
             let (requests, received) = mpsc::unbounded_channel();
             let supervisor = NodeSupervisor::new(options, received);
             let commands = Arc::clone(&supervisor.commands);
-            let task = tasks::spawn(supervisor.run());
+            let task = tokio::spawn(supervisor.run());
             (node, SupervisorHandle { requests, status, commands, task })
         };
         let supervisors = setup.places.into_iter().map(supervise).collect();
@@ -176,7 +175,7 @@ impl Dispatcher {
         let transitions = self.active_faults().install(&fault);
         if !fault.links.is_empty() {
             let answered = running.links.install(fault, &transitions, at_latest);
-            tasks::spawn(async move {
+            tokio::spawn(async move {
                 let injection = match links_answer(deadline, answered).await {
                     Ok(evidence) => Injection::Installed(evidence),
                     Err(reason) => Injection::Indeterminate(reason),
@@ -196,7 +195,7 @@ impl Dispatcher {
             .iter()
             .map(|(node, supervisor)| (*node, supervisor.requests.clone()))
             .collect();
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let parts = collected.await;
             let effective = parts.iter().all(NodeOutcome::has_no_effect).then_some(false);
             let (injection, readings) = merge(parts);
@@ -224,7 +223,7 @@ impl Dispatcher {
         }
         if !fault.links.is_empty() {
             let answered = running.links.heal(fault, &transitions, at_latest);
-            tasks::spawn(async move {
+            tokio::spawn(async move {
                 let (injection, effective) = match links_answer(deadline, answered).await {
                     Ok((text, has_effect)) => (Injection::Installed(text), Some(has_effect)),
                     Err(reason) => (Injection::Indeterminate(reason), None),
@@ -236,7 +235,7 @@ impl Dispatcher {
         let requests = running.request_heal(&fault, &transitions, &self.active_faults(), at_latest);
         let collected = collect(requests, deadline);
         let is_known_now = fault.kind == FaultKind::Leave || running.is_of_machines(fault.kind);
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let parts = collected.await;
             let has_effect = || !parts.iter().all(NodeOutcome::has_no_effect);
             let effective = is_known_now.then(has_effect);
@@ -257,7 +256,7 @@ impl Dispatcher {
         let deadline = self.before(by, REPORT_MARGIN);
         let (status, driver_events) =
             (Arc::clone(&supervisor.status), running.driver_events.clone());
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let (change, missing) = match timeout_at(deadline, answered).await {
                 Ok(Ok(part)) => (part.change, "its supervisor reported no change"),
                 Ok(Err(_)) => (None, "its supervisor has ended"),
@@ -282,7 +281,7 @@ impl Dispatcher {
         });
         let nodes: Vec<_> = nodes.collect();
         let (by, driver_events) = (self.before(by, REPORT_MARGIN), running.driver_events.clone());
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let _ = driver_events.send(DriverEvent::Roles(observe::roles(nodes, by).await));
         });
     }

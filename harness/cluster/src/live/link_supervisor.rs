@@ -6,7 +6,6 @@ use tokio::time::{Instant, timeout_at};
 use tribunal_history::{Fault, Link};
 
 use super::host::Links;
-use crate::tasks;
 use crate::{LinkState, Transition};
 
 /// Handle to the task that controls all links.
@@ -27,7 +26,7 @@ enum LinksRequest {
 impl LinkSupervisor {
     pub(super) fn new(links: Box<dyn Links>) -> LinkSupervisor {
         let (requests, received) = mpsc::unbounded_channel();
-        LinkSupervisor { requests, task: tasks::spawn(run(links, received)) }
+        LinkSupervisor { requests, task: tokio::spawn(run(links, received)) }
     }
 
     pub(super) fn install(

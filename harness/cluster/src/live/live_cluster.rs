@@ -4,6 +4,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError};
 
+use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 use tribunal_history::{Action, Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 
@@ -14,7 +15,6 @@ use super::own_faults::SystemFaults;
 use crate::commands::{StepRunner, Steps};
 use crate::ledger::file_error;
 use crate::observations::Observations;
-use crate::tasks::spawn_blocking;
 use crate::{
     BoxFuture, Cluster, ClusterError, Command, DriverEvents, HostState, SpecFn, Unsupported,
 };

@@ -3,12 +3,12 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::time::{Instant, sleep, timeout_at};
 use tribunal_history::admin::{Ask, Reply};
 use tribunal_history::{FaultKind, Link, LinkFault, NodeId, NodeRole, NodeState, Role, Roles};
 
 use super::node_supervisor::NodeStatus;
-use crate::tasks::join_all;
 use crate::{ActiveFaults, RoleSource};
 
 /// Time limit for a node to report its role.

@@ -16,7 +16,7 @@ use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
 use super::node_supervisor::NodeStatus;
 use super::running::Running;
 use crate::commands::{CommandRunner, Moment, NodeCommand, Step, Steps};
-use crate::{BoxFuture, Cause, DriverEvent, DriverEvents, tasks};
+use crate::{BoxFuture, Cause, DriverEvent, DriverEvents};
 pub use after_run::{FAILED_CHECK, StepResult};
 
 /// Runs the steps of a cluster that is set up. Dropping it ends them.
@@ -66,7 +66,7 @@ impl StepRunner {
     /// step, so that the clients wait for it.
     pub fn start(&mut self, nodes: Vec<NodeId>) {
         let (cluster, _entered) = (Arc::clone(&self.cluster), self.runtime.enter());
-        tasks::spawn_in(&mut self.tasks, async move {
+        self.tasks.spawn(async move {
             let count = cluster.steps.stages.len();
             let complete = watch::Sender::new(vec![false; count]);
             let stages = (0..count).map(|index| cluster.run_stage(index, &nodes, &complete));

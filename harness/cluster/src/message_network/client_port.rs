@@ -16,7 +16,6 @@ use tribunal_history::sorted::SortedMap;
 use super::Router;
 use super::envelope::Envelope;
 use super::line_splitter::{LINE_BYTES_MAX, Line, LineSplitter};
-use crate::tasks;
 
 /// Maximum number of client connections. Further ones are closed at once.
 const CONNECTIONS_MAX: usize = 4_096;
@@ -35,7 +34,7 @@ impl ClientPort {
     pub(crate) async fn open(router: Arc<Router>) -> io::Result<ClientPort> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
-        Ok(ClientPort { address, accepting: tasks::spawn(accept(listener, router)) })
+        Ok(ClientPort { address, accepting: tokio::spawn(accept(listener, router)) })
     }
 
     pub(crate) const fn address(&self) -> SocketAddr {
@@ -60,7 +59,7 @@ async fn accept(listener: TcpListener, router: Arc<Router>) {
         while connections.try_join_next().is_some() {}
         match listener.accept().await {
             Ok((stream, _)) if connections.len() < CONNECTIONS_MAX => {
-                tasks::spawn_in(&mut connections, serve(stream, Arc::clone(&router)));
+                connections.spawn(serve(stream, Arc::clone(&router)));
             }
             Ok(_) => {}
             Err(_) => sleep(ACCEPT_RETRY_DELAY).await,
@@ -74,7 +73,7 @@ async fn serve(stream: TcpStream, router: Arc<Router>) {
     let (reader, writer) = stream.into_split();
     let (answers, outbox) = mpsc::channel(1_024);
     let mut writing = JoinSet::new();
-    tasks::spawn_in(&mut writing, write(writer, outbox));
+    writing.spawn(write(writer, outbox));
     let mut clients = SortedMap::new();
     read(reader, &router, &mut clients, &answers, &mut writing).await;
     for (name, number) in clients {
@@ -100,7 +99,7 @@ async fn read(
                 let (number, mut inbox) = router.register(&envelope.src);
                 clients.insert(envelope.src.to_string(), number);
                 let answers = answers.clone();
-                tasks::spawn_in(tasks, async move {
+                tasks.spawn(async move {
                     while let Some(line) = inbox.recv().await {
                         if answers.send(line).await.is_err() {
                             return;

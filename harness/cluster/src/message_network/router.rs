@@ -16,7 +16,7 @@ use super::message_log::MessageLog;
 use super::switch::Switch;
 use super::{MessageLatency, MessageNetwork};
 use crate::observations::Observations;
-use crate::{ClusterError, LinkState, tasks};
+use crate::{ClusterError, LinkState};
 
 /// Carries all messages between nodes, clients and services.
 pub(crate) struct Router {
@@ -36,7 +36,7 @@ impl Router {
         let log = MessageLog::create(folder)?;
         let switch = Mutex::new(Switch::new(network, nodes, seed.child("messages"), log));
         let router = Arc::new(Router { origin, switch, timer: Arc::default() });
-        tasks::spawn(deliver_delayed(Arc::downgrade(&router), Arc::clone(&router.timer)));
+        tokio::spawn(deliver_delayed(Arc::downgrade(&router), Arc::clone(&router.timer)));
         Ok(router)
     }
 

@@ -3,15 +3,16 @@
 use std::io;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use futures_util::future::select_all;
 use nix::sys::signal::Signal;
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
 use super::launch::{Launched, ProcessLauncher, STATE_CHECK_INTERVAL};
 use super::offspring::{Offspring, signal_for};
 use super::preparation::ProcessSpec;
 use crate::live::{End, NodeProcess, quantity};
-use crate::tasks::{join_all, spawn_blocking};
 use crate::{BoxFuture, NodeContext, NodeOutage};
 
 /// Processes of one incarnation of a node. The node ends when the first of them ends.

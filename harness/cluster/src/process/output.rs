@@ -14,7 +14,7 @@ use tribunal_history::NodeId;
 
 use crate::message_network::{NodePipes, Router};
 use crate::private_network::{Dialler, connect};
-use crate::{BoxFuture, LogCapture, Logs, Probe, ReadyQuestion, tasks};
+use crate::{BoxFuture, LogCapture, Logs, Probe, ReadyQuestion};
 
 /// Interval between connection attempts to the client port.
 const PROBE_INTERVAL: Duration = Duration::from_millis(10);
@@ -64,7 +64,7 @@ impl ProcessOutput {
     /// If a pipe cannot be watched.
     pub fn read(&mut self, pipes: [OwnedFd; 2]) -> io::Result<()> {
         for (pipe, log) in pipes.into_iter().zip([self.stdout.clone(), self.stderr.clone()]) {
-            tasks::spawn_in(&mut self.captures, capture(Receiver::from_owned_fd(pipe)?, log));
+            self.captures.spawn(capture(Receiver::from_owned_fd(pipe)?, log));
         }
         Ok(())
     }
@@ -79,8 +79,8 @@ impl ProcessOutput {
         let (stdin, stdout) = (Sender::from_owned_fd(stdin)?, Receiver::from_owned_fd(stdout)?);
         let (messages, errors) = (self.stdout.clone(), self.stderr.clone());
         let pipes = NodePipes { stdin, stdout, messages, errors: errors.clone() };
-        tasks::spawn_in(&mut self.captures, pipes.run(router, node));
-        tasks::spawn_in(&mut self.captures, capture(Receiver::from_owned_fd(stderr)?, errors));
+        self.captures.spawn(pipes.run(router, node));
+        self.captures.spawn(capture(Receiver::from_owned_fd(stderr)?, errors));
         Ok(())
     }
 

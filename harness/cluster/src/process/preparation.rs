@@ -5,6 +5,7 @@ use std::path::{Component, Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 use tribunal_history::NodeId;
 
@@ -12,7 +13,6 @@ use super::offspring::PROGRAM_VARIABLE;
 use super::trees::NODE_VARIABLE;
 use crate::commands::NodeCommand;
 use crate::ledger::file_error;
-use crate::tasks::spawn_blocking;
 use crate::{
     ClusterError, Ledger, Logs, NodeContext, NodeSpec, Probe, RUN_VARIABLE, program_command,
 };

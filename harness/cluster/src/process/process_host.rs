@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::{Arc, Weak};
 
+use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 use tribunal_history::{Check, Fault, FaultKind, GateKind, LinkEnd, LinkFault, NodeId, Seed};
 
@@ -21,7 +22,6 @@ use super::udp::UdpWatch;
 use crate::live::{Host, HostSetup, LiveCluster, LiveOptions, NodePlacement, quantity};
 use crate::message_network::{ClientPort, OpenNetwork, RoutedLinks, Router};
 use crate::observations::Observations;
-use crate::tasks::spawn_blocking;
 use crate::{
     Addresses, BoxFuture, ClusterError, Ledger, MessageLatency, MessageNetwork, NamedPort,
     PortAddress, SystemPorts, Unsupported,

@@ -6,13 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::net::{TcpListener, TcpStream};
-use tokio::task::{JoinHandle, JoinSet};
+use tokio::task::{JoinHandle, JoinSet, spawn_blocking};
 use tokio::time::sleep;
 
 use super::LinkGate;
 use super::connection::Connection;
-use crate::tasks;
-use crate::tasks::spawn_blocking;
 
 /// Delay after a failed `accept`, for example when no file descriptors are left.
 const ACCEPT_RETRY_DELAY: Duration = Duration::from_millis(10);
@@ -98,7 +96,7 @@ impl Proxy {
 
     fn forward_all(listener: TcpListener, forwarding: Forwarding) -> io::Result<Proxy> {
         let address = listener.local_addr()?;
-        Ok(Proxy { address, accepting: tasks::spawn(accept(listener, forwarding)) })
+        Ok(Proxy { address, accepting: tokio::spawn(accept(listener, forwarding)) })
     }
 
     /// Address to dial.
@@ -152,7 +150,7 @@ fn forward_connection(near: TcpStream, forwarding: &Forwarding, connections: &mu
     // Small messages must not wait for acknowledgements. If the option fails, they are only late.
     let _ = near.set_nodelay(true);
     let (upstream, route) = (forwarding.upstream, forwarding.route.clone());
-    tasks::spawn_in(connections, async move {
+    connections.spawn(async move {
         match gates_of(&near, route).await {
             Some(Gates { ahead, back }) => Connection { near, upstream, ahead, back }.run().await,
             None => drop(near.set_zero_linger()),

@@ -5,7 +5,6 @@ use std::net::SocketAddr;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tribunal_cluster::DriverEvent;
-use tribunal_cluster::tasks;
 use tribunal_history::{Finding, Nanos, NodeId, OpId, Operation, ProcessId};
 use tribunal_systems::{ClientSecurity, ClientSetUp, UnauthorizedClient};
 
@@ -30,7 +29,7 @@ impl Driver {
         let serving = self.run.topology().serving().into_iter();
         let nodes: Vec<_> = serving.map(|node| (node, self.endpoint(node))).collect();
         let preparing = callers.prepare(ClientSetUp { nodes, folder: self.folder.clone() });
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let late = |_| Err("they did not get ready in time".to_owned());
             let ready = tokio::time::timeout_at(by, preparing).await.unwrap_or_else(late);
             let _ = driver_events.send(DriverEvent::ClientsReady(ready));

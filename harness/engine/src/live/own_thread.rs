@@ -12,7 +12,6 @@ use tokio::runtime::{Builder, Handle};
 use tribunal_cluster::commands::StepRunner;
 use tribunal_cluster::launching::Loss;
 use tribunal_cluster::observations::Observations;
-use tribunal_cluster::tasks::block_on;
 use tribunal_cluster::{
     BoxFuture, Cluster, ClusterError, Command, DriverEvents, HostState, SpecFn, Unsupported,
 };
@@ -53,7 +52,7 @@ pub fn drive_fitted(
         let cluster = Box::new(Background { cluster, runtime: background.clone() });
         ClusterWithSpec { cluster, spec }
     });
-    let output = block_on(&runtime, drive_with(options, fitting, limits));
+    let output = runtime.block_on(drive_with(options, fitting, limits));
     // Do not wait for clients whose connections are still open.
     runtime.shutdown_background();
     output

@@ -8,7 +8,6 @@ use std::time::Duration;
 
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
-use tribunal_cluster::tasks;
 use tribunal_cluster::{Command, DriverEvent};
 use tribunal_history::{At, Check, Nanos, NodeId, NodeState, Plan};
 use tribunal_systems::{ClientSecurity, Security, node_serves};
@@ -122,7 +121,7 @@ impl Driver {
                 let served = until_all_serve(nodes, security.clone());
                 let driver_events = self.driver_events.clone();
                 let mut probes = JoinSet::new();
-                tasks::spawn_in(&mut probes, async move {
+                probes.spawn(async move {
                     served.await;
                     let _ = driver_events.send(DriverEvent::ClientsReady(Ok(())));
                 });

@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use tokio::task::spawn_blocking;
 use tokio::time::Instant;
 use tribunal_cluster::launching::{Spawner, make_folder, sweep_own};
-use tribunal_cluster::tasks::spawn_blocking;
 use tribunal_cluster::{
     BoxFuture, ClusterError, Host, HostSetup, Ledger, LiveCluster, LiveOptions, NodePlacement,
     SystemPorts, Unsupported,

@@ -14,7 +14,6 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio::time::Instant;
 use tribunal_cluster::ClusterError;
 use tribunal_cluster::private_network::{self, Dialler, PrivateNetwork};
-use tribunal_cluster::tasks::block_on;
 use tribunal_docker::AgentClient;
 use tribunal_docker::protocol::Abilities;
 use tribunal_docker::shared::{Subnet, common_abilities};
@@ -147,7 +146,7 @@ pub fn probe(program: &Path) -> Result<Abilities, ClusterError> {
     let ask = move || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|error| broken(&error))?;
-        block_on(&runtime, network.agents(TOKEN)).map(|(_, abilities)| abilities)
+        runtime.block_on(network.agents(TOKEN)).map(|(_, abilities)| abilities)
     };
     // The caller's thread may have a runtime already.
     let thread = std::thread::Builder::new().spawn(ask).map_err(|error| broken(&error))?;

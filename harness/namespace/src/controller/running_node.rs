@@ -7,11 +7,11 @@ use std::process::ExitStatus;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::io::Interest;
 use tokio::net::UnixStream;
 use tokio::time::{Instant, sleep};
 use tribunal_cluster::launching::{ProcessOutput, end_of, signal_for};
-use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, End, NodeOutage, NodeProcess, quantity};
 use tribunal_history::{Nanos, NodeId};
 

@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 
 use tokio::io::AsyncReadExt;
 use tokio::net::TcpStream;
-use tribunal_cluster::tasks;
 
 use crate::channel::Stream;
 use crate::network::relay::forward;
@@ -20,6 +19,6 @@ pub(super) async fn serve(address: SocketAddr, mut stream: Stream) {
     let error = socket.as_ref().err().map_or(0, |it| it.raw_os_error().unwrap_or(libc::EIO));
     if let (Ok(()), Ok(socket)) = (send(&mut stream, &error).await, socket) {
         // There is nothing to undo, so the agent's end does not wait for a node that never reads.
-        tasks::spawn(forward(socket, stream));
+        tokio::spawn(forward(socket, stream));
     }
 }

@@ -20,8 +20,7 @@ use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tribunal_cluster::tasks::block_on;
-use tribunal_cluster::{BoxFuture, tasks};
+use tribunal_cluster::BoxFuture;
 
 use crate::channel::{Channel, Reader, Stream, Writer};
 use crate::protocol::{GREETING, Service, VERSION};
@@ -52,7 +51,7 @@ fn serve(service: Service, stream: Stream) -> BoxFuture<'static, ()> {
 /// If standard input and output are no pipes or sockets, or a service does not clean up in time.
 pub fn run_agent() -> io::Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let ended = block_on(&runtime, run());
+    let ended = runtime.block_on(run());
     // Dropping the runtime would wait for blocked threads, possibly forever.
     runtime.shutdown_background();
     ended
@@ -67,7 +66,7 @@ async fn run() -> io::Result<()> {
         let mut services = services.lock().unwrap_or_else(PoisonError::into_inner);
         while services.try_join_next().is_some() {}
         if let Ok(service) = serde_json::from_slice(request) {
-            tasks::spawn_in(&mut services, serve(service, stream));
+            services.spawn(serve(service, stream));
         }
     };
     tokio::select! {

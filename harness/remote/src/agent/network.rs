@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use nix::sys::stat::{Mode, SFlag, makedev, mknod};
 use serde::Serialize;
-use tribunal_cluster::tasks::spawn_blocking;
+use tokio::task::spawn_blocking;
 use tribunal_docker::shared::{Namespace, callers};
 
 use crate::channel::Stream;

@@ -9,8 +9,8 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, Command};
+use tokio::task::spawn_blocking;
 use tribunal_cluster::launching::data_folder;
-use tribunal_cluster::tasks::spawn_blocking;
 use tribunal_cluster::this_program;
 use tribunal_history::NodeId;
 use tribunal_namespace::NodeUser;

@@ -4,11 +4,11 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tribunal_cluster::launching::{Spawner, make_folder};
-use tribunal_cluster::tasks::join_all;
-use tribunal_cluster::{BoxFuture, ClusterError, Ledger, Unsupported, tasks};
+use tribunal_cluster::{BoxFuture, ClusterError, Ledger, Unsupported};
 use tribunal_history::{Fault, FaultKind, NodeId};
 
 use super::followed_pod::{Access, FollowedPod};
@@ -92,7 +92,7 @@ impl Provider for ExistingPods {
 
     fn follow(&mut self, network: Network) {
         for (node, pod) in NodeId::all(self.pods.len() as u16).zip(&self.pods) {
-            tasks::spawn_in(&mut self.followers, Arc::clone(pod).follow(node, network.clone()));
+            self.followers.spawn(Arc::clone(pod).follow(node, network.clone()));
         }
     }
 

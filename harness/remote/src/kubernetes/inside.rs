@@ -11,7 +11,6 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, timeout};
 use tribunal_cluster::THIS_PROGRAM;
 use tribunal_cluster::launching::every_pid;
-use tribunal_cluster::tasks::block_on;
 use tribunal_docker::shared::program_files;
 
 /// Hidden command of `tribunal` that calls [`run_in_pod`].
@@ -35,7 +34,7 @@ pub fn run_in_pod(action: &str) -> io::Result<()> {
     match action {
         "copy" => copy(),
         "wait" => {
-            block_on(&tokio::runtime::Builder::new_current_thread().enable_all().build()?, wait())
+            tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(wait())
         }
         _ => Err(io::ErrorKind::InvalidInput.into()),
     }

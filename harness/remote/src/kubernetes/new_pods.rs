@@ -1,9 +1,9 @@
 //! Pods that a run creates, one for each node.
 
+use futures_util::future::join_all;
 use serde_json::Value;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
-use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, ClusterError, RunOwner};
 use tribunal_docker::{NODE_LABEL, RUN_LABEL};
 use tribunal_history::NodeId;

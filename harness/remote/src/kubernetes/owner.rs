@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
-use tribunal_cluster::{CleanReport, ClusterError, Liveness, RunOwner, tasks};
+use tribunal_cluster::{CleanReport, ClusterError, Liveness, RunOwner};
 use tribunal_docker::{MARK_LABEL, RUN_LABEL};
 use tribunal_history::Digest;
 
@@ -53,7 +53,7 @@ pub(super) async fn create(
     // Without this right, the run would lose its pods after a minute.
     renew(kubectl, &name, began).await?;
     let kubectl = kubectl.clone();
-    tasks::spawn_in(renewal, async move {
+    renewal.spawn(async move {
         loop {
             sleep(RENEWAL_INTERVAL).await;
             // If all renewals fail, the run reports the loss of its pods.

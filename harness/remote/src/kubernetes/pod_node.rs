@@ -14,7 +14,7 @@ use tribunal_cluster::launching::Spawner;
 use tribunal_cluster::private_network::{Dialler, connect};
 use tribunal_cluster::{
     BoxFuture, ClusterError, End, Launcher, Ledger, LogCapture, Logs, NodeContext, NodeProcess,
-    NodeSpec, tasks,
+    NodeSpec,
 };
 
 use super::followed_pod::{FollowedPod, Phase, State};
@@ -50,7 +50,7 @@ impl Launcher for PodLauncher {
             if self.reader.is_empty() {
                 let log = self.logs.stderr().without_secrets(&spec.secrets);
                 let read = read_log(pod, self.spawner.clone(), context.clone(), log);
-                tasks::spawn_in(&mut self.reader, read);
+                self.reader.spawn(read);
                 let closed = |_| {
                     failed(format!("{} does not listen on {address}; check [ports]", node.name()))
                 };

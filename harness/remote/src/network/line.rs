@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
-use tribunal_cluster::{BoxFuture, tasks};
+use tribunal_cluster::BoxFuture;
 
 use super::question::Question;
 use crate::Session;
@@ -32,7 +32,7 @@ impl Line {
         let (questions, mut asked) = mpsc::channel::<(_, oneshot::Sender<Answer>)>(WAITING_MAX);
         let mut stream = session.open(&Service::Network);
         // The task keeps questions and answers in step, also if a caller stops waiting.
-        let task = tasks::spawn(async move {
+        let task = tokio::spawn(async move {
             while let Some((question, caller)) = asked.recv().await
                 && send(&mut stream, &question).await.is_ok()
                 && let Ok(answer) = receive(&mut stream).await

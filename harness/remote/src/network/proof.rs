@@ -4,10 +4,10 @@
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 use tribunal_cluster::ClusterError;
-use tribunal_cluster::tasks::join_all;
 use tribunal_docker::protocol::{Cut, CutFate, Path, Wanted, Way};
 use tribunal_history::{Link, NodeId};
 

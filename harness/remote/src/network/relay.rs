@@ -7,7 +7,6 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt, copy, split};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::timeout;
-use tribunal_cluster::tasks;
 
 use crate::Session;
 use crate::channel::Stream;
@@ -35,7 +34,7 @@ pub(super) async fn connect(session: Session, address: SocketAddr) -> io::Result
     if caller != theirs.local_addr()? {
         return Err(io::Error::other("another program has connected to the relay"));
     }
-    tasks::spawn(forward(ours, stream));
+    tokio::spawn(forward(ours, stream));
     Ok(theirs)
 }
 

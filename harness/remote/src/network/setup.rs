@@ -3,7 +3,7 @@
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex};
 
-use tribunal_cluster::tasks::join_all;
+use futures_util::future::join_all;
 use tribunal_cluster::{Addresses, BoxFuture, ClusterError, Links, private_network};
 use tribunal_docker::protocol::{Abilities, Path};
 use tribunal_docker::shared::{AgentLinks, ClientProxy, LinkAddresses, addresses, link_ports};

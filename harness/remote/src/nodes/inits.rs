@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
-use tribunal_cluster::{BoxFuture, ClusterError, End, NodeContext, NodeSpec, THIS_PROGRAM, tasks};
+use tribunal_cluster::{BoxFuture, ClusterError, End, NodeContext, NodeSpec, THIS_PROGRAM};
 use tribunal_history::NodeId;
 use tribunal_namespace::{InitHost, InitParent, Tunnel, TunnelEnd};
 
@@ -47,7 +47,7 @@ impl InitHost for RemoteInits {
             let ((ended, end), (is_killed, was_killed)) =
                 (watch::channel(None), watch::channel(false));
             let mut task = JoinSet::new();
-            tasks::spawn_in(&mut task, async move {
+            task.spawn(async move {
                 let carried = Tunnel::run(TunnelEnd::Controller, channel, stream).await;
                 if !*was_killed.borrow() {
                     let _ = timeout(SURVIVAL_TIME, session.ended()).await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
 use tribunal_cluster::launching::{Answer, MachinePlace, MachineState, Order};
-use tribunal_cluster::{BoxFuture, MachineOptions, tasks};
+use tribunal_cluster::{BoxFuture, MachineOptions};
 
 use super::{GONE, outcome};
 use crate::Session;
@@ -30,7 +30,7 @@ impl RemoteMachine {
         outcome(&mut stream).await?;
         let (requests, mut inbox) = mpsc::unbounded_channel::<Request>();
         let (latest, state) = watch::channel(MachineState::default());
-        tasks::spawn(async move {
+        tokio::spawn(async move {
             let look = |_| Some((Order::Look, oneshot::channel().0));
             while let Some((order, done)) =
                 timeout(LOOK_INTERVAL, inbox.recv()).await.unwrap_or_else(look)

@@ -6,8 +6,8 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
+use tribunal_cluster::BoxFuture;
 use tribunal_cluster::launching::Loss;
-use tribunal_cluster::{BoxFuture, tasks};
 use tribunal_history::{Nanos, NodeId};
 
 use super::{GONE, clock};
@@ -39,7 +39,7 @@ impl Presence {
         let (own, name, cause) = (session.clone(), site.name.clone(), provider.explain_loss(node));
         let reported = site.existing.as_ref().and_then(|launcher| launcher.lost());
         let ((lost, loss), mut task) = (watch::channel(None), JoinSet::new());
-        tasks::spawn_in(&mut task, async move {
+        task.spawn(async move {
             let silence = async {
                 let Some(session) = own else { return pending().await };
                 let time = last_answer(&session, origin).await;

@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
+use futures_util::future::join_all;
 use tokio::sync::Semaphore;
-use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, CleanReport};
 
 use super::client::Client;

@@ -6,7 +6,6 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tokio::runtime::Runtime;
 use tribunal_cluster::ClusterError;
-use tribunal_cluster::tasks::block_on;
 use tribunal_history::Status;
 use tribunal_remote::kubernetes::Kubectl;
 use tribunal_reports::clean;
@@ -50,7 +49,7 @@ impl PodClient {
     pub(super) fn new(context: &Context, kubectl: Kubectl) -> Result<PodClient, Failure> {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let runtime = runtime.map_err(|_| environment::no_threads(1))?;
-        block_on(&runtime, kubectl.require_label()).map_err(refused)?;
+        runtime.block_on(kubectl.require_label()).map_err(refused)?;
         let job = format!("tribunal-job-{:012x}", environment::random_bits()? >> 16);
         Ok(PodClient { job, pod: None, kubectl, runtime, interrupts: context.count_interrupts()? })
     }
@@ -69,7 +68,7 @@ impl PodClient {
     }
 
     fn call(&self, args: &[&str], input: &[u8]) -> Result<Vec<u8>, Failure> {
-        block_on(&self.runtime, self.kubectl.call(args, input)).map_err(refused)
+        self.runtime.block_on(self.kubectl.call(args, input)).map_err(refused)
     }
 
     /// The pod as Kubernetes describes it; `Null` if there is none.

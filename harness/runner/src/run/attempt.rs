@@ -8,7 +8,6 @@ use std::time::Instant;
 
 use tokio::sync::{mpsc, watch};
 use tribunal_cluster::ClusterError;
-use tribunal_cluster::tasks::block_on;
 use tribunal_engine::{
     Evidence, LiveOptions, Progress, RunFolder, RunOutput, Stall, StoreError, drive_fitted,
 };
@@ -158,7 +157,7 @@ fn perform(
         runtime.spawn(follow(watching, Arc::clone(observer), prepared.plan.clone(), position));
     let run_output =
         live(&runtime, folder, token, origin, (&prepared, patience), (progress, interrupts));
-    let _ = block_on(&runtime, follower);
+    let _ = runtime.block_on(follower);
     let done = match run_output {
         Ok((mut run_output, stall)) => {
             prepared.fitting.amend(&mut begun.plan, &run_output.record, &run_output.summary.phases);

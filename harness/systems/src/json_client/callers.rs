@@ -5,9 +5,9 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
-use tribunal_cluster::tasks::join_all;
 use tribunal_cluster::{BoxFuture, LEDGER_FILE, Ledger, Logs};
 use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};

@@ -8,7 +8,6 @@ use std::time::Duration;
 use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
-use tribunal_cluster::tasks::block_on;
 
 use super::lines::find_key;
 use crate::exit::{Exit, Failure};
@@ -122,7 +121,7 @@ fn call(command: &[&str]) -> io::Result<Result<String, String>> {
     };
     let late = |_| Err(io::Error::other(format!("no end within {} s", CALL_TIMEOUT.as_secs())));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    block_on(&runtime, async { tokio::time::timeout(CALL_TIMEOUT, run).await.unwrap_or_else(late) })
+    runtime.block_on(async { tokio::time::timeout(CALL_TIMEOUT, run).await.unwrap_or_else(late) })
 }
 
 async fn read(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<String> {

@@ -7,6 +7,7 @@ use std::path::Path;
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use tokio::task::spawn_blocking;
 use tribunal_disk::{Damage, Disk};
 use tribunal_history::{CrashPoint, FaultId, NodeId};
 use tribunal_tracer::Control;
@@ -15,7 +16,6 @@ use super::evidence::discarded_text;
 use super::{Answer, FOLDER, MachineOptions, MachinePlace, MachineState, Order};
 use crate::ledger::file_error;
 use crate::observations::Observations;
-use crate::tasks::spawn_blocking;
 use crate::{BoxFuture, ClusterError, Equipment};
 
 /// Tracer and disk of a node that runs on this machine.

@@ -6,7 +6,6 @@ use tribunal_history::admin::{Ask, Reply};
 
 use super::NodeSupervisor;
 use crate::live::node_request::NodeOutcome;
-use crate::tasks;
 
 impl NodeSupervisor {
     /// Tells the node to pass the leadership to another member.
@@ -40,7 +39,7 @@ impl NodeSupervisor {
         let ask = Ask::Member { joins };
         if current.is_stopped == Some(true) {
             // The request waits in the connection. Nobody needs the answer.
-            tasks::spawn(async move {
+            tokio::spawn(async move {
                 admin.ask(ask, by).await;
             });
             return NodeOutcome::unchanged(format!(

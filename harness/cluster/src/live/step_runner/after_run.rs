@@ -7,7 +7,6 @@ use tribunal_history::{Cost, Finding, NodeState, Verdict};
 
 use super::{StepRunner, SteppedCluster};
 use crate::commands::{CommandEnd, Moment, Step};
-use crate::tasks;
 
 /// Anomaly that a check reports.
 pub const FAILED_CHECK: &str = "failed check";
@@ -30,7 +29,7 @@ impl StepRunner {
     pub fn finish(&mut self) -> mpsc::UnboundedReceiver<StepResult> {
         let (cluster, _entered) = (Arc::clone(&self.cluster), self.runtime.enter());
         let (results, received) = mpsc::unbounded_channel();
-        tasks::spawn_in(&mut self.tasks, async move {
+        self.tasks.spawn(async move {
             for step in &cluster.steps.steps {
                 if let Moment::Check(violation) = step.moment {
                     let _ = results.send(cluster.check(step, violation).await);
