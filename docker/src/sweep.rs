@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use futures_util::future::join_all;
 use tokio::time::{Duration, Instant, sleep};
 use tribunal_cluster::{CleanReport, ClusterError, Liveness, RunOwner};
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use crate::engine::{Engine, cannot};
 use crate::labels::{MARK_LABEL, RUN_LABEL};
@@ -113,7 +113,7 @@ pub async fn clean(engine: &Engine) -> Result<CleanReport, ClusterError> {
             Err(error) => report.left.push(format!("run {}: {error}", mark.run_id)),
         }
     }
-    report.live.sort_with(Ord::cmp);
+    report.live.sort();
     report.live.dedup();
     Ok(report)
 }
@@ -175,7 +175,7 @@ async fn find(engine: &Engine, label: &str) -> Result<Vec<Found>, ClusterError> 
         labels: one.labels.unwrap_or_default(),
     });
     let mut found: Vec<Found> = containers.chain(networks).collect();
-    found.sort_with(|one, other| one.name.cmp(&other.name));
+    found.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(found)
 }
 

@@ -1,6 +1,5 @@
 //! Generation of a fault schedule from a seed.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{At, FaultAim, FaultId, Nanos, PlannedFault, Random, Schedule, Seed};
 
 use crate::fault_template::FaultTemplate;
@@ -225,7 +224,7 @@ impl Planner {
 
     fn into_schedule(self) -> (Schedule, Vec<usize>) {
         let mut all: Vec<_> = self.planned.into_iter().zip(self.nemeses).collect();
-        all.sort_on_cached(|((at, ..), _)| *at);
+        all.sort_by_key(|((at, ..), _)| *at);
         let nemeses: Vec<_> = all.iter().map(|(_, nemesis)| *nemesis).collect();
         let numbered = all.into_iter().zip(1..);
         let faults = numbered.map(|(((at, lasts, drawn), _), number)| PlannedFault {

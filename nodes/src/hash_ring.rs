@@ -1,7 +1,6 @@
 //! Consistent hashing with virtual nodes (Karger et al. 1997; DeCandia et al. 2007, §4.2).
 
 use tribunal_history::Seed;
-use tribunal_history::sorted::Sort;
 
 /// Ring on which each member has several points. A position belongs to the member of the next
 /// point. So a member that joins only takes positions, and one that leaves only gives them away.
@@ -19,7 +18,7 @@ impl HashRing {
             let mut random = Seed(member.into()).child("points").random();
             points.extend((0..virtual_nodes).map(|_| (random.bits(), member)));
         }
-        points.sort_ascending();
+        points.sort_unstable();
         HashRing { points }
     }
 

@@ -10,7 +10,7 @@ pub(crate) mod value_page;
 mod value_paths;
 
 use serde_json::Value as Json;
-use tribunal_history::sorted::{Sort, SortedMap, distinct};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Check, Function, History, Message, Nanos, Phase, Record, Trial};
 
 use self::availability::Availability;
@@ -144,7 +144,7 @@ fn graded_calls(mut calls: Vec<Call>, load_ended: Nanos) -> Vec<Call> {
             *kept = position;
         }
     }
-    calls.extend(distinct(best.into_values().collect::<Vec<_>>()).into_iter().map(|at| later[at]));
+    calls.extend(SortedSet::from_iter(best.into_values()).into_iter().map(|at| later[at]));
     calls
 }
 
@@ -158,7 +158,7 @@ fn blamed_value(trial: &Trial, history: &History) -> Option<usize> {
 
 /// The names with the largest counts, such as `gossip 900 (75%), ack 300 (25%)`.
 fn ranking(mut counts: Vec<(String, u64)>) -> String {
-    counts.sort_with(|a, b| b.1.cmp(&a.1).then(a.0.cmp(&b.0)));
+    counts.sort_by(|a, b| b.1.cmp(&a.1).then(a.0.cmp(&b.0)));
     let total = counts.iter().map(|it| it.1 as f64).sum::<f64>().max(1.0);
     let mut parts = Vec::new();
     for (name, count) in counts.iter().take(RANKED_MAX) {

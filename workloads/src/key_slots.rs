@@ -1,8 +1,6 @@
 //! Set of keys that a workload uses at the same time. Each key is replaced after a limited number
 //! of uses.
 
-use tribunal_history::sorted::Sort;
-
 /// Key that no slot ever uses.
 pub(crate) const UNUSED_KEY: i64 = -1;
 
@@ -69,7 +67,7 @@ impl KeySlots {
             let current = u64::from(touched(index));
             keys.extend((0..slot.generation + current).map(|turn| turn * count + index as u64));
         }
-        keys.sort_ascending();
+        keys.sort_unstable();
         keys
     }
 }

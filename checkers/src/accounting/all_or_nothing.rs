@@ -6,7 +6,6 @@ mod text;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Function, Record, ValueId};
 
 use super::index::Index;
@@ -335,7 +334,7 @@ impl<'a> Store<'a> {
         }
         let mut writers: Vec<(u32, u32)> =
             sources.iter().filter_map(|(register, writer)| Some(((*writer)?, *register))).collect();
-        writers.sort_ascending();
+        writers.sort_unstable();
         writers.dedup_by_key(|(writer, _)| *writer);
         for (writer, seen) in writers {
             for &(register, _) in &self.transactions[writer as usize].writes {

@@ -1,6 +1,5 @@
 //! The checker `causal-reverse`: no read shows a write without those that ended before it began.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Function, Record};
 
 use super::index::Index;
@@ -63,7 +62,7 @@ impl Account for CausalReverse {
                 _ => return Err(key_calls.unsupported(call, "table of inserts").into()),
             }
         }
-        acknowledged.sort_on(|(position, _)| calls[*position].completed);
+        acknowledged.sort_by_key(|(position, _)| calls[*position].completed);
         let reads =
             calls.iter().enumerate().filter(|(_, it)| it.function == Function::Read && is_ok(it));
         let (mut seen_by, mut newest_writes) = (vec![usize::MAX; first_writes.len()], Vec::new());

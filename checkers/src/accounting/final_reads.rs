@@ -5,7 +5,7 @@
 //! *disputed*: its client went on to an operation of unknown outcome, so it may have read on under
 //! another number; or a change of unknown outcome or a fault had not ended when it began.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Call, Completion, ErrorClass, EventKind, Function, History, Nanos, NodeId, ProcessId, Record,
     Verdict,
@@ -173,7 +173,7 @@ impl<'a> Ending<'a> {
             };
             finals.extend(is_final.then_some(FinalRead { position, is_disputed }));
         }
-        finals.sort_on(|read| read.position);
+        finals.sort_by_key(|read| read.position);
         finals
     }
 

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::key_calls::KeyCalls;
 use super::versions::NONE;
@@ -42,7 +42,7 @@ pub(crate) struct Forks {
 
 impl Forks {
     pub(crate) fn enter(&mut self, mut snapshot: Snapshot) {
-        snapshot.key_versions.sort_ascending();
+        snapshot.key_versions.sort_unstable();
         self.snapshots.push(snapshot);
     }
 
@@ -110,7 +110,7 @@ impl Forks {
         let groups = self.groups();
         let mut order: Vec<usize> =
             (0..self.snapshots.len()).filter(|at| !self.snapshots[*at].from_nowhere).collect();
-        order.sort_on_cached(|at| (groups[*at], sum(&self.snapshots[*at])));
+        order.sort_by_cached_key(|at| (groups[*at], sum(&self.snapshots[*at])));
         let (mut count, mut first): (u64, Option<(u32, Fork)>) = (0, None);
         for two in order.windows(2) {
             let [one, other] = [&self.snapshots[two[0]], &self.snapshots[two[1]]];

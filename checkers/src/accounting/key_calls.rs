@@ -2,7 +2,6 @@
 
 use std::fmt::Write as _;
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
 use crate::{Budget, Malformed};
@@ -51,7 +50,7 @@ impl<'a> KeyCalls<'a> {
         }
         let events = points.iter().map(|point| point.event as usize + 1).max().unwrap_or(0);
         if events > 2 * points.len() {
-            points.sort_ascending();
+            points.sort_unstable();
             return points;
         }
         // Most events belong to this key, so a table by event is faster than sorting.

@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
 };
@@ -187,12 +187,12 @@ pub(crate) fn by_key(calls: &mut [Call], values: &Values) -> Vec<(ValueId, usize
         groups[group].1 += 1;
     }
     if groups.len() > 1 {
-        groups.sort_on_cached(|(key, _)| values.get(*key));
+        groups.sort_by_cached_key(|(key, _)| values.get(*key));
         for (rank, (key, _)) in groups.iter().enumerate() {
             group_of.insert(*key, rank);
         }
         // The sort is stable, so the calls of a key stay in order of invocation.
-        calls.sort_on_cached(|call| group_of.get(&call.key).copied());
+        calls.sort_by_cached_key(|call| group_of.get(&call.key).copied());
     }
     let mut end = 0;
     for group in &mut groups {

@@ -1,6 +1,6 @@
 //! Witness of a violation: the operations that prove it, and the argument.
 
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     Call, Completion, Function, ValueId, Witness, WitnessOperation, WitnessRole,
 };
@@ -37,7 +37,7 @@ impl<'a> Proof<'a> {
                 shown.push(other);
             }
         }
-        shown.sort_ascending();
+        shown.sort_unstable();
         Proof { key_calls, shown, conflict: all.len() as u64, culprit, element: None }
     }
 

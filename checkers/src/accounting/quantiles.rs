@@ -3,7 +3,6 @@
 use std::fmt::Write as _;
 
 use tribunal_history::percentile::jepsen_percentile;
-use tribunal_history::sorted::Sort;
 
 /// Quantiles in percent, and their names.
 const POINTS: [(u8, &str); 5] = [(0, "0"), (50, "0.5"), (95, "0.95"), (99, "0.99"), (100, "1")];
@@ -11,7 +10,7 @@ const POINTS: [(u8, &str); 5] = [(0, "0"), (50, "0.5"), (95, "0.95"), (99, "0.99
 /// Text such as `lost latency: 0: 12 ms, 0.5: 40 ms, …, 1: 90 ms` for latencies in nanoseconds;
 /// `None` if there are none. O(n log n).
 pub(crate) fn quantiles(what: &str, mut latencies: Vec<u64>) -> Option<String> {
-    latencies.sort_ascending();
+    latencies.sort_unstable();
     let mut line = format!("{what}:");
     for (number, (percent, name)) in POINTS.iter().enumerate() {
         let latency = jepsen_percentile(&latencies, *percent)?;

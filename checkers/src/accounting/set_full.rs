@@ -1,6 +1,5 @@
 //! The checker `set-full`: follows every element of a set through all reads.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Finding, Function, Record, Verdict};
 
 use super::element::{Element, NONE};
@@ -288,7 +287,7 @@ impl<'a> Lifetimes<'a> {
                 until_lost.push(self.lost_latency(element));
             }
         }
-        worst.sort_ascending();
+        worst.sort_unstable();
         worst.reverse();
         let worst = worst.iter().map(|(latency, number)| {
             let name = self.key_calls.show(self.index.id(*number));

@@ -1,6 +1,6 @@
 //! Balances in one read of a bank, and the errors that a read can have.
 
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::KeyCalls;
@@ -71,7 +71,7 @@ impl Statement {
             }
             balances.push((account, amount));
         }
-        balances.sort_on(|(account, _)| *account);
+        balances.sort_by_key(|(account, _)| *account);
         if balances.windows(2).any(|two| two[0].0 == two[1].0) {
             return Err(malformed());
         }

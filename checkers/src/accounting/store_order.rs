@@ -1,6 +1,6 @@
 //! Decides whether a store that numbers its writes can have produced the results that clients saw.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::is_ok;
@@ -334,7 +334,7 @@ fn floors(calls: &[Call], observations: &[Observation]) -> Vec<Floor> {
             points.push((call.completed, position));
         }
     }
-    points.sort_ascending();
+    points.sort_unstable();
     let mut floors = vec![None; calls.len()];
     let mut reached: Floor = None;
     for (event, position) in points {

@@ -1,7 +1,5 @@
 //! All sums of a fixed number and subsets of other numbers, as a union of intervals.
 
-use tribunal_history::sorted::Sort;
-
 /// Maximum number of intervals in a union.
 const INTERVALS_MAX: usize = 1 << 16;
 
@@ -30,7 +28,7 @@ impl Origins {
             subset.push(position);
             sum -= i128::from(self.deltas[position]);
         }
-        subset.sort_ascending();
+        subset.sort_unstable();
         subset
     }
 }
@@ -63,7 +61,7 @@ impl Sums {
     /// NP-complete.
     pub(crate) fn new(base: i128, deltas: Vec<i64>) -> Sums {
         let mut order: Vec<usize> = (0..deltas.len()).filter(|at| deltas[*at] != 0).collect();
-        order.sort_on(|at| (deltas[*at].unsigned_abs(), deltas[*at]));
+        order.sort_by_key(|at| (deltas[*at].unsigned_abs(), deltas[*at]));
         let (mut parts, parts_max) = (Vec::new(), PARTS_MAX + 2 * deltas.len());
         let mut union = vec![(base, base)];
         let mut steps = 0_u64;
@@ -78,7 +76,7 @@ impl Sums {
                 return Sums::within(base, &deltas);
             }
         }
-        parts.sort_ascending();
+        parts.sort_unstable();
         Sums::Exact(union, (parts.len() <= parts_max).then_some(Origins { base, deltas, parts }))
     }
 

@@ -1,6 +1,5 @@
 //! Transactions of the long-fork workload: one write, or reads of several keys.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -55,8 +54,8 @@ impl Transaction {
         let seen: Option<Vec<Micro>> =
             answered.iter().map(|one| Micro::of_register(*one, values)).collect();
         let mut seen = seen.ok_or_else(malformed)?;
-        seen.sort_on(|one| one.key);
-        asked.sort_on(|one| one.key);
+        seen.sort_by_key(|one| one.key);
+        asked.sort_by_key(|one| one.key);
         let same = seen.iter().map(|one| one.key).eq(asked.iter().map(|one| one.key));
         let twice = seen.windows(2).any(|two| two[0].key == two[1].key);
         if !same || twice || seen.iter().any(|one| one.writes()) {

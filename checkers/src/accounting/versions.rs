@@ -1,7 +1,6 @@
 //! Versions of one key, and whether their order is known.
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::Sort;
 
 use super::key_calls::KeyCalls;
 
@@ -42,7 +41,7 @@ impl Key {
     /// Sorts the writes and checks that their order is certain: each ended `ok` before the next was
     /// invoked, and all values differ. O(n log n).
     pub(crate) fn sort_writes(&mut self, key_calls: KeyCalls<'_>) {
-        self.writes.sort_on(|write| write.failed);
+        self.writes.sort_by_key(|write| write.failed);
         self.possible = self.writes.partition_point(|write| !write.failed);
         let possible = &self.writes[..self.possible];
         let end = |write: &Write| key_calls.calls[write.call as usize].completed;
@@ -50,7 +49,7 @@ impl Key {
         let overlap = possible.windows(2).any(|two| end(&two[0]) > begin(&two[1]));
         let written = possible.iter().map(|write| write.value);
         let mut values: Vec<ValueId> = written.chain([key_calls.first]).collect();
-        values.sort_ascending();
+        values.sort_unstable();
         self.unordered = overlap || values.windows(2).any(|two| two[0] == two[1]);
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     Function, History, HistoryError, Nanos, Operation, Outcome, ProcessId, Seed, Value, Values,
 };
@@ -34,7 +34,7 @@ impl Generator {
                 }
             }
         }
-        events.sort_ascending();
+        events.sort_unstable();
         let mut processes = Processes::default();
         let mut process_of: Vec<Vec<ProcessId>> =
             keys.iter().map(|operations| vec![ProcessId(0); operations.len()]).collect();

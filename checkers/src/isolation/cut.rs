@@ -2,7 +2,6 @@
 //!
 //! The proof is in `docs/checkers/online.md`, under *Dropping transactions*.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{History, ValueId};
 
 use super::groups::NONE;
@@ -88,7 +87,7 @@ fn rest(all: &Transactions<'_>, reads: &Reads, recent: u32) -> Vec<bool> {
     for (number, step) in (0..).zip(all.each_step()).filter(|(_, it)| !is_in_use[it.key as usize]) {
         ranked[step.key as usize].extend(rank(all, reads, number).map(|rank| (rank, step.txn)));
     }
-    ranked.iter_mut().for_each(|steps: &mut Vec<(u32, u32)>| steps.sort_ascending());
+    ranked.iter_mut().for_each(|steps: &mut Vec<(u32, u32)>| steps.sort_unstable());
     let (mut is_in_rest, mut first_later) = (vec![false; all.calls.len()], all.len());
     while let Some(txn) = waiting.pop() {
         if std::mem::replace(&mut is_in_rest[txn as usize], true) {

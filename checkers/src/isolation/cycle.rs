@@ -3,8 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use tribunal_history::sorted::Sort;
-
 use super::groups::{Groups, NONE};
 
 /// Number of edges that the search may follow after it has found one cycle, in addition to
@@ -25,7 +23,7 @@ pub(super) fn shortest_cycle(vertices: usize, edges: &[(u32, u32, u32)]) -> Vec<
     };
     // Every cycle has an edge to a lower vertex.
     let mut starts: Vec<u32> = edges.iter().filter(|it| it.1 <= it.0).map(|it| it.1).collect();
-    starts.sort_ascending();
+    starts.sort_unstable();
     starts.dedup();
     let (mut best, mut weight) = (Vec::new(), u64::MAX);
     for start in starts {

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
-use tribunal_history::sorted::Sort;
 
 use super::decide::Analysis;
 use super::groups::NONE;
@@ -334,7 +333,7 @@ fn moments(analysis: &Analysis<'_>) -> (Vec<(u32, u32)>, u32) {
     let all = &analysis.all;
     let ok = all.calls.iter().zip(0_u32..).filter(|(call, _)| call.result().is_some());
     let mut ends: Vec<(u32, u32)> = ok.map(|(call, txn)| (call.completed, txn)).collect();
-    ends.sort_ascending();
+    ends.sort_unstable();
     let mut ends = ends.into_iter().peekable();
     let mut moments_of = vec![(NONE, NONE); all.calls.len()];
     let mut count = 0_u32;

@@ -3,7 +3,6 @@
 mod cycles;
 mod direct;
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, ValueId, Witness, WitnessRole};
 
 use super::decide::Analysis;
@@ -77,7 +76,7 @@ pub(super) fn explain(
     speaker.shown = speaker.mentioned.take();
     let mentioned = speaker.shown.len();
     speaker.shown.truncate(SHOWN_MAX);
-    speaker.shown.sort_ascending();
+    speaker.shown.sort_unstable();
     let argument = argue(&speaker);
     let core = match violation {
         Violation::Cycle(proof) => proof.cycle.len().max(mentioned),
@@ -130,7 +129,7 @@ impl<'a> Speaker<'a> {
     fn keys(&self, steps: &[u32]) -> String {
         let all = &self.analysis.all;
         let mut keys: Vec<u32> = steps.iter().map(|step| all.step(*step).key).collect();
-        keys.sort_ascending();
+        keys.sort_unstable();
         keys.dedup();
         let mut names: Vec<_> =
             keys.iter().take(4).map(|it| self.show(all.keys[*it as usize])).collect();

@@ -1,6 +1,5 @@
 //! Independent transactions: those with the same key of the operation are a history of their own.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
 
 use super::Isolation;
@@ -20,9 +19,9 @@ pub(super) fn findings(
     if calls.iter().all(|call| call.key.is_nil()) {
         return summarised(checker, judged(checker, (history, calls), initial, budget));
     }
-    calls.sort_on_cached(|call| call.key);
+    calls.sort_by_key(|call| call.key);
     let mut parts: Vec<&[Call]> = calls.chunk_by(|one, other| one.key == other.key).collect();
-    parts.sort_on(|part| part[0].invoked);
+    parts.sort_by_key(|part| part[0].invoked);
     let (mut all, mut violated) = (Judged::default(), 0);
     for part in &parts {
         let one = judged(checker, (history, part.to_vec()), initial, budget);
@@ -50,7 +49,7 @@ pub(super) fn findings(
             }
         }
     }
-    all.findings.sort_on_cached(|finding| std::cmp::Reverse(finding.verdict));
+    all.findings.sort_by_key(|finding| std::cmp::Reverse(finding.verdict));
     let mut findings = summarised(checker, all);
     let keys = plural(parts.len() as u64, "independent key");
     let first = &mut findings[0];

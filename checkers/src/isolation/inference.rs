@@ -1,7 +1,7 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
 use tribunal_history::ProcessId;
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::anomaly::Anomaly;
 use super::cycle::shortest_cycle;
@@ -100,7 +100,7 @@ pub(super) fn facts(
             infer(all, reads, inference, key, (&mut facts, meter))?;
         }
     }
-    facts.sort_ascending();
+    facts.sort_unstable();
     facts.dedup_by_key(|fact| (fact.earlier, fact.later));
     remove_contradictions(all, reads, &mut facts);
     Ok(facts)
@@ -109,7 +109,7 @@ pub(super) fn facts(
 fn reported(all: &Transactions<'_>, reads: &mut Reads) -> Vec<Fact> {
     let finals = all.reported.iter().filter(|(write, _)| reads.is_final_write(all, *write));
     let mut writes: Vec<_> = finals.map(|&(it, version)| (all.step(it).key, version, it)).collect();
-    writes.sort_ascending();
+    writes.sort_unstable();
     let mut facts = Vec::new();
     let mut add = |earlier: u32, later: u32| {
         facts.push(Fact { earlier, later, rule: Rule::Reported, steps: (earlier, later) });

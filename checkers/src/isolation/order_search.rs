@@ -20,7 +20,6 @@ mod to_proof;
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 
 use super::decide::{Meter, Obstacle, Sorted};
 use super::dependencies::{Dependencies, Hop};
@@ -287,7 +286,7 @@ impl Search<'_> {
             Part::Known(_) => None,
         });
         let mut all: Vec<u32> = decisions.flat_map(|it| it.assumptions.iter().copied()).collect();
-        all.sort_ascending();
+        all.sort_unstable();
         all.dedup();
         all
     }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::anomaly::{Anomalies, Anomaly};
 use super::groups::NONE;
@@ -131,7 +131,7 @@ impl Reads {
             share.seen.iter().for_each(|txn| reads.committed[*txn as usize] = true);
             reads.anomalies.extend(share.anomalies);
         }
-        reads.lost.sort_ascending();
+        reads.lost.sort_unstable();
         Ok(reads)
     }
 
@@ -211,7 +211,7 @@ impl Resolver<'_> {
             }
         }
         if !self.writes.is_sorted() {
-            self.writes.sort_ascending();
+            self.writes.sort_unstable();
         }
         let is_repeated =
             |pair: &&[(ValueId, Ending, u32)]| pair[0].0 == pair[1].0 && pair[1].1 != Ending::Fail;

@@ -1,7 +1,5 @@
 //! Committed versions of each key, in the order that reads reveal.
 
-use tribunal_history::sorted::Sort;
-
 use super::groups::{Groups, NONE};
 use super::reads::{INITIAL, Reads};
 use super::transactions::{Datatype, Transactions};
@@ -99,7 +97,7 @@ impl Versions {
         let position = |write: &u32| reads.position[*write as usize];
         let start = self.writes.len();
         self.writes.extend(appends.clone().filter(|write| position(write) != NONE));
-        self.writes[start..].sort_on(position);
+        self.writes[start..].sort_by_key(position);
         // If lists disagree, an append that the longest one lacks need not come after it.
         if reads.keys[key as usize].fork != NONE {
             return;

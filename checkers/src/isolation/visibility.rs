@@ -11,7 +11,7 @@ use std::collections::{HashMap, VecDeque};
 use std::mem::replace;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::decide;
 use super::decide::{Analysis, Meter, Obstacle, Sorted, graph_of_knots};
@@ -184,7 +184,7 @@ impl Visibility<'_> {
             if own.len() < 2 {
                 continue;
             }
-            own.sort_ascending();
+            own.sort_unstable();
             // No read misses a transaction before this place, so most elements need no look.
             let missed = |&(key, read): &(u32, u32)| places.first_missed(key, self.seen_by(read));
             let since = own.iter().map(missed).min().unwrap_or(0);

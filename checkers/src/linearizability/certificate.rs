@@ -4,7 +4,6 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, order_by};
 
 use crate::linearizability::interval::NEVER;
 use crate::linearizability::operations::{Operations, Span, Typed, spans};
@@ -129,7 +128,8 @@ impl Turns {
 /// has the same input. The earlier one must be placed first. *Sound*: the two have the same effect,
 /// so the earlier one can take the place of the later one in any legal order.
 fn equals_before(conflict: &dyn Operations) -> Vec<Option<usize>> {
-    let order = order_by(conflict.len(), &|at| conflict.span(at).begin);
+    let mut order: Vec<usize> = (0..conflict.len()).collect();
+    order.sort_by_key(|&at| conflict.span(at).begin);
     let mut equals = vec![None; conflict.len()];
     let is_open = |at: usize| conflict.span(at).is_pending() && !conflict.has_output(at);
     for (place, index) in order.iter().enumerate() {
@@ -158,7 +158,7 @@ pub(crate) fn is_plain_reduction<M: Model>(
 ) -> bool {
     let until = conflict.iter().map(|operation| operation.end).filter(|end| *end != NEVER).max();
     let mut calls: Vec<usize> = conflict.iter().map(|operation| operation.call).collect();
-    calls.sort_ascending();
+    calls.sort_unstable();
     let once = calls.windows(2).all(|pair| pair[0] < pair[1]);
     let mut known = 0;
     once && all.iter().all(|operation| {

@@ -7,7 +7,6 @@ use std::collections::HashMap;
 use std::sync::OnceLock;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Finding, Record, TimeBase, ValueId, Values, Verdict};
 
 use crate::linearizability::decide::{Decided, Doubt, Found, Proof};
@@ -96,7 +95,7 @@ impl<N: Notation> Linearizable<N> {
 /// [`SHARES_MAX`] threads, because each thread judges a key and may use one share of the bytes.
 fn in_parallel(sizes: Vec<usize>, act: &(dyn Fn(usize) + Sync)) {
     let mut places: Vec<usize> = (0..sizes.len()).collect();
-    places.sort_on(|place| std::cmp::Reverse(sizes[*place]));
+    places.sort_by_key(|place| std::cmp::Reverse(sizes[*place]));
     let each = || share_out(&places, act);
     if rayon_core::current_num_threads() <= SHARES_MAX {
         return each();
@@ -387,6 +386,6 @@ fn by_key(calls: &[Call], values: &Values) -> Vec<(ValueId, Vec<usize>)> {
         });
         groups[group].1.push(index);
     }
-    groups.sort_on_cached(|(key, _)| values.get(*key));
+    groups.sort_by_cached_key(|(key, _)| values.get(*key));
     groups
 }

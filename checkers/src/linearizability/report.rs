@@ -3,7 +3,6 @@
 use std::fmt::{self, Debug};
 
 use tribunal_history::Verdict;
-use tribunal_history::sorted::Sort;
 
 use crate::linearizability::decide::{Decided, Doubt, Found, SpacedMoments, decide_spaced};
 use crate::linearizability::engine::{Aim, Answer, Exhausted, search};
@@ -139,7 +138,7 @@ impl Counterexample {
             .iter()
             .filter_map(|kept| all.binary_search_by_key(&kept.call, |one| one.call).ok())
             .collect();
-        positions.sort_ascending();
+        positions.sort_unstable();
         let shown: Vec<_> = positions
             .iter()
             .map(|position| {
@@ -230,7 +229,7 @@ impl fmt::Display for Counterexample {
             .flat_map(|(_, begin, end)| [*begin, *end])
             .filter(|moment| *moment != NEVER)
             .collect();
-        moments.sort_ascending();
+        moments.sort_unstable();
         moments.dedup();
         let column = |moment: u64| 3 * moments.partition_point(|at| *at < moment);
         let width = self.shown.iter().map(|(label, ..)| label.chars().count()).max().unwrap_or(0);

@@ -5,7 +5,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, ValueId, Values};
 
 /// Number of the cluster of the initial value, and of its block.
@@ -41,7 +40,7 @@ struct Effect {
 pub fn superseded(history: &History, initial: ValueId, recent: u32) -> Vec<bool> {
     let mut is_dropped = vec![false; history.len()];
     let mut calls = history.calls();
-    calls.sort_on_cached(|call| call.key);
+    calls.sort_by_key(|call| call.key);
     for of_key in calls.chunk_by(|one, other| one.key == other.key) {
         let open = of_key.iter().filter(|call| call.completed_at.is_none());
         let horizon = open.map(|call| call.invoked).fold(recent, u32::min);

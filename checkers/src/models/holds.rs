@@ -1,7 +1,7 @@
 //! Common parts of the lock models: inputs, outputs, anomaly classes, and the proof that a conflict
 //! made of whole holds is a conflict of the history.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Function};
 
 use super::text::{Class, last_end};
@@ -126,7 +126,7 @@ fn consists_of_holds<L: Lock>(lock: &L, conflict: &[Interval<L>], all: &[Interva
             kept.remove(&original.call);
         }
     }
-    relevant_operations.sort_on(|operation| (operation.input.holder(), operation.begin));
+    relevant_operations.sort_by_key(|operation| (operation.input.holder(), operation.begin));
     let mut seen = 0;
     for client in
         relevant_operations.chunk_by(|one, other| one.input.holder() == other.input.holder())

@@ -1,6 +1,5 @@
 //! Model of a semaphore: acquire and release permits.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{answer, bad_argument, last_end, no_function, number, show, title, truth};
@@ -130,7 +129,7 @@ impl Sums {
         let until = last_end(conflict);
         let mut calls: Vec<(usize, &Interval<Semaphore>)> =
             conflict.iter().map(|operation| (operation.call, operation)).collect();
-        calls.sort_on(|(call, _)| *call);
+        calls.sort_by_key(|(call, _)| *call);
         let once = calls.windows(2).all(|pair| pair[0].0 < pair[1].0);
         let mut sums = Sums::default();
         let mut known = 0;

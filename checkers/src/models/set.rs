@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::marker::PhantomData;
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
@@ -307,7 +306,7 @@ impl Notation for Set<ValueId> {
 
     fn describe_state(&self, state: &SetState<ValueId>, values: &Values) -> String {
         let mut ids: Vec<ValueId> = state.entries().into_iter().map(|(id, ())| *id).collect();
-        ids.sort_ascending();
+        ids.sort_unstable();
         let mut shown: Vec<String> =
             ids.iter().take(SHOWN_MAX).map(|id| show(*id, values)).collect();
         if ids.len() > SHOWN_MAX {

@@ -1,6 +1,6 @@
 //! The checker `ends-within`: clients do not wait for a key longer than a time limit.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{
     Call, Completion, Cost, ErrorClass, Finding, History, Nanos, NodeId, Record, ValueId, Verdict,
 };
@@ -79,7 +79,7 @@ impl EndsWithin {
             .filter(|call| is_answered(call, history))
             .filter_map(|call| call.completed_at)
             .collect();
-        answers.sort_ascending();
+        answers.sort_unstable();
         answers.push(end);
         let mut longest: Option<Blocked> = None;
         let mut from = first.invoked_at;
@@ -147,7 +147,7 @@ impl Checker for EndsWithin {
             blocked.extend(self.blocked(&calls[from..to], history, outages.end, &impaired));
             from = to;
         }
-        blocked.sort_on_cached(|blocked| blocked.at);
+        blocked.sort_by_key(|blocked| blocked.at);
         let Some(first) = blocked.first() else {
             let summary = format!("clients waited for no key longer than {}", self.limit);
             return vec![plain_finding(self.name(), Verdict::Valid, summary, cost)];
@@ -224,7 +224,7 @@ fn waits(
         let until = disturbed.min().unwrap_or(until);
         waits.extend((Span { until, ..attempt }).overlap(span));
     }
-    waits.sort_ascending();
+    waits.sort_unstable();
     let mut apart: Vec<Span> = Vec::with_capacity(waits.len());
     for Span { from, until } in waits {
         let from = apart.last().map_or(from, |last| from.max(last.until));

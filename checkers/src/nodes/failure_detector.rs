@@ -3,7 +3,6 @@
 
 mod monitoring;
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, Verdict};
 
 use crate::checker::plain_finding;
@@ -169,7 +168,7 @@ impl FailureDetector {
                 }
             }
         }
-        completeness.delays.sort_ascending();
+        completeness.delays.sort_unstable();
         completeness
     }
 

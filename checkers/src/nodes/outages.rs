@@ -1,6 +1,6 @@
 //! Times in which nodes did not run or could not reach each other.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     FaultRecord, Group, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
 };
@@ -33,7 +33,7 @@ impl Span {
 
 /// Parts of `span` that none of the `excluded` spans covers.
 pub(crate) fn outside(span: Span, mut excluded: Vec<Span>) -> Vec<Span> {
-    excluded.sort_ascending();
+    excluded.sort_unstable();
     let (mut left, mut from) = (Vec::new(), span.from);
     for Span { from: begin, until } in excluded {
         let until_here = begin.min(span.until);
@@ -63,7 +63,7 @@ pub(crate) fn timer_restarts(record: &Record) -> Vec<Nanos> {
     let without_majority = record.faults.iter().filter(|fault| !fault.survivable);
     let outages_of_majority = without_majority.flat_map(|fault| [fault.begun, fault.healed]);
     let mut restarts: Vec<Nanos> = elections.chain(outages_of_majority.flatten()).collect();
-    restarts.sort_ascending();
+    restarts.sort_unstable();
     restarts
 }
 

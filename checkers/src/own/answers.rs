@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use foldhash::fast::FixedState;
 use tribunal_history::Value;
-use tribunal_history::sorted::Sort;
 
 use super::state_sets::{Request, listed};
 use super::{Next, OwnModel};
@@ -100,7 +99,7 @@ impl Answers {
         if self.trouble().is_none() {
             match self.model.step(state, &request.function, &request.value, result.as_ref()) {
                 Ok(mut next) => {
-                    next.states.sort_with(Ord::cmp);
+                    next.states.sort();
                     next.states.dedup();
                     return next;
                 }

@@ -13,7 +13,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_history::Value;
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::state_sets::{STATES_MAX, StateSets};
 use crate::linearizability::engine::{Aim, Answer};
@@ -55,7 +55,7 @@ impl Visits {
     /// All states that are possible at a moment, and some before it.
     fn states_at(&self, moment: u64) -> Arc<[Value]> {
         let mut lasts: Vec<u64> = self.states.values().copied().collect();
-        lasts.sort_ascending();
+        lasts.sort_unstable();
         let recent = lasts.get(lasts.len().saturating_sub(RECENT_STATES));
         let since = recent.map_or(moment, |recent| moment.min(*recent));
         let states = self.states.iter().filter(|(_, last)| **last >= since);
@@ -140,7 +140,7 @@ impl Judge<'_> {
         let possible = blocked..=open.map(|it| it.end).max()?;
         let mut ends: Vec<u64> = all.iter().map(|it| it.end).collect();
         ends.retain(|end| possible.contains(end));
-        ends.sort_ascending();
+        ends.sort_unstable();
         let first = ends.partition_point(|end| {
             !matches!(self.search(model, &cut(all, *end), most), Answer::Impossible(_))
         });

@@ -3,7 +3,6 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Value, Values};
 
 use super::answers::{Answers, Question, Trouble, bytes};
@@ -78,7 +77,7 @@ impl Model for StateSets {
             }
             all.extend_from_slice(&next.states);
         }
-        all.sort_with(Ord::cmp);
+        all.sort();
         all.dedup();
         if all.len() > STATES_MAX {
             let why = format!("the model leaves more than {STATES_MAX} states possible at a time");

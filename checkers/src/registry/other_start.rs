@@ -1,6 +1,6 @@
 //! Search for an initial value from which an illegal history would be legal.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Completion, Function, Record, Value, ValueId, Values, Verdict};
 
 use super::{Named, Settings};
@@ -147,7 +147,7 @@ fn seen_unwritten(calls: &[Call], values: &Values) -> (Vec<Value>, bool) {
         written
             .extend(reads_and_writes.iter().filter_map(|sight| Some((sight.key, sight.written?))));
     }
-    order.sort_on(|call| call.completed);
+    order.sort_by_key(|call| call.completed);
     let mut unwritten: SortedMap<ValueId, ValueId> = SortedMap::new();
     let (mut certain, mut possible) = (Vec::new(), Vec::new());
     let mut known: SortedSet<ValueId> = SortedSet::new();

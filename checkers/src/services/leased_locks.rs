@@ -4,7 +4,7 @@
 //! is `granted`, the detail is the fencing token. `write` returns the content of the lock's file,
 //! which is one more than its client last saw there.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Finding, Function, Nanos, ProcessId, Record, ValueId};
 
 use crate::accounting::key_calls::KeyCalls;
@@ -100,7 +100,7 @@ impl Holds {
     /// Holds in the order in which their `acquire` ended.
     fn in_order(&self, key_calls: KeyCalls<'_>) -> Vec<&Hold> {
         let mut all: Vec<&Hold> = self.all.iter().collect();
-        all.sort_on(|hold| key_calls.calls[hold.acquired].completed);
+        all.sort_by_key(|hold| key_calls.calls[hold.acquired].completed);
         all
     }
 }

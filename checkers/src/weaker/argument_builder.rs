@@ -1,6 +1,5 @@
 //! Builder of a counterexample: collects the operations and the lines of its argument.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole};
 
 use super::trace::Trace;
@@ -96,7 +95,7 @@ impl<'a> ArgumentBuilder<'a> {
         }
         let conflict = named.len() as u64;
         named.truncate(SHOWN_MAX);
-        named.sort_on(|call| self.calls[*call].invoked);
+        named.sort_by_key(|call| self.calls[*call].invoked);
         let mut words = vec!["Let:".to_owned()];
         let names = |call: &usize| named.iter().position(|one| one == call);
         words.extend(named.iter().enumerate().map(|(place, call)| self.introduce(place, *call)));

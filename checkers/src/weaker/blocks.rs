@@ -1,7 +1,5 @@
 //! Blocks of one key: groups of operations that every legal order keeps together.
 
-use tribunal_history::sorted::Sort;
-
 use super::read_sources::{ReadSources, Source};
 
 /// Accesses of one key with unique values, grouped into blocks.
@@ -101,7 +99,7 @@ impl Blocks {
                 pairs.push((from, to));
             }
         }
-        pairs.sort_ascending();
+        pairs.sort_unstable();
         pairs.dedup();
         let mut waiting = vec![0_u32; self.count];
         for (_, to) in &pairs {

@@ -1,7 +1,7 @@
 //! The checker `convergence`: in the end all processes read the same value, and it is one of the
 //! last written.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{
     Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
 };
@@ -111,7 +111,7 @@ impl Begins for Convergence {
         let parts = full_trace.by_key();
         let mut outcomes: Vec<(&Trace<'_>, Outcome)> =
             parts.iter().map(|part| (part, outcome(part, &ending, last_heal, *self))).collect();
-        outcomes.sort_on_cached(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
+        outcomes.sort_by_cached_key(|(_, outcome)| std::cmp::Reverse(outcome.verdict()));
         let mut finding = self.finding(&outcomes, &meter);
         if self.settle > Nanos::ZERO {
             finding.details.push(format!("copies are given {} to settle", self.settle));
@@ -216,7 +216,7 @@ impl<'a> Writes<'a> {
                 existing.extend(part.accesses[cas].writes);
             }
         }
-        pending.sort_ascending();
+        pending.sort_unstable();
         Writes { part, acknowledged, pending }
     }
 

@@ -4,7 +4,6 @@ use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::sorted::Sort;
 
 use super::meter::Meter;
 use super::relation::Relation;
@@ -251,7 +250,7 @@ impl<'a> Search<'a> {
                 candidates.push(head as u32);
             }
         }
-        candidates.sort_on(|access| self.relation.trace.call(*access as usize).invoked);
+        candidates.sort_by_key(|access| self.relation.trace.call(*access as usize).invoked);
         candidates
     }
 

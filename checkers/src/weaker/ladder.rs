@@ -1,6 +1,5 @@
 //! Strongest consistency model that a key still satisfies.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, Event, EventKind, Function, History, Record, ValueId, Values, Verdict,
 };
@@ -195,7 +194,7 @@ fn history(calls: Vec<Call>, values: &Values) -> Option<History> {
             events.push((call.completed, index, false));
         }
     }
-    events.sort_ascending();
+    events.sort_unstable();
     let mut history = History::new();
     for (_, index, begins) in events {
         let call = &calls[index];

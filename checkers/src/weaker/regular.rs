@@ -1,7 +1,6 @@
 //! The checker `regular`: a read returns no value that was certainly replaced before the read
 //! began.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Record, ValueId, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -106,7 +105,7 @@ pub(crate) fn irregular(trace: &Trace<'_>) -> Option<Irregular> {
     let completed = (0..trace.len()).filter(|access| !trace.accesses[*access].pending);
     let mut events: Vec<(u32, usize)> = completed.map(|access| (end(access), access)).collect();
     events.extend((0..trace.len()).map(|access| (begin(access), access)));
-    events.sort_ascending();
+    events.sort_unstable();
     // For each value, the write that ends last among those offered so far.
     let mut sources = by_number::<ValueId, usize>();
     // For each value, the reads that wait for a further write of it, each with its `newer`.

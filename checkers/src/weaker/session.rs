@@ -2,7 +2,6 @@
 
 use std::sync::LazyLock;
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Record, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -127,7 +126,7 @@ fn contradictory(
         return Ok(sets);
     }
     let mut subsets: Vec<u8> = (1..=ALL_BITS).collect();
-    subsets.sort_on(|subset| (subset.count_ones(), *subset));
+    subsets.sort_by_key(|subset| (subset.count_ones(), *subset));
     for subset in subsets {
         if sets.iter().any(|(smaller, _)| smaller & !subset == 0) {
             continue;

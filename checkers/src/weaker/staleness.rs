@@ -1,6 +1,5 @@
 //! The checker `bounded-staleness`: measures the age of the values that reads return.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, Nanos, Record, TimeBase, Verdict};
 
 use super::argument_builder::ArgumentBuilder;
@@ -218,7 +217,7 @@ pub(crate) fn versions_behind(read_sources: &ReadSources<'_>) -> Option<u32> {
         Source::Initial if trace.accesses[access].writes.is_none() => 0,
         _ => blocks.rank[access] / 2 + u32::from(chain != 0),
     };
-    writes.sort_on(|write| trace.call(*write).completed);
+    writes.sort_by_key(|write| trace.call(*write).completed);
     let ends: Vec<u32> = writes.iter().map(|write| trace.call(*write).completed).collect();
     let mut newest = Vec::with_capacity(writes.len());
     for write in &writes {

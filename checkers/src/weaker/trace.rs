@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, Function, History, ProcessId, TimeBase, ValueId, Values};
 
 use crate::start::Start;
@@ -162,7 +162,7 @@ impl<'a> Trace<'a> {
         for part in &mut parts {
             part.starts.push(part.accesses.len() as u32);
         }
-        parts.sort_on_cached(|part| self.values.get(part.keys[0]));
+        parts.sort_by_cached_key(|part| self.values.get(part.keys[0]));
         parts
     }
 

@@ -1,7 +1,5 @@
 //! Zones of blocks: decide whether one key with unique values is atomic if its reads may be late.
 
-use tribunal_history::sorted::Sort;
-
 use super::blocks::Blocks;
 use super::read_sources::ReadSources;
 
@@ -44,7 +42,7 @@ impl<'a> Zones<'a> {
     /// Sorts the accesses. O(n log n).
     pub(crate) fn of(read_sources: &'a ReadSources<'a>, blocks: &'a Blocks) -> Zones<'a> {
         let mut order: Vec<u32> = (0..read_sources.trace.len() as u32).collect();
-        order.sort_on(|access| (blocks.block[*access as usize], blocks.rank[*access as usize]));
+        order.sort_by_key(|access| (blocks.block[*access as usize], blocks.rank[*access as usize]));
         Zones { read_sources, blocks, order }
     }
 
@@ -112,7 +110,7 @@ fn overlap(zones: &[Zone]) -> Option<ZoneConflict> {
         ))
     };
     let mut forward: Vec<&Zone> = zones.iter().filter(is_forward).collect();
-    forward.sort_on(|zone| zone.first_end);
+    forward.sort_by_key(|zone| zone.first_end);
     for pair in forward.windows(2) {
         if pair[1].first_end.0 < pair[0].last_begin.0 {
             return conflict(pair[0], pair[1]);

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use elf::ElfBytes;
 use elf::abi::{DT_NEEDED, DT_SONAME, PT_INTERP};
 use elf::endian::AnyEndian;
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::PROGRAM;
 
@@ -82,7 +82,7 @@ pub(super) fn gather(program: &Path) -> Result<Vec<ImageFile>, ObjectsError> {
         queue.extend(self::needs(&path, &content)?.objects);
         files.push(ImageFile { path: format!("{LIBRARIES}/{name}"), content });
     }
-    files.sort_with(|one, other| one.path.cmp(&other.path));
+    files.sort_by(|one, other| one.path.cmp(&other.path));
     Ok(files)
 }
 

@@ -2,7 +2,6 @@
 
 use tribunal_cluster::{CleanReport, ClusterError, Ledger, ledgers};
 use tribunal_docker::{Engine, remove_images};
-use tribunal_history::sorted::Sort;
 use tribunal_remote::kubernetes;
 use tribunal_runner::unstable::kubernetes_failure;
 
@@ -72,7 +71,7 @@ pub(crate) fn remove_remains(cli: &Cli) -> Result<CleanReport, Failure> {
     report.removed.extend(processes.removed);
     report.left.extend(processes.left);
     report.live.extend(processes.live);
-    report.live.sort_with(Ord::cmp);
+    report.live.sort();
     report.live.dedup();
     Ok(report)
 }

@@ -3,8 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tribunal_history::sorted::Sort;
-
 use crate::ledger::{LedgerContent, LedgerEntry, LedgerLock, file_error};
 use crate::pidfd::PidFd;
 use crate::procfs::{self, Stat, Variable};
@@ -52,7 +50,7 @@ fn clean_among(store: &Path, pids: &[u32]) -> Result<CleanReport, ClusterError> 
         }
     }
     clean_unlisted(pids, &mut report);
-    report.live.sort_with(Ord::cmp);
+    report.live.sort();
     report.live.dedup();
     Ok(report)
 }
@@ -72,7 +70,7 @@ pub fn ledgers(store: &Path) -> Result<Vec<PathBuf>, ClusterError> {
         .map(|entry| entry.path().join(LEDGER_FILE))
         .filter(|path| path.is_file())
         .collect();
-    paths.sort_with(Ord::cmp);
+    paths.sort();
     Ok(paths)
 }
 

@@ -5,7 +5,6 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::Sort;
 
 /// Longest wait for a process to complete an `exec`.
 const EXEC_TIMEOUT: Duration = Duration::from_secs(1);
@@ -186,7 +185,7 @@ pub(crate) fn folders() -> impl Iterator<Item = (u32, u64)> {
 /// Ids of all processes, in ascending order.
 pub fn every_pid() -> Vec<u32> {
     let mut pids: Vec<u32> = folders().map(|(pid, _)| pid).collect();
-    pids.sort_with(Ord::cmp);
+    pids.sort();
     pids
 }
 

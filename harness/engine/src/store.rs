@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tribunal_history::reading::PartJudge;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     FaultRecord, History, HistoryError, Messages, NodeEvent, Record, Trial, jsonl,
 };
@@ -428,7 +428,7 @@ pub fn run_ids(store: &Path) -> Result<Vec<String>, StoreError> {
         .filter(|entry| entry.path().join("run.json").is_file())
         .filter_map(|entry| entry.file_name().into_string().ok())
         .collect();
-    ids.sort_with(Ord::cmp);
+    ids.sort();
     Ok(ids)
 }
 

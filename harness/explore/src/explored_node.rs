@@ -1,6 +1,5 @@
 //! Explored node: core, durability gate and disk, and its reaction to an input.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Function, Nanos, NodeId, Note, Object, Operation, Value};
 use tribunal_nodes::commit::TransactionId;
 use tribunal_nodes::{
@@ -198,7 +197,7 @@ impl<C: Explored> ExploredNode<C> {
                     self.timers.retain(|set| *set != id);
                     if at.is_some() {
                         self.timers.push(id);
-                        self.timers.sort_with(Ord::cmp);
+                        self.timers.sort();
                     }
                 }
             }

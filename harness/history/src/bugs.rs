@@ -2,8 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::sorted::Sort;
-
 /// A planted bug as a system's registry describes it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct BugInfo {
@@ -52,7 +50,7 @@ impl BugSet {
             }
             set.names.push(name.to_owned());
         }
-        set.names.sort_with(Ord::cmp);
+        set.names.sort();
         set.names.dedup();
         Ok(set)
     }

@@ -1,6 +1,6 @@
 //! Figures of the operations that a long run has dropped from memory. Its file still has them.
 
-use crate::sorted::{Sort, SortedMap};
+use crate::sorted::SortedMap;
 use crate::{
     Call, Completion, EventKind, FaultRecord, Function, History, Nanos, NodeId, ProcessId, Record,
     ValueId,
@@ -115,7 +115,7 @@ impl Dropped {
             ]
         });
         let mut all: Vec<Nanos> = of_faults.chain([self.first_success]).flatten().collect();
-        all.sort_ascending();
+        all.sort_unstable();
         all
     }
 

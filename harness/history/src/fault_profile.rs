@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::sorted::Sort;
 use crate::{FaultFamily, FaultRecord, NodeId, PlannedFault, PlannedKind, Targets};
 
 /// Condition on the faults of a run, without which a promise does not hold.
@@ -76,7 +75,7 @@ impl FaultProfile {
     pub fn insert(&mut self, family: FaultFamily) {
         if !self.families.contains(&family) {
             self.families.push(family);
-            self.families.sort_on(|one| FaultFamily::ALL.iter().position(|it| it == one));
+            self.families.sort_by_key(|one| FaultFamily::ALL.iter().position(|it| it == one));
         }
     }
 

@@ -9,4 +9,4 @@ mod sort;
 
 pub use map::{Entry, Iter, SortedMap};
 pub use set::SortedSet;
-pub use sort::{Sort, distinct, order_by, sort_unstable_on};
+pub use sort::*;

@@ -1,7 +1,6 @@
 //! Starts, stops and pauses of nodes.
 
 use tribunal_cluster::{Cause, DriverEvent, NodeOutage};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, NodeState};
 use tribunal_nodes::Event;
 use tribunal_nodes::erased::AnyMessage;
@@ -196,7 +195,7 @@ impl World<'_> {
         if random.chance(1, 2) {
             let salt = random.bits();
             let rank = |source: u64| (source ^ salt).wrapping_mul(0x9e37_79b9_7f4a_7c15);
-            backlog.sort_on_cached(|event| rank(event.source()));
+            backlog.sort_by_cached_key(|event| rank(event.source()));
         }
         // Some event loops check timers before sockets, others after them, so the order is random.
         let timers_first = random.chance(1, 2);

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note};
 
 use super::TransactionId;
@@ -284,7 +284,7 @@ impl Commit {
         mut commands: Vec<(SlotId, Command)>,
         out: &mut Effects<Commit>,
     ) {
-        commands.sort_on_cached(|(slot, _)| self.stores(self.placement.shard(*slot)));
+        commands.sort_by_cached_key(|(slot, _)| self.stores(self.placement.shard(*slot)));
         for (slot, command) in commands {
             self.submit(self.placement.shard(slot), command, out);
         }

@@ -5,7 +5,7 @@
 //! Dolev's E3PC; so a connected majority always ends, which Skeen's quorums do not ensure.
 
 use tribunal_history::Note;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::command::Action;
 use super::coordinator::{Coordination, Next, Phase};
@@ -46,7 +46,7 @@ impl Commit {
         let has_backups = self.config.commit.termination == Some(Termination::Backup);
         let mut all = self.open_transactions();
         // A node coordinates once for all its slots. One that was down would only ask, forever.
-        all.sort_on_cached(|open| has_backups && open.standing.was_down);
+        all.sort_by_key(|open| has_backups && open.standing.was_down);
         for open in all {
             let Open { id, slot, standing, .. } = open;
             let last = before.get(&(id, slot));

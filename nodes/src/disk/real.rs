@@ -3,8 +3,6 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use tribunal_history::sorted::Sort;
-
 use super::{Disk, DiskError, DiskOperation};
 
 /// Disk that stores its files in a directory of the file system.
@@ -73,7 +71,7 @@ impl RealDisk {
                 names.push(name);
             }
         }
-        names.sort_with(Ord::cmp);
+        names.sort();
         Ok(names)
     }
 }

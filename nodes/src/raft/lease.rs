@@ -9,7 +9,6 @@
 
 use std::collections::VecDeque;
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Claim, ClaimLevel, FaultLimit, Nanos, Promise};
 
 use super::Raft;
@@ -112,7 +111,7 @@ impl Raft {
             RoleState::Leader(leadership) if self.planted.lease_counts_learners => {
                 let mut reached: Vec<u64> =
                     leadership.peers.values().map(of).chain([own]).collect();
-                reached.sort_on(|it| std::cmp::Reverse(*it));
+                reached.sort_by_key(|it| std::cmp::Reverse(*it));
                 reached.get(self.members.current().voters.len() / 2).copied().unwrap_or(0)
             }
             _ => self.reached_by_majority(own, of),

@@ -12,7 +12,6 @@
 //! and of the new voters.
 
 use tribunal_history::NodeId;
-use tribunal_history::sorted::Sort;
 
 use super::leadership::Leadership;
 use super::members::Members;
@@ -195,7 +194,7 @@ impl Raft {
             self.membership_requests.iter().filter(|(_, joins)| **joins).map(|(node, _)| *node);
         let newcomers: Vec<NodeId> = newcomers.filter(|node| !next.contains(*node)).collect();
         next.learners.extend(newcomers);
-        next.learners.sort_ascending();
+        next.learners.sort_unstable();
         if next != *self.members.current() {
             return next;
         }
@@ -206,7 +205,7 @@ impl Raft {
         let ready: Vec<NodeId> = next.learners.iter().copied().filter(has_caught_up).collect();
         let mut leaving: Vec<NodeId> = next.voters.iter().copied().filter(leaves).collect();
         // The leader removes itself last.
-        leaving.sort_on(|node| *node == self.me);
+        leaving.sort_by_key(|node| *node == self.me);
         let (ready, leaving) = match self.config.membership {
             Membership::Joint => (&ready[..], &leaving[..]),
             // New voters come first, so that a replacement never leaves fewer voters.
@@ -217,7 +216,7 @@ impl Raft {
         next.learners.retain(|node| !ready.contains(node));
         next.voters.extend(ready);
         next.voters.retain(|node| !leaving.contains(node));
-        next.voters.sort_ascending();
+        next.voters.sort_unstable();
         if next.voters.is_empty() {
             return self.members.current().clone();
         }

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use crate::{Disk, DiskError, Recovered};
 
@@ -108,8 +108,8 @@ impl Files {
                 files.has_unfinished_checkpoint = true;
             }
         }
-        files.checkpoints.sort_ascending();
-        files.segments.values_mut().for_each(|numbers| numbers.sort_ascending());
+        files.checkpoints.sort_unstable();
+        files.segments.values_mut().for_each(|numbers| numbers.sort_unstable());
         Ok(files)
     }
 

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Check, GateKind, Nanos, PartitionTotals, RunLine};
 
 use crate::batches::parts::Part;
@@ -266,7 +265,7 @@ impl Batch {
     /// The runs, sorted by status, the worst first. Runs with the same status stay in order.
     pub(crate) fn worst_first(&self) -> Vec<&BatchRun> {
         let mut runs = self.tested();
-        runs.sort_on_cached(|run| ShownStatus::of_line(&run.line).severity());
+        runs.sort_by_cached_key(|run| ShownStatus::of_line(&run.line).severity());
         runs
     }
 }

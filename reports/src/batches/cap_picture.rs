@@ -1,6 +1,5 @@
 //! Comparison of a campaign's combinations under partitions: the CAP triangle, and its figures.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{PartitionTotals, Served};
 
 use crate::batches::parts::Part;
@@ -39,7 +38,7 @@ impl CapPicture {
     pub(crate) fn of(parts: &[Part], cuts: &mut Vec<String>) -> Option<CapPicture> {
         let measured = parts.iter().filter(|part| part.partitions().minority.invoked > 0);
         let mut all: Vec<_> = measured.map(|it| (GivenUp::of(it.partitions()), it)).collect();
-        all.sort_on_cached(|(given_up, _)| *given_up);
+        all.sort_by_key(|(given_up, _)| *given_up);
         if all.len() > ROWS_MAX {
             cuts.push(format!("{} more combinations under partitions", all.len() - ROWS_MAX));
         }

@@ -1,6 +1,6 @@
 //! Groups of runs that failed in the same way, each with its rate and its smallest example.
 
-use tribunal_history::sorted::{Sort, SortedMap, distinct};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{RunLine, Verdict};
 
 use crate::batches::batch::{Batch, BatchRun, cell, cell_of, operations};
@@ -185,10 +185,10 @@ impl Batch {
                 groups[at].runs.push(*run);
             }
         }
-        groups.sort_on_cached(|group| group.shown_status.severity());
+        groups.sort_by_cached_key(|group| group.shown_status.severity());
         let totals = Totals::of(self, &tested);
         for group in &mut groups {
-            group.runs.sort_on_cached(|run| {
+            group.runs.sort_by_cached_key(|run| {
                 let counterexample = run.line.counterexample_operations.unwrap_or(u64::MAX);
                 (run.report.is_none(), counterexample, operations(&run.line))
             });
@@ -251,8 +251,7 @@ impl<'a> Totals<'a> {
         if passed_by_batch.is_empty() {
             return self.all;
         }
-        let ids =
-            distinct(group.runs.iter().map(|run| run.line.batch.as_deref()).collect::<Vec<_>>());
+        let ids: SortedSet<_> = group.runs.iter().map(|run| run.line.batch.as_deref()).collect();
         let runs = |id: Option<&str>| {
             let passed = id.and_then(|id| passed_by_batch.get(id)).copied().unwrap_or(0);
             passed.saturating_add(self.of_batches.get(&id).copied().unwrap_or(0))
@@ -269,7 +268,7 @@ fn failures(line: &RunLine) -> Vec<(ShownStatus, GroupKey)> {
     let status = ShownStatus::Status(RunStatus::of_line(line));
     let own =
         (status != ShownStatus::PASSED).then(|| group(status, kind(line), harness_error(line)));
-    let thresholds = distinct(missed(line).map(|(name, _)| clean(name, 100)).collect::<Vec<_>>());
+    let thresholds: SortedSet<_> = missed(line).map(|(name, _)| clean(name, 100)).collect();
     let thresholds = thresholds.into_iter().map(|it| group(ShownStatus::Missed, it, String::new()));
     own.into_iter().chain(thresholds).collect()
 }
@@ -303,7 +302,7 @@ fn harness_error(line: &RunLine) -> String {
 /// that differ are counted, as in `register × 7 nemeses (sim)`.
 fn common_cell(runs: &[&BatchRun]) -> (String, bool) {
     let common = |field: fn(&RunLine) -> &String, many: &str| {
-        let different = distinct(runs.iter().map(|run| field(&run.line)).collect::<Vec<_>>());
+        let different: SortedSet<_> = runs.iter().map(|run| field(&run.line)).collect();
         match different.len() {
             0 | 1 => (runs.first().map_or(String::new(), |run| field(&run.line).clone()), true),
             count => (format!("{count} {many}"), false),

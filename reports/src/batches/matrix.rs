@@ -1,6 +1,6 @@
 //! Combinations of a campaign as a matrix, and the details that a cell of it opens.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
 use crate::batches::shown_status::ShownStatus;
@@ -61,9 +61,9 @@ impl Matrix {
     /// Matrix of at most [`PARTS_MAX`] combinations, the worst ones; `None` if there are none.
     pub(crate) fn of(parts: &[Part]) -> Option<Matrix> {
         let mut shown: Vec<(usize, &Part)> = (1..).zip(parts).collect();
-        shown.sort_on_cached(|(_, part)| part.shown_status().severity());
+        shown.sort_by_cached_key(|(_, part)| part.shown_status().severity());
         shown.truncate(PARTS_MAX);
-        shown.sort_on_cached(|(number, _)| *number);
+        shown.sort_by_key(|(number, _)| *number);
         let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect();
         let (columns, rows) = arranged(&names);
         let entries: Vec<Entry> = shown.into_iter().map(entry).collect();

@@ -1,7 +1,6 @@
 //! Parts of a batch, such as the combinations of a campaign, each as a row of a table.
 
 use tribunal_history::PartitionTotals;
-use tribunal_history::sorted::Sort;
 
 use crate::batches::batch::{Batch, Tally, length};
 use crate::batches::groups::{Group, GroupKey};
@@ -191,9 +190,9 @@ pub(crate) fn push_table(out: &mut String, parts: &[Part], style: Style) {
 /// At most `most` parts in their order. If there are more, those that failed are kept first.
 fn worst_in_order(parts: &[Part], most: usize) -> Vec<&Part> {
     let mut kept: Vec<(usize, &Part)> = parts.iter().enumerate().collect();
-    kept.sort_on_cached(|(_, part)| part.shown_status.severity());
+    kept.sort_by_cached_key(|(_, part)| part.shown_status.severity());
     kept.truncate(most);
-    kept.sort_on_cached(|(place, _)| *place);
+    kept.sort_by_key(|(place, _)| *place);
     kept.into_iter().map(|(_, part)| part).collect()
 }
 

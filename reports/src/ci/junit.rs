@@ -7,7 +7,7 @@
 
 mod document;
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Check, ExpectedViolation, Finding, GateKind, Nanos, Point, Record, RunLine, Seed, Status,
     Trial, Verdict,
@@ -340,7 +340,7 @@ fn add_bounded(suite: &mut TestSuite, mut cases: Vec<TestCase>) {
     let rest = cases.len().saturating_sub(CASES_MAX);
     if rest > 0 {
         // Failed cases come first, so that they are kept.
-        cases.sort_on_cached(|case| !case.fails());
+        cases.sort_by_cached_key(|case| !case.fails());
         cases.truncate(CASES_MAX);
         suite.output = Some(XmlText::new(&format!("{rest} more test cases are left out")));
     }

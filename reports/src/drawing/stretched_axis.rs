@@ -3,7 +3,6 @@
 //! Porcupine's visualisation: one pass from left to right, O(n log n).
 
 use tribunal_history::percentile::jepsen_percentile;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, Witness};
 
 /// Minimum distance between two events on the axis, in pixels.
@@ -127,7 +126,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
         let latest = operation.completed.unwrap_or(Nanos::MAX);
         edges.push((reached.min(latest), Edge::Point(position)));
     }
-    edges.sort_with(Ord::cmp);
+    edges.sort();
     edges
 }
 
@@ -135,7 +134,7 @@ fn edges(witness: &Witness) -> Vec<(Nanos, Edge)> {
 fn median_gap(edges: &[(Nanos, Edge)]) -> f64 {
     let gaps = edges.windows(2).map(|pair| pair[1].0.since(pair[0].0).0);
     let mut gaps: Vec<u64> = gaps.filter(|gap| *gap > 0).collect();
-    gaps.sort_ascending();
+    gaps.sort_unstable();
     jepsen_percentile(&gaps, 50).map_or(1.0, |gap| *gap as f64)
 }
 

@@ -4,7 +4,6 @@
 //! matters if it was in force while the violation came about, for more than a moment. Those during
 //! the operations of the counterexample come first.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Finding, History, Nanos, NodeId, Removed, Trial, Witness};
 
 use crate::faults::sides;
@@ -64,8 +63,9 @@ pub(crate) fn relevant_faults<'a, 'b>(
         nodes.iter().any(|node| stance(*node).is_some())
     };
     let is_met = |fault: &FaultView<'_>| !operations_during(fault, finding).is_empty();
-    chosen
-        .sort_on_cached(|it| std::cmp::Reverse((is_timely(it), is_met(it), touches(it), it.began)));
+    chosen.sort_by_cached_key(|it| {
+        std::cmp::Reverse((is_timely(it), is_met(it), touches(it), it.began))
+    });
     RelevantFaults { faults: chosen, evidence }
 }
 

@@ -1,7 +1,7 @@
 //! Effect of a link fault on a cluster: the nodes that can still communicate, and the nodes whose
 //! packets are affected.
 
-use tribunal_history::sorted::{Sort, distinct};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Fault, FaultKind, Group, Link, LinkEnd, LinkFault, NodeId};
 
 /// Maximum number of links that are listed.
@@ -15,7 +15,7 @@ const LINKS_SHOWN_MAX: usize = 4;
 /// log links).
 pub(crate) fn parts(links: &[Link], nodes: u16) -> Option<Vec<Vec<NodeId>>> {
     let mut cut: Vec<Link> = links.to_vec();
-    cut.sort_with(Ord::cmp);
+    cut.sort();
     let is_cut = |a: NodeId, b: NodeId| cut.binary_search(&Link::between(a, b)).is_ok();
     let mut parts: Vec<Vec<NodeId>> = Vec::new();
     for node in NodeId::all(nodes) {
@@ -31,7 +31,7 @@ pub(crate) fn parts(links: &[Link], nodes: u16) -> Option<Vec<Vec<NodeId>>> {
     if !clean || parts.len() < 2 {
         return None;
     }
-    parts.sort_on_cached(|part| (std::cmp::Reverse(part.len()), part[0]));
+    parts.sort_by_key(|part| (std::cmp::Reverse(part.len()), part[0]));
     Some(parts)
 }
 
@@ -78,7 +78,7 @@ fn links_of_nodes(links: &[Link], nodes: u16) -> Option<String> {
             _ => None,
         })
         .collect::<Option<Vec<_>>>()?;
-    let links = distinct(links);
+    let links = SortedSet::from_iter(links);
     let others = usize::from(nodes).saturating_sub(1);
     if others < 2 {
         return None;
@@ -150,7 +150,7 @@ fn cut_off_clients(fault: &Fault) -> Option<Vec<NodeId>> {
             _ => return None,
         }
     }
-    nodes.sort_with(Ord::cmp);
+    nodes.sort();
     nodes.dedup();
     Some(nodes)
 }

@@ -1,6 +1,5 @@
 //! The CAP theorem, measured: what each side of a partition served, and how stale its reads were.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, FaultFamily, Nanos, NodeId, PartitionTotals, Record, Served, Trial};
 
 use crate::faults::sides;
@@ -95,7 +94,7 @@ impl Partitions {
         let violated = about_data.map(|it| it.at.unwrap_or(Nanos::MAX)).min();
         all.totals.violations = violated.is_some_and(|at| at >= first).into();
         let mut counted: Vec<(Call, u64)> = dropped::calls(&record.history).collect();
-        counted.sort_on_cached(|(call, _)| call.invoked_at);
+        counted.sort_by_key(|(call, _)| call.invoked_at);
         let served = |(from, until): (Nanos, Nanos), nodes: Option<&[NodeId]>| {
             let place = |time| calls.partition_point(|call| call.invoked_at < time);
             let is_there =
@@ -123,7 +122,7 @@ impl Partitions {
         let span =
             |it: &FaultView<'_>| (it.began.unwrap_or_default(), it.ended.unwrap_or(Nanos::MAX));
         let mut spans: Vec<_> = installed().map(span).chain([(Nanos::MAX, Nanos::MAX)]).collect();
-        spans.sort_with(Ord::cmp);
+        spans.sort();
         let mut calm_from = Nanos::ZERO;
         for (from, until) in spans {
             all.totals.outside.add(served((calm_from, from), None));

@@ -1,7 +1,7 @@
 //! Figures of a run that thresholds and trends use: throughput, latency, share of `ok`, recovery.
 
 use tribunal_history::percentile::counted_percentile;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Check, Dropped, History, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::faults::view::{Fate, fault_views};
@@ -56,7 +56,7 @@ fn of_load(
     }
     let ok = dropped::latencies(history, kept).filter(|(it, ..)| is_of_load(it) && is_outside(it));
     let mut latencies: Vec<(u64, u64)> = ok.map(|(_, latency, count)| (latency.0, count)).collect();
-    latencies.sort_ascending();
+    latencies.sort_unstable();
     let ok_outside: u64 = latencies.iter().map(|(_, count)| count).sum();
     let per_second = u128::from(succeeded) * u128::from(Nanos::from_secs(1).0);
     let throughput = per_second.checked_div(ended.since(began).0.into());
@@ -83,7 +83,7 @@ fn fault_windows(trial: &Trial, record: &Record) -> Vec<(Nanos, Nanos)> {
 }
 
 fn joined(mut windows: Vec<(Nanos, Nanos)>) -> Vec<(Nanos, Nanos)> {
-    windows.sort_with(Ord::cmp);
+    windows.sort();
     windows.dedup_by(|later, earlier| {
         let overlaps = later.0 <= earlier.1;
         if overlaps {

@@ -1,6 +1,5 @@
 //! A run as one line of JSON, short enough to keep permanently.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Check, Completion, EventKind, Finding, Nanos, Point, Record, RunLine, RunState, Trial,
     Verdict,
@@ -123,7 +122,7 @@ fn points(trial: &Trial) -> Vec<Point> {
     let gates = trial.gates.iter().filter(|gate| gate.passed == Some(false)).map(gate);
     let mut points: Vec<Point> = findings.chain(gates).chain(harness(trial)).collect();
     // The sort is stable, so points with equal verdicts stay in the order of the checkers.
-    points.sort_on_cached(|point| std::cmp::Reverse(point.verdict));
+    points.sort_by_key(|point| std::cmp::Reverse(point.verdict));
     points.truncate(POINTS_MAX);
     points
 }

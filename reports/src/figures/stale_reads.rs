@@ -3,7 +3,7 @@
 //! This is a measurement and no verdict. It covers registers with unique values, sets and counters
 //! that only grow; other reads are not measured.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId, Values};
 
 /// For each call, the time for which a read has missed an acknowledged change, which is zero for a
@@ -57,7 +57,7 @@ impl Changes {
         let acknowledged = calls.iter().filter(|call| call.result().is_some());
         let mut adds: Vec<_> =
             acknowledged.filter_map(|it| Some((it.completed_at?, it.argument))).collect();
-        adds.sort_with(Ord::cmp);
+        adds.sort();
         let mut sum = 0_i64;
         let running_sum = |(_, id): &(Nanos, ValueId)| {
             sum = sum.saturating_add(amount(*id).unwrap_or(0));
@@ -78,7 +78,7 @@ impl Changes {
             (Changes::Adds(adds, _), Some(elements)) => {
                 // This runs for each read, so it has a sort of its own.
                 let mut elements = elements.to_vec();
-                elements.sort_ascending();
+                elements.sort_unstable();
                 adds.iter().find(|(_, element)| elements.binary_search(element).is_err())
             }
             (Changes::Adds(adds, sums), None) => {

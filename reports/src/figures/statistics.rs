@@ -1,7 +1,7 @@
 //! Counts and latencies of a history, by function and by error.
 
 use hdrhistogram::Histogram;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Completion, Dropped, EventKind, Function, History, Nanos, Value, ValueId};
 
 use crate::figures::dropped;
@@ -150,7 +150,7 @@ fn error_counts<'a>(
         }
     }
     let mut counts: Vec<_> = counts.into_iter().collect();
-    counts.sort_on_cached(|(key, (count, _))| (std::cmp::Reverse(*count), *key));
+    counts.sort_by_key(|(key, (count, _))| (std::cmp::Reverse(*count), *key));
     counts
 }
 

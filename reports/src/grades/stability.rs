@@ -4,7 +4,6 @@
 //! reads out, and their explanations need each value.
 
 use tribunal_history::percentile::jepsen_percentile;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, Nanos, NodeId, Value, ValueId, Values};
 
 use crate::text::{seconds, thousands};
@@ -91,7 +90,7 @@ impl Stability {
             let stable = reads.get(element.streak).map_or(Nanos::ZERO, |it| it.1 + Nanos(1));
             element.latency = Some(stable.since(element.known).as_millis());
         }
-        elements.sort_with(|a, b| (a.latency, a.value).cmp(&(b.latency, b.value)));
+        elements.sort_by(|a, b| (a.latency, a.value).cmp(&(b.latency, b.value)));
         Stability { elements }
     }
 

@@ -1,6 +1,5 @@
 //! Logs of the nodes, cut to a bounded size.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{LogExcerpt, LogMatch, NodeEvent, NodeState, Record, Trial};
 
 use crate::text::{clean, counted, seconds, thousands};
@@ -100,7 +99,7 @@ pub(crate) fn matches(matches: &[LogMatch], cuts: &mut Vec<String>) -> Vec<Match
 pub(crate) fn exits(trial: &Trial, cuts: &mut Vec<String>) -> Vec<ExitView> {
     note_cut(trial.exits.len(), "exits", cuts);
     let mut exits: Vec<_> = trial.exits.iter().collect();
-    exits.sort_on_cached(|exit| (exit.asked, exit.time, exit.node));
+    exits.sort_by_key(|exit| (exit.asked, exit.time, exit.node));
     exits
         .into_iter()
         .take(ROWS_MAX)

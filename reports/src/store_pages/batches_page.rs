@@ -1,7 +1,7 @@
 //! Page with the campaigns and the batches, newest first.
 
 use askama::Template;
-use tribunal_history::sorted::{Sort, SortedMap, distinct};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::catalog::{
     Activity, BatchRuns, Catalog, ListedBatch, ListedCampaign, ListedRun, batch_started,
@@ -62,7 +62,7 @@ pub fn render_batches(catalog: &Catalog, query: &Query, site: Site) -> String {
     let newest_first = catalog.batches.iter().rev();
     let mut batches: Vec<&ListedBatch> =
         newest_first.filter(|batch| filter.accepts_batch(batch, runs.of(batch))).collect();
-    batches.sort_on_cached(|batch| batch.activity != Activity::Running);
+    batches.sort_by_key(|batch| batch.activity != Activity::Running);
     let pager = Pager::new(batches.len(), query, site, "batches");
     let all = counted(catalog.batches.len() as u64, "batch", "batches");
     let mut last_of_place = SortedMap::new();
@@ -95,7 +95,7 @@ pub(super) fn batch_row(batch: &ListedBatch, runs: &[&ListedRun], site: Site) ->
         (count > 0).then(|| format!("{} {}", thousands(count), status.word().to_lowercase()))
     };
     let counts: Vec<String> = Status::ALL.into_iter().filter_map(count).collect();
-    let anomalies = distinct(runs.iter().flat_map(|run| run.anomalies()).collect::<Vec<_>>());
+    let anomalies: SortedSet<_> = runs.iter().flat_map(|run| run.anomalies()).collect();
     let mut remarks: Vec<String> =
         anomalies.into_iter().take(ANOMALIES_MAX).map(|kind| clean(kind, 100)).collect();
     let missed = runs.iter().filter(|run| !run.line.missed_thresholds.is_empty()).count() as u64;

@@ -1,6 +1,6 @@
 //! Form with which a reader changes the filter. It offers the names that occur in the store.
 
-use tribunal_history::sorted::{SortedSet, distinct};
+use tribunal_history::sorted::SortedSet;
 
 use super::catalog::Catalog;
 use super::query::Query;
@@ -52,8 +52,8 @@ impl FilterForm {
         ];
         let has_results = page != "trends";
         if has_results {
-            let anomalies =
-                distinct(catalog.runs.iter().flat_map(|it| it.anomalies()).collect::<Vec<_>>());
+            let anomalies: SortedSet<_> =
+                catalog.runs.iter().flat_map(|it| it.anomalies()).collect();
             let verdict = filter.verdict.map_or("", Status::name);
             fields.push(field("verdict", verdict, Status::ALL.map(Status::name)));
             fields.push(field("anomaly", &filter.anomaly, anomalies));

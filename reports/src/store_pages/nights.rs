@@ -1,7 +1,7 @@
 //! Figures of each night, for the trends. A *night* is a date in UTC on which something ran.
 
 use tribunal_history::percentile::percentile;
-use tribunal_history::sorted::{Sort, SortedMap, distinct};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Nanos, RunState};
 
 use super::catalog::{
@@ -77,7 +77,7 @@ impl<'a> Nights<'a> {
         let mut batches: Vec<&ListedBatch> =
             batches.filter(|it| filter.accepts_passed(it)).collect();
         let dates = runs.iter().map(|run| run.night()).chain(batches.iter().map(|it| it.night()));
-        let dates = distinct(dates.filter(|date| !date.is_empty()).collect::<Vec<_>>());
+        let dates: SortedSet<_> = dates.filter(|date| !date.is_empty()).collect();
         let omitted = dates.len().saturating_sub(NIGHTS_MAX);
         let dates: Vec<&str> = dates.into_iter().skip(omitted).collect();
         runs.retain(|run| dates.binary_search(&run.night()).is_ok());
@@ -117,7 +117,7 @@ impl<'a> Nights<'a> {
     }
 
     fn add_searches(&mut self, mut attempts: Vec<Attempt<'a>>) {
-        attempts.sort_with(|a, b| a.started.cmp(&b.started));
+        attempts.sort_by(|a, b| a.started.cmp(&b.started));
         for Attempt { night, bug, search, .. } in attempts {
             let sum = self.searches.entry(bug).or_default().entry(night).or_default();
             if !sum.is_found {
@@ -152,14 +152,10 @@ fn attempts<'a>(
             search: search_of(batch, batch_runs.of(batch)),
         }
     };
-    let summed = distinct(
-        batches.iter().map(|batch| (batch.place.as_str(), batch.id.as_str())).collect::<Vec<_>>(),
-    );
+    let summed: SortedSet<_> =
+        batches.iter().map(|batch| (batch.place.as_str(), batch.id.as_str())).collect();
     let is_single = |run: &&&'a ListedRun| {
-        run.line
-            .batch
-            .as_deref()
-            .is_none_or(|id| summed.binary_search(&(run.place.as_str(), id)).is_err())
+        run.line.batch.as_deref().is_none_or(|id| !summed.contains(&(run.place.as_str(), id)))
     };
     let of_run = |run: &&'a ListedRun| Attempt {
         started: run.line.started.clone(),

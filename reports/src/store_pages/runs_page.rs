@@ -1,7 +1,6 @@
 //! Page with the list of runs, newest first.
 
 use askama::Template;
-use tribunal_history::sorted::Sort;
 
 use super::batches_page::{BatchRow, batch_row};
 use super::catalog::{Activity, BatchRuns, Catalog, ListedRun, Subject, readable_time};
@@ -66,7 +65,7 @@ pub fn render_runs(catalog: &Catalog, query: &Query, site: Site) -> String {
     let filter = &query.filter;
     let mut runs: Vec<&ListedRun> =
         catalog.runs.iter().rev().filter(|it| filter.accepts(it)).collect();
-    runs.sort_on_cached(|run| run.activity != Activity::Running);
+    runs.sort_by_key(|run| run.activity != Activity::Running);
     let pager = Pager::new(runs.len(), query, site, "runs");
     let all = counted(catalog.runs.len() as u64, "run", "runs");
     let batch_runs = BatchRuns::new(catalog);

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 
 use askama::Template;
 use tribunal_history::Nanos;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::catalog::Catalog;
 use super::filter::Filter;
@@ -198,7 +198,9 @@ impl Trends<'_> {
     ) -> Section {
         let mut series: Vec<_> =
             all.iter().map(|(key, nights)| (key, nights, change(nights))).collect();
-        series.sort_on_cached(|(_, nights, change)| Reverse((change.map(i64::abs), nights.len())));
+        series.sort_by_cached_key(|(_, nights, change)| {
+            Reverse((change.map(i64::abs), nights.len()))
+        });
         let mut charts = Vec::new();
         for (combination, nights, change) in series.into_iter().take(COMBINATIONS_MAX) {
             let [system, workload, nemesis, cluster] =
@@ -224,7 +226,7 @@ impl Trends<'_> {
 
     fn bugs(&self) -> Section {
         let mut series: Vec<_> = self.nights.searches.iter().collect();
-        series.sort_on_cached(|(_, nights)| {
+        series.sort_by_cached_key(|(_, nights)| {
             nights.values().next_back().is_some_and(|it| it.is_found)
         });
         let mut charts = Vec::new();

@@ -1,6 +1,5 @@
 //! Data for the strips, which show a run on a time axis.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, PhaseSpan, Record, Trial};
 
 use crate::faults::view::FaultView;
@@ -43,7 +42,7 @@ impl<'a> StripData<'a> {
             }
         }
         let mut findings: Vec<Nanos> = trial.violations().filter_map(|it| it.at).collect();
-        findings.sort_with(Ord::cmp);
+        findings.sort();
         findings.dedup();
         StripData {
             end,

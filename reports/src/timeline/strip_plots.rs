@@ -1,7 +1,6 @@
 //! Strips for throughput and latency.
 
 use tribunal_history::Nanos;
-use tribunal_history::sorted::Sort;
 
 use crate::drawing::plot;
 use crate::drawing::svg::{Anchor, box_to, line_to, move_to};
@@ -103,7 +102,7 @@ fn label_heights(lines: &[Line], (y, height): (f64, f64)) -> Vec<(usize, f64)> {
         .enumerate()
         .filter_map(|(position, line)| Some((position, y + height * (1.0 - last(line)?))))
         .collect();
-    labels.sort_with(|a, b| a.1.total_cmp(&b.1));
+    labels.sort_by(|a, b| a.1.total_cmp(&b.1));
     let mut floor = y + height;
     for label in labels.iter_mut().rev() {
         label.1 = label.1.min(floor);

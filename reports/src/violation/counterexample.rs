@@ -1,6 +1,5 @@
 //! Counterexamples on the page: the drawing, the steps as a table, and the explanation.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Finding, History, Record, Trial, Witness, WitnessOperation, WitnessRole};
 
 use crate::faults::view::FaultView;
@@ -62,7 +61,7 @@ pub(crate) fn counterexamples(
 ) -> Vec<Counterexample> {
     let mut found: Vec<(&Finding, &Witness)> =
         trial.findings.iter().filter_map(|it| Some((it, it.witness.as_ref()?))).collect();
-    found.sort_on_cached(|(finding, _)| std::cmp::Reverse(finding.verdict));
+    found.sort_by_key(|(finding, _)| std::cmp::Reverse(finding.verdict));
     let expected = trial.expected.iter().map(|it| &it.finding);
     found.extend(expected.filter_map(|it| Some((it, it.witness.as_ref()?))));
     let mut operations = 0;

@@ -4,7 +4,7 @@
 
 mod drawing;
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
     Witness, WitnessOperation,
@@ -284,7 +284,7 @@ fn timeline(
         timeline.extend(began.map(|at| (at, TimelinePoint::Began(number))));
         timeline.extend(operation.completed.map(|at| (at, TimelinePoint::Finished(number))));
     }
-    timeline.sort_with(Ord::cmp);
+    timeline.sort();
     timeline
 }
 

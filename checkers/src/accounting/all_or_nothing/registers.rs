@@ -1,6 +1,6 @@
 //! Registers that a transaction read and wrote.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId};
 
 use crate::accounting::index::Index;
@@ -56,7 +56,7 @@ impl Transaction {
                 missed = missed.or(writes.get(&register).map(|own| (register, *own, value)));
             }
         }
-        reads.sort_ascending();
+        reads.sort_unstable();
         reads.dedup();
         Ok(Transaction { writes: writes.into_iter().collect(), replaced, reads, missed })
     }

@@ -1,8 +1,6 @@
 //! Order in which the calls commit. A call commits between its invocation and its end, and after
 //! every call whose message it polled.
 
-use tribunal_history::sorted::Sort;
-
 use super::class::{Case, Class, Dependency, Tallies};
 use super::contents::Facts;
 use super::steps::NONE;
@@ -62,7 +60,7 @@ pub(super) fn commit_order(facts: Facts<'_>, senders: &[u32], tallies: &mut Tall
         }
     }
     // The sort is stable, so a writer stays before a reader that commits at the same event.
-    order.sort_on(|call| search.visits[*call as usize].earliest);
+    order.sort_by_key(|call| search.visits[*call as usize].earliest);
     order
 }
 

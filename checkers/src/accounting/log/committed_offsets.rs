@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Value};
 
 use super::class::{Case, Class, Tallies};
@@ -65,7 +64,7 @@ pub(super) fn judge_committed(steps: &Steps<'_>, slots: &Slots, tallies: &mut Ta
         events.push((call.invoked, false, it));
         events.extend(is_ok(call).then_some((call.completed, true, it)));
     }
-    events.sort_on(|event| event.0);
+    events.sort_by_key(|event| event.0);
     // For each partition, the highest commit that has begun and the highest acknowledged offset.
     let mut highest = vec![(None::<(i64, u32)>, i64::MIN); steps.partitions.len()];
     for (_, is_end, &Committed { call, partition, offset, is_listed }) in events {

@@ -1,7 +1,7 @@
 //! Contents of the log under one choice of sends: the calls that committed, the offsets of their
 //! messages, and the messages that no poll returned.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::class::{Case, Class, Sighting, Tallies};
 use super::commit_order::commit_order;
@@ -159,7 +159,7 @@ impl Contents {
                 lost.insert(send);
             }
         }
-        bounded.sort_ascending();
+        bounded.sort_unstable();
         let mut room = Room { facts, reported, next: SortedMap::new() };
         for (high, send) in bounded {
             let (partition, [below, above]) =

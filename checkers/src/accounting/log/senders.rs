@@ -6,7 +6,6 @@ use std::ops::Range;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::sorted::Sort;
 
 use super::class::{Case, Class, Sighting, Tallies};
 use super::contents::{Contents, Facts};
@@ -73,14 +72,14 @@ impl Senders {
             .filter(|(_, slot)| slot.acknowledged == NONE)
             .map(|(at, it)| ((it.partition, it.value), steps.ended[it.poll as usize], at))
             .collect();
-        orphans.sort_ascending();
+        orphans.sort_unstable();
         let wanted: HashSet<_, FixedState> = orphans.iter().map(|orphan| orphan.0).collect();
         let mut sends: Vec<((u32, ValueId), u32)> = (0..)
             .zip(&steps.sends)
             .map(|(at, send)| ((send.partition, send.value), at))
             .filter(|(message, _)| wanted.contains(message))
             .collect();
-        sends.sort_ascending();
+        sends.sort_unstable();
         let mut rest = &sends[..];
         for orphans in orphans.chunk_by(|one, other| one.0 == other.0) {
             let count = rest.iter().take_while(|send| send.0 == orphans[0].0).count();
@@ -108,7 +107,7 @@ impl Senders {
                 senders.open.extend(orphans.iter().map(|it| (it.2, first..first + free.len())));
             }
         }
-        senders.open.sort_on_cached(|open| open.0);
+        senders.open.sort_by_key(|open| open.0);
         senders
     }
 

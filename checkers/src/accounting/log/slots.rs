@@ -1,6 +1,5 @@
 //! Messages that the history shows at an offset, by a poll or by the answer of a send.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, ValueId};
 
 use super::class::{Case, Class, Sighting, Tallies};
@@ -45,7 +44,7 @@ impl Slots {
                 shown.push((send.partition, offset, send.value, (polls + at) as u32));
             }
         }
-        shown.sort_ascending();
+        shown.sort_unstable();
         let mut slots = Slots { all: Vec::new(), of_polled: vec![NONE; polls] };
         for equal in shown.chunk_by(|a, b| (a.0, a.1, a.2) == (b.0, b.1, b.2)) {
             let (partition, offset, value, _) = equal[0];

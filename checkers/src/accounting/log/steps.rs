@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     Call, Completion, ConsumerMark, EventKind, Function, ProcessId, Value, ValueId,
 };
@@ -191,7 +191,7 @@ impl<'a> Steps<'a> {
                         .ok_or_else(|| key_calls.bad_argument(call, "a list of partitions"))?;
                     let kept = names.iter().map(|name| self.partition(*name));
                     let mut kept = kept.collect::<Result<Vec<_>, _>>()?;
-                    kept.sort_ascending();
+                    kept.sort_unstable();
                     Move::Assign(kept)
                 }
                 "commit" => return self.read_committed((number, call), false),

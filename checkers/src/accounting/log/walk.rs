@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, ProcessId};
 
 use super::class::{Case, Class, Tallies};
@@ -113,7 +113,7 @@ pub(super) fn walk(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallies) -> W
         }
     }
     let mut walk = walker.walk;
-    walk.spans.sort_ascending();
+    walk.spans.sort_unstable();
     walk.spans.dedup_by(|span, kept| span.partition == kept.partition && span.to <= kept.to);
     walk
 }

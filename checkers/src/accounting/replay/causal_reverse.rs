@@ -1,7 +1,7 @@
 //! Replay of `causal-reverse`: each read has a moment by which all its elements were being written,
 //! and before which it misses no acknowledged write.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Completion, Function, ValueId, Values};
 
 use super::{Refuted, is_done, list_of, may_precede, require};
@@ -19,7 +19,7 @@ pub(crate) fn replay(
     for write in writes.iter().rev() {
         began.insert(write.argument, write.invoked);
     }
-    writes.sort_on(|write| write.completed);
+    writes.sort_by_key(|write| write.completed);
     let mut newest = newest.iter().peekable();
     for (position, read) in calls.iter().enumerate().filter(|(_, it)| is_done(it, Function::Read)) {
         let elements: SortedSet<ValueId> = list_of(read, values)?.iter().copied().collect();

@@ -1,6 +1,5 @@
 //! Replays for sets.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, Values};
 
 use super::{Refuted, is_done, list_of, require, require_source};
@@ -97,8 +96,8 @@ impl Contents {
         let members = lives.iter().zip(calls).filter(|(life, _)| life.known != u32::MAX);
         let (mut dues, mut elements): (Vec<_>, Vec<_>) =
             members.map(|(life, add)| (due(life), add.argument)).unzip();
-        dues.sort_ascending();
-        elements.sort_ascending();
+        dues.sort_unstable();
+        elements.sort_unstable();
         require(elements.is_sorted_by(|one, next| one < next), "two adds stand for one element")?;
         let end = reads.last().map_or(0, |(read, _)| read.invoked);
         let is_known = |life: &&Life| life.known < end;

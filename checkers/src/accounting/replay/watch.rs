@@ -1,6 +1,6 @@
 //! Replay of a store with watches: applies the changes, and compares every result with the store.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, Function, Value, Values};
 
 use super::{Refuted, require};
@@ -23,7 +23,7 @@ pub(crate) fn replay(
     changes: &[(i64, usize)],
 ) -> Result<(), Refuted> {
     let mut changes = changes.to_vec();
-    changes.sort_ascending();
+    changes.sort_unstable();
     require(changes.is_sorted_by(|one, other| one.0 < other.0), "two changes have one revision")?;
     let (mut changed_at, mut log) = (vec![None; calls.len()], Vec::<Event>::new());
     for &(revision, number) in &changes {
@@ -57,11 +57,11 @@ pub(crate) fn replay(
             _ => return Err(Refuted("a write has another revision")),
         };
     }
-    views.sort_ascending();
+    views.sort_unstable();
     replay_views((calls, values), &log, &views)?;
     let mut ends: Vec<_> =
         calls.iter().zip(&shown).filter_map(|(call, it)| Some((call.completed, (*it)?))).collect();
-    ends.sort_ascending();
+    ends.sort_unstable();
     let (mut ends, mut floor) = (ends.into_iter().peekable(), None);
     for (number, call) in calls.iter().enumerate() {
         while let Some((_, revision)) = ends.next_if(|(end, _)| *end < call.invoked) {
@@ -112,7 +112,7 @@ fn replay_views(
         let (argument, result) =
             (values.get(call.argument), call.result().map(|it| values.get(it)));
         let mut rows: Vec<_> = result.iter().flat_map(|it| items(&items(it)[1])).cloned().collect();
-        rows.sort_on_cached(Value::clone);
+        rows.sort_by_key(Value::clone);
         let due = store.values().filter(|row| is_within(items(&argument), &row[0]));
         require(due.map(|row| &row[..]).eq(rows.iter().map(items)), "a range has other rows")?;
     }

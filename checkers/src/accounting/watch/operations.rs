@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, Value, ValueId};
 
 use crate::Malformed;
@@ -61,10 +61,10 @@ impl<'a> Operations<'a> {
         let values = key_calls.values();
         let mut ids: Vec<ValueId> =
             key_calls.calls.iter().flat_map(|it| keys_of(key_calls, it)).collect();
-        ids.sort_ascending();
+        ids.sort_unstable();
         ids.dedup();
         let mut keys: Vec<Value> = ids.into_iter().map(|key| values.get(key)).collect();
-        keys.sort_on_cached(Value::clone);
+        keys.sort_by_key(Value::clone);
         let (all, puts, floors) = (Vec::new(), SortedMap::new(), Vec::new());
         let mut operations = Operations { key_calls, all, keys, puts, floors };
         for (number, call) in key_calls.calls.iter().enumerate() {

@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::changes::{Changes, Known};
 use super::operations::{Change, Operation};
@@ -67,7 +67,7 @@ pub(super) fn explain(changes: &Changes<'_>) -> Result<Vec<(i64, usize)>, Stop> 
             _ => {}
         }
     }
-    ranges.sort_on(|(revision, call, ..)| (*revision, *call));
+    ranges.sort_by_key(|(revision, call, ..)| (*revision, *call));
     let mut known = changes.by_revision.values().peekable();
     for (revision, call, keys, rows) in ranges {
         if (operations.key_calls.budget.stop)() {
@@ -202,7 +202,7 @@ fn coverage(changes: &Changes<'_>, key: usize) -> Vec<(i64, i64)> {
     };
     let mut intervals: Vec<(i64, i64)> =
         changes.operations.all.iter().filter_map(interval).collect();
-    intervals.sort_ascending();
+    intervals.sort_unstable();
     intervals.dedup_by(|next, kept| {
         let overlaps = next.0 <= kept.1;
         kept.1 = if overlaps { kept.1.max(next.1) } else { kept.1 };

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Completion, Function, History, Value, ValueId, Values};
 
 use super::predicate::{FORMS, Predicate};
@@ -74,9 +73,9 @@ impl<'a> Derived<'a> {
         let given: Result<Vec<_>, _> = calls.iter().map(|call| steps_of(call, &values)).collect();
         let given = given.map_err(Obstacle::Malformed)?;
         let mut keys: Vec<ValueId> = given.iter().flatten().flat_map(Given::keys).collect();
-        keys.sort_ascending();
+        keys.sort_unstable();
         keys.dedup();
-        keys.sort_on_cached(|key| values.get(*key));
+        keys.sort_by_cached_key(|key| values.get(*key));
         let sorted: Vec<Value> = keys.iter().map(|key| values.get(*key)).collect();
         let numbers: HashMap<ValueId, u32, FixedState> = keys.iter().copied().zip(0..).collect();
 
@@ -217,7 +216,7 @@ impl<'a> Derived<'a> {
         let hiding = hiding.iter().filter(|version| version.txn != txn || ending == Ending::Info);
         let mut ranked = vec![(rank(ValueId::NIL, None), ValueId::NIL)];
         ranked.extend(hiding.map(|it| (rank(it.value, Some(call(it))), it.value)));
-        ranked.sort_on_cached(|(rank, _)| *rank);
+        ranked.sort_by_key(|(rank, _)| *rank);
         ranked.into_iter().map(|(_, value)| value).collect()
     }
 

@@ -1,7 +1,6 @@
 //! Replay of the levels below read committed, at which a read may return any write.
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::Sort;
 
 use super::Replay;
 use crate::isolation::decide::Obstacle;
@@ -20,7 +19,7 @@ impl Replay<'_> {
             .filter(|(_, step)| step.is_write)
             .map(|(_, step)| (step.value, self.place(step.txn)))
             .collect();
-        writes.sort_ascending();
+        writes.sort_unstable();
         writes.dedup_by_key(|(value, _)| *value);
         let find = |value: &ValueId| writes.binary_search_by_key(value, |(it, _)| *it).ok();
         let mut listed_by = vec![NONE; writes.len()];

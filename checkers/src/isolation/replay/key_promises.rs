@@ -1,6 +1,6 @@
 //! Replay of the promises about each key, and of the versions that the system reported.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::Replay;
 use crate::isolation::decide::Obstacle;
@@ -41,7 +41,7 @@ impl Replay<'_> {
         if !promises.linearizable_keys {
             return Ok(());
         }
-        ends.sort_ascending();
+        ends.sort_unstable();
         let (mut ends, mut newest) = (ends.into_iter().peekable(), 0);
         for (txn, first) in begins {
             while let Some((_, last)) = ends.next_if(|(end, _)| *end < all.call(txn).invoked) {
@@ -64,7 +64,7 @@ impl Replay<'_> {
                 writes.push((step.key, version, step.txn));
             }
         }
-        writes.sort_ascending();
+        writes.sort_unstable();
         let mut last = None;
         for same in writes.chunk_by(|one, other| (one.0, one.1) == (other.0, other.1)) {
             let (key, _, txn) = same[0];

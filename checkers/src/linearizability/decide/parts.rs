@@ -1,7 +1,5 @@
 //! Decides each part of the operations on its own, and combines the results.
 
-use tribunal_history::sorted::Sort;
-
 use super::{Decided, Doubt, Found, Obstacles, Portfolio, Proof, decide_part};
 use crate::Budget;
 use crate::linearizability::algorithm::Obstacle;
@@ -67,7 +65,7 @@ pub(super) fn decide_parts(
 /// The merged order keeps the order of each part, because these keys ascend there. It keeps real
 /// time, because an operation begins at its key or earlier and ends at its key or later.
 fn merged(mut points: Vec<(u64, usize)>) -> Vec<usize> {
-    points.sort_on(|(moment, _)| *moment);
+    points.sort_by_key(|(moment, _)| *moment);
     points.into_iter().map(|(_, position)| position).collect()
 }
 

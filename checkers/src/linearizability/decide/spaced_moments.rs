@@ -1,8 +1,6 @@
 //! Replaces moments by distinct odd numbers in the same order, so that there is a free moment
 //! between any two.
 
-use tribunal_history::sorted::Sort;
-
 use crate::linearizability::interval::{NEVER, moment};
 use crate::{Interval, Model};
 
@@ -78,7 +76,7 @@ fn edges(operations: Vec<(u64, u64, usize)>) -> Option<Vec<(u64, Edge)>> {
             edges.push((end, Edge::End(position)));
         }
     }
-    edges.sort_ascending();
+    edges.sort_unstable();
     let has_room = |pair: &[(u64, Edge)]| pair[0].0 < pair[1].0;
     let is_odd = |(at, _): &(u64, Edge)| at % 2 == 1;
     let are_apart = edges.windows(2).all(has_room) && edges.iter().all(is_odd);

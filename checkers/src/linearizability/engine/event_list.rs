@@ -1,7 +1,5 @@
 //! List of the beginnings and ends of the operations that the plain search has not placed yet.
 
-use tribunal_history::sorted::Sort;
-
 /// Link that marks the start and the end of the list.
 const HEAD: u32 = u32::MAX;
 
@@ -24,7 +22,7 @@ impl EventList {
             events.push((*begin, index as u32 * 2));
             events.push((*end, index as u32 * 2 + 1));
         }
-        events.sort_on(|(moment, entry)| (*moment, entry % 2, *entry));
+        events.sort_by_key(|(moment, entry)| (*moment, entry % 2, *entry));
         let mut list = EventList {
             next: vec![HEAD; events.len()],
             previous: vec![HEAD; events.len()],

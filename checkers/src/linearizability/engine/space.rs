@@ -3,8 +3,6 @@
 //! Each rule (**J0** to **J7**) leaves out steps without losing a legal order.
 //! `docs/checkers/search.md` proves each of them under the same name.
 
-use tribunal_history::sorted::Sort;
-
 use super::configuration::{Configuration, slots};
 use super::crash_counts::CrashCounts;
 use super::lookahead::Lookahead;
@@ -332,7 +330,7 @@ impl<'a> Space<'a> {
             let open = window.open_slots(word) & !now.marks[word];
             placeable.extend(slots(word, open).map(|slot| window.holder(slot)));
         }
-        placeable.sort_on(|item| {
+        placeable.sort_by_key(|item| {
             let Item { input_number, end, .. } = items[*item as usize];
             (input_number, end)
         });
@@ -353,7 +351,7 @@ impl<'a> Space<'a> {
             }
         }
         placeable.truncate(kept);
-        placeable.sort_ascending();
+        placeable.sort_unstable();
     }
 
     /// **J2**, **J3a**, **J5**: whether the search must try a crashed operation of this class. It

@@ -1,7 +1,5 @@
 //! A history prepared for the search: beginnings and ends in order of time.
 
-use tribunal_history::sorted::{Sort, order_by};
-
 use super::configuration::{BITS, Layout};
 use super::input_numbers::InputNumbers;
 use crate::linearizability::operations::{Operations, Span};
@@ -75,7 +73,8 @@ enum Kind {
 impl Timeline {
     /// Prepares the operations. Takes O(n log n) time.
     pub(super) fn new(operations: &dyn Operations, spans: &[Span]) -> Timeline {
-        let order = order_by(spans.len(), &|at| spans[at].begin);
+        let mut order: Vec<usize> = (0..spans.len()).collect();
+        order.sort_by_key(|&at| spans[at].begin);
         let mut items = Vec::with_capacity(spans.len());
         let mut kinds = Vec::with_capacity(spans.len());
         let mut begins = Vec::with_capacity(spans.len());
@@ -102,7 +101,7 @@ impl Timeline {
             items.push(Item { position: position as u32, slot: 0, input_number, end: 0 });
             kinds.push(kind);
         }
-        ends.sort_ascending();
+        ends.sort_unstable();
         let events = merge(&begins, &ends);
         let classes = classes.classes;
         let layout = assign_slots(&events, &mut items, &kinds);

@@ -1,8 +1,6 @@
 //! Records of the steps that led to a configuration. They become the legal order that a search
 //! returns.
 
-use tribunal_history::sorted::Sort;
-
 use super::Exhausted;
 use super::configuration::Head;
 use super::meter::{Meter, bytes};
@@ -208,7 +206,7 @@ pub(super) fn order(
             _ => over.push(class),
         }
     }
-    over.sort_ascending();
+    over.sort_unstable();
     over.dedup();
     order.reverse();
     if over.is_empty() { Ok(order) } else { Err(over) }

@@ -22,8 +22,6 @@
 
 use std::cmp::Reverse;
 
-use tribunal_history::sorted::order_by;
-
 use super::event_list::EventList;
 use super::input_numbers::InputNumbers;
 use super::meter::Meter;
@@ -120,7 +118,8 @@ struct Search<'a> {
 impl<'a> Search<'a> {
     fn new(operations: &'a dyn Operations, budget: &'a Budget<'a>, rules: Rules) -> Self {
         let spans = spans(operations);
-        let order = order_by(spans.len(), &|at| spans[at].begin);
+        let mut order: Vec<usize> = (0..spans.len()).collect();
+        order.sort_by_key(|&at| spans[at].begin);
         let (definite, crashed): (Vec<usize>, Vec<usize>) =
             order.into_iter().partition(|index| !spans[*index].is_pending());
         let intervals: Vec<(u64, u64)> =

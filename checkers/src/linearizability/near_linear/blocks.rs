@@ -5,8 +5,6 @@
 //! It generalises the zones of Gibbons and Korach (1997, §4.2), whose blocks are one write and its
 //! reads. See `docs/checkers/blocks.md`.
 
-use tribunal_history::sorted::Sort;
-
 use crate::{Interval, Model};
 
 /// An operation with its block, and its group within the block.
@@ -119,7 +117,7 @@ pub(crate) fn block_order(
     operations: &mut [Placed],
     first: Option<u32>,
 ) -> Result<Vec<usize>, BlockConflict> {
-    operations.sort_on(|operation| {
+    operations.sort_by_key(|operation| {
         (u64::from(operation.block) << 32 | u64::from(operation.group), operation.begin)
     });
     let mut blocks = zones(operations, first)?;
@@ -202,7 +200,7 @@ fn within(operations: &[Placed], later: &Placed) -> BlockConflict {
 fn order_by_zones(blocks: &[Block]) -> Result<Vec<usize>, BlockConflict> {
     let (mut forward, backward): (Vec<usize>, Vec<usize>) =
         (0..blocks.len()).partition(|index| blocks[*index].zone.is_forward());
-    forward.sort_on(|index| (blocks[*index].zone.f(), *index));
+    forward.sort_by_key(|index| (blocks[*index].zone.f(), *index));
     let mut first_conflict: Option<(u64, usize, usize)> = None;
     let mut add_conflict = |one: usize, other: usize| {
         let complete = blocks[one].zone.s().max(blocks[other].zone.s());
@@ -235,7 +233,7 @@ fn order_by_zones(blocks: &[Block]) -> Result<Vec<usize>, BlockConflict> {
     if let Some((_, one, other)) = first_conflict {
         return Err(BlockConflict::Between(blocks[one].zone, blocks[other].zone));
     }
-    keys.sort_ascending();
+    keys.sort_unstable();
     Ok(keys.into_iter().map(|(.., index)| index).collect::<Vec<_>>())
 }
 

@@ -4,8 +4,6 @@
 //! all decrements that began before the read ended. Values that are too high are found in the same
 //! way, with the signs exchanged. These bounds are necessary for a legal order, not sufficient.
 
-use tribunal_history::sorted::Sort;
-
 use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
 use crate::models::counter::{Counter, CounterInput, CounterOutput};
@@ -68,7 +66,7 @@ fn first_below(operations: &[Operation], sign: i64) -> Option<(usize, Bound)> {
         }
     }
     let (ups, downs) = (Sums::of(ups), Sums::of(downs));
-    reads.sort_ascending();
+    reads.sort_unstable();
     reads.into_iter().find_map(|(end, position, seen)| {
         let increments = ups.before(operations[position].begin);
         let decrements = downs.before(end);
@@ -85,7 +83,7 @@ struct Sums {
 
 impl Sums {
     fn of(mut deltas: Vec<(u64, i128)>) -> Sums {
-        deltas.sort_ascending();
+        deltas.sort_unstable();
         let mut sum = 0;
         let sums: Vec<_> = deltas
             .iter()
@@ -131,7 +129,7 @@ fn conflict_outside_bounds(
         }
         sum
     }));
-    conflict.sort_on_cached(|operation| operation.begin);
+    conflict.sort_by_key(|operation| operation.begin);
     Some(conflict)
 }
 
@@ -176,7 +174,7 @@ fn fewest_additions(operations: &[Operation], reader: usize, sign: i64) -> Optio
         .filter(|add| matches!(add.input, CounterInput::Add(more) if more != 0))
         .filter(|add| add.precedes(read))
         .collect();
-    adds.sort_on(|add| add.begin);
+    adds.sort_by_key(|add| add.begin);
     let step = adds.first().map_or(1, |add| match add.input {
         CounterInput::Add(more) => wide(more),
         CounterInput::Read | CounterInput::Reach(_) => 1,
@@ -215,7 +213,7 @@ fn fewest_additions(operations: &[Operation], reader: usize, sign: i64) -> Optio
     } else {
         conflict.extend(adds.iter().map(|add| (*add).clone()));
     }
-    conflict.sort_on_cached(|operation| operation.begin);
+    conflict.sort_by_key(|operation| operation.begin);
     Some(conflict)
 }
 
@@ -279,6 +277,6 @@ fn conflict_with_previous_read(
         }
         add
     }));
-    conflict.sort_on_cached(|operation| operation.begin);
+    conflict.sort_by_key(|operation| operation.begin);
     Some(conflict)
 }

@@ -5,8 +5,6 @@
 //! elements of a list, results of a fetch-and-add. Then linearizability is decided in linear time
 //! after sorting (Gibbons and Korach 1997, Theorem 4.13). See `docs/checkers/forced-order.md`.
 
-use tribunal_history::sorted::Sort;
-
 use crate::{Interval, Model};
 
 /// An operation with the groups to which it may belong.
@@ -75,7 +73,7 @@ pub(crate) struct Inversion {
 /// An operation that never ended is part of the order, like all others. The caller must leave out
 /// crashed operations that need not have taken effect.
 pub(crate) fn forced_order(operations: &mut [Ranked]) -> Result<Vec<usize>, Inversion> {
-    operations.sort_on(|operation| (operation.low, operation.begin));
+    operations.sort_by_key(|operation| (operation.low, operation.begin));
     let ranged = operations.iter().any(|operation| operation.low < operation.high);
     let points = if ranged { Some(last_earlier_begins(operations)) } else { None };
     let mut first: Option<Ranked> = None;
@@ -115,7 +113,7 @@ pub(crate) fn forced_order(operations: &mut [Ranked]) -> Result<Vec<usize>, Inve
 fn last_earlier_begins(operations: &[Ranked]) -> Vec<u64> {
     let mut ending: Vec<(u32, u64)> =
         operations.iter().map(|operation| (operation.high, operation.begin)).collect();
-    ending.sort_ascending();
+    ending.sort_unstable();
     let (mut at, mut latest) = (0, 0);
     operations
         .iter()
@@ -135,7 +133,7 @@ fn by_point(operations: &[Ranked], points: &[u64]) -> Vec<usize> {
         .zip(points)
         .map(|(one, point)| (one.begin.max(*point), one.low, one.begin, one.position))
         .collect();
-    order.sort_ascending();
+    order.sort_unstable();
     order.into_iter().map(|(.., position)| position as usize).collect()
 }
 

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::sorted::Sort;
 
 /// A version that no completed write created.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,7 +47,7 @@ pub(crate) fn fill(gaps: &[Gap], crashed: &[Crashed]) -> Result<Vec<(u32, usize)
     let mut by_value: HashMap<ValueId, Fitting, FixedState> =
         HashMap::with_hasher(FixedState::with_seed(0x6761_7073));
     let mut crashed: Vec<&Crashed> = crashed.iter().collect();
-    crashed.sort_on(|write| write.begin);
+    crashed.sort_by_key(|write| write.begin);
     for (number, write) in crashed.iter().enumerate() {
         let Some(version) = write.only else {
             by_value.entry(write.value).or_default().writes.push(number);

@@ -7,7 +7,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
@@ -110,7 +109,7 @@ impl Chain {
             .filter(|at| shown(&operations[*at as usize]).is_some())
             .collect();
         let size = |at: &u32| shown(&operations[*at as usize]).map_or(0, |shown| shown.len());
-        reads.sort_on(size);
+        reads.sort_by_key(size);
         let mut starts: Vec<u32> = Vec::new();
         for (index, at) in reads.iter().enumerate() {
             if index == 0 || size(at) != size(&reads[index - 1]) {
@@ -202,7 +201,7 @@ fn conflict<V: Data>(
     let adds = only.iter().filter_map(|element| elements.find(element));
     let adds = adds.map(|number| elements.adds[number as usize]);
     let mut positions: Vec<u32> = members.iter().copied().chain(adds).collect();
-    positions.sort_ascending();
+    positions.sort_unstable();
     positions.dedup();
     positions
         .into_iter()
@@ -277,7 +276,7 @@ impl<'a, V: Data> Schedule<'a, V> {
         match self.late {
             Some((late, cause)) => Attempt::Impossible(self.contradiction(late, cause)),
             None => {
-                self.points.sort_ascending();
+                self.points.sort_unstable();
                 Attempt::Legal(self.points.iter().map(|(.., at)| *at as usize).collect::<Vec<_>>())
             }
         }

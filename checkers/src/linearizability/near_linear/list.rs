@@ -7,7 +7,7 @@ use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 
 use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;
@@ -146,7 +146,7 @@ impl Lists<'_> {
             operation
         };
         let mut conflict: Vec<Operation> = positions.into_iter().map(form).collect();
-        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
+        conflict.sort_by_key(|operation| (operation.begin, operation.call));
         conflict
     }
 }

@@ -7,7 +7,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 
 use super::blocks::{BlockConflict, Placed, block_order};
 use super::forced_order::{Ranked, forced_order};
@@ -94,7 +93,7 @@ pub(crate) fn attempt_fenced_lock(
             tokens.push((token, block as u32));
         }
     }
-    tokens.sort_ascending();
+    tokens.sort_unstable();
     let mut rank = vec![0; scan.holds.len()];
     for (number, (_, block)) in tokens.iter().enumerate() {
         rank[*block as usize] = number as u32;
@@ -278,7 +277,7 @@ impl Scan {
             [Some(*first), *last]
         });
         let mut positions: Vec<usize> = ends.flatten().collect();
-        positions.sort_ascending();
+        positions.sort_unstable();
         positions.dedup();
         let mut conflict: Vec<Interval<L>> =
             positions.into_iter().map(|position| operations[position].clone()).collect();

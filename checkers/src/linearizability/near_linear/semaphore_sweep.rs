@@ -7,8 +7,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use tribunal_history::sorted::Sort;
-
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
 use crate::linearizability::interval::NEVER;
@@ -127,7 +125,7 @@ fn events(operations: &[Interval<Semaphore>]) -> Vec<(u64, bool, u32)> {
             events.push((operation.end, true, position as u32));
         }
     }
-    events.sort_ascending();
+    events.sort_unstable();
     events
 }
 
@@ -153,7 +151,7 @@ fn contradiction(
                     _ => None,
                 })
                 .collect();
-            ended.sort_on(|(operation, _)| Reverse(operation.end));
+            ended.sort_by_key(|(operation, _)| Reverse(operation.end));
             let mut taken = 0_u64;
             let mut conflict = Vec::new();
             for (operation, count) in ended {
@@ -166,7 +164,7 @@ fn contradiction(
             conflict
         }
     };
-    conflict.sort_on_cached(|operation| operation.begin);
+    conflict.sort_by_key(|operation| operation.begin);
     let small = conflict.len() <= CONFLICT_MAX;
     (small && crate::Model::is_reduction(semaphore, &conflict, operations)).then_some(conflict)
 }

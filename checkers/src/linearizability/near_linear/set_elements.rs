@@ -7,7 +7,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
@@ -54,7 +53,7 @@ pub(crate) fn attempt<V: Data>(_: &Set<V>, operations: &[Operation<V>]) -> Attem
             return Attempt::Impossible(element.conflict());
         }
     }
-    points.sort_ascending();
+    points.sort_unstable();
     Attempt::Legal(points.into_iter().map(|(.., position)| position as usize).collect::<Vec<_>>())
 }
 
@@ -284,7 +283,7 @@ impl<V: Data> Element<'_, V> {
             conflict.extend(self.absent().find(inside));
         }
         conflict.retain(|at| *at != NONE);
-        conflict.sort_ascending();
+        conflict.sort_unstable();
         conflict.dedup();
         conflict.into_iter().map(|at| self.operation(at).clone()).collect()
     }

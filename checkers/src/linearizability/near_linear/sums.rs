@@ -3,8 +3,6 @@
 //! The number only grows, so operations are ordered by the value they returned. The forced-order
 //! lemma then decides. See `docs/checkers/forced-order.md`.
 
-use tribunal_history::sorted::Sort;
-
 use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;
 use crate::linearizability::algorithm::{Attempt, Obstacle};
@@ -77,8 +75,8 @@ impl<'a> Sums<'a> {
                 None => {}
             }
         }
-        answers.sort_ascending();
-        crashed.sort_on(|position| operations[*position].begin);
+        answers.sort_unstable();
+        crashed.sort_by_key(|position| operations[*position].begin);
         Sums { operations, answers, crashed }
     }
 
@@ -91,7 +89,7 @@ impl<'a> Sums<'a> {
             operation
         };
         let mut conflict: Vec<Operation> = positions.iter().map(reduced).collect();
-        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
+        conflict.sort_by_key(|operation| (operation.begin, operation.call));
         conflict
     }
 

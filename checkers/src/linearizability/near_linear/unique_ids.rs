@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 
 use crate::Interval;
 use crate::linearizability::algorithm::Attempt;
@@ -28,6 +27,6 @@ pub(crate) fn attempt<V: Data>(
             return Attempt::Impossible(pair.into());
         }
     }
-    order.sort_on(|position| operations[*position].begin);
+    order.sort_by_key(|position| operations[*position].begin);
     Attempt::Legal(order)
 }

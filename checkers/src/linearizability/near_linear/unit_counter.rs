@@ -8,7 +8,6 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 
 use super::counter_bounds::{too_high, too_low};
 use crate::Interval;
@@ -189,6 +188,6 @@ fn events(operations: &[Interval<Counter>]) -> Vec<(u64, bool, u32)> {
             events.push((operation.end, true, position as u32));
         }
     }
-    events.sort_ascending();
+    events.sort_unstable();
     events
 }

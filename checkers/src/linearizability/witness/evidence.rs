@@ -1,6 +1,5 @@
 //! Witness of a finding: the readable form of a conflict.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, TimeBase, Values, Witness, WitnessOperation, WitnessRole, WitnessStep,
 };
@@ -212,7 +211,7 @@ fn shown(conflict: usize, order: &[usize], refused: &[(usize, String)]) -> Vec<u
             shown.push(position);
         }
     }
-    shown.sort_ascending();
+    shown.sort_unstable();
     shown
 }
 

@@ -16,8 +16,6 @@
 
 mod candidate;
 
-use tribunal_history::sorted::{Sort, order_by};
-
 use crate::linearizability::decide::Proof;
 use crate::linearizability::engine::{Aim, Answer, Engine, Outcome};
 use crate::linearizability::interval::{Interval, NEVER};
@@ -91,7 +89,9 @@ fn shrink<M: Model>(
     (until, states): (u64, u64),
     budget: &Budget<'_>,
 ) -> Conflict<M> {
-    let original = copies(original, &order_by(original.len(), &|at| original[at].begin));
+    let mut order: Vec<usize> = (0..original.len()).collect();
+    order.sort_by_key(|&at| original[at].begin);
+    let original = copies(original, &order);
     let candidates =
         Candidates { model, reductions: model.reductions(), chosen: Default::default() };
     let (minimal, states) = choose_smallest(candidates.of(original.clone()), until, states, budget);
@@ -340,7 +340,7 @@ impl<'a> Shrinker<'a> {
         };
         let mut calls: Vec<usize> =
             self.spans.iter().filter(overlaps).map(|operation| operation.call).collect();
-        calls.sort_ascending();
+        calls.sort_unstable();
         let eased = self.best.select(&weakened(&self.spans, &calls));
         eased.start_at(call).is_some_and(|candidate| self.accept(candidate))
     }

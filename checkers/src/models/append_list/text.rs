@@ -1,7 +1,7 @@
 //! Anomaly classes of conflicts on a list.
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 
 use super::AppendList;
 use crate::Interval;
@@ -65,7 +65,7 @@ fn shows_unappended(reader: &Interval<AppendList>, all: &[Interval<AppendList>])
 fn shows_duplicate(reader: &Interval<AppendList>, all: &[Interval<AppendList>]) -> bool {
     let Some(seen) = reader.listed() else { return false };
     let mut sorted = seen.to_vec();
-    sorted.sort_ascending();
+    sorted.sort_unstable();
     sorted.chunk_by(|one, other| one == other).filter(|same| same.len() > 1).any(|same| {
         all.iter().filter(|append| append.appended() == Some(same[0])).count() < same.len()
     })

@@ -7,7 +7,7 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::tokens::{Tokens, is_made_of};
 use super::{Cell, CellInput, Datum};
@@ -215,7 +215,7 @@ impl<'a> ClassifiedKey<'a> {
             .enumerate()
             .filter_map(|(index, operation)| Some((index, operation.observes()?)))
             .collect();
-        observers.sort_on(|(index, _)| std::cmp::Reverse(self.conflict[*index].end));
+        observers.sort_by_key(|(index, _)| std::cmp::Reverse(self.conflict[*index].end));
         observers
     }
 

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::tokens::{TokenRule, token};
 use super::{CellInput, CellOutput, Datum};
@@ -92,7 +92,7 @@ fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Vec<&'a Operat
         .iter()
         .filter_map(|operation| Some((places.remove(&operation.call)?, operation)))
         .collect();
-    found.sort_on(|(place, _)| *place);
+    found.sort_by_key(|(place, _)| *place);
     found.into_iter().map(|(_, operation)| operation).collect()
 }
 

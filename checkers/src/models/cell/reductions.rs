@@ -3,7 +3,7 @@
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::anomaly::first_from_nowhere;
 use super::normal::drop_needless;
@@ -141,7 +141,7 @@ fn clashing_values(operations: &[Operation]) -> Option<(Datum, Datum)> {
         let zones = if end < begin { &mut forward } else { &mut backward };
         zones.push((end, begin, value));
     }
-    forward.sort_ascending();
+    forward.sort_unstable();
     for pair in forward.windows(2) {
         if pair[1].0 < pair[0].1 {
             return Some((pair[0].2.clone(), pair[1].2.clone()));

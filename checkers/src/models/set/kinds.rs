@@ -1,7 +1,5 @@
 //! Anomaly classes of conflicts on a set.
 
-use tribunal_history::sorted::Sort;
-
 use super::{Set, SetInput, SetOutput, saw};
 use crate::Interval;
 use crate::models::Data;
@@ -77,7 +75,7 @@ pub(super) fn elements<V: Data>(conflict: &[Interval<Set<V>>]) -> Vec<&V> {
             elements.extend(seen);
         }
     }
-    elements.sort_ascending();
+    elements.sort_unstable();
     elements.dedup();
     elements
 }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{Set, SetInput, SetOutput, saw};
 use crate::linearizability::normal::{Applied, drop_pure};
@@ -191,7 +191,7 @@ pub(super) fn reductions<V: Data>() -> Reductions<Set<V>> {
                 })
                 .map(unit)
                 .collect();
-            units.sort_ascending();
+            units.sort_unstable();
             units.dedup();
             units
         },

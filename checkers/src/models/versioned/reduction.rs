@@ -2,7 +2,7 @@
 //! order.
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::{Versioned, VersionedInput, VersionedOutput};
 use crate::Interval;
@@ -18,7 +18,7 @@ fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Option<Vec<&'a
         .iter()
         .filter_map(|operation| Some((places.remove(&operation.call)?, operation)))
         .collect();
-    found.sort_on(|(place, _)| *place);
+    found.sort_by_key(|(place, _)| *place);
     (found.len() == conflict.len())
         .then(|| found.into_iter().map(|(_, original)| original).collect::<Vec<_>>())
 }

@@ -1,6 +1,5 @@
 //! Meaning of the operations on a catalog that ended `ok`.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Call, Function, ValueId};
 
 use crate::accounting::key_calls::KeyCalls;
@@ -82,7 +81,7 @@ fn answer<'a>(key_calls: KeyCalls<'a>, call: &Call, result: ValueId) -> Option<A
             let (index, items) = indexed()?;
             let mut instances: Vec<_> =
                 items.map(|it| id_of(key_calls, it)).collect::<Option<Vec<_>>>()?;
-            instances.sort_ascending();
+            instances.sort_unstable();
             Answer::Listed { index, instances }
         }
         Function::Poll => {

@@ -1,6 +1,6 @@
 //! The checker `catalog`: all clients see one sequence of changes, in real time.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Finding, Record};
 
 use super::answers::{Answer, Change, answers};
@@ -90,7 +90,7 @@ fn check_real_time(
         Answer::Killed { .. } | Answer::Requested(_) => None,
     });
     let mut ended: Vec<_> = indexed.clone().collect();
-    ended.sort_on(|(position, ..)| key_calls.calls[*position].completed);
+    ended.sort_by_key(|(position, ..)| key_calls.calls[*position].completed);
     let (mut ended, mut highest) = (ended.into_iter().peekable(), None);
     for (position, index, allowed) in indexed {
         let began = key_calls.calls[position].invoked;
@@ -215,7 +215,7 @@ fn check_lists(
             lists.push((*index, *position, instances));
         }
     }
-    lists.sort_ascending();
+    lists.sort_unstable();
     let mut last: (i64, Option<usize>, SortedSet<i64>) = (0, None, SortedSet::new());
     for (index, position, instances) in lists {
         let (from, other, mut expected) = last;

@@ -1,6 +1,6 @@
 //! Elements of a set with copies: which must be there in the end, and how fast they spread.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Function, History, Nanos, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_ok};
@@ -117,7 +117,7 @@ pub(super) fn spreading(history: &History, calls: &[Call]) -> Option<String> {
     }
     let everywhere = elements.values().filter(|(_, nodes, _)| nodes.len() == last_reads.len());
     let mut times: Vec<Nanos> = everywhere.map(|(added, _, last)| last.since(*added)).collect();
-    times.sort_ascending();
+    times.sort_unstable();
     let (median, longest) = (times.get(times.len() / 2)?, times.last()?);
     Some(format!(
         "every node had an element after {median} at the median, and after {longest} at most"

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
 use tribunal_history::Nanos;
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 
 /// Maximum number of packets that wait on one link.
 pub(super) const PACKETS_MAX: usize = 4_096;
@@ -72,7 +72,7 @@ impl Queue {
     /// Removes all packets, in order of arrival.
     pub(super) fn take_all(&mut self) -> Vec<Waiting> {
         let mut all: Vec<_> = self.heap.drain().map(|Reverse(waiting)| waiting).collect();
-        all.sort_on_cached(|waiting| waiting.order);
+        all.sort_by_key(|waiting| waiting.order);
         self.orders.clear();
         self.bytes = 0;
         all

@@ -2,7 +2,6 @@
 
 use serde::Serialize;
 use tribunal_history::Verdict;
-use tribunal_history::sorted::Sort;
 
 use super::table::{bytes, time};
 use super::timed::{End, Timed};
@@ -78,7 +77,7 @@ impl Side {
 /// Sorts at least one number and returns the median. It is the mean of two in the middle, because
 /// a benchmark has few runs.
 fn median(numbers: &mut [f64]) -> f64 {
-    numbers.sort_with(f64::total_cmp);
+    numbers.sort_by(f64::total_cmp);
     numbers[(numbers.len() - 1) / 2].midpoint(numbers[numbers.len() / 2])
 }
 

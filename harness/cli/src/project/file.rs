@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
-use tribunal_history::sorted::Sort;
 use tribunal_runner::ClusterKind;
 use tribunal_runner::unstable::keys::{Key, Kind};
 use tribunal_runner::unstable::{
@@ -176,7 +175,7 @@ impl Source<'_> {
         }
         let mut profile = Profile { name: name.to_owned(), inherits: None, entries: Vec::new() };
         let mut pairs: Vec<_> = table.iter().collect();
-        pairs.sort_on_cached(|(key, _)| key.span().start);
+        pairs.sort_by_cached_key(|(key, _)| key.span().start);
         let mut seen: Vec<(String, &str)> = Vec::new();
         for (written, value) in pairs {
             let (span, written): (_, &str) = (written.span(), written.get_ref());

@@ -11,7 +11,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use tokio::time::Instant;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Action, NodeId};
 
 use crate::ClusterError;
@@ -201,7 +200,7 @@ impl BoundedLog {
                 found.push(line);
             }
         }
-        found.sort_on_cached(|line| line.start);
+        found.sort_by_key(|line| line.start);
         found.dedup();
         found.truncate(count);
         found

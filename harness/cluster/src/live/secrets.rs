@@ -5,8 +5,6 @@
 
 use std::sync::Arc;
 
-use tribunal_history::sorted::Sort;
-
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD_NO_PAD, URL_SAFE_NO_PAD};
 
@@ -53,7 +51,7 @@ impl Secrets {
             let parts = value.lines().map(|line| line.trim().to_owned()).chain(in_base64(value));
             texts.extend(parts.filter(|part| part.len() >= PART_LENGTH_MIN));
         }
-        texts.sort_with(Ord::cmp);
+        texts.sort();
         texts.dedup();
         Secrets(texts.iter().map(|text| Pattern::new(text, true)).collect())
     }
@@ -137,7 +135,7 @@ impl Pattern {
             if next.is_empty() {
                 return compared;
             }
-            next.sort_with(Ord::cmp);
+            next.sort();
             next.dedup();
             std::mem::swap(&mut ends, &mut next);
         }
@@ -197,7 +195,7 @@ fn spellings(character: char) -> Vec<String> {
         }
     }
     all.push(plain);
-    all.sort_with(Ord::cmp);
+    all.sort();
     all.dedup();
     all
 }

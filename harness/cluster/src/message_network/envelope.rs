@@ -3,8 +3,6 @@
 use std::borrow::Cow;
 use std::io::Write as _;
 
-use tribunal_history::sorted::Sort;
-
 use super::raw_json::{RawJson, compact, string};
 
 /// Maximum length of a message's description in diagrams, in characters.
@@ -92,7 +90,7 @@ impl<'a> Envelope<'a> {
         let mut fields: Vec<_> = self.fields.iter().collect();
         fields.retain(|(name, _)| !["type", "msg_id", "in_reply_to"].contains(&&**name));
         if fields.len() > 1 {
-            fields.sort_with(Ord::cmp);
+            fields.sort();
         }
         for (name, value) in fields {
             if label.len() > LABEL_CHARS_MAX {

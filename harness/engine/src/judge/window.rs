@@ -1,7 +1,7 @@
 //! Judges the record of a long run in parts, and names the operations that no longer matter.
 
 use tribunal_checkers::{Budget, superseded};
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     Dropped, EventKind, Finding, Function, History, Nanos, Record, Value, ValueId, Verdict,
     with_thousands,
@@ -113,7 +113,7 @@ impl Window {
                 _ => {}
             }
         }
-        written.sort_ascending();
+        written.sort_unstable();
         let is_initial = |value: ValueId| value.is_nil() || values.text(value) == Some("");
         let unknown =
             seen.into_iter().filter(|it| !is_initial(it.1) && written.binary_search(it).is_err());

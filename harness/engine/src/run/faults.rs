@@ -14,7 +14,6 @@ pub use places::hit_nodes;
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::{Command, Entry};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     At, CoverageMark, FaultAim, FaultFamily, FaultId, FaultRecord, Injection, Nanos, NodeId,
     NodeReading, NodeState, Plan, PlannedFault, PlannedKind, Roles, Seed, Topology,
@@ -250,7 +249,7 @@ impl FaultTracker {
         if gone.is_empty() {
             return;
         }
-        gone.sort_ascending();
+        gone.sort_unstable();
         for entry in &mut self.entries {
             if let At::After { fault, .. } = entry.record.planned.at
                 && entry.stage == Stage::Waiting

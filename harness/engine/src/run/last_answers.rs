@@ -1,6 +1,6 @@
 //! Last answers of the nodes after the heal.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Object, Value};
 
 /// Time for which the values of a counter must stay equal. Nodes that each lack other additions can
@@ -84,7 +84,7 @@ pub(super) fn comparable(object: Object, answer: &Value) -> Value {
         // The elements of a set have no order.
         Value::List(elements) if object == Object::Set => {
             let mut elements = elements.to_vec();
-            elements.sort_with(Ord::cmp);
+            elements.sort();
             Value::List(elements.into())
         }
         other => other.clone(),

@@ -3,7 +3,6 @@
 use std::collections::{BTreeSet, VecDeque};
 
 use tribunal_cluster::{Command, Entry};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     ErrorClass, Nanos, NodeId, OpId, Operation, Outcome, Plan, ProcessId, RATE_MAX, Random,
 };
@@ -142,7 +141,7 @@ impl Threads {
             }
         }
         if let Some(script) = &self.script {
-            due.sort_on(|index| script.script_position(*index));
+            due.sort_by_key(|index| script.script_position(*index));
         }
         due
     }

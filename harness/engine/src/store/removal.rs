@@ -5,7 +5,6 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use tribunal_cluster::LEDGER_FILE;
-use tribunal_history::sorted::Sort;
 
 use super::{StoreError, point_latest, run_ids};
 
@@ -132,7 +131,7 @@ fn remains(
             })
         })
         .collect();
-    found.sort_with(|a, b| a.name.cmp(&b.name));
+    found.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(found)
 }
 

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use super::times::TimeField;
-use crate::sorted::Sort;
 use crate::{
     ClockKind, DiskFault, FaultFamily, LinkHeal, Nanos, NodeId, PacketFault, PartitionShape,
     PlannedFault, PlannedKind,
@@ -147,7 +146,7 @@ fn number(text: &str, name: &str) -> Option<i64> {
 /// Nodes that a text names in Tribunal's form (`n1`), without duplicates.
 pub(super) fn nodes(text: &str) -> Vec<NodeId> {
     let mut nodes: Vec<NodeId> = words(text).filter_map(|word| word.parse().ok()).collect();
-    nodes.sort_with(Ord::cmp);
+    nodes.sort();
     nodes.dedup();
     nodes
 }

@@ -9,7 +9,7 @@ use super::indexes::Indexes;
 use super::log::each_line;
 use super::source::Source;
 use super::{PartJudge, ReadError};
-use crate::sorted::{Sort, SortedMap};
+use crate::sorted::SortedMap;
 use crate::{EventKind, Function, ValueId};
 
 const ABORTED: i64 = -1;
@@ -79,7 +79,7 @@ pub(super) fn read_plume(
         Ok(())
     })?;
     let mut last: Vec<Transaction> = open.into_values().collect();
-    last.sort_on_cached(|transaction| transaction.line);
+    last.sort_by_key(|transaction| transaction.line);
     last.iter_mut().try_for_each(|transaction| add(transaction, assembler))
 }
 

@@ -8,7 +8,6 @@ use std::path::{Component, Path};
 use std::sync::Arc;
 
 use tokio::io::AsyncReadExt;
-use tribunal_history::sorted::Sort;
 
 use super::run_folder::{RunFolder, answer, as_user};
 use crate::channel::Stream;
@@ -81,7 +80,7 @@ fn make_room(cache: &Path) -> io::Result<()> {
     let entries = entries.filter(|entry| is_digest(entry.file_name().as_encoded_bytes()));
     let mut entries: Vec<_> =
         entries.map(|it| (it.metadata().and_then(|it| it.modified()).ok(), it.path())).collect();
-    entries.sort_with(|a, b| b.cmp(a));
+    entries.sort_by(|a, b| b.cmp(a));
     entries.iter().skip(CACHED_MAX - 1).try_for_each(|(_, path)| fs::remove_file(path))
 }
 

@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use serde_json::Value;
 use tribunal_cluster::ClusterError;
 use tribunal_history::NodeId;
-use tribunal_history::sorted::Sort;
 
 use super::kubectl::{Kubectl, plain, refusal};
 use super::pod::{Pod, list, text};
@@ -68,7 +67,7 @@ impl Selection {
         let mut pods = kubectl.pods(&self.selector).await?;
         // The hooks and tests of a Helm release leave pods that have ended.
         pods.retain(|pod| text(&pod.0, "/status/phase") != "Succeeded");
-        pods.sort_with(|a, b| (a.name().len(), a.name()).cmp(&(b.name().len(), b.name())));
+        pods.sort_by(|a, b| (a.name().len(), a.name()).cmp(&(b.name().len(), b.name())));
         let container = self.check(&pods, nodes)?;
         Ok((pods, container))
     }

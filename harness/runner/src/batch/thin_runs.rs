@@ -5,7 +5,6 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunFolder, StoreError, leave_gates_to_batch};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{GateKind, RunLine};
 
 use super::RunningBatch;
@@ -78,7 +77,7 @@ impl RunningBatch<'_> {
         for run in std::mem::take(&mut self.waiting) {
             self.list(run.line);
         }
-        self.batch.runs.sort_with(|a, b| a.line.seed.0.cmp(&b.line.seed.0));
+        self.batch.runs.sort_by_key(|run| run.line.seed.0);
     }
 
     /// Stores and counts the waiting run at this position.

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Status, Verdict};
 use tribunal_reports::Gap;
 
@@ -114,7 +114,7 @@ fn campaign_folder_in(folder: &Path) -> Result<Option<PathBuf>, Failure> {
     let entries = std::fs::read_dir(folder.join("campaigns")).into_iter().flatten().flatten();
     let mut campaign_folders: Vec<PathBuf> =
         entries.map(|it| it.path()).filter(|path| is_campaign_folder(path)).collect();
-    campaign_folders.sort_with(Ord::cmp);
+    campaign_folders.sort();
     if campaign_folders.len() > 1 {
         let names: Vec<String> = campaign_folders
             .iter()

@@ -8,7 +8,6 @@ use std::str::FromStr;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tribunal_engine::RunLog;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
 use tribunal_reports::{Batch, BatchRun, Gap, Passed};
 
@@ -133,7 +132,7 @@ impl Record {
             .map(|file| file.path())
             .filter(|it| it.extension().is_some_and(|it| it == "json"));
         let mut paths: Vec<PathBuf> = paths.collect();
-        paths.sort_on_cached(|path| path.metadata().and_then(|it| it.modified()).ok());
+        paths.sort_by_cached_key(|path| path.metadata().and_then(|it| it.modified()).ok());
         let records = paths.iter().filter_map(|path| read(path).transpose());
         let mut records: Vec<Record> = records.collect::<Result<Vec<_>, _>>()?;
         if let Some(newest) = records.last().cloned() {
@@ -142,7 +141,7 @@ impl Record {
                 it.shard.of == newest.shard.of || it.combinations == newest.combinations
             });
         }
-        records.sort_on_cached(|record| (record.shard.of, record.shard.number));
+        records.sort_by_key(|record| (record.shard.of, record.shard.number));
         Ok(records)
     }
 

@@ -1,6 +1,5 @@
 //! Faults as operations of Jepsen's nemesis.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, Record};
 
 use super::edn::{keyword, string};
@@ -30,6 +29,6 @@ pub(super) fn entries(record: &Record) -> Vec<(Nanos, String)> {
             entries.extend(time.map(|time| (time, fields)));
         }
     }
-    entries.sort_on_cached(|(time, _)| *time);
+    entries.sort_by_key(|(time, _)| *time);
     entries
 }

@@ -4,7 +4,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tribunal_history::Status;
-use tribunal_history::sorted::Sort;
 use tribunal_reports::hunt::HuntReport;
 
 use super::results::{self, EndedHunt, PAGE, VERSION, unsaved};
@@ -118,7 +117,7 @@ fn hunts_in(folders: &[PathBuf]) -> Result<(Vec<StateFolder>, Vec<String>), Fail
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
-    paths.sort_with(Ord::cmp);
+    paths.sort();
     paths
 }
 

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, Seed};
 
 use crate::campaign::record::Shard;
@@ -148,7 +147,7 @@ impl PlannedHunt {
         let (system, sites) = (Some(self.system.to_owned()), SiteSettings::default());
         let mut flags = Settings { system, sites, ..self.fixed.clone() }.into_flags();
         flags.retain(|flag| keys::named(key_of(flag)).is_ok_and(|key| key.changes_run));
-        flags.sort_with(Ord::cmp);
+        flags.sort();
         flags
     }
 }

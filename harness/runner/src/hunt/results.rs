@@ -4,7 +4,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::PassedLine;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Check, Status};
 use tribunal_reports::hunt::HuntReport;
 use tribunal_reports::{Batch, Passed, batch_junit_for_exit};
@@ -65,7 +64,7 @@ pub(super) fn begun(planned: &PlannedHunt, id: String, state: &State) -> HuntRep
 pub(super) fn add_memory(report: &mut HuntReport, memory: &Memory) {
     report.reached = memory.reached().into_iter().map(|(sort, n)| (sort.to_owned(), n)).collect();
     (report.kept, report.rarest_events) = (memory.kept(), memory.events());
-    report.rarest_events.sort_with(|a, b| a.1.cmp(&b.1));
+    report.rarest_events.sort_by_key(|event| event.1);
     report.rarest_events.truncate(EVENTS_MAX);
 }
 

@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Nanos, Status};
 use tribunal_reports::hunt::{FindingState, HuntFinding, Night};
 
@@ -115,7 +114,7 @@ impl State {
     pub(super) fn absorb(&mut self, other: &State) {
         self.next_number = self.next_number.max(other.next_number);
         other.nights.iter().for_each(|night| self.add_night(night));
-        self.nights.sort_with(|a, b| a.started.cmp(&b.started));
+        self.nights.sort_by(|a, b| a.started.cmp(&b.started));
         self.nights.drain(..self.nights.len().saturating_sub(NIGHTS_MAX));
         for new in &other.findings {
             match self.findings.iter_mut().find(|(_, it)| test_name(it) == test_name(&new.1)) {
@@ -126,7 +125,7 @@ impl State {
             }
         }
         let is_gone = |finding: &HuntFinding| finding.state == FindingState::Gone;
-        self.findings.sort_with(|a, b| is_gone(&a.1).cmp(&is_gone(&b.1)).then(b.0.cmp(&a.0)));
+        self.findings.sort_by(|a, b| is_gone(&a.1).cmp(&is_gone(&b.1)).then(b.0.cmp(&a.0)));
         self.findings.truncate(FINDINGS_MAX);
         self.topics.extend(other.topics.iter().cloned());
         self.topics.sort_by_key(|it| std::cmp::Reverse(it.time));
@@ -134,7 +133,7 @@ impl State {
         self.topics.retain(|it| seen.insert(it.topic.clone()));
         self.topics.truncate(TOPICS_MAX);
         self.merged.extend(other.merged.iter().cloned());
-        self.merged.sort_with(|a, b| b.cmp(a));
+        self.merged.sort_by(|a, b| b.cmp(a));
         self.merged.dedup();
         self.merged.truncate(MERGED_MAX);
     }

@@ -6,8 +6,6 @@ use std::io::{self, BufRead, Read, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Component, Path, PathBuf};
 
-use tribunal_history::sorted::Sort;
-
 const FILES_MAX: usize = 1_000_000;
 const LINE_BYTES_MAX: u64 = 8192;
 
@@ -29,7 +27,7 @@ pub(super) fn list(
         for entry in fs::read_dir(path)? {
             entries.push(entry?.path());
         }
-        entries.sort_with(Ord::cmp);
+        entries.sort();
         for entry in &entries {
             if is_wanted(entry) && entry.canonicalize().is_ok_and(|it| !here.starts_with(it)) {
                 list(entry, is_wanted, found)?;

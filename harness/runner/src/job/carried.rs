@@ -2,8 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use tribunal_history::sorted::Sort;
-
 use super::{archive, failed};
 use crate::failure::{Failure, usage};
 use crate::input::read_text;
@@ -28,7 +26,7 @@ pub(super) fn with_neighbours(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failure
         }
         all.push(path);
     }
-    all.sort_with(Ord::cmp);
+    all.sort();
     all.dedup();
     Ok(all)
 }
@@ -57,7 +55,7 @@ pub(super) fn packed(
     for path in paths {
         archive::list(path, &is_wanted, &mut files).map_err(|error| failed(path, &error))?;
     }
-    files.sort_with(Ord::cmp);
+    files.sort();
     files.dedup();
     let mut total = 0;
     for file in &files {

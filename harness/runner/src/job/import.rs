@@ -8,7 +8,6 @@ use std::path::{Path, PathBuf};
 use tribunal_cluster::LEDGER_FILE;
 use tribunal_engine::{RunFolder, RunLog};
 use tribunal_history::Status;
-use tribunal_history::sorted::Sort;
 
 use super::archive;
 use super::pod::{EXIT, OUTPUT, RESULT, STORE};
@@ -57,7 +56,7 @@ fn add(from: &Path, store: &Path) -> Result<(), Box<dyn Error>> {
     for kind in ["runs", "batches"] {
         let entries = fs::read_dir(from.join(kind)).into_iter().flatten().flatten();
         let mut folders: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
-        folders.sort_with(Ord::cmp);
+        folders.sort();
         for folder in folders.iter().filter(|it| it.is_dir()) {
             let target = store.join(folder.strip_prefix(from)?);
             if target.symlink_metadata().is_ok() {

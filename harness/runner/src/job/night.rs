@@ -6,7 +6,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Status};
 
 use super::{archive, failed, sleep};
@@ -157,7 +156,8 @@ fn remove_old(nights: &Path, current: &Path, keep: u64) -> io::Result<()> {
             others.push(entry.path());
         }
     }
-    others.sort_on_cached(|night| night.join(BEGUN).metadata().and_then(|it| it.modified()).ok());
+    others
+        .sort_by_cached_key(|night| night.join(BEGUN).metadata().and_then(|it| it.modified()).ok());
     for night in others.iter().rev().skip(keep.saturating_sub(1) as usize) {
         let is_running =
             matches!(open(&night.join(BEGUN))?.try_lock(), Err(TryLockError::WouldBlock));

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use tribunal_history::Setting;
-use tribunal_history::sorted::Sort;
 use tribunal_nodes::NodeOption;
 use tribunal_systems::{Foreign, SYSTEMS, System};
 use tribunal_workloads::GeneratorOptions;
@@ -48,7 +47,7 @@ pub(super) fn options(
     let mut known = known(system);
     for (name, value) in &options {
         if !known.contains(&name.as_str()) {
-            known.sort_with(Ord::cmp);
+            known.sort();
             known.dedup();
             return Err(suggest::unknown("option", name, &known));
         }

@@ -3,7 +3,7 @@
 //! Runs with the same size, timeouts and faults find the same bugs repeatedly. Runs that each omit
 //! most features find others (Groce et al., *Swarm Testing*, ISSTA 2012).
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Claim, FaultFamily, Nanos, Random, Seed};
 use tribunal_nemesis::{NEMESES, NemesisInfo, SupportedOn};
 
@@ -109,7 +109,7 @@ fn nemesis(
     let most = names.len().min(5) as u64;
     let count = if most == 0 { 0 } else { random.between(1, most) };
     names.truncate(count as usize);
-    names.sort_with(Ord::cmp);
+    names.sort();
     if names.is_empty() { "none".to_owned() } else { names.join(",") }
 }
 

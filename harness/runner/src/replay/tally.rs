@@ -1,7 +1,7 @@
 //! Totals over the live runs of one schedule.
 
 use serde::Serialize;
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Injection, Record, Status, with_thousands};
 
 use super::rate::Rate;
@@ -213,7 +213,7 @@ impl Tally {
 /// Lists the most frequent entries with their counts.
 fn listed(counts: &SortedMap<String, u64>) -> String {
     let mut all: Vec<_> = counts.iter().collect();
-    all.sort_on_cached(|(_, count)| std::cmp::Reverse(**count));
+    all.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
     let mut parts: Vec<String> =
         all.iter().take(LISTED_MAX).map(|(what, count)| format!("{count} × {what}")).collect();
     let rest: u64 = all.iter().skip(LISTED_MAX).map(|(_, count)| **count).sum();

@@ -11,7 +11,6 @@ use tribunal_cluster::{ClusterError, DISK_IS_FULL};
 use tribunal_engine::{
     Evidence, MemoryLimits, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
 };
-use tribunal_history::sorted::Sort;
 use tribunal_history::{FaultFamily, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial};
 use tribunal_reports::{Grades, junit, render_graded_html, summary_markdown};
 
@@ -267,8 +266,9 @@ fn page(folder: &RunFolder, trial: &Trial, record: &Record, grades: Option<&Grad
     if !roles.is_empty() {
         let events = &mut record.to_mut().node_events;
         events.extend(roles);
-        events
-            .sort_on_cached(|(NodeEvent::Note { time, .. } | NodeEvent::State { time, .. })| *time);
+        events.sort_by_cached_key(
+            |(NodeEvent::Note { time, .. } | NodeEvent::State { time, .. })| *time,
+        );
     }
     render_graded_html(trial, &record, &timed_log_lines(folder, trial.plan.nodes, around), grades)
 }

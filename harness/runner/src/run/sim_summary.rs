@@ -6,7 +6,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicU32;
 
 use tribunal_engine::leave_gates_to_batch;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Check, CoverageMark, EventKind, FaultRecord, Finding, Nanos, PartitionTotals, Phase, PhaseSpan,
     Record, RunState, Seed, Status, Trial, Verdict,
@@ -280,7 +279,7 @@ pub(crate) fn timed_failures(trial: &Trial) -> Vec<(FailureKind, Option<Nanos>)>
     let load = trial.phases.iter().find(|span| span.phase == Phase::Load).map(|span| span.began);
     let kinds = failure_kinds(trial).into_iter().chain(expected_failure_kinds(trial));
     let mut bad: Vec<_> = trial.violations().map(|it| it.at).zip(kinds).collect();
-    bad.sort_on_cached(|(at, kind)| (kind.is_expected, at.unwrap_or(Nanos::MAX)));
+    bad.sort_by_cached_key(|(at, kind)| (kind.is_expected, at.unwrap_or(Nanos::MAX)));
     let mut failures = Vec::new();
     for (at, kind) in bad {
         if !failures.iter().any(|(known, _)| *known == kind) {

@@ -14,7 +14,7 @@ pub use stored_files::parse_trial;
 use std::path::{Component, Path, PathBuf};
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoredItem, run_remains};
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::store_pages::{
     Catalog, Query, Site, render_batches, render_runs, render_trends,
@@ -239,13 +239,13 @@ fn omit_oldest(batch: &mut Batch) {
     let rest = batch.runs.len().saturating_sub(RUNS_MAX);
     if rest > 0 {
         let mildness = |run: &BatchRun| Status::of_code(run.line.exit).rank();
-        batch.runs.sort_with(|a, b| {
+        batch.runs.sort_by(|a, b| {
             mildness(b).cmp(&mildness(a)).then(a.line.started.cmp(&b.line.started))
         });
         batch.runs.drain(..rest);
         batch.notes.push(format!("{rest} runs are omitted, the oldest valid ones first"));
     }
-    batch.runs.sort_with(|a, b| a.line.started.cmp(&b.line.started));
+    batch.runs.sort_by(|a, b| a.line.started.cmp(&b.line.started));
 }
 
 #[cfg(test)]

@@ -26,7 +26,6 @@ mod workloads;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Digest, Object};
 
 pub use folder_system::FolderSystem;
@@ -111,7 +110,7 @@ fn files_of(folder: &Path) -> Vec<PathBuf> {
     {
         let mut entries: Vec<_> = std::fs::read_dir(next).into_iter().flatten().flatten().collect();
         // The same files must be found on every machine, also if there are too many.
-        entries.sort_on_cached(std::fs::DirEntry::file_name);
+        entries.sort_by_key(std::fs::DirEntry::file_name);
         for entry in entries {
             let is_hidden = entry.file_name().to_string_lossy().starts_with(['.', '_']);
             match entry.file_type() {
@@ -121,7 +120,7 @@ fn files_of(folder: &Path) -> Vec<PathBuf> {
             }
         }
     }
-    files.sort_with(Ord::cmp);
+    files.sort();
     files.truncate(FILES_MAX);
     files
 }

@@ -10,7 +10,6 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_cluster::{BoxFuture, RoleSource};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId, Role, Value,
 };
@@ -230,7 +229,7 @@ fn outcome(object: Object, operation: &Operation, reply: Reply) -> Outcome {
         (Object::Set, Function::Read, Reply::List(elements)) => {
             let elements: Option<Vec<Value>> = elements.into_iter().map(value).collect();
             elements.map(|mut elements| {
-                elements.sort_with(Ord::cmp);
+                elements.sort();
                 Value::List(elements.into())
             })
         }

@@ -13,7 +13,7 @@
 
 use std::fmt::Write as _;
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{
     Call, Completion, EventKind, History, Nanos, NodeId, Value, ValueId, Values,
 };
@@ -86,7 +86,7 @@ impl Columns {
         values(&|call| (call.argument, false));
         values(&|call| call.result().map_or_else(|| (error(call), true), |it| (it, false)));
         let mut functions: Vec<_> = functions.into_iter().collect();
-        functions.sort_on_cached(|(_, position)| *position);
+        functions.sort_by_key(|(_, position)| *position);
         (texts.bytes <= TEXT_BYTES_MAX).then(|| Columns {
             bytes,
             functions: functions.iter().map(|it| clean(history.function_name(it.0), 40)).collect(),

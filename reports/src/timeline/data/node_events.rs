@@ -1,7 +1,6 @@
 //! Events of the nodes for the timeline: states, roles, log lines and messages, in order of time.
 
 use serde_json::{Value, json};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Nanos, NodeEvent, NodeId, Note, Record};
 
 use crate::text::{clean, thousands};
@@ -47,7 +46,7 @@ pub(super) fn rows(
         let text = format!("{}, {}", message.label, message.fate.as_str());
         events.push((message.sent, format!("{from} → {to}"), "message", text));
     }
-    events.sort_on_cached(|event| event.0);
+    events.sort_by_key(|event| event.0);
     let rest = events.len().saturating_sub(EVENTS_MAX);
     if rest > 0 {
         cuts.push(format!("{} more events of nodes on the timeline", thousands(rest as u64)));

@@ -1,7 +1,5 @@
 //! Slots in which an element was certainly in the container.
 
-use tribunal_history::sorted::Sort;
-
 use super::lifetimes::Lifetime;
 
 /// The slots that each element *covers*: those in which the element was certainly in the container.
@@ -26,7 +24,7 @@ impl Cover {
                 Some((from, to, number))
             })
             .collect();
-        spans.sort_ascending();
+        spans.sort_unstable();
         let mut cover = Cover { starts: Vec::new(), reach: Vec::new(), stretches: Vec::new() };
         let mut furthest = [(0, 0); 2];
         for (from, to, number) in spans {

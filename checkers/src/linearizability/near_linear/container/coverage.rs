@@ -7,8 +7,6 @@
 //! come last. In a bag, no element is higher than another. The proof that these slots give a legal
 //! order is in `docs/checkers/priority-queue.md`.
 
-use tribunal_history::sorted::Sort;
-
 use super::cover::{Cover, covered};
 use super::crashed_takes::judge_with_crashed_takes;
 use super::element_conflict::ElementConflict;
@@ -96,7 +94,8 @@ impl<'a, E: Copy + Ord> SlotChooser<'a, E> {
     fn new(lifetimes: &'a Lifetimes<E>, is_priority_queue: bool) -> Self {
         let mut by_rank: Vec<u32> = (0..lifetimes.lifetimes.len() as u32).collect();
         if is_priority_queue {
-            by_rank.sort_on(|lifetime| std::cmp::Reverse(lifetimes.elements[*lifetime as usize]));
+            by_rank
+                .sort_by_key(|lifetime| std::cmp::Reverse(lifetimes.elements[*lifetime as usize]));
         }
         SlotChooser {
             lifetimes,
@@ -120,7 +119,7 @@ impl<'a, E: Copy + Ord> SlotChooser<'a, E> {
             }
         }
         self.place_empties()?;
-        self.placed.sort_ascending();
+        self.placed.sort_unstable();
         Ok(self.placed.iter().map(|(_, _, operation)| *operation as usize).collect::<Vec<_>>())
     }
 

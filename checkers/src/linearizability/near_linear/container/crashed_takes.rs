@@ -5,8 +5,6 @@
 //! such element needs a crashed take of its own that had begun by the deadline. Assigning takes in
 //! the order of the deadlines succeeds whenever any assignment does (Jackson 1955).
 
-use tribunal_history::sorted::Sort;
-
 use super::element_conflict::ElementConflict;
 use super::lifetimes::{Lifetimes, NONE};
 use super::slots::{FOREVER, Slots};
@@ -44,7 +42,7 @@ pub(super) struct CrashedTakes {
 impl CrashedTakes {
     pub(super) fn new(slots: &Slots, crashed_takes: &[u32]) -> CrashedTakes {
         let mut operations = crashed_takes.to_vec();
-        operations.sort_on(|taker| (slots.first[*taker as usize], *taker));
+        operations.sort_by_key(|taker| (slots.first[*taker as usize], *taker));
         let begins: Vec<_> = operations.iter().map(|taker| slots.first[*taker as usize]).collect();
         CrashedTakes { begins, operations }
     }
@@ -71,7 +69,7 @@ impl CrashedTakes {
     /// Returns the length of the shortest prefix of `due` for which there are too few crashed
     /// takes.
     pub(super) fn suffice(&self, due: &mut [Due]) -> Result<(), usize> {
-        due.sort_ascending();
+        due.sort_unstable();
         let is_short = |(place, due): (usize, &Due)| self.begun_by(due.slot) <= place;
         due.iter().enumerate().position(is_short).map_or(Ok(()), |place| Err(place + 1))
     }

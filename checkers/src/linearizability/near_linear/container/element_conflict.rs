@@ -1,6 +1,6 @@
 //! Contradictions between elements of a container, and the conflicts that show them.
 
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 
 use super::lifetimes::{Lifetime, NONE};
 use super::slots::FOREVER;
@@ -35,7 +35,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
     /// Contradiction of `elements`, shown by the operations `needed`.
     pub(crate) fn of(elements: Vec<E>, mut needed: Vec<u32>) -> ElementConflict<E> {
         needed.retain(|operation| *operation != NONE);
-        needed.sort_ascending();
+        needed.sort_unstable();
         needed.dedup();
         ElementConflict { elements: elements.into_iter().collect(), needed }
     }
@@ -44,7 +44,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
     pub(super) fn with(mut self, other: ElementConflict<E>) -> ElementConflict<E> {
         self.elements.extend(other.elements);
         self.needed.extend(other.needed);
-        self.needed.sort_ascending();
+        self.needed.sort_unstable();
         self.needed.dedup();
         self
     }
@@ -103,7 +103,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
         };
         let more: Vec<u32> = (0..).zip(operations).filter(is_more).map(|(at, _)| at).collect();
         self.needed.extend_from_slice(&more);
-        self.needed.sort_ascending();
+        self.needed.sort_unstable();
         !more.is_empty()
     }
 
@@ -134,7 +134,7 @@ impl<E: Copy + Ord> ElementConflict<E> {
         }
         if !are_puts_taken(&conflict, operations, &self.elements, until) {
             conflict.extend(unknown);
-            conflict.sort_on_cached(|operation| operation.call);
+            conflict.sort_by_key(|operation| operation.call);
         }
         conflict
     }

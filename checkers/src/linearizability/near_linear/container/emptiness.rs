@@ -6,8 +6,6 @@
 //! elements only grows with time, so each answer can choose its slot independently. The proof is in
 //! `docs/checkers/queues.md`.
 
-use tribunal_history::sorted::Sort;
-
 use super::cover::{Cover, covered};
 use super::crashed_takes::{CrashedTakes, Due};
 use super::element_conflict::ElementConflict;
@@ -46,7 +44,7 @@ impl<'a, E: Copy + Ord> Emptiness<'a, E> {
                 (lifetime.until.max(lifetime.put_last.saturating_add(1)), number)
             })
             .collect();
-        gone.sort_ascending();
+        gone.sort_unstable();
         Emptiness { lifetimes, crashed_takes, shortest, gone }
     }
 
@@ -62,7 +60,7 @@ impl<'a, E: Copy + Ord> Emptiness<'a, E> {
     /// Returns the contradiction of an answer without a slot.
     pub(super) fn due(&self) -> Result<Vec<Due>, ElementConflict<E>> {
         let mut chosen = self.choose()?;
-        chosen.sort_ascending();
+        chosen.sort_unstable();
         let due = self.gone.iter().filter_map(|(since, lifetime)| {
             let place = chosen.partition_point(|slot| slot < since);
             chosen.get(place).map(|slot| Due { slot: *slot, lifetime: *lifetime })

@@ -12,8 +12,6 @@
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-use tribunal_history::sorted::sort_unstable_on;
-
 use super::cover::Cover;
 use super::crashed_takes::judge_with_crashed_takes;
 use super::element_conflict::ElementConflict;
@@ -63,7 +61,7 @@ fn empties<E: Copy + Ord>(lifetimes: &Lifetimes<E>) -> Result<Vec<(u32, u32)>, E
         (lifetimes.slots.first[operation as usize], lifetimes.slots.last[operation as usize])
     };
     let mut list = lifetimes.empties.clone();
-    sort_unstable_on(&mut list, &|operation| {
+    list.sort_unstable_by_key(|operation| {
         let (first, last) = window(*operation);
         u64::from(first) << 32 | u64::from(last)
     });

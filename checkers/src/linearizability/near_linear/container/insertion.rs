@@ -4,7 +4,7 @@
 //! first operation that contradicts its presence. If a crashed take had begun by then, it removes
 //! the element just before that operation. An element that contradicts no operation stays.
 
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 
 use super::crashed_takes::{CrashedTakes, Judge};
 use super::element_conflict::ElementConflict;
@@ -181,13 +181,13 @@ impl<'a, E> Base<'a, E> {
                 puts.push((insertion.place, lifetime.put_first, value.lifetime));
             }
         }
-        puts.sort_ascending();
+        puts.sort_unstable();
         let mut due: Vec<usize> = insertions
             .iter()
             .map(|insertion| insertion.due)
             .filter(|due| *due < order.len())
             .collect();
-        due.sort_ascending();
+        due.sort_unstable();
         let mut written = Vec::with_capacity(self.lifetimes.slots.first.len());
         let (mut puts, mut due) = (puts.into_iter().peekable(), due.into_iter().peekable());
         let mut crashed_takes = crashed_takes.operations().iter();
@@ -241,9 +241,9 @@ pub(super) fn by_lower<E: Copy + Ord>(
             answers.push((element(*lifetime), place));
         }
     }
-    answers.sort_ascending();
+    answers.sort_unstable();
     let mut order: Vec<usize> = (0..loose.len()).collect();
-    order.sort_on(|value| element(loose[*value].lifetime));
+    order.sort_by_key(|value| element(loose[*value].lifetime));
     let (mut answers, mut lower) = (answers.into_iter().peekable(), SortedSet::new());
     for value in order {
         while let Some((_, place)) =

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::sort_unstable_on;
 
 use super::element_conflict::{ElementConflict, SEVERAL_AT_ONCE};
 use super::slots::{FOREVER, Slots};
@@ -88,7 +87,7 @@ impl<E: Copy> Lifetimes<E> {
         }
         let Reader { slots, mut lifetimes, elements, mut peeks, empties, crashed_takes, .. } =
             reader;
-        sort_unstable_on(&mut peeks, &|peek| slots.first[peek.operation as usize].into());
+        peeks.sort_unstable_by_key(|peek| slots.first[peek.operation as usize]);
         for lifetime in &mut lifetimes {
             if lifetime.seen_by < lifetime.put_last {
                 (lifetime.put_last, lifetime.put_proof) =

@@ -8,8 +8,6 @@
 //! Two parts are our own: a peek needs a slot in which only its own element was certainly present,
 //! and the algorithm also returns the order. The proofs are in `docs/checkers/stack.md`.
 
-use tribunal_history::sorted::{Sort, sort_unstable_on};
-
 use super::cover::{Cover, covered};
 use super::crashed_takes::judge_with_crashed_takes;
 use super::element_conflict::ElementConflict;
@@ -63,7 +61,7 @@ fn judge<E: Copy + Ord>(
             placed.push((stay.take, pop_order(stay), lifetime.take));
         }
     }
-    placed.sort_ascending();
+    placed.sort_unstable();
     peeks::inserted(lifetimes, &placed).ok_or(None)
 }
 
@@ -219,7 +217,7 @@ impl<'a, E> Eliminator<'a, E> {
         self.register_peeks();
         let mut open: Vec<u32> =
             (0..self.windows.len() as u32).filter(|index| !self.found[*index as usize]).collect();
-        sort_unstable_on(&mut open, &|index| self.windows[*index as usize].first.into());
+        open.sort_unstable_by_key(|index| self.windows[*index as usize].first);
         let mut tree = EndTree::new(open.iter().map(|index| self.windows[*index as usize].last));
         loop {
             if let Some(slot) = self.cover_counts.take_zero() {

@@ -1,7 +1,5 @@
 //! Judges bags: does every take have a put of its own?
 
-use tribunal_history::sorted::Sort;
-
 use super::coverage;
 use super::element_conflict::ElementConflict;
 use crate::Interval;
@@ -45,7 +43,7 @@ pub(crate) fn attempt<D: Discipline>(operations: &[Interval<Container<D>>]) -> O
     let mut order: Vec<(u64, bool, u32)> = Vec::with_capacity(operations.len());
     order.extend(takes.iter().map(|take| (take.moment, true, take.operation)));
     order.extend(puts.iter().map(|put| (put.moment, false, put.operation)));
-    order.sort_ascending();
+    order.sort_unstable();
     assert!(order.iter().all(|(moment, ..)| *moment != NEVER));
     Attempt::Legal(
         order.into_iter().map(|(_, _, operation)| operation as usize).collect::<Vec<_>>(),
@@ -82,7 +80,7 @@ fn moments<D: Discipline>(operations: &[Interval<Container<D>>]) -> [Vec<Event<D
         }
     }
     for events in [&mut puts, &mut takes] {
-        events.sort_on(|event| (event.element, event.moment, event.operation));
+        events.sort_by_key(|event| (event.element, event.moment, event.operation));
     }
     [puts, takes]
 }

@@ -1,8 +1,6 @@
 //! Divides a history into slots: the periods between a beginning and an end that directly follows
 //! it.
 
-use tribunal_history::sorted::Sort;
-
 use crate::linearizability::interval::NEVER;
 use crate::{Interval, Model};
 
@@ -62,7 +60,7 @@ impl Slots {
 fn sorted(moments: impl Iterator<Item = u64>) -> Vec<(u64, u32)> {
     let mut sorted: Vec<(u64, u32)> = moments.zip(0..).collect();
     if !sorted.is_sorted() {
-        sorted.sort_ascending();
+        sorted.sort_unstable();
     }
     sorted
 }
@@ -71,6 +69,6 @@ fn sorted(moments: impl Iterator<Item = u64>) -> Vec<(u64, u32)> {
 pub(crate) fn order_by_key(keys: impl Iterator<Item = u32>) -> Vec<u32> {
     let mut packed: Vec<u64> =
         keys.zip(0_u64..).map(|(key, position)| u64::from(key) << 32 | position).collect();
-    packed.sort_ascending();
+    packed.sort_unstable();
     packed.into_iter().map(|packed| packed as u32).collect()
 }

@@ -1,7 +1,7 @@
 //! Turns contradictions between numbered changes into conflicts: a few operations that have no
 //! legal order by themselves.
 
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{Changes, Failure, Numbered};
 use crate::linearizability::algorithm::Obstacle;
@@ -80,7 +80,7 @@ impl<M: Numbered> Changes<'_, M> {
             M::reduced_form(&self.operations[*position], &kept, crashed.get(position).copied())
         };
         let mut conflict: Vec<Interval<M>> = all.iter().map(form).collect();
-        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
+        conflict.sort_by_key(|operation| (operation.begin, operation.call));
         (conflict, !crashed.is_empty())
     }
 }

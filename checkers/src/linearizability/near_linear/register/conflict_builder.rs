@@ -1,6 +1,6 @@
 //! Builds a conflict. Each operation is reduced to the effects that the contradiction needs.
 
-use tribunal_history::sorted::{Sort, SortedMap};
+use tribunal_history::sorted::SortedMap;
 
 use super::Operation;
 use super::clusters::{Clusters, Proof};
@@ -117,7 +117,7 @@ impl<'a> ConflictBuilder<'a> {
         let effects = self.halves.values().map(needed).sum();
         let mut conflict: Vec<Operation> =
             self.halves.iter().map(|(position, halves)| self.form(*position, *halves)).collect();
-        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
+        conflict.sort_by_key(|operation| (operation.begin, operation.call));
         Some((effects, conflict))
     }
 

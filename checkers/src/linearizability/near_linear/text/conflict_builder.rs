@@ -1,6 +1,6 @@
 //! Builds a conflict. The texts read in it are reduced to a few tokens.
 
-use tribunal_history::sorted::{Sort, SortedSet};
+use tribunal_history::sorted::SortedSet;
 
 use super::Operation;
 use super::texts::{Texts, own_block};
@@ -77,7 +77,7 @@ impl<'a> ConflictBuilder<'a> {
         self.read_whole();
         let operations = self.positions.iter().map(|position| self.form(*position));
         let mut conflict: Vec<Operation> = operations.collect();
-        conflict.sort_on_cached(|operation| (operation.begin, operation.call));
+        conflict.sort_by_key(|operation| (operation.begin, operation.call));
         conflict
     }
 

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::Sort;
 
 use super::{Operation, TextMismatch};
 use crate::linearizability::algorithm::Obstacle;
@@ -86,7 +85,7 @@ impl<'a> Texts<'a> {
             };
             self.readings.push(Reading { block: self.block(text), text, position });
         }
-        self.readings.sort_on(|reading| (reading.block, reading.text.len(), reading.position));
+        self.readings.sort_by_key(|reading| (reading.block, reading.text.len(), reading.position));
     }
 
     /// Operation that writes or appends this token.

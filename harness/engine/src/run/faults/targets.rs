@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_cluster::Command;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Fault, FaultId, Link, Nanos, NodeId, PartitionShape, Place, PlannedFault, PlannedKind, Role,
     Roles, Targets, Topology,
@@ -208,10 +207,10 @@ fn without(
         !is_fixed && !spared.contains(it) && !chosen.contains(it) && !is_excluded(*it)
     });
     // Begin after the chosen node, so that not every fault gets the same substitute.
-    free.sort_on(|node| Some(node) < chosen.first());
+    free.sort_by_key(|node| Some(node) < chosen.first());
     let kept = chosen.iter().copied().filter(|node| !spared.contains(node));
     let mut nodes: Vec<NodeId> = kept.chain(free).take(chosen.len()).collect();
-    nodes.sort_ascending();
+    nodes.sort_unstable();
     nodes
 }
 

@@ -3,7 +3,6 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::{Moment, MomentKind, Timeline, hit_nodes};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Action, Digest, FaultFamily, FaultId, LogPosition, Nanos, NodeId, Phase, Record, Trial, Verdict,
 };
@@ -163,7 +162,7 @@ fn changes(record: &Record, nodes: u16) -> Vec<Change> {
             }
         }
     }
-    changes.sort_on_cached(|change| change.time);
+    changes.sort_by_key(|change| change.time);
     changes
 }
 

@@ -2,7 +2,6 @@
 
 use tribunal_checkers::Checker;
 use tribunal_engine::{KeyEvents, counterexample_key};
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     Call, Completion, Event, EventKind, Finding, Function, History, ProcessId, Record, Trial,
     Verdict, Witness,
@@ -83,7 +82,7 @@ fn candidates(calls: Vec<Call>) -> impl Iterator<Item = Call> {
     };
     let last = calls.last().map(|call| call.invoked_at).unwrap_or_default();
     let mut recent: Vec<Call> = calls.into_iter().rev().filter(changes).take(RECENT_MAX).collect();
-    recent.sort_on_cached(|it| {
+    recent.sort_by_cached_key(|it| {
         std::cmp::Reverse(it.completed_at.unwrap_or(last).since(it.invoked_at))
     });
     recent.into_iter().take(CANDIDATES_MAX)

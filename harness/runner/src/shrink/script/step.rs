@@ -1,6 +1,5 @@
 //! Single steps that simplify a plan beyond removing groups of items.
 
-use tribunal_history::sorted::Sort;
 use tribunal_history::{
     At, Link, LinkEnd, Nanos, NodeId, Plan, PlannedFault, PlannedKind, ScriptedOperation, Targets,
 };
@@ -182,13 +181,13 @@ pub(super) fn shorter_gaps(plan: &Plan) -> Vec<Step> {
             times.extend([at, at + fault.lasts.unwrap_or_default()]);
         }
     }
-    times.sort_with(Ord::cmp);
+    times.sort();
     let mut found: Vec<(Nanos, Nanos)> = times
         .windows(2)
         .filter(|pair| pair[1] - pair[0] > DURATION_MIN.times(2))
         .map(|pair| (Nanos((pair[1] - pair[0]).0 / 2), pair[0]))
         .collect();
-    found.sort_with(|one, other| other.cmp(one));
+    found.sort_by(|one, other| other.cmp(one));
     found.into_iter().map(|(by, from)| Step::ShorterGap { from, by }).collect()
 }
 
@@ -196,12 +195,12 @@ fn merge(fault: &mut PlannedFault, other: &PlannedFault) {
     match (&mut fault.targets, &other.targets) {
         (Targets::Nodes(nodes), Targets::Nodes(more)) => {
             nodes.extend(more);
-            nodes.sort_with(Ord::cmp);
+            nodes.sort();
             nodes.dedup();
         }
         (Targets::Links(links), Targets::Links(more)) => {
             links.extend(more);
-            links.sort_with(Ord::cmp);
+            links.sort();
             links.dedup();
         }
         _ => {}

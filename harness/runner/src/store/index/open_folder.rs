@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 
 use nix::fcntl::{OFlag, openat};
 use nix::sys::stat::Mode;
-use tribunal_history::sorted::Sort;
 
 /// Maximum number of entries that are read from one folder.
 const ENTRIES_MAX: usize = 200_000;
@@ -81,7 +80,7 @@ impl OpenFolder {
         let entries = std::fs::read_dir(&self.path).into_iter().flatten().take(ENTRIES_MAX);
         let names = entries.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
         let mut names: Vec<String> = names.filter(|name| !name.starts_with('.')).collect();
-        names.sort_with(Ord::cmp);
+        names.sort();
         names
     }
 

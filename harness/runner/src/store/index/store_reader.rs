@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use tribunal_engine::{BATCH_LOCK, RUN_LOG};
-use tribunal_history::sorted::{Sort, SortedMap, SortedSet};
+use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{RunLine, RunState};
 use tribunal_reports::Passed;
 use tribunal_reports::store_pages::{
@@ -76,8 +76,8 @@ impl StoreReader {
             }
         }
         let mut catalog = std::mem::take(&mut self.catalog);
-        catalog.runs.sort_with(|a, b| a.line.started.cmp(&b.line.started));
-        catalog.batches.sort_with(|a, b| a.id.cmp(&b.id));
+        catalog.runs.sort_by(|a, b| a.line.started.cmp(&b.line.started));
+        catalog.batches.sort_by(|a, b| a.id.cmp(&b.id));
         let omitted = catalog.runs.len().saturating_sub(RUNS_MAX);
         if omitted > 0 {
             catalog.runs.drain(..omitted);

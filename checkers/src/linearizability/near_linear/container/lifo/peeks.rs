@@ -1,7 +1,5 @@
 //! Inserts the peeks into an order of the other operations of a stack.
 
-use tribunal_history::sorted::Sort;
-
 use super::super::lifetimes::{Lifetimes, NONE};
 use super::Placed;
 
@@ -28,7 +26,7 @@ pub(super) fn inserted<E>(lifetimes: &Lifetimes<E>, placed: &[Placed]) -> Option
         }
         peeks.push((from.max(low), peek.operation));
     }
-    peeks.sort_ascending();
+    peeks.sort_unstable();
     let mut order = Vec::with_capacity(placed.len() + peeks.len());
     let mut peeks = peeks.into_iter().peekable();
     for (place, (_, _, operation)) in placed.iter().enumerate() {
@@ -63,6 +61,6 @@ fn tops<E>(lifetimes: &Lifetimes<E>, placed: &[Placed]) -> Vec<(u32, usize, usiz
         }
     }
     tops.extend(stack.last().map(|top| (*top, since, placed.len())));
-    tops.sort_ascending();
+    tops.sort_unstable();
     tops
 }

@@ -2,7 +2,6 @@
 
 use serde::{Deserialize, Serialize};
 use tribunal_engine::Timeline;
-use tribunal_history::sorted::Sort;
 use tribunal_history::{Action, FaultFamily, FaultRecord, Nanos, Targets};
 use tribunal_systems::{Failover, SystemTimes};
 
@@ -102,6 +101,6 @@ impl MeasuredTimes {
 /// More than the median, because a fault that ends before the failover measures nothing.
 fn typical(samples: &[Nanos]) -> Option<Nanos> {
     let mut sorted = samples.to_vec();
-    sorted.sort_with(Ord::cmp);
+    sorted.sort();
     sorted.get(sorted.len() * 2 / 3).map(|time| TIME_MAX.min(*time))
 }
