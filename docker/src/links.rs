@@ -1,13 +1,13 @@
 //! Links of nodes that have agents. Agents apply faults between nodes, and proxies apply faults to
 //! client connections.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
 use tokio::time::Instant;
 use tribunal_cluster::{BoxFuture, LinkGate, LinkState, Links};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Fault, FaultId, Link, LinkEnd, LinkHeal, NodeId, Seed};
 
 use crate::client_proxy::ClientProxy;
@@ -43,26 +43,26 @@ pub struct LinkPorts {
 
 /// All links of a cluster.
 pub struct AgentLinks {
-    agents: SortedMap<NodeId, AgentKeepAlive>,
-    client_proxies: SortedMap<NodeId, ClientProxy>,
-    addresses: SortedMap<NodeId, LinkAddresses>,
+    agents: BTreeMap<NodeId, AgentKeepAlive>,
+    client_proxies: BTreeMap<NodeId, ClientProxy>,
+    addresses: BTreeMap<NodeId, LinkAddresses>,
     ports: LinkPorts,
     seed: Seed,
     /// Faults in force. Links without faults have no entry.
-    states: SortedMap<Link, LinkState>,
+    states: BTreeMap<Link, LinkState>,
     /// Paths whose connections must be broken. A path is removed when its agent has confirmed the
     /// break.
     breaks: Vec<Path>,
     /// Latest counters from each agent.
-    latest_figures: SortedMap<NodeId, Vec<LinkFigures>>,
+    latest_figures: BTreeMap<NodeId, Vec<LinkFigures>>,
     /// Counters of each active fault's links when the fault was installed.
-    before: SortedMap<FaultId, EffectCounters>,
+    before: BTreeMap<FaultId, EffectCounters>,
 }
 
 /// Counters that agents returned after a change.
 struct Figures {
     /// Counters since the start of the agents.
-    links: SortedMap<Link, LinkFigures>,
+    links: BTreeMap<Link, LinkFigures>,
     /// Number of connections that this change broke.
     broken: u64,
 }
@@ -78,15 +78,15 @@ impl AgentLinks {
     /// Links without nodes yet. `seed` is that of the cluster.
     pub fn new(ports: LinkPorts, seed: Seed) -> AgentLinks {
         AgentLinks {
-            agents: SortedMap::new(),
-            client_proxies: SortedMap::new(),
-            addresses: SortedMap::new(),
+            agents: BTreeMap::new(),
+            client_proxies: BTreeMap::new(),
+            addresses: BTreeMap::new(),
             ports,
             seed: seed.child("packets"),
-            states: SortedMap::new(),
+            states: BTreeMap::new(),
             breaks: Vec::new(),
-            latest_figures: SortedMap::new(),
-            before: SortedMap::new(),
+            latest_figures: BTreeMap::new(),
+            before: BTreeMap::new(),
         }
     }
 
@@ -121,17 +121,17 @@ impl AgentLinks {
         }
         self.states.retain(|_, state| !state.is_clear());
         let links = changes.iter().map(|(link, _)| link).chain(also);
-        let touched: SortedSet<NodeId> = links.flat_map(|link| nodes_of(*link)).collect();
+        let touched: BTreeSet<NodeId> = links.flat_map(|link| nodes_of(*link)).collect();
         self.update_agents(&touched, by).await
     }
 
     /// Sends the agents of these nodes all faults that must be in force there.
     async fn update_agents(
         &mut self,
-        nodes: &SortedSet<NodeId>,
+        nodes: &BTreeSet<NodeId>,
         by: Instant,
     ) -> Result<Figures, String> {
-        let mut agent_requests: SortedMap<NodeId, AgentRequest> = SortedMap::new();
+        let mut agent_requests: BTreeMap<NodeId, AgentRequest> = BTreeMap::new();
         for node in nodes {
             let mine = |path: &&Path| enforcing_node(path.link) == Some(*node);
             let breaks: Vec<_> = self.breaks.iter().filter(mine).copied().collect();
@@ -146,7 +146,7 @@ impl AgentLinks {
             })
         });
         let answers = join_all(asked).await;
-        let (mut figures, mut broken, mut failures) = (SortedMap::new(), 0, Vec::new());
+        let (mut figures, mut broken, mut failures) = (BTreeMap::new(), 0, Vec::new());
         for answer in answers {
             match answer {
                 Ok((node, state)) => {
@@ -252,7 +252,7 @@ impl Links for AgentLinks {
     ) -> BoxFuture<'a, Result<String, String>> {
         Box::pin(async move {
             // If no agent answers, the evidence counts from the latest known counters.
-            let mut known = Figures { links: SortedMap::new(), broken: 0 };
+            let mut known = Figures { links: BTreeMap::new(), broken: 0 };
             self.latest_figures.values().for_each(|links| add_up(&mut known.links, links));
             self.before.insert(fault.id, self.effect(&fault.links, &known));
             let figures = self.change(changes, &fault.links, by).await?;
@@ -326,7 +326,7 @@ fn fate(link: Link, state: LinkState) -> Option<CutFate> {
 }
 
 /// Adds counters to those of their links.
-pub fn add_up(sum: &mut SortedMap<Link, LinkFigures>, links: &[LinkFigures]) {
+pub fn add_up(sum: &mut BTreeMap<Link, LinkFigures>, links: &[LinkFigures]) {
     for figures in links {
         sum.entry(figures.link)
             .and_modify(|sum| {

@@ -1,11 +1,10 @@
 //! Removes the containers and networks of runs.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use futures_util::future::join_all;
 use tokio::time::{Duration, Instant, sleep};
 use tribunal_cluster::{CleanReport, ClusterError, Liveness, RunOwner};
-use tribunal_history::sorted::SortedMap;
 
 use crate::engine::{Engine, cannot};
 use crate::labels::{MARK_LABEL, RUN_LABEL};
@@ -85,7 +84,7 @@ pub async fn left_of(mark: &RunOwner) -> Result<Vec<String>, ClusterError> {
 /// If the engine does not list its containers and networks.
 pub async fn clean(engine: &Engine) -> Result<CleanReport, ClusterError> {
     let mut report = CleanReport::default();
-    let mut runs: SortedMap<String, (RunOwner, Vec<Found>)> = SortedMap::new();
+    let mut runs: BTreeMap<String, (RunOwner, Vec<Found>)> = BTreeMap::new();
     for found in find(engine, RUN_LABEL).await? {
         let Some(text) = found.labels.get(MARK_LABEL) else { continue };
         match serde_json::from_str::<RunOwner>(text) {

@@ -1,10 +1,10 @@
 //! Search for a group whose members all reach each other.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// For each member, the members that must not be chosen together with it. Each pair is stored under
 /// both members.
-pub(crate) type Conflicts = SortedMap<u16, SortedSet<u16>>;
+pub(crate) type Conflicts = BTreeMap<u16, BTreeSet<u16>>;
 
 /// Returns true if removing at most `budget` members resolves all conflicts, that is, if a vertex
 /// cover of this size exists. The remaining members then all reach each other.
@@ -22,7 +22,7 @@ pub(crate) fn coverable(conflicts: Conflicts, budget: usize) -> bool {
             if rest.is_empty() {
                 return true;
             }
-            let pairs = rest.values().map(SortedSet::len).sum::<usize>() / 2;
+            let pairs = rest.values().map(BTreeSet::len).sum::<usize>() / 2;
             let (member, degree) = most_conflicted(&rest);
             if pairs > budget * degree {
                 break;
@@ -57,7 +57,7 @@ fn most_conflicted(conflicts: &Conflicts) -> (u16, usize) {
 }
 
 fn leaf_neighbour(conflicts: &Conflicts) -> Option<u16> {
-    conflicts.values().find(|others| others.len() == 1).and_then(SortedSet::first).copied()
+    conflicts.values().find(|others| others.len() == 1).and_then(BTreeSet::first).copied()
 }
 
 fn remove(conflicts: &mut Conflicts, member: u16) {

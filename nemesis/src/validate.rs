@@ -1,6 +1,7 @@
 //! Validation of fault schedules from users.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{
     At, ClockKind, DiskFault, FaultFamily, FaultId, Link, LinkEnd, Nanos, NodeId, PPM, PacketFault,
     PartitionShape, PlannedFault, PlannedKind, Schedule, Targets,
@@ -140,8 +141,8 @@ pub fn validate(schedule: &Schedule, nodes: u16) -> Result<(), ScheduleError> {
     if schedule.faults.len() > FAULTS_MAX {
         return Err(ScheduleError::TooMany(schedule.faults.len()));
     }
-    let all: SortedSet<FaultId> = schedule.faults.iter().map(|fault| fault.id).collect();
-    let mut before = SortedSet::new();
+    let all: BTreeSet<FaultId> = schedule.faults.iter().map(|fault| fault.id).collect();
+    let mut before = BTreeSet::new();
     for fault in &schedule.faults {
         check_begin(fault, &all, &before)?;
         check_kind(fault)?;
@@ -155,8 +156,8 @@ pub fn validate(schedule: &Schedule, nodes: u16) -> Result<(), ScheduleError> {
 
 fn check_begin(
     fault: &PlannedFault,
-    all: &SortedSet<FaultId>,
-    before: &SortedSet<FaultId>,
+    all: &BTreeSet<FaultId>,
+    before: &BTreeSet<FaultId>,
 ) -> Result<(), ScheduleError> {
     let At::After { fault: after, .. } = fault.at else { return Ok(()) };
     if !all.contains(&after) {

@@ -7,8 +7,9 @@
 //!
 //! The gate itself does no I/O and uses no time.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::NodeId;
-use tribunal_history::sorted::SortedSet;
 
 use crate::{ClientId, Core, Effect, WriteId};
 
@@ -91,7 +92,7 @@ impl<C: Core> DurabilityGate<C> {
         if !self.waiting.iter().any(is_free) {
             return;
         }
-        let mut blocked = SortedSet::new();
+        let mut blocked = BTreeSet::new();
         for effect in std::mem::take(&mut self.waiting) {
             let Some((destination, after)) = wait_of(&effect) else {
                 unreachable!("invariant: only sends and replies ever wait");

@@ -9,8 +9,9 @@ mod traffic;
 pub(crate) mod value_page;
 mod value_paths;
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde_json::Value as Json;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Check, Function, History, Message, Nanos, Phase, Record, Trial};
 
 use self::availability::Availability;
@@ -137,14 +138,14 @@ impl Grades {
 /// `ok` counts if there is one, because the run abandons its other reads once the nodes agree.
 fn graded_calls(mut calls: Vec<Call>, load_ended: Nanos) -> Vec<Call> {
     let later = calls.split_off(calls.partition_point(|it| it.invoked_at < load_ended));
-    let mut best = SortedMap::new();
+    let mut best = BTreeMap::new();
     for (position, call) in later.iter().enumerate() {
         let kept = best.entry(call.node).or_insert(position);
         if call.result().is_some() || later[*kept].result().is_none() {
             *kept = position;
         }
     }
-    calls.extend(SortedSet::from_iter(best.into_values()).into_iter().map(|at| later[at]));
+    calls.extend(BTreeSet::from_iter(best.into_values()).into_iter().map(|at| later[at]));
     calls
 }
 

@@ -1,6 +1,7 @@
 //! Workload `discovery`: instances of a service start and die while clients send them requests.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{ErrorClass, Function, Nanos, NodeId, Operation, Outcome, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -22,7 +23,7 @@ const KEYS: u64 = 1_000;
 #[derive(Clone, Debug)]
 pub struct ServiceClients {
     threads: Vec<Thread>,
-    nodes: SortedMap<NodeId, Host>,
+    nodes: BTreeMap<NodeId, Host>,
     last_id: i64,
     now: Nanos,
 }
@@ -50,7 +51,7 @@ impl ServiceClients {
         let thread =
             |index| Thread { random: options.random_of(index), watched: None, changes: None };
         let threads: Vec<_> = (0..options.concurrency).map(thread).collect();
-        ServiceClients { threads, nodes: SortedMap::new(), last_id: 0, now: Nanos::ZERO }
+        ServiceClients { threads, nodes: BTreeMap::new(), last_id: 0, now: Nanos::ZERO }
     }
 }
 

@@ -1,6 +1,7 @@
 //! Final polls of logs whose polls may be stale or short.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Function, Operation, Outcome, Value};
 
 /// Number of messages that a continued final poll asks for.
@@ -10,12 +11,12 @@ const FINAL_POLL_MESSAGES: i64 = 1_000;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct FinalPolls {
     /// Key of the send that a thread has under way.
-    sending: SortedMap<u32, i64>,
+    sending: BTreeMap<u32, i64>,
     /// Key and offset of each acknowledged message.
-    offsets: SortedSet<(i64, i64)>,
+    offsets: BTreeSet<(i64, i64)>,
     /// For each key, whether a poll returned a message. It has the messages that were polled, and
     /// those that were acknowledged without an offset.
-    is_polled: SortedMap<i64, SortedMap<Value, bool>>,
+    is_polled: BTreeMap<i64, BTreeMap<Value, bool>>,
 }
 
 impl FinalPolls {
@@ -49,7 +50,7 @@ impl FinalPolls {
             Some((Value::Int(from), _most)) => *from,
             _ => 0,
         };
-        let polled: SortedSet<i64> = messages(result).map(|(offset, _)| offset).collect();
+        let polled: BTreeSet<i64> = messages(result).map(|(offset, _)| offset).collect();
         // A node that ignores the offset returns earlier messages, forever.
         let last = polled.last().copied().filter(|last| *last >= from);
         let mut due = self.offsets.range((*key, from)..=(*key, last.unwrap_or(i64::MAX)));

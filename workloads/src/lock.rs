@@ -1,6 +1,7 @@
 //! Workload `lock`: clients hold locks, some for longer than an operation may take.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::key_slots::{KeySlots, UNUSED_KEY};
@@ -32,7 +33,7 @@ pub struct LockHolders {
     /// Whether an acquire may wait for the holder. False once the system has refused one.
     may_wait: bool,
     /// Locks with an operation of unknown outcome, while `may_wait` holds.
-    abandoned: SortedSet<i64>,
+    abandoned: BTreeSet<i64>,
     /// Number above all keys of the load.
     keys_end: i64,
 }
@@ -62,7 +63,7 @@ impl LockHolders {
             touched: vec![false; keys.count()],
             keys,
             may_wait: false,
-            abandoned: SortedSet::new(),
+            abandoned: BTreeSet::new(),
             keys_end: 0,
         }
     }

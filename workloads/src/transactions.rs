@@ -1,7 +1,8 @@
 //! Workloads of transactions over several keys: `list-append`, `rw-register`, `write-skew`,
 //! `long-fork` and `monotonic`.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::key_slots::{KeySlots, UNUSED_KEY};
@@ -44,7 +45,7 @@ pub struct Transactions {
     slots: KeySlots,
     /// Weights of the slots, each added to those before it.
     weight_sums: Vec<u64>,
-    written: SortedSet<u64>,
+    written: BTreeSet<u64>,
 }
 
 impl Transactions {
@@ -67,7 +68,7 @@ impl Transactions {
             randoms: (0..options.concurrency).map(random).collect(),
             slots: KeySlots::new(count),
             weight_sums: sums.collect(),
-            written: SortedSet::new(),
+            written: BTreeSet::new(),
         }
     }
 

@@ -1,6 +1,7 @@
 //! The checker `bank`: transfers keep the sum of all balances.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Call, Finding, Function, Record, Value, ValueId, Values};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -32,7 +33,7 @@ use crate::{Budget, Checker};
 #[derive(Clone, Debug, Default)]
 pub struct Bank {
     total: Option<i64>,
-    accounts: Option<SortedSet<Value>>,
+    accounts: Option<BTreeSet<Value>>,
     negative: bool,
     has_shards: bool,
 }
@@ -100,7 +101,7 @@ struct Tally {
 struct Expected {
     total: Option<Money>,
     total_from: Option<usize>,
-    accounts: SortedSet<ValueId>,
+    accounts: BTreeSet<ValueId>,
     accounts_from: Option<usize>,
     /// Whether `accounts` has those that transfers name.
     has_named: bool,
@@ -249,7 +250,7 @@ impl Expected {
             return Ok(());
         }
         if !std::mem::replace(&mut self.has_named, true) {
-            let mut named = SortedSet::new();
+            let mut named = BTreeSet::new();
             for call in key_calls.calls.iter().filter(|call| call.function == Function::Transfer) {
                 named.extend(parties(key_calls, call)?);
             }

@@ -1,6 +1,7 @@
 //! The checker `counter`: every read lies within the bounds that the adds allow.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Finding, Function, Record};
 
 use super::key_calls::{KeyCalls, is_ok};
@@ -78,7 +79,7 @@ impl Account for CounterBounds {
         let (mut certain, mut possible) = ([0_i128; 2], [0_i128; 2]);
         // For each read in progress, the sums and the number of the adds that were certain when the
         // read was invoked.
-        let mut certain_before: SortedMap<usize, ([i128; 2], u32)> = SortedMap::new();
+        let mut certain_before: BTreeMap<usize, ([i128; 2], u32)> = BTreeMap::new();
         let mut evidence = Bounds::default();
         let (mut reads, mut bad) = (0_u64, 0_u64);
         let mut first: Option<Outside> = None;

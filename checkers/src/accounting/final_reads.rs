@@ -5,7 +5,8 @@
 //! *disputed*: its client went on to an operation of unknown outcome, so it may have read on under
 //! another number; or a change of unknown outcome or a fault had not ended when it began.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{
     Call, Completion, ErrorClass, EventKind, Function, History, Nanos, NodeId, ProcessId, Record,
     Verdict,
@@ -76,11 +77,11 @@ pub(crate) struct Ending<'a> {
     shift: u32,
     /// Time from which no fault was in force.
     healed: Nanos,
-    crashes: SortedMap<ProcessId, Crash>,
+    crashes: BTreeMap<ProcessId, Crash>,
     /// Invocation of the last operation of unknown outcome on each node.
-    last_attempts: SortedMap<NodeId, u32>,
+    last_attempts: BTreeMap<NodeId, u32>,
     /// The same for the operations that timed out.
-    last_timeouts: SortedMap<NodeId, u32>,
+    last_timeouts: BTreeMap<NodeId, u32>,
 }
 
 impl<'a> Ending<'a> {
@@ -88,7 +89,7 @@ impl<'a> Ending<'a> {
     pub(crate) fn new(record: &'a Record, start: &Start, rule: FinalReads) -> Ending<'a> {
         let history = &record.history;
         let shift = 2 * start.steps.len() as u32;
-        let (mut crashes, mut last_timeouts) = (SortedMap::new(), SortedMap::new());
+        let (mut crashes, mut last_timeouts) = (BTreeMap::new(), BTreeMap::new());
         for (position, event) in history.events().iter().enumerate() {
             let (at, process) = ((position as u32).saturating_add(shift), event.process);
             let crashed = || history.is_retired(process) || history.outstanding(process).is_some();
@@ -102,7 +103,7 @@ impl<'a> Ending<'a> {
                 last_timeouts.extend(crash.node.filter(|_| is_timeout).zip(Some(crash.invoked)));
             }
         }
-        let mut last_attempts = SortedMap::new();
+        let mut last_attempts = BTreeMap::new();
         for crash in crashes.values() {
             let Some(node) = crash.node else { continue };
             let last = last_attempts.entry(node).or_insert(crash.invoked);
@@ -145,7 +146,7 @@ impl<'a> Ending<'a> {
                 .map(|&(position, _)| FinalRead { position, is_disputed: false })
                 .collect::<Vec<_>>();
         }
-        let mut lasts: SortedMap<Observer, (usize, &Call)> = SortedMap::new();
+        let mut lasts: BTreeMap<Observer, (usize, &Call)> = BTreeMap::new();
         for &(position, read) in reads {
             let observer = read.node.map_or(Observer::Process(read.process), Observer::Node);
             let last = lasts.entry(observer).or_insert((position, read));

@@ -1,11 +1,10 @@
 //! Reads of groups of keys as vectors of versions, and the search for long forks and backward
 //! reads.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
 use tribunal_history::ProcessId;
-use tribunal_history::sorted::SortedMap;
 
 use super::key_calls::KeyCalls;
 use super::versions::NONE;
@@ -70,7 +69,7 @@ impl Forks {
 
     /// Number of backward reads, and the first. O(n log n).
     pub(crate) fn backwards(&self, key_calls: KeyCalls<'_>) -> (u64, Option<Backward>) {
-        let mut latest: SortedMap<(ProcessId, u32), (u32, u32)> = SortedMap::new();
+        let mut latest: BTreeMap<(ProcessId, u32), (u32, u32)> = BTreeMap::new();
         let (mut count, mut first) = (0, None);
         for snapshot in &self.snapshots {
             let process = key_calls.calls[snapshot.read as usize].process;

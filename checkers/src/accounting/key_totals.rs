@@ -1,10 +1,9 @@
 //! Judges a record key by key and merges the results into one finding. All accounting checkers use
 //! this.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
 };
@@ -209,7 +208,7 @@ struct KeyTotals<'a> {
     first: Option<(ValueId, KeyResult)>,
     figures: Figures,
     /// Sums of [`KeyResult::unjudged`], by noun.
-    unjudged: SortedMap<&'static str, u64>,
+    unjudged: BTreeMap<&'static str, u64>,
     /// Verdict, key and detail line of the first keys that are not valid.
     others: Vec<(Verdict, ValueId, String)>,
     keys: u64,
@@ -226,7 +225,7 @@ impl<'a> KeyTotals<'a> {
             values,
             first: None,
             figures: Vec::new(),
-            unjudged: SortedMap::new(),
+            unjudged: BTreeMap::new(),
             others: Vec::new(),
             keys: 0,
             unknown: 0,

@@ -1,9 +1,8 @@
 //! The checker `nothing-invented`: every value that clients saw had been written.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Call, Finding, Function, Record, ValueId, Values};
 
 use super::counter_bounds::delta;
@@ -62,7 +61,7 @@ impl Checker for NothingInvented {
 struct Written<'a> {
     values: HashSet<ValueId, FixedState>,
     /// Written texts by their length in bytes; empty unless the key has appends.
-    texts: SortedMap<usize, SortedSet<&'a str>>,
+    texts: BTreeMap<usize, BTreeSet<&'a str>>,
     has_appends: bool,
     /// Sums of the negative and of the positive adds.
     sums: (Money, Money),

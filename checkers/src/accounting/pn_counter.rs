@@ -1,6 +1,7 @@
 //! The checker `pn-counter`: the final reads are possible sums of the adds.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Finding, Function, Record};
 
 use super::counter_bounds::{delta, sum_read};
@@ -167,7 +168,7 @@ impl<'a> Adds<'a> {
         let sum = FinalSum::new(key_calls.calls, key_calls.values())?;
         let mut reads: Vec<_> = finals.iter().map(|read| &key_calls.calls[*read]).collect();
         reads.sort_by_key(|read| read.completed);
-        let mut replayed = SortedSet::new();
+        let mut replayed = BTreeSet::new();
         for read in reads.into_iter().filter(|read| replayed.insert(read.result())) {
             if (key_calls.budget.stop)() {
                 return Err(UnknownReason::Stopped);

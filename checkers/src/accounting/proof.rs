@@ -1,6 +1,7 @@
 //! Witness of a violation: the operations that prove it, and the argument.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{
     Call, Completion, Function, ValueId, Witness, WitnessOperation, WitnessRole,
 };
@@ -30,7 +31,7 @@ impl<'a> Proof<'a> {
         culprit: usize,
         others: impl IntoIterator<Item = usize>,
     ) -> Proof<'a> {
-        let mut all = SortedSet::from_iter([culprit]);
+        let mut all = BTreeSet::from_iter([culprit]);
         let mut shown = vec![culprit];
         for other in others.into_iter().filter(|other| *other < key_calls.calls.len()) {
             if all.insert(other) && shown.len() < SHOWN_MAX {

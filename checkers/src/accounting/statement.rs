@@ -1,6 +1,7 @@
 //! Balances in one read of a bank, and the errors that a read can have.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::KeyCalls;
@@ -86,7 +87,7 @@ impl Statement {
     /// Error for the accounts that are not among `accounts`, except empty ones if `spares_empty`.
     pub(crate) fn unexpected(
         &self,
-        accounts: &SortedSet<ValueId>,
+        accounts: &BTreeSet<ValueId>,
         spares_empty: bool,
     ) -> Option<Error> {
         let is_spared = |balance| spares_empty && balance == Some(Money::whole(0));

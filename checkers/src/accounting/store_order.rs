@@ -1,6 +1,7 @@
 //! Decides whether a store that numbers its writes can have produced the results that clients saw.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Call, ValueId};
 
 use super::key_calls::is_ok;
@@ -58,9 +59,9 @@ type Floor = Option<(u64, usize)>;
 pub(crate) struct StoreHistory<'a> {
     calls: &'a [Call],
     observations: &'a [Observation],
-    revisions: SortedMap<(u64, ValueId), KnownRevision>,
+    revisions: BTreeMap<(u64, ValueId), KnownRevision>,
     /// Revisions of each key, ascending.
-    keys: SortedMap<ValueId, Vec<u64>>,
+    keys: BTreeMap<ValueId, Vec<u64>>,
     /// For each operation, the latest state that had been reached when it began.
     floors: Vec<Floor>,
     /// Highest revision that may have been made before the history began; 0 if there is none.
@@ -80,7 +81,7 @@ impl<'a> StoreHistory<'a> {
         is_empty: bool,
     ) -> Result<StoreHistory<'a>, OrderConflict> {
         let revisions = known_revisions(calls, observations)?;
-        let mut keys: SortedMap<ValueId, Vec<u64>> = SortedMap::new();
+        let mut keys: BTreeMap<ValueId, Vec<u64>> = BTreeMap::new();
         for (revision, key) in revisions.keys() {
             keys.entry(*key).or_default().push(*revision);
         }
@@ -96,7 +97,7 @@ impl<'a> StoreHistory<'a> {
         self.check_cas()?;
         self.check_times()?;
         let (by_cas, guesses) = self.made_by_cas();
-        let none = SortedMap::new();
+        let none = BTreeMap::new();
         let guess = guesses.values().next().copied();
         let is_legal = |from: u64, guesses| {
             (shared.is_none() || from > 0) && self.unmade(from, &by_cas, guesses).is_none()
@@ -187,8 +188,8 @@ impl<'a> StoreHistory<'a> {
     /// Revisions that a cas of unknown outcome can have made, each with the cas. A cas makes the
     /// next revision of the key after the one that it expects. The second map is for each cas whose
     /// expected revision no other operation reports, so that this revision may never have existed.
-    fn made_by_cas(&self) -> (SortedMap<u64, usize>, SortedMap<u64, usize>) {
-        let (mut sure, mut guesses) = (SortedMap::new(), SortedMap::new());
+    fn made_by_cas(&self) -> (BTreeMap<u64, usize>, BTreeMap<u64, usize>) {
+        let (mut sure, mut guesses) = (BTreeMap::new(), BTreeMap::new());
         for (position, it) in self.observations.iter().enumerate() {
             let Observation::MayMake { value, met: Some(met) } = it else { continue };
             let key = self.calls[position].key;
@@ -217,10 +218,10 @@ impl<'a> StoreHistory<'a> {
     fn unmade(
         &self,
         from: u64,
-        by_cas: &SortedMap<u64, usize>,
-        guesses: &SortedMap<u64, usize>,
+        by_cas: &BTreeMap<u64, usize>,
+        guesses: &BTreeMap<u64, usize>,
     ) -> Option<(u64, usize)> {
-        let mut writes: SortedMap<(ValueId, ValueId), SortedSet<(u64, usize)>> = SortedMap::new();
+        let mut writes: BTreeMap<(ValueId, ValueId), BTreeSet<(u64, usize)>> = BTreeMap::new();
         for (position, it) in self.observations.iter().enumerate() {
             if let Observation::MayMake { value, met: None } = it {
                 let able = writes.entry((self.calls[position].key, *value)).or_default();
@@ -241,7 +242,7 @@ impl<'a> StoreHistory<'a> {
                 return Some((*revision, known.witness));
             }
         }
-        let mut left: SortedMap<ValueId, SortedSet<(u64, usize)>> = SortedMap::new();
+        let mut left: BTreeMap<ValueId, BTreeSet<(u64, usize)>> = BTreeMap::new();
         for ((key, _), able) in writes {
             left.entry(key).or_default().extend(able);
         }
@@ -256,7 +257,7 @@ impl<'a> StoreHistory<'a> {
 
 /// Removes the write that began at the highest state among those that can have made this revision.
 /// Returns false if there is none.
-fn take_writer(able: &mut SortedSet<(u64, usize)>, revision: u64) -> bool {
+fn take_writer(able: &mut BTreeSet<(u64, usize)>, revision: u64) -> bool {
     let last = able.range(..(2 * revision, 0)).next_back().copied();
     last.is_some_and(|last| able.remove(&last))
 }
@@ -265,8 +266,8 @@ fn take_writer(able: &mut SortedSet<(u64, usize)>, revision: u64) -> bool {
 fn known_revisions(
     calls: &[Call],
     observations: &[Observation],
-) -> Result<SortedMap<(u64, ValueId), KnownRevision>, OrderConflict> {
-    let mut revisions: SortedMap<(u64, ValueId), KnownRevision> = SortedMap::new();
+) -> Result<BTreeMap<(u64, ValueId), KnownRevision>, OrderConflict> {
+    let mut revisions: BTreeMap<(u64, ValueId), KnownRevision> = BTreeMap::new();
     for (position, it) in observations.iter().enumerate() {
         let sightings = match *it {
             Observation::ImpossibleResult => return Err(OrderConflict::ImpossibleResult(position)),
@@ -302,10 +303,10 @@ fn known_revisions(
 fn first_made(
     calls: &[Call],
     observations: &[Observation],
-    revisions: &SortedMap<(u64, ValueId), KnownRevision>,
+    revisions: &BTreeMap<(u64, ValueId), KnownRevision>,
 ) -> (u64, Option<usize>) {
     let mut first = (u64::MAX, None);
-    let mut seen: SortedMap<ValueId, usize> = SortedMap::new();
+    let mut seen: BTreeMap<ValueId, usize> = BTreeMap::new();
     for (position, it) in observations.iter().enumerate() {
         if let Observation::Made { revision, .. } = it {
             first = first.min((*revision, Some(position)));

@@ -1,8 +1,8 @@
 //! Conversion of generated operations into a recorded history.
 
+use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     Function, History, HistoryError, Nanos, Operation, Outcome, ProcessId, Seed, Value, Values,
 };
@@ -94,7 +94,7 @@ fn to_value(value: &Datum) -> Value {
 /// Processes without an operation in progress, and the number of the next new process.
 #[derive(Default)]
 struct Processes {
-    free: SortedSet<ProcessId>,
+    free: BTreeSet<ProcessId>,
     next: u32,
 }
 

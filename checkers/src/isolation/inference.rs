@@ -1,7 +1,8 @@
 //! Orders of writes that follow from further promises of a system, or that it reported.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::ProcessId;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::anomaly::Anomaly;
 use super::cycle::shortest_cycle;
@@ -154,10 +155,10 @@ fn infer(
         }
         Ok(())
     };
-    let mut last_of_process: SortedMap<ProcessId, u32> = SortedMap::new();
+    let mut last_of_process: BTreeMap<ProcessId, u32> = BTreeMap::new();
     // Last steps of the transactions that no later one has replaced, by their completions.
-    let mut ended: SortedMap<u32, u32> = SortedMap::new();
-    let mut running: SortedMap<u32, u32> = SortedMap::new();
+    let mut ended: BTreeMap<u32, u32> = BTreeMap::new();
+    let mut running: BTreeMap<u32, u32> = BTreeMap::new();
     for own in all.by_key.get(key).chunk_by(|one, other| all.txn(*one) == all.txn(*other)) {
         // A write takes effect at the commit, after all reads. A transaction with unknown outcome
         // that was seen has only its write.
@@ -224,6 +225,6 @@ fn remove_contradictions(all: &Transactions<'_>, reads: &mut Reads, facts: &mut 
     };
     reads.anomalies.add(Anomaly::CyclicVersions { facts: shown });
     let key = |fact: &Fact| all.step(fact.earlier).key;
-    let keys: SortedSet<u32> = to_initial.iter().chain(&inside).map(key).collect();
+    let keys: BTreeSet<u32> = to_initial.iter().chain(&inside).map(key).collect();
     facts.retain(|fact| !keys.contains(&key(fact)));
 }

@@ -1,6 +1,7 @@
 //! Proof of a violation: a cycle of dependencies, and its verification against the history.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Completion, ValueId};
 
 use super::decide::Analysis;
@@ -219,10 +220,10 @@ impl Verifier<'_> {
     /// Whether the proof is right.
     pub(super) fn accepts(&self) -> bool {
         // For each choice, the assumptions on which it depends.
-        let mut assumed: Vec<SortedSet<u32>> = Vec::new();
+        let mut assumed: Vec<BTreeSet<u32>> = Vec::new();
         for (number, choice) in (0..).zip(&self.proof.choices) {
             let Some((opposite, cycle)) = &choice.refutes else {
-                assumed.push(SortedSet::from_iter([number]));
+                assumed.push(BTreeSet::from_iter([number]));
                 continue;
             };
             let reversed = Choice { first: choice.second, second: choice.first, refutes: None };
@@ -237,8 +238,8 @@ impl Verifier<'_> {
     }
 
     /// Assumptions under which these edges are a forbidden cycle; `None` if they are not one.
-    fn assumptions(&self, cycle: &[Edge], known: &[SortedSet<u32>]) -> Option<SortedSet<u32>> {
-        let mut open = SortedSet::new();
+    fn assumptions(&self, cycle: &[Edge], known: &[BTreeSet<u32>]) -> Option<BTreeSet<u32>> {
+        let mut open = BTreeSet::new();
         for (edge, next) in with_next(cycle) {
             if let Reason::Ww { basis, .. } | Reason::Rw { basis, .. } = edge.reason
                 && let Basis::Choice(number) = basis

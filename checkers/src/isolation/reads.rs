@@ -1,9 +1,9 @@
 //! Finds the write that each read saw, and the anomalies that this reveals.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use tribunal_history::ValueId;
-use tribunal_history::sorted::SortedMap;
 
 use super::anomaly::{Anomalies, Anomaly};
 use super::groups::NONE;
@@ -90,7 +90,7 @@ struct Resolver<'a> {
     /// Place in `writes` of the last value that was looked up.
     last_found: usize,
     /// [`Reads::updates`] of the key.
-    updated_by: SortedMap<u32, u32>,
+    updated_by: BTreeMap<u32, u32>,
     /// Write of each element of the longest list; [`NONE`] for garbage.
     order: Vec<u32>,
 }
@@ -159,7 +159,7 @@ impl Resolver<'_> {
     ) -> Result<Share, Malformed> {
         let key = KeyReads { initial_updated_by: NONE, longest: NONE, fork: NONE };
         let (share, writes, order) = (Share::default(), Vec::new(), Vec::new());
-        let updated_by = SortedMap::new();
+        let updated_by = BTreeMap::new();
         let mut resolver =
             Resolver { all, columns, share, key, writes, last_found: 0, updated_by, order };
         for number in keys {

@@ -7,11 +7,10 @@
 //!
 //! A transaction that reads a list sees the transactions of all its elements.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::mem::replace;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
 
 use super::decide;
 use super::decide::{Analysis, Meter, Obstacle, Sorted, graph_of_knots};
@@ -368,7 +367,7 @@ impl Visibility<'_> {
         let all = &self.analysis.all;
         let (reader, writer) = (all.txn(hidden.read), all.txn(hidden.write));
         // For each transaction in the reader's past, the next edge towards the reader.
-        let mut onward: SortedMap<u32, Edge> = SortedMap::new();
+        let mut onward: BTreeMap<u32, Edge> = BTreeMap::new();
         let mut waiting = VecDeque::from([reader]);
         while let Some(to) = waiting.pop_front().filter(|_| !onward.contains_key(&writer)) {
             if to != reader && self.base != Base::Causal {
@@ -387,9 +386,7 @@ impl Visibility<'_> {
             }
         }
         // No read leads from the writer to the reader, so their process does.
-        if !onward.contains_key(&writer) {
-            onward.insert(writer, Edge { from: writer, to: reader, reason: Reason::Process });
-        }
+        onward.entry(writer).or_insert(Edge { from: writer, to: reader, reason: Reason::Process });
         let reason = Reason::Rw { read: hidden.read, later: hidden.write, basis };
         let first = Edge { from: reader, to: writer, reason };
         let mut cycle: Vec<_> =

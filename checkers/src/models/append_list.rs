@@ -2,9 +2,9 @@
 
 mod text;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::chain::Chain;
@@ -128,8 +128,8 @@ impl Model for AppendList {
 fn is_projection(conflict: &[Interval<AppendList>], all: &[Interval<AppendList>]) -> bool {
     // For each element that the conflict appends or shows (K), the last end of a read that shows
     // the element; 0 if no read does.
-    let mut kept: SortedMap<ValueId, u64> = SortedMap::new();
-    let mut forms: SortedMap<usize, &Interval<AppendList>> = SortedMap::new();
+    let mut kept: BTreeMap<ValueId, u64> = BTreeMap::new();
+    let mut forms: BTreeMap<usize, &Interval<AppendList>> = BTreeMap::new();
     for operation in conflict {
         forms.insert(operation.call, operation);
         if let Some(element) = operation.appended() {
@@ -156,7 +156,7 @@ fn is_projection(conflict: &[Interval<AppendList>], all: &[Interval<AppendList>]
 fn is_form_of(
     form: &Interval<AppendList>,
     original: &Interval<AppendList>,
-    kept: &SortedMap<ValueId, u64>,
+    kept: &BTreeMap<ValueId, u64>,
 ) -> bool {
     let (Some(left), Some(seen)) = (form.listed(), original.listed()) else {
         return form.is_weaker_form_of(original);

@@ -1,6 +1,7 @@
 //! Model of a number with the operations fetch-and-add and read.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Function, Values};
 
 use super::text::{Class, answer, bad_argument, bad_result, no_function, number, show, title};
@@ -112,7 +113,7 @@ fn are_forms(
     all: &[Interval<FetchAndAdd>],
     same: impl Fn(&Interval<FetchAndAdd>, &Interval<FetchAndAdd>) -> bool,
 ) -> bool {
-    let forms: SortedMap<usize, _> = conflict.iter().map(|form| (form.call, form)).collect();
+    let forms: BTreeMap<usize, _> = conflict.iter().map(|form| (form.call, form)).collect();
     let is_form = |original: &&Interval<FetchAndAdd>| {
         forms.get(&original.call).is_some_and(|form| same(form, original))
     };

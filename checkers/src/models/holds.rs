@@ -1,7 +1,8 @@
 //! Common parts of the lock models: inputs, outputs, anomaly classes, and the proof that a conflict
 //! made of whole holds is a conflict of the history.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Call, Function};
 
 use super::text::{Class, last_end};
@@ -104,9 +105,9 @@ fn consists_of_holds<L: Lock>(lock: &L, conflict: &[Interval<L>], all: &[Interva
         return false;
     }
     let until = last_end(conflict);
-    let clients: SortedSet<u32> =
+    let clients: BTreeSet<u32> =
         conflict.iter().map(|operation| operation.input.holder()).collect();
-    let mut kept: SortedMap<usize, &Interval<L>> =
+    let mut kept: BTreeMap<usize, &Interval<L>> =
         conflict.iter().map(|operation| (operation.call, operation)).collect();
     if kept.len() != conflict.len() {
         return false;
@@ -206,7 +207,7 @@ pub(super) fn reductions<L: Lock>() -> Reductions<L> {
 
 /// Clients of these operations, in ascending order. They are the units that a reduction removes.
 fn clients<L: Lock>(operations: &[Interval<L>]) -> Vec<u64> {
-    let clients: SortedSet<u64> =
+    let clients: BTreeSet<u64> =
         operations.iter().map(|operation| u64::from(operation.input.holder())).collect();
     clients.into_iter().collect()
 }
@@ -229,7 +230,7 @@ fn without<L: Lock>(_: &L, operations: &[Interval<L>], units: &[u64]) -> Vec<Int
 
 /// Classifies a conflict by its operations.
 pub(crate) fn classify<L: Lock>(conflict: &[Interval<L>]) -> Class {
-    let clients: SortedSet<u32> =
+    let clients: BTreeSet<u32> =
         conflict.iter().map(|operation| operation.input.holder()).collect();
     let refused = conflict.iter().any(|operation| L::is_refused(operation.output.as_ref()));
     let acquires = conflict.iter().filter(|operation| operation.input.is_acquire()).count();

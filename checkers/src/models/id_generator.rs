@@ -1,9 +1,9 @@
 //! Model of a generator of ids: all ids differ.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::Data;
@@ -108,7 +108,7 @@ impl<V: Data> Model for IdGenerator<V> {
     /// Every part of a legal order is legal, because fewer ids were returned before each operation.
     /// O(n log conflict).
     fn is_reduction(&self, conflict: &[Interval<Self>], all: &[Interval<Self>]) -> bool {
-        let mut kept: SortedMap<usize, &Interval<Self>> =
+        let mut kept: BTreeMap<usize, &Interval<Self>> =
             conflict.iter().map(|operation| (operation.call, operation)).collect();
         let known = kept.len() == conflict.len();
         known

@@ -2,10 +2,10 @@
 
 mod reductions;
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::marker::PhantomData;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, ValueId, Values};
 
 use super::text::{answer, bad_argument, bad_result, no_function, show, title};
@@ -201,7 +201,7 @@ impl Notation for MultiRegister<ValueId, ValueId> {
     }
 
     fn describe_state(&self, state: &PersistentMap<ValueId, ValueId>, values: &Values) -> String {
-        let entries: SortedMap<&ValueId, &ValueId> = state.entries().into_iter().collect();
+        let entries: BTreeMap<&ValueId, &ValueId> = state.entries().into_iter().collect();
         let shown: Vec<String> = entries
             .into_iter()
             .map(|(key, value)| format!("{}: {}", show(*key, values), show(*value, values)))

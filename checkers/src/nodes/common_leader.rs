@@ -1,6 +1,7 @@
 //! The checker `common-leader`: in the end all nodes name the same leader.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Cost, Finding, Nanos, NodeId, Record, ValueId, Verdict};
 
 use crate::checker::plain_finding;
@@ -37,7 +38,7 @@ impl Checker for CommonLeader {
                 )];
             }
         };
-        let mut last: SortedMap<NodeId, (Nanos, ValueId)> = SortedMap::new();
+        let mut last: BTreeMap<NodeId, (Nanos, ValueId)> = BTreeMap::new();
         for call in record.history.calls() {
             if let (Some(node), Some(answer), Some(at)) =
                 (call.node, call.result(), call.completed_at)

@@ -1,6 +1,7 @@
 //! The checker `ends-within`: clients do not wait for a key longer than a time limit.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{
     Call, Completion, Cost, ErrorClass, Finding, History, Nanos, NodeId, Record, ValueId, Verdict,
 };
@@ -71,7 +72,7 @@ impl EndsWithin {
         calls: &[Call],
         history: &History,
         end: Nanos,
-        impaired: &SortedMap<Option<NodeId>, Vec<Span>>,
+        impaired: &BTreeMap<Option<NodeId>, Vec<Span>>,
     ) -> Option<Blocked> {
         let first = calls.first()?;
         let mut answers: Vec<Nanos> = calls
@@ -127,8 +128,8 @@ impl Checker for EndsWithin {
         let outages = Outages::of(record);
         let mut calls = history.calls();
         let cost = Cost { operations: calls.len() as u64, ..Cost::default() };
-        let nodes: SortedSet<Option<NodeId>> = calls.iter().map(|call| call.node).collect();
-        let impaired: SortedMap<Option<NodeId>, Vec<Span>> =
+        let nodes: BTreeSet<Option<NodeId>> = calls.iter().map(|call| call.node).collect();
+        let impaired: BTreeMap<Option<NodeId>, Vec<Span>> =
             nodes.into_iter().map(|node| (node, outages.impaired(node))).collect();
         let is_served = calls.iter().any(|call| is_answered(call, history));
         if !is_served {
@@ -209,7 +210,7 @@ fn waits(
     (calls, history): (&[Call], &History),
     end: Nanos,
     span: Span,
-    impaired: &SortedMap<Option<NodeId>, Vec<Span>>,
+    impaired: &BTreeMap<Option<NodeId>, Vec<Span>>,
 ) -> Vec<Span> {
     let mut waits = Vec::new();
     for call in calls.iter().take_while(|call| call.invoked_at < span.until) {

@@ -1,6 +1,7 @@
 //! The checker `one-leader`: reports terms that two nodes led.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Cost, Finding, Leadership, Record, Verdict, leaderships};
 
 use crate::{Budget, Checker};
@@ -25,7 +26,7 @@ impl Checker for OneLeader {
     }
 
     fn check(&self, record: &Record, _budget: &Budget<'_>) -> Vec<Finding> {
-        let mut first: SortedMap<u64, Leadership> = SortedMap::new();
+        let mut first: BTreeMap<u64, Leadership> = BTreeMap::new();
         let mut conflicts = Vec::new();
         for leadership in leaderships(&record.node_events) {
             let other = *first.entry(leadership.term).or_insert(leadership);

@@ -1,6 +1,7 @@
 //! Times in which nodes did not run or could not reach each other.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{
     FaultRecord, Group, Injection, Link, Nanos, NodeEvent, NodeId, NodeState, Note, Record, Role,
 };
@@ -72,9 +73,9 @@ pub(crate) struct Outages<'a> {
     /// Time of the last recorded event.
     pub(crate) end: Nanos,
     /// Times from each exit of a node until it ran again.
-    crashes: SortedMap<NodeId, Vec<Span>>,
+    crashes: BTreeMap<NodeId, Vec<Span>>,
     /// Times in which each node was down, paused or starting.
-    stops: SortedMap<NodeId, Vec<Span>>,
+    stops: BTreeMap<NodeId, Vec<Span>>,
     faults: Vec<(Span, &'a FaultRecord)>,
     groups: &'a [Group],
 }
@@ -82,8 +83,8 @@ pub(crate) struct Outages<'a> {
 impl Outages<'_> {
     pub(crate) fn of(record: &Record) -> Outages<'_> {
         let end = end(record);
-        let (mut crashes, mut stops) = (SortedMap::new(), SortedMap::new());
-        let mut last: SortedMap<NodeId, OpenSpans> = SortedMap::new();
+        let (mut crashes, mut stops) = (BTreeMap::new(), BTreeMap::new());
+        let mut last: BTreeMap<NodeId, OpenSpans> = BTreeMap::new();
         for event in &record.node_events {
             let NodeEvent::State { time, node, state, .. } = event else { continue };
             // If the first recorded state of a node is *running*, the node was stopped until then.
@@ -174,7 +175,7 @@ struct OpenSpans {
     crashed: Option<Nanos>,
 }
 
-type SpansOfNodes = SortedMap<NodeId, Vec<Span>>;
+type SpansOfNodes = BTreeMap<NodeId, Vec<Span>>;
 
 impl OpenSpans {
     fn close(

@@ -10,10 +10,10 @@
 //!
 //! Operations without an outcome stay until the contradiction is established.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_history::Value;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::state_sets::{STATES_MAX, StateSets};
 use crate::linearizability::engine::{Aim, Answer};
@@ -35,8 +35,8 @@ type Operation = Interval<StateSets>;
 #[derive(Default)]
 pub(super) struct Visits {
     /// Each state, with the last operation that was tried in it.
-    states: SortedMap<Value, u64>,
-    changing: SortedSet<u64>,
+    states: BTreeMap<Value, u64>,
+    changing: BTreeSet<u64>,
 }
 
 impl Visits {

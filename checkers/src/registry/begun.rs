@@ -1,6 +1,7 @@
 //! Gives every object of a checker the same initial value.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Finding, Function, History, Record, Value, Verdict};
 
 use crate::start::{Begins, Start, Step};
@@ -158,7 +159,7 @@ pub(super) fn token(value: &Value, _: &History) -> Option<Vec<Step<Value>>> {
 /// Transaction that writes the value to every register in the history.
 pub(super) fn everywhere(value: &Value, history: &History) -> Option<Vec<Step<Value>>> {
     let values = history.values();
-    let mut keys = SortedSet::new();
+    let mut keys = BTreeSet::new();
     for event in history.events() {
         let steps = values.list(event.value).into_iter().flatten();
         keys.extend(steps.filter_map(|step| values.list(*step)?.get(1).copied()));

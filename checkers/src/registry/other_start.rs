@@ -1,6 +1,7 @@
 //! Search for an initial value from which an illegal history would be legal.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Call, Completion, Function, Record, Value, ValueId, Values, Verdict};
 
 use super::{Named, Settings};
@@ -141,16 +142,16 @@ fn micro(step: ValueId, call: &Call, values: &Values) -> Option<ReadWrite> {
 fn seen_unwritten(calls: &[Call], values: &Values) -> (Vec<Value>, bool) {
     let mut order: Vec<&Call> =
         calls.iter().filter(|call| call.completion != Completion::Fail).collect();
-    let mut written: SortedSet<(ValueId, ValueId)> = SortedSet::new();
+    let mut written: BTreeSet<(ValueId, ValueId)> = BTreeSet::new();
     for call in &order {
         let reads_and_writes = reads_and_writes(call, values);
         written
             .extend(reads_and_writes.iter().filter_map(|sight| Some((sight.key, sight.written?))));
     }
     order.sort_by_key(|call| call.completed);
-    let mut unwritten: SortedMap<ValueId, ValueId> = SortedMap::new();
+    let mut unwritten: BTreeMap<ValueId, ValueId> = BTreeMap::new();
     let (mut certain, mut possible) = (Vec::new(), Vec::new());
-    let mut known: SortedSet<ValueId> = SortedSet::new();
+    let mut known: BTreeSet<ValueId> = BTreeSet::new();
     for call in order.iter().filter(|call| call.result().is_some()) {
         for ReadWrite { key, seen, .. } in reads_and_writes(call, values) {
             let Some(seen) = seen.filter(|seen| !seen.is_nil()) else { continue };
@@ -188,10 +189,10 @@ fn seen_everywhere(calls: &[Call], values: &Values) -> Option<Value> {
         };
         calls.iter().flat_map(of)
     };
-    let written: SortedSet<_> =
+    let written: BTreeSet<_> =
         sights().filter_map(|(object, it)| Some((object, it.key, it.written?))).collect();
     let seen = sights().filter_map(|(object, it)| Some((object, it.key, it.seen?)));
-    let unwritten: SortedSet<_> =
+    let unwritten: BTreeSet<_> =
         seen.filter(|it| !it.2.is_nil() && !written.contains(it)).collect();
     let only = unwritten.first()?.2;
     let value = unwritten.iter().all(|it| it.2 == only).then(|| values.get(only))?;
@@ -204,7 +205,7 @@ fn seen_first(calls: &[Call], values: &Values) -> Vec<Value> {
     let changes = |call: &&Call| {
         !is_read(call) && call.function != Function::Contains && call.completion != Completion::Fail
     };
-    let mut changed: SortedMap<ValueId, u32> = SortedMap::new();
+    let mut changed: BTreeMap<ValueId, u32> = BTreeMap::new();
     for call in calls.iter().filter(changes) {
         changed.entry(call.key).or_insert(call.invoked);
     }
@@ -237,9 +238,9 @@ fn seen_unsent(calls: &[Call], values: &Values) -> Option<Value> {
     };
     let happened = || calls.iter().filter(|call| call.completion != Completion::Fail);
     let sent = || happened().filter(|call| call.function == Function::Send);
-    let own: SortedSet<ValueId> = sent().map(|call| call.argument).collect();
+    let own: BTreeSet<ValueId> = sent().map(|call| call.argument).collect();
     let mut first = sent().filter_map(|call| offset(call.result()?)).min();
-    let mut seen: SortedMap<i64, ValueId> = SortedMap::new();
+    let mut seen: BTreeMap<i64, ValueId> = BTreeMap::new();
     for call in happened().filter(|call| call.function != Function::Send) {
         for pair in call.result().and_then(|result| values.list(result)).unwrap_or_default() {
             let (at, message) = values.pair(*pair)?;

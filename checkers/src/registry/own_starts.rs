@@ -1,6 +1,7 @@
 //! Search for an initial value of each key from which an illegal history would be legal.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Event, Function, History, Record, Value, ValueId, Verdict};
 
 use super::{Named, Settings};
@@ -69,8 +70,8 @@ impl Named {
 
 /// Operations of each key as a separate history; `None` if the history contains an unknown
 /// function.
-fn by_key(history: &History) -> Option<SortedMap<Value, Record>> {
-    let mut parts: SortedMap<ValueId, History> = SortedMap::new();
+fn by_key(history: &History) -> Option<BTreeMap<Value, Record>> {
+    let mut parts: BTreeMap<ValueId, History> = BTreeMap::new();
     for (position, event) in (0..).zip(history.events()) {
         if matches!(event.function, Function::Other(_)) {
             return None;

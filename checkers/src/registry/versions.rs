@@ -1,6 +1,7 @@
 //! The checker `versioned`: distinguishes revisions of a key from revisions of a whole store.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Completion, Finding, Record, Value, ValueId, Verdict};
 
 use super::begun::REVISION_MAX;
@@ -67,7 +68,7 @@ fn unknown_if_store_allows(
 /// Revisions of a key that the history shows.
 #[derive(Default)]
 struct Seen {
-    revisions: SortedSet<i64>,
+    revisions: BTreeSet<i64>,
     /// Invocation of the first operation that may change the key.
     changed: Option<u32>,
     /// Completion and revision of the operation that ended first, among those that returned a
@@ -93,7 +94,7 @@ impl Seen {
 /// n).
 fn begins_late(record: &Record) -> bool {
     let values = record.history.values();
-    let mut keys: SortedMap<ValueId, Seen> = SortedMap::new();
+    let mut keys: BTreeMap<ValueId, Seen> = BTreeMap::new();
     for call in record.history.calls() {
         let seen = keys.entry(call.key).or_default();
         if !call.function.is_read() && call.completion != Completion::Fail {

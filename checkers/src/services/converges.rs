@@ -4,7 +4,8 @@ mod elements;
 #[cfg(test)]
 mod tests;
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Call, Finding, Function, Nanos, NodeId, Object, Record, ValueId, Verdict};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -85,7 +86,7 @@ impl Finals {
             .map(|call| call.completed_at.filter(|_| is_ok(call)).unwrap_or(call.invoked_at));
         let faults = record.faults.iter().flat_map(|fault| [fault.begun, fault.healed]).flatten();
         let quiet = ends.chain(faults).max().unwrap_or_default();
-        let mut last: SortedMap<Option<NodeId>, Option<usize>> = SortedMap::new();
+        let mut last: BTreeMap<Option<NodeId>, Option<usize>> = BTreeMap::new();
         for (position, call) in calls.iter().enumerate().filter(|(_, call)| is_ok(call)) {
             let is_final = call.function == Function::Read && call.invoked_at >= quiet;
             last.insert(call.node, is_final.then_some(position));
@@ -101,7 +102,7 @@ impl Finals {
     /// Time from which each node returned only the final value.
     fn agreed_at(&self, calls: &[Call]) -> Nanos {
         let value = self.reads.first().and_then(|read| calls[*read].result());
-        let mut since: SortedMap<Option<NodeId>, Option<Nanos>> = SortedMap::new();
+        let mut since: BTreeMap<Option<NodeId>, Option<Nanos>> = BTreeMap::new();
         let is_late_read =
             |it: &&Call| it.function == Function::Read && is_ok(it) && it.invoked_at >= self.quiet;
         for read in calls.iter().filter(is_late_read) {
@@ -150,7 +151,7 @@ impl Finals {
 fn only_in(key_calls: KeyCalls<'_>, has: usize, lacks: usize) -> Option<(ValueId, usize)> {
     let values = key_calls.values();
     let list = |read: usize| values.list(key_calls.calls[read].result()?);
-    let others: SortedSet<_> = list(lacks)?.iter().collect();
+    let others: BTreeSet<_> = list(lacks)?.iter().collect();
     let mut own = list(has)?.iter().filter(|element| !others.contains(element));
     Some((*own.next()?, own.count()))
 }

@@ -4,7 +4,8 @@
 //! `[committed-tasks counts attempts]`: task n counts text n, and one more task ends the job. An
 //! attempt is `[task node]`. `poll` is a read that is rejected while the job is unfinished.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, ErrorClass, Finding, Function, Nanos, NodeId, Record, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -43,7 +44,7 @@ struct Held<'a> {
 /// Result of a read.
 struct Progress<'a> {
     committed: Vec<i64>,
-    counts: SortedMap<&'a str, i64>,
+    counts: BTreeMap<&'a str, i64>,
     attempts: Vec<(i64, NodeId)>,
 }
 
@@ -125,7 +126,7 @@ impl Account for Counted {
         let mut most: (i64, Option<usize>) = (-1, None);
         let (mut known_before, mut backups) = (vec![most; calls.len()], 0);
         // Each committed task, with the first call that showed it.
-        let mut shown = SortedMap::new();
+        let mut shown = BTreeMap::new();
         for point in key_calls.points() {
             let (position, call) = (point.call as usize, &calls[point.call as usize]);
             if point.event == call.invoked {
@@ -208,7 +209,7 @@ fn wrong_count(
     parts: &[ValueId],
     progress: &Progress<'_>,
 ) -> Option<(&'static str, String)> {
-    let mut right: SortedMap<&str, i64> = progress.counts.keys().map(|word| (*word, 0)).collect();
+    let mut right: BTreeMap<&str, i64> = progress.counts.keys().map(|word| (*word, 0)).collect();
     let is_finished = progress.committed.contains(&(parts.len() as i64));
     for (_, part) in
         (0..).zip(parts).filter(|(task, _)| is_finished || progress.committed.contains(task))

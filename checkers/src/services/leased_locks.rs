@@ -4,7 +4,8 @@
 //! is `granted`, the detail is the fencing token. `write` returns the content of the lock's file,
 //! which is one more than its client last saw there.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Finding, Function, Nanos, ProcessId, Record, ValueId};
 
 use crate::accounting::key_calls::KeyCalls;
@@ -57,9 +58,9 @@ impl Hold {
 impl Holds {
     fn of(key_calls: KeyCalls<'_>) -> Result<Holds, UnknownReason> {
         let (mut all, mut writes) = (Vec::<Hold>::new(), Vec::new());
-        let mut open: SortedMap<(ProcessId, ValueId), usize> = SortedMap::new();
+        let mut open: BTreeMap<(ProcessId, ValueId), usize> = BTreeMap::new();
         // End of each session's lease, and the renewal that it rests on.
-        let mut leases: SortedMap<i64, (Nanos, usize)> = SortedMap::new();
+        let mut leases: BTreeMap<i64, (Nanos, usize)> = BTreeMap::new();
         for (position, call) in key_calls.calls.iter().enumerate() {
             let place = (call.process, call.key);
             match call.function {
@@ -162,7 +163,7 @@ impl Account for Exclusive {
             ),
             ("keep-alives in jeopardy", in_jeopardy.count() as u64),
         ];
-        let mut current: SortedMap<ValueId, Vec<&Hold>> = SortedMap::new();
+        let mut current: BTreeMap<ValueId, Vec<&Hold>> = BTreeMap::new();
         for hold in holds.in_order(key_calls).into_iter().filter(|hold| hold.from < hold.until) {
             let others = current.entry(hold.key).or_default();
             others.retain(|other| other.until > hold.from);
@@ -222,7 +223,7 @@ impl Account for Fenced {
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
         let holds = Holds::of(key_calls)?;
         let (mut accepted, mut late, mut refused, mut lost) = (0, 0, 0, 0);
-        let (mut contents, mut first_lost) = (SortedMap::new(), None);
+        let (mut contents, mut first_lost) = (BTreeMap::new(), None);
         for &(position, hold) in &holds.writes {
             let (call, hold) = (&key_calls.calls[position], hold.map(|it| &holds.all[it]));
             let Some(result) = call.result() else { continue };
@@ -256,7 +257,7 @@ impl Account for Fenced {
 /// share a lock may have the same token.
 fn token_went_back(key_calls: KeyCalls<'_>, holds: &Holds) -> Option<KeyViolation> {
     let mut ended = holds.in_order(key_calls).into_iter().peekable();
-    let mut highest: SortedMap<ValueId, &Hold> = SortedMap::new();
+    let mut highest: BTreeMap<ValueId, &Hold> = BTreeMap::new();
     for hold in &holds.all {
         let asked = key_calls.calls[hold.acquired].invoked;
         while let Some(it) = ended.next_if(|it| key_calls.calls[it.acquired].completed < asked) {

@@ -1,6 +1,7 @@
 //! The checker `non-blocking`: no key stays locked because a transaction's outcome is unknown.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Completion, ErrorClass, Finding, Function, Nanos, Record, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_fail, is_ok};
@@ -55,7 +56,7 @@ impl Account for NonBlocking {
         if blocked == 0 {
             return Ok(KeyResult::valid(figures));
         }
-        let (mut open, mut blocks) = (SortedMap::<ValueId, Block>::new(), Vec::new());
+        let (mut open, mut blocks) = (BTreeMap::<ValueId, Block>::new(), Vec::new());
         for point in key_calls.points() {
             let (position, call) = (point.call as usize, &key_calls.calls[point.call as usize]);
             for (key, changes) in
@@ -85,9 +86,9 @@ fn is_blocked(key_calls: KeyCalls<'_>, call: &Call) -> bool {
 }
 
 /// Keys of a call, each once and with whether the call changes it; nil if the call names none.
-fn keys(key_calls: KeyCalls<'_>, call: &Call) -> SortedMap<ValueId, bool> {
+fn keys(key_calls: KeyCalls<'_>, call: &Call) -> BTreeMap<ValueId, bool> {
     let values = key_calls.values();
-    let mut keys = SortedMap::new();
+    let mut keys = BTreeMap::new();
     for part in values.list(call.argument).unwrap_or_default() {
         let used = match call.function {
             Function::Transfer => values.pair(*part).and_then(|(name, account)| {

@@ -1,7 +1,8 @@
 //! The checker `convergence`: in the end all processes read the same value, and it is one of the
 //! last written.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{
     Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
 };
@@ -196,7 +197,7 @@ impl<'a> Writes<'a> {
     fn of(part: &'a Trace<'a>) -> Writes<'a> {
         let (mut acknowledged, mut pending) = (Vec::new(), Vec::new());
         // A cas of unknown outcome wrote nothing unless its expected value can have existed.
-        let mut waiting: SortedMap<ValueId, Vec<usize>> = SortedMap::new();
+        let mut waiting: BTreeMap<ValueId, Vec<usize>> = BTreeMap::new();
         let mut existing = vec![ValueId::NIL];
         for (position, access) in part.accesses.iter().enumerate() {
             let Some(value) = access.writes else { continue };
@@ -256,8 +257,8 @@ impl<'a> Writes<'a> {
         };
         // Copies that agree can explain different reads only if all values except one come from
         // writes of unknown outcome, which may have taken effect between the reads.
-        let unsure: SortedSet<Option<ValueId>> = self.pending.iter().map(written).collect();
-        let seen: SortedSet<Option<ValueId>> = finals.iter().map(value).collect();
+        let unsure: BTreeSet<Option<ValueId>> = self.pending.iter().map(written).collect();
+        let seen: BTreeSet<Option<ValueId>> = finals.iter().map(value).collect();
         match self.pending.iter().find(|write| seen.contains(&written(write))) {
             Some(late) if seen.iter().filter(|it| !unsure.contains(it)).count() <= 1 => {
                 Outcome::Unsure(*late)
@@ -299,10 +300,9 @@ fn outcome(
     let finals = ending.select(&late, &open, settle);
     // The last read on a node speaks for all processes that read from it.
     let holder = |read: &Call| read.node.ok_or(read.process);
-    let holders: SortedSet<_> =
-        finals.iter().map(|read| holder(part.call(read.position))).collect();
+    let holders: BTreeSet<_> = finals.iter().map(|read| holder(part.call(read.position))).collect();
     let observers = late.iter().filter(|(_, read)| holders.contains(&holder(read)));
-    let observers = observers.map(|(_, read)| read.process).collect::<SortedSet<_>>().len() as u64;
+    let observers = observers.map(|(_, read)| read.process).collect::<BTreeSet<_>>().len() as u64;
     let outcome = writes.judge(&positions(&finals, true), observers, only);
     let (Outcome::Lost(read, _) | Outcome::Differ(_, read)) = outcome else { return outcome };
     let undisputed = writes.judge(&positions(&finals, false), observers, only);

@@ -1,7 +1,8 @@
 //! Reduction of a history without a common order to a small part that has none either.
 
+use std::collections::BTreeMap;
+
 use tribunal_history::ValueId;
-use tribunal_history::sorted::SortedMap;
 
 use super::meter::Meter;
 use super::read_sources::ReadSources;
@@ -56,7 +57,7 @@ fn is_impossible(trace: &Trace<'_>, meter: &mut Meter<'_>) -> Option<bool> {
 }
 
 fn keys(trace: &Trace<'_>) -> Vec<Atom> {
-    let mut atoms: SortedMap<u32, Atom> = SortedMap::new();
+    let mut atoms: BTreeMap<u32, Atom> = BTreeMap::new();
     for (index, access) in trace.accesses.iter().enumerate() {
         atoms.entry(access.key).or_default().push(index);
     }
@@ -65,7 +66,7 @@ fn keys(trace: &Trace<'_>) -> Vec<Atom> {
 
 /// Accesses of each value of a key. Two values that a cas connects form one atom.
 fn values(trace: &Trace<'_>) -> Vec<Atom> {
-    let mut numbers: SortedMap<(u32, ValueId), usize> = SortedMap::new();
+    let mut numbers: BTreeMap<(u32, ValueId), usize> = BTreeMap::new();
     let mut parents: Vec<usize> = Vec::new();
     let mut first = Vec::with_capacity(trace.len());
     for access in &trace.accesses {
@@ -81,7 +82,7 @@ fn values(trace: &Trace<'_>) -> Vec<Atom> {
         }
         first.push(place);
     }
-    let mut atoms: SortedMap<usize, Atom> = SortedMap::new();
+    let mut atoms: BTreeMap<usize, Atom> = BTreeMap::new();
     for (access, place) in first.iter().enumerate() {
         if let Some(place) = place {
             atoms.entry(root(&mut parents, *place)).or_default().push(access);

@@ -1,9 +1,8 @@
 //! History as reads and writes of keys, by session: the input of every weaker model.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, Function, History, ProcessId, TimeBase, ValueId, Values};
 
 use crate::start::Start;
@@ -73,7 +72,7 @@ impl<'a> Trace<'a> {
     pub(crate) fn of(subject: Subject<'a>) -> Result<Trace<'a>, Malformed> {
         let Subject { calls, values, first } = subject;
         let first = nil_if_empty(first, values);
-        let mut sessions: SortedMap<ProcessId, Vec<Access>> = SortedMap::new();
+        let mut sessions: BTreeMap<ProcessId, Vec<Access>> = BTreeMap::new();
         let mut keys = Vec::new();
         let mut key_numbers: HashMap<ValueId, u32, FixedState> = by_number();
         for (position, call) in calls.iter().enumerate() {

@@ -1,12 +1,12 @@
 //! Breaks established TCP connections by asking the kernel to destroy their sockets.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpListener, TcpStream};
 use std::time::Duration;
 
 use netlink_bindings::inet_diag::{ReqV2, Request, Sockid};
 use netlink_bindings::traits::{NetlinkRequest, Protocol};
 use netlink_socket2::{NetlinkSocket, ReplyError};
-use tribunal_history::sorted::SortedSet;
 
 use super::netlink;
 use super::scope::ControlConnection;
@@ -49,7 +49,7 @@ impl Breaks {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(own)?;
         let address = listener.local_addr().map_err(own)?;
         let _trial = TcpStream::connect_timeout(&address, TRIAL_TIMEOUT).map_err(own)?;
-        let ends = SortedSet::from([(address.ip(), address.port())]);
+        let ends = BTreeSet::from([(address.ip(), address.port())]);
         match breaks.destroy_all(&ends) {
             Ok(0) => Err("SOCK_DESTROY: the kernel does not list connections".to_owned()),
             Ok(_) => Ok(Breaks { can_destroy: true, ..breaks }),
@@ -69,7 +69,7 @@ impl Breaks {
     ///
     /// # Errors
     /// Returns the kernel's error. Some connections may already be broken.
-    pub(super) fn apply(&mut self, ends: &SortedSet<(IpAddr, u16)>) -> Result<u64, String> {
+    pub(super) fn apply(&mut self, ends: &BTreeSet<(IpAddr, u16)>) -> Result<u64, String> {
         if ends.is_empty() {
             return Ok(0);
         }
@@ -78,7 +78,7 @@ impl Breaks {
         self.destroy_all(ends).map_err(what)
     }
 
-    fn destroy_all(&mut self, ends: &SortedSet<(IpAddr, u16)>) -> Result<u64, ReplyError> {
+    fn destroy_all(&mut self, ends: &BTreeSet<(IpAddr, u16)>) -> Result<u64, ReplyError> {
         let (mut destroyed, control) = (0, self.control);
         let is_meant = |remote: SocketAddr, port| {
             [port, Path::ALL_PORTS].iter().any(|port| ends.contains(&(remote.ip(), *port)))

@@ -1,8 +1,8 @@
 //! Faults in force in one network namespace.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Link, PPM};
 
 use super::breaks::{BREAKS_MAX, Breaks};
@@ -20,7 +20,7 @@ pub struct Namespace {
     wanted: Wanted,
     scope: Scope,
     /// Links that any request has named.
-    links: SortedSet<Link>,
+    links: BTreeSet<Link>,
     /// Whether the agent is ending, so that new requests are refused.
     is_closed: bool,
 }
@@ -72,7 +72,7 @@ impl Namespace {
             impairments: Impairments::open(agent_port),
             breaks: Breaks::open(control),
             wanted: Wanted::default(),
-            links: SortedSet::new(),
+            links: BTreeSet::new(),
             is_closed: false,
         }
     }
@@ -131,11 +131,11 @@ impl Namespace {
     pub fn figures(&mut self) -> Result<Vec<LinkFigures>, String> {
         let tallies = match &mut self.cuts {
             Ok(cuts) => cuts.tallies()?,
-            Err(_) => SortedMap::new(),
+            Err(_) => BTreeMap::new(),
         };
         let harmed = match &mut self.impairments {
             Ok(impairments) => impairments.counters()?,
-            Err(_) => SortedMap::new(),
+            Err(_) => BTreeMap::new(),
         };
         let figures = |link: &Link| {
             let tally = tallies.get(link).copied().unwrap_or_default();
@@ -227,11 +227,11 @@ fn check(wanted: &Wanted, breaks: &[Path]) -> Result<(), String> {
     bounded("cuts", wanted.cuts.len(), CUTS_MAX)?;
     bounded("packet faults", wanted.packets.len(), PEERS_MAX)?;
     bounded("breaks", breaks.len(), BREAKS_MAX)?;
-    let mut links = SortedSet::new();
+    let mut links = BTreeSet::new();
     if let Some(cut) = wanted.cuts.iter().find(|cut| !links.insert(cut.path.link)) {
         return Err(format!("the link {} is cut twice", cut.path.link));
     }
-    let (mut links, mut peers) = (SortedSet::new(), SortedSet::new());
+    let (mut links, mut peers) = (BTreeSet::new(), BTreeSet::new());
     for impairment in &wanted.packets {
         if !links.insert(impairment.link) {
             return Err(format!("the link {} has two packet faults", impairment.link));

@@ -1,9 +1,8 @@
 //! Tar files for images and data directories.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Component, Path};
-
-use tribunal_history::sorted::SortedSet;
 
 use super::objects::ImageFile;
 use super::{DATA, NOBODY};
@@ -37,7 +36,7 @@ pub(super) fn pack_files(files: &[(&Path, u32, Vec<u8>)]) -> io::Result<Vec<u8>>
 
 /// Folders that contain these files, except the root directory. Each folder comes before its
 /// subfolders.
-fn folders<'a>(files: impl Iterator<Item = &'a Path>) -> SortedSet<&'a Path> {
+fn folders<'a>(files: impl Iterator<Item = &'a Path>) -> BTreeSet<&'a Path> {
     let is_root = |path: &&Path| *path == Path::new("/") || *path == Path::new("");
     files.flat_map(|path| path.ancestors().skip(1)).filter(|path| !is_root(path)).collect()
 }

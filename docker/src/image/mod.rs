@@ -10,6 +10,7 @@ mod copies;
 mod objects;
 mod user_image;
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -19,7 +20,6 @@ use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
 use tribunal_cluster::ClusterError;
-use tribunal_history::sorted::SortedMap;
 
 use crate::engine::{Engine, cannot, error_text, status};
 use crate::labels::IMAGE_LABEL;
@@ -81,13 +81,13 @@ impl Image {
 
 /// Image names by program. An image is created when its program is first started.
 pub(crate) struct NodeImages {
-    names: Mutex<SortedMap<PathBuf, String>>,
+    names: Mutex<BTreeMap<PathBuf, String>>,
 }
 
 impl NodeImages {
     /// Starts with the existing image of `program`.
     pub(crate) fn with(program: PathBuf, image: &Image) -> NodeImages {
-        NodeImages { names: Mutex::new(SortedMap::from([(program, image.name.clone())])) }
+        NodeImages { names: Mutex::new(BTreeMap::from([(program, image.name.clone())])) }
     }
 
     /// Name of the image of `program`, which is created if necessary.

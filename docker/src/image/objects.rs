@@ -1,12 +1,11 @@
 //! Finds the shared objects that a program needs.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
 use elf::ElfBytes;
 use elf::abi::{DT_NEEDED, DT_SONAME, PT_INTERP};
 use elf::endian::AnyEndian;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::PROGRAM;
 
@@ -68,7 +67,7 @@ pub(super) fn gather(program: &Path) -> Result<Vec<ImageFile>, ObjectsError> {
     if let Some(loader) = &needs.loader {
         files.push(ImageFile { path: loader.clone(), content: read(Path::new(loader))? });
     }
-    let (mut queue, mut seen) = (VecDeque::from(needs.objects), SortedSet::new());
+    let (mut queue, mut seen) = (VecDeque::from(needs.objects), BTreeSet::new());
     while let Some(name) = queue.pop_front() {
         if !seen.insert(name.clone()) {
             continue;
@@ -151,9 +150,9 @@ fn parse(content: &[u8]) -> Result<Needs, elf::ParseError> {
 }
 
 /// Shared objects that this process has loaded, by `DT_SONAME`.
-fn loaded_objects() -> SortedMap<String, PathBuf> {
+fn loaded_objects() -> BTreeMap<String, PathBuf> {
     let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
-    let paths: SortedSet<PathBuf> = maps
+    let paths: BTreeSet<PathBuf> = maps
         .lines()
         .filter_map(|line| line.find('/').map(|at| PathBuf::from(&line[at..])))
         .filter(|path| path.to_string_lossy().contains(".so"))

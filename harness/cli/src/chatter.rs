@@ -1,6 +1,7 @@
 //! `tribunal chatter`: a node that sends numbers to its peers and prints the numbers it receives.
 //! Tests use it to observe the effect of faults on links.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -10,7 +11,6 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{interval, sleep, timeout};
 use tribunal_history::NodeId;
-use tribunal_history::sorted::SortedMap;
 
 use crate::args::NodeArgs;
 use crate::exit::{Exit, Failure};
@@ -33,7 +33,7 @@ struct Options {
 }
 
 /// Latest message from each peer: the number of the connection, and the number in the message.
-type Received = Arc<Mutex<SortedMap<u16, (u64, u64)>>>;
+type Received = Arc<Mutex<BTreeMap<u16, (u64, u64)>>>;
 
 /// Runs `tribunal chatter` until it is killed.
 pub(crate) fn command(args: &NodeArgs) -> Result<Exit, Failure> {

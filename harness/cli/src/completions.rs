@@ -1,10 +1,11 @@
 //! `tribunal completions`: prints a shell script that completes commands, flags and their values.
 
+use std::collections::BTreeMap;
+
 use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Arg, Command, CommandFactory};
 use clap_complete::Shell;
 use tribunal_checkers::{CHECKERS, IsolationLevel};
-use tribunal_history::sorted::SortedMap;
 use tribunal_nemesis::NEMESES;
 use tribunal_runner::unstable::CLUSTERS;
 use tribunal_systems::SYSTEMS;
@@ -99,7 +100,7 @@ fn names(arg: &Arg) -> Option<Vec<PossibleValue>> {
         "bug" => {
             // Several systems can have the same bug.
             let bugs = SYSTEMS.iter().flat_map(|system| system.bugs());
-            let bugs: SortedMap<_, _> = bugs.map(|bug| (bug.name, bug.about)).collect();
+            let bugs: BTreeMap<_, _> = bugs.map(|bug| (bug.name, bug.about)).collect();
             bugs.into_iter().map(|(name, about)| value(name, about)).collect::<Vec<_>>()
         }
         "consistency_model" => IsolationLevel::with_names()

@@ -1,5 +1,6 @@
 //! Ledger of the objects that a run creates outside its folder.
 
+use std::collections::BTreeSet;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
@@ -7,7 +8,6 @@ use std::sync::Mutex;
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::NodeId;
-use tribunal_history::sorted::SortedSet;
 
 use crate::{ClusterError, Controller, Identity, RunOwner};
 
@@ -247,7 +247,7 @@ impl Drop for Ledger {
 impl LedgerContent {
     /// Processes that were started and not entered as ended, in order of start.
     pub fn processes(&self) -> Vec<(NodeId, Identity)> {
-        let ended: SortedSet<Identity> = self
+        let ended: BTreeSet<Identity> = self
             .entries
             .iter()
             .filter_map(|entry| match entry {

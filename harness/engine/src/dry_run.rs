@@ -4,8 +4,9 @@
 //! Everything succeeds after a fixed time: nodes start, faults are installed and healed, and an
 //! in-process object executes every operation. There is no simulated network, so nothing can fail.
 
+use std::collections::BTreeMap;
+
 use tribunal_cluster::{Cause, Command, DriverEvent, Entry, Interpreter};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     FaultId, FaultRecord, Injection, Nanos, NodeId, NodeRole, NodeState, Record, Role, Roles,
     TestFile,
@@ -45,12 +46,12 @@ pub fn dry_run_with(options: RunOptions, test: &TestFile, events: usize) -> DryR
     let mut driver = DryRunDriver {
         run: Run::with_test(options, test),
         nodes,
-        pending: SortedMap::new(),
+        pending: BTreeMap::new(),
         next: 0,
         wake: Some(Nanos::ZERO),
         finished: false,
         record: Record::default(),
-        faults: SortedMap::new(),
+        faults: BTreeMap::new(),
         system,
     };
     let mut steps = 0;
@@ -66,12 +67,12 @@ struct DryRunDriver {
     run: Run,
     nodes: u16,
     /// Events to come, by time and then by order of insertion.
-    pending: SortedMap<(Nanos, u64), DriverEvent>,
+    pending: BTreeMap<(Nanos, u64), DriverEvent>,
     next: u64,
     wake: Option<Nanos>,
     finished: bool,
     record: Record,
-    faults: SortedMap<FaultId, FaultRecord>,
+    faults: BTreeMap<FaultId, FaultRecord>,
     system: MemoryAdapter,
 }
 

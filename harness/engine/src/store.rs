@@ -12,6 +12,7 @@ mod run_log;
 mod sampled_roles;
 mod test_file;
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -19,7 +20,6 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tribunal_history::reading::PartJudge;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     FaultRecord, History, HistoryError, Messages, NodeEvent, Record, Trial, jsonl,
 };
@@ -321,7 +321,7 @@ impl RunFolder {
     fn faults(&self, warnings: &mut Vec<String>) -> Result<Vec<FaultRecord>, StoreError> {
         // A live run appends each change of a fault, so the last line of a fault is its current
         // state.
-        let mut latest = SortedMap::new();
+        let mut latest = BTreeMap::new();
         for fault in self.lines::<FaultRecord>("faults.jsonl", warnings)? {
             latest.insert(fault.planned.id, fault);
         }

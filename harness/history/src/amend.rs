@@ -1,6 +1,7 @@
 //! Copies of a history with some operations dropped or left without a known outcome.
 
-use crate::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use crate::{Event, EventKind, History, ProcessId};
 
 /// Treatment of an operation in an amended copy of a history.
@@ -25,11 +26,11 @@ impl History {
         let mut copy = AmendedCopy {
             history: self.emptied(),
             positions: Vec::with_capacity(self.len()),
-            renamed: SortedMap::new(),
+            renamed: BTreeMap::new(),
             next_process: last.saturating_add(1),
         };
-        let mut fates: SortedMap<ProcessId, Amendment> = SortedMap::new();
-        let mut open: SortedSet<ProcessId> = SortedSet::new();
+        let mut fates: BTreeMap<ProcessId, Amendment> = BTreeMap::new();
+        let mut open: BTreeSet<ProcessId> = BTreeSet::new();
         for (position, event) in self.events().iter().enumerate() {
             let position = position as u32;
             if event.kind == EventKind::Invoke {
@@ -69,7 +70,7 @@ struct AmendedCopy {
     /// For each event of the copy, its position in the original history.
     positions: Vec<u32>,
     /// New numbers of the processes that continue after an operation with [`Amendment::Open`].
-    renamed: SortedMap<ProcessId, ProcessId>,
+    renamed: BTreeMap<ProcessId, ProcessId>,
     next_process: u32,
 }
 

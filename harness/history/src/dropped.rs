@@ -1,6 +1,7 @@
 //! Figures of the operations that a long run has dropped from memory. Its file still has them.
 
-use crate::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use crate::{
     Call, Completion, EventKind, FaultRecord, Function, History, Nanos, NodeId, ProcessId, Record,
     ValueId,
@@ -23,7 +24,7 @@ const SLICES_MIN: u64 = 300;
 pub struct Dropped {
     slice_length: Nanos,
     /// Slices by the last boundary before the invocations, and by their own start.
-    slices: SortedMap<(Nanos, Nanos), Slice>,
+    slices: BTreeMap<(Nanos, Nanos), Slice>,
     errors: Vec<DroppedError>,
     /// End of the first operation that succeeded. Failures before it are the warm-up.
     first_success: Option<Nanos>,
@@ -67,7 +68,7 @@ impl Dropped {
         let fitting = lengths.into_iter().find(|length| length.times(SLICES_MIN) <= load);
         Dropped {
             slice_length: fitting.unwrap_or(lengths[lengths.len() - 1]),
-            slices: SortedMap::new(),
+            slices: BTreeMap::new(),
             errors: Vec::new(),
             first_success: None,
             numbers: Vec::new(),
@@ -82,7 +83,7 @@ impl Dropped {
         let success = || history.calls().iter().find(|it| it.result().is_some())?.completed_at;
         self.first_success = self.first_success.or_else(success);
         let boundaries = self.boundaries(record);
-        let (mut numbers, mut invoked_at) = (Vec::new(), SortedMap::new());
+        let (mut numbers, mut invoked_at) = (Vec::new(), BTreeMap::new());
         for (position, event, stays) in history.fates(is_dropped) {
             if stays {
                 numbers.push(self.number_of(position));

@@ -1,6 +1,7 @@
 //! Periods of leadership, as the nodes reported them.
 
-use crate::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use crate::{Nanos, NodeEvent, NodeId, NodeState, Note, Role};
 
 /// A period in which a node reported itself as leader.
@@ -25,10 +26,10 @@ pub struct Leadership {
 /// only if no newer report has arrived by then.
 pub fn leaderships(events: &[NodeEvent]) -> Vec<Leadership> {
     let mut all: Vec<Leadership> = Vec::new();
-    let mut leading: SortedMap<NodeId, usize> = SortedMap::new();
+    let mut leading: BTreeMap<NodeId, usize> = BTreeMap::new();
     // Nodes that are down, each with the term in which it leads according to reports that arrived
     // since it went down.
-    let mut down: SortedMap<NodeId, Option<u64>> = SortedMap::new();
+    let mut down: BTreeMap<NodeId, Option<u64>> = BTreeMap::new();
     for event in events {
         let (time, node, leads) = match event {
             NodeEvent::Note { time, node, note: Note::Role { role, term } } => {

@@ -3,6 +3,7 @@
 //! Each stream has its own window, so one that nobody reads delays no other. Both ends send a
 //! heartbeat, and end the channel when they hear nothing for [`LEASE`].
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -12,7 +13,6 @@ use tokio::io::{
 };
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{sleep, timeout};
-use tribunal_history::sorted::SortedMap;
 
 /// Silence after which the other end counts as gone. An agent then has three seconds to heal.
 pub(crate) const LEASE: Duration = Duration::from_secs(12);
@@ -42,7 +42,7 @@ pub(crate) type Outbox = mpsc::UnboundedReceiver<Vec<u8>>;
 /// One end of a channel. Only the controller opens streams.
 pub(crate) struct Channel {
     frames: mpsc::UnboundedSender<Vec<u8>>,
-    streams: Mutex<SortedMap<u32, Port>>,
+    streams: Mutex<BTreeMap<u32, Port>>,
     last_id: AtomicU32,
 }
 
@@ -192,7 +192,7 @@ impl Channel {
         self.frames.send([&id.to_be_bytes()[..], &[kind], &length, bytes].concat()).is_ok()
     }
 
-    fn streams(&self) -> MutexGuard<'_, SortedMap<u32, Port>> {
+    fn streams(&self) -> MutexGuard<'_, BTreeMap<u32, Port>> {
         self.streams.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

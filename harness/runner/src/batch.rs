@@ -19,11 +19,11 @@ pub(crate) use flags::refuse_flags;
 pub use results::EndedBatch;
 pub(crate) use simulated::jobs;
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, CoverageMark, Nanos, RunLine, Status, Verdict};
 use tribunal_reports::{Batch, BatchRun, run_words};
 
@@ -153,7 +153,7 @@ struct RunningBatch<'a> {
     /// Time that earlier processes spent on the batch.
     earlier_time: Nanos,
     /// Log lines of runs that an earlier process made but did not evaluate, by the run's number.
-    recorded: SortedMap<u64, RunLine>,
+    recorded: BTreeMap<u64, RunLine>,
     /// Number of runs of earlier processes whose lines are no longer in the store's log, which
     /// removes old lines at its maximum size.
     lost: u64,

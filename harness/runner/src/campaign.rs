@@ -11,11 +11,11 @@ pub use merge::merge;
 pub use outcome::EndedCampaign;
 pub(crate) use outline::Outline;
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tribunal_history::Status;
-use tribunal_history::sorted::SortedSet;
 use tribunal_reports::Gap;
 
 use crate::context::Context;
@@ -149,7 +149,7 @@ fn first_seed(
 /// Reports how many combinations changed since the campaign was last started. A changed combination
 /// has another folder, so it begins again.
 fn report_changes(context: &Context, campaign_folder: &Path, earlier: &Record, record: &Record) {
-    let ids = |record: &Record| -> SortedSet<String> {
+    let ids = |record: &Record| -> BTreeSet<String> {
         record.combinations.iter().map(|combination| combination.id.clone()).collect()
     };
     let (before, now) = (ids(earlier), ids(record));

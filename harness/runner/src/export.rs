@@ -4,7 +4,8 @@ mod edn;
 mod nemesis;
 mod shapes;
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Event, EventKind, Nanos, Object, Plan, Record, Value, ValueId};
 
 use self::edn::{edn, keyword, string};
@@ -17,7 +18,7 @@ pub struct Export<'a> {
     /// The object, if Jepsen has a shape for its operations.
     object: Option<Object>,
     /// Positions of the events of each key.
-    positions: SortedMap<ValueId, Vec<u32>>,
+    positions: BTreeMap<ValueId, Vec<u32>>,
     /// Position of the other event of each event's operation; its own if there is none.
     partners: Vec<u32>,
     nemesis: Vec<(Nanos, String)>,
@@ -29,7 +30,7 @@ impl<'a> Export<'a> {
         let built_in = || tribunal_workloads::find(&plan.workload).map(|it| it.object);
         let object = plan.mix.as_ref().map(|mix| mix.object).or_else(built_in);
         let object = object.filter(|it| shapes::is_known(*it) && !record.history.has_own_object());
-        let (mut positions, mut open) = (SortedMap::new(), SortedMap::new());
+        let (mut positions, mut open) = (BTreeMap::new(), BTreeMap::new());
         let mut partners: Vec<u32> = (0..record.history.len() as u32).collect();
         for (position, event) in (0..).zip(record.history.events()) {
             positions.entry(event.key).or_insert_with(Vec::new).push(position);
@@ -57,7 +58,7 @@ impl<'a> Export<'a> {
             return vec!["Jepsen has no model of these operations, so they are written unchanged"];
         }
         let losses = (0..self.partners.len() as u32).filter_map(|at| self.shaped(at).loss);
-        losses.collect::<SortedSet<_>>().into_iter().collect()
+        losses.collect::<BTreeSet<_>>().into_iter().collect()
     }
 
     /// Gives `write` each line of the history of one key, or of all keys. Lines are ASCII.

@@ -1,6 +1,7 @@
 //! Clock faults of simulated nodes.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{ClockKind, Fault, FaultId, FaultKind, Nanos, NodeId, NodeReading};
 use tribunal_nodes::{ClockFault, DRIFT_PPM_MAX, DRIFT_PPM_MIN};
 
@@ -13,7 +14,7 @@ use crate::world::World;
 #[derive(Debug, Default)]
 pub(crate) struct Strobe {
     /// Nodes whose wall clock is shifted now, with their incarnation at the time of the shift.
-    shifted_nodes: SortedMap<NodeId, u32>,
+    shifted_nodes: BTreeMap<NodeId, u32>,
     is_shifted: bool,
     /// Number of clock jumps so far.
     jumps: u64,

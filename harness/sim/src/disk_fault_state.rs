@@ -1,6 +1,7 @@
 //! Disk faults in force on one node, and their effects.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{DiskFault, FaultId, Nanos, Seed};
 
 use crate::disk::{DiskImage, FaultKind, TriggeredFault};
@@ -12,9 +13,9 @@ pub(crate) struct DiskFaultState {
     pub(crate) stopped: bool,
     /// True if durable data is permanently lost.
     pub(crate) is_lost: bool,
-    active: SortedMap<FaultId, ActiveDiskFault>,
+    active: BTreeMap<FaultId, ActiveDiskFault>,
     /// Number of times that each kind of fault took effect.
-    triggered: SortedMap<FaultKind, u64>,
+    triggered: BTreeMap<FaultKind, u64>,
 }
 
 /// Disk fault in force.
@@ -124,7 +125,7 @@ impl DiskFaultState {
     }
 
     /// Counts the triggered faults and returns their kinds.
-    pub(crate) fn count(&mut self, triggered: Vec<TriggeredFault>) -> SortedSet<FaultKind> {
+    pub(crate) fn count(&mut self, triggered: Vec<TriggeredFault>) -> BTreeSet<FaultKind> {
         for entry in &triggered {
             *self.triggered.entry(entry.kind).or_default() += 1;
         }

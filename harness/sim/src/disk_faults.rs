@@ -1,7 +1,8 @@
 //! Installs and heals disk faults, and handles nodes that stop because of them.
 
+use std::collections::BTreeSet;
+
 use tribunal_cluster::{Cause, NodeOutage};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     DiskFault, Fault, FaultFamily, FaultId, FaultKind, FileSystem, NodeId, NodeState, Seed,
 };
@@ -259,7 +260,7 @@ impl World<'_> {
         sim_node.disk_mut().crash(&mut random, CrashMode::Torn);
     }
 
-    fn count_triggered(&mut self, slot: usize) -> SortedSet<disk::FaultKind> {
+    fn count_triggered(&mut self, slot: usize) -> BTreeSet<disk::FaultKind> {
         let sim_node = &mut self.nodes[slot];
         let triggered = sim_node.disk_mut().take_triggered();
         sim_node.disk_faults.count(triggered)
@@ -291,12 +292,12 @@ impl World<'_> {
         self.report_stop(slot, &triggered, reason);
     }
 
-    fn must_lose_power(&self, triggered: &SortedSet<disk::FaultKind>) -> bool {
+    fn must_lose_power(&self, triggered: &BTreeSet<disk::FaultKind>) -> bool {
         let warm = self.options.config.bugs.has(WARM_RESTART);
         triggered.contains(&disk::FaultKind::SyncError) && !warm
     }
 
-    fn report_stop(&mut self, slot: usize, triggered: &SortedSet<disk::FaultKind>, reason: String) {
+    fn report_stop(&mut self, slot: usize, triggered: &BTreeSet<disk::FaultKind>, reason: String) {
         let node = self.nodes[slot].node;
         let damaged = self.atlas.is_damaged(node);
         let foreign = self.nodes[slot].disk_faults.is_swapped();

@@ -1,7 +1,8 @@
 //! Installs and heals faults in a simulated cluster.
 
+use std::collections::BTreeSet;
+
 use tribunal_cluster::{DriverEvent, NodeOutage, Transition};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     ClockKind, DiskFault, Fault, FaultId, FaultKind, Injection, Link, LinkEnd, LinkFault, NodeId,
     NodeReading,
@@ -12,7 +13,7 @@ use crate::world::World;
 
 /// Heal that waits until nodes are ready.
 pub(crate) struct Healing {
-    nodes: SortedSet<NodeId>,
+    nodes: BTreeSet<NodeId>,
     /// Description of the effect, if it is known before the nodes are ready.
     text: Option<String>,
     effective: Option<bool>,
@@ -107,7 +108,7 @@ impl World<'_> {
         let traffic =
             self.traffic_before.remove(&id).map(|before| self.traffic(&fault.links).since(before));
         let transitions = self.active_faults.heal(id);
-        let mut starting = SortedSet::new();
+        let mut starting = BTreeSet::new();
         for transition in &transitions {
             match *transition {
                 Transition::Link { link, to, .. } => self.set_link_state(self.index_of(link), to),

@@ -2,9 +2,8 @@
 //!
 //! The log has no effect on the run.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Message, MessageFate, Messages, Nanos, NodeId};
 use tribunal_nodes::erased::AnyMessage;
 
@@ -28,11 +27,11 @@ pub(crate) struct MessageLog {
     /// Number of the first message in `kept`.
     first: u64,
     /// Messages in transit on each link: due time and number.
-    under_way: SortedMap<u32, VecDeque<(Nanos, u64)>>,
+    under_way: BTreeMap<u32, VecDeque<(Nanos, u64)>>,
     /// Messages that each cut link holds until the heal, in order.
-    held: SortedMap<u32, VecDeque<u64>>,
+    held: BTreeMap<u32, VecDeque<u64>>,
     /// Messages in the send queue of each link, in order.
-    queued: SortedMap<u32, VecDeque<u64>>,
+    queued: BTreeMap<u32, VecDeque<u64>>,
 }
 
 impl MessageLog {
@@ -41,9 +40,9 @@ impl MessageLog {
             options,
             kept: VecDeque::new(),
             first: 0,
-            under_way: SortedMap::new(),
-            held: SortedMap::new(),
-            queued: SortedMap::new(),
+            under_way: BTreeMap::new(),
+            held: BTreeMap::new(),
+            queued: BTreeMap::new(),
         }
     }
 

@@ -1,7 +1,8 @@
 //! Simulated node, running or stopped.
 
+use std::collections::BTreeMap;
+
 use tribunal_cluster::NodeOutage;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{FaultId, Nanos, NodeId, Role};
 use tribunal_nodes::VecMap;
 use tribunal_nodes::erased::AnyMessage;
@@ -20,7 +21,7 @@ pub(crate) struct SimNode {
     /// Disk of a stopped node; a running node owns its disk.
     pub(crate) disk: Option<SimDisk>,
     /// Crashes planned at a write, a sync or a message of the node.
-    pub(crate) crashes: SortedMap<FaultId, PlannedCrash>,
+    pub(crate) crashes: BTreeMap<FaultId, PlannedCrash>,
     /// Disk faults of the node.
     pub(crate) disk_faults: DiskFaultState,
     /// Number of starts so far.
@@ -51,7 +52,7 @@ impl SimNode {
             node,
             running: None,
             disk: Some(SimDisk::new()),
-            crashes: SortedMap::new(),
+            crashes: BTreeMap::new(),
             disk_faults: DiskFaultState::default(),
             incarnation: 0,
             entropy: PlaceSeeds::default(),

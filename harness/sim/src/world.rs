@@ -1,10 +1,9 @@
 //! Event loop: executes the interpreter's commands and the events of nodes, clients and links in
 //! virtual time.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use tribunal_cluster::{ActiveFaults, Command, DriverEvent, Entry, Interpreter};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{FaultId, FaultRecord, Nanos, NodeId, NodeRole, ProcessId, Record, Roles};
 use tribunal_nodes::erased::{AnyMessage, Protocol};
 use tribunal_nodes::{Invariants, VecMap};
@@ -61,13 +60,13 @@ pub(crate) struct World<'a> {
     pub(crate) frame: Vec<u8>,
     pub(crate) active_faults: ActiveFaults,
     /// Traffic of a fault's links before the fault was installed.
-    pub(crate) traffic_before: SortedMap<FaultId, Traffic>,
+    pub(crate) traffic_before: BTreeMap<FaultId, Traffic>,
     /// Heals that wait until nodes are ready.
-    pub(crate) healing: SortedMap<FaultId, Healing>,
+    pub(crate) healing: BTreeMap<FaultId, Healing>,
     /// State of the clock strobe faults in force.
-    pub(crate) strobes: SortedMap<FaultId, Strobe>,
+    pub(crate) strobes: BTreeMap<FaultId, Strobe>,
     /// Clock faults in force under which one of their nodes has started.
-    pub(crate) clock_faults_at_start: SortedSet<FaultId>,
+    pub(crate) clock_faults_at_start: BTreeSet<FaultId>,
     /// Damage of all disks; decides which further disk faults are permitted.
     pub(crate) atlas: Atlas,
     pub(crate) wanted: Wanted,
@@ -82,7 +81,7 @@ pub(crate) struct World<'a> {
     /// True outside the random spans, where delays are constant.
     is_constant: bool,
     record: Record,
-    faults: SortedMap<FaultId, FaultRecord>,
+    faults: BTreeMap<FaultId, FaultRecord>,
     pub(crate) invariants: Invariants,
     pub(crate) violation: Option<Violation>,
     /// Node that was elected for the highest term, with that term.
@@ -134,10 +133,10 @@ impl<'a> World<'a> {
             client_effects: Vec::new(),
             frame: Vec::new(),
             active_faults: ActiveFaults::new(),
-            traffic_before: SortedMap::new(),
-            healing: SortedMap::new(),
-            strobes: SortedMap::new(),
-            clock_faults_at_start: SortedSet::new(),
+            traffic_before: BTreeMap::new(),
+            healing: BTreeMap::new(),
+            strobes: BTreeMap::new(),
+            clock_faults_at_start: BTreeSet::new(),
             atlas: Atlas::new(endpoints as u16 - 1, Limits::WithinClaims),
             wanted: Wanted::by(interpreter),
             interpreter,
@@ -149,7 +148,7 @@ impl<'a> World<'a> {
             base_conditions: options.conditions,
             is_constant: false,
             record: Record::default(),
-            faults: SortedMap::new(),
+            faults: BTreeMap::new(),
             invariants: Invariants::default(),
             violation: None,
             newest_leader: (NodeId(1), 0),

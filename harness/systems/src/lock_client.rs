@@ -4,7 +4,8 @@
 //! operations of a history need none of them as arguments. It notices the end of its lease only in
 //! a `poll`, which is its keep-alive. So a client that sleeps goes on as if it still held its locks.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{ErrorClass, Function, Nanos, Operation, Outcome, Value};
 use tribunal_nodes::lock_service::{LockCall, LockReply};
 
@@ -21,7 +22,7 @@ const GRACE_LEASES: u64 = 4;
 pub(crate) struct LockClient {
     inner: SessionClient,
     session: Option<Session>,
-    holds: SortedMap<Value, Hold>,
+    holds: BTreeMap<Value, Hold>,
     call: Option<Call>,
 }
 

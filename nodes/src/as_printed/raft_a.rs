@@ -7,10 +7,10 @@
 //!
 //! Every node answers reads from its own state.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{NodeId, Note, Object, Role};
 
 use super::{NODES, Nothing, apply, require_member};
@@ -49,7 +49,7 @@ pub struct RaftA {
     term: u64,
     voted_for: Option<NodeId>,
     /// Nodes that voted for this node.
-    votes: SortedSet<NodeId>,
+    votes: BTreeSet<NodeId>,
     leads: bool,
     /// State after the commands in the node's own log.
     machine: Machine,
@@ -66,7 +66,7 @@ impl Core for RaftA {
             me,
             term: 0,
             voted_for: None,
-            votes: SortedSet::new(),
+            votes: BTreeSet::new(),
             leads: false,
             machine: Machine::new(config),
         })
@@ -114,7 +114,7 @@ impl RaftA {
     fn start_election(&mut self, at: EventContext, out: &mut Effects<RaftA>) {
         self.term += 1;
         self.voted_for = Some(self.me);
-        self.votes = SortedSet::from([self.me]);
+        self.votes = BTreeSet::from([self.me]);
         out.note(Note::Role { role: Role::Candidate, term: self.term });
         for node in self.config.nodes.iter().filter(|node| **node != self.me) {
             out.send(*node, Message::RequestVote(self.term));

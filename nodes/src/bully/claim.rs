@@ -1,7 +1,8 @@
 //! Claim of the leadership: a node chooses an epoch and, except in the textbook form, halts the
 //! nodes with lower ids.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note};
 
 use super::core::HEARTBEAT;
@@ -13,7 +14,7 @@ use crate::{Effects, EventContext, WriteId};
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Claim {
     /// Halted nodes, each with the time of the last halt that it answered.
-    pub(super) halted: SortedMap<NodeId, Nanos>,
+    pub(super) halted: BTreeMap<NodeId, Nanos>,
     /// Whether the time limit for answers to the halts has passed. Nodes that have not answered
     /// then count as down.
     pub(super) timed_out: bool,
@@ -28,7 +29,7 @@ impl<F: Form> Elector<F> {
             self.own_epoch = Some(write);
         }
         self.change_state(
-            State::Claiming(Claim { halted: SortedMap::new(), timed_out: false }),
+            State::Claiming(Claim { halted: BTreeMap::new(), timed_out: false }),
             out,
         );
         let support = if F::MAJORITY { self.config.election_max.times(2) } else { Nanos::ZERO };

@@ -1,9 +1,9 @@
 //! State of a node in a bully election, and the dispatch of events.
 
+use std::collections::BTreeMap;
 use std::marker::PhantomData;
 use std::sync::Arc;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Role, Value};
 
 use super::bugs::Planted;
@@ -35,7 +35,7 @@ pub(super) enum State {
     Claiming(Claim),
     /// Leads. For each node that answered: the time at which the leader sent the last message that
     /// the node answered.
-    Leader(SortedMap<NodeId, Nanos>),
+    Leader(BTreeMap<NodeId, Nanos>),
 }
 
 impl State {

@@ -1,6 +1,7 @@
 //! Heartbeats of a leader, and its majority.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note};
 
 use super::core::{HEARTBEAT, State};
@@ -40,7 +41,7 @@ impl<F: Form> Elector<F> {
     /// leaders need no majority.
     pub(super) fn has_majority(
         &self,
-        answered: &SortedMap<NodeId, Nanos>,
+        answered: &BTreeMap<NodeId, Nanos>,
         at: EventContext,
     ) -> bool {
         if !F::MAJORITY || self.planted.no_quorum {

@@ -1,6 +1,7 @@
 //! The coordinator of a transaction: votes, pre-commits, the decision, and its confirmation.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Note, Operation, Value};
 
 use super::command::{Action, Command};
@@ -17,7 +18,7 @@ pub(super) struct Coordination {
     pub(super) participants: Vec<SlotId>,
     pub(super) phase: Phase,
     /// Answers in this phase.
-    pub(super) answers: SortedMap<SlotId, Standing>,
+    pub(super) answers: BTreeMap<SlotId, Standing>,
     /// Ticks since the phase began.
     pub(super) ticks: u32,
     /// Client that waits, and its answer if the transaction commits.
@@ -30,8 +31,8 @@ pub(super) enum Phase {
     /// Collects votes. `steps` has the participants whose vote is missing.
     Voting {
         operation: Operation,
-        steps: SortedMap<SlotId, Vec<Step>>,
-        reads: SortedMap<SlotId, Vec<Value>>,
+        steps: BTreeMap<SlotId, Vec<Step>>,
+        reads: BTreeMap<SlotId, Vec<Value>>,
     },
     /// Two phases: commits at the home, which is the decision.
     Deciding,
@@ -48,7 +49,7 @@ pub(super) enum Phase {
 impl Coordination {
     /// Coordination without a client, in the place of the first coordinator.
     pub(super) fn in_doubt(participants: Vec<SlotId>) -> Coordination {
-        let (answers, phase) = (SortedMap::new(), Phase::Asking);
+        let (answers, phase) = (BTreeMap::new(), Phase::Asking);
         Coordination { participants, phase, answers, ticks: 0, client: None }
     }
 
@@ -76,7 +77,7 @@ impl Commit {
     pub(super) fn coordinate(
         &mut self,
         (asker, operation): (Asker, Operation),
-        (home, steps): (SlotId, SortedMap<SlotId, Vec<Step>>),
+        (home, steps): (SlotId, BTreeMap<SlotId, Vec<Step>>),
         out: &mut Effects<Commit>,
     ) {
         let others = steps.keys().copied().filter(|slot| *slot != home);
@@ -84,7 +85,7 @@ impl Commit {
             client: Some((asker, Response::Unknown)),
             ..Coordination::in_doubt(std::iter::once(home).chain(others).collect::<Vec<_>>())
         };
-        let (id, reads) = (self.next_id(), SortedMap::new());
+        let (id, reads) = (self.next_id(), BTreeMap::new());
         self.enter((id, coordination), Phase::Voting { operation, steps, reads }, out);
     }
 

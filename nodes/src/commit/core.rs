@@ -1,10 +1,9 @@
 //! State of a node, the dispatch of events, and the routing of commands.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note};
 
 use super::TransactionId;
@@ -72,17 +71,17 @@ pub struct Commit {
     /// Results of the node's shards that are not handled yet; empty between two events.
     pub(super) done: VecDeque<Done>,
     /// Commands for each Raft group.
-    pub(super) batches: SortedMap<u16, Batches>,
+    pub(super) batches: BTreeMap<u16, Batches>,
     pub(super) placement: Placement,
     /// Whether the other nodes are told the ring at the next tick.
     pub(super) announces_ring: bool,
     /// Shards that did not vote in time and have not answered since. Transactions that need one are
     /// refused at once, so that they lock no keys of other shards while they wait.
-    pub(super) silent: SortedSet<u16>,
-    pub(super) coordinations: SortedMap<TransactionId, Coordination>,
-    pub(super) errands: SortedMap<TransactionId, Errand>,
+    pub(super) silent: BTreeSet<u16>,
+    pub(super) coordinations: BTreeMap<TransactionId, Coordination>,
+    pub(super) errands: BTreeMap<TransactionId, Errand>,
     /// Transactions that the slots of this node wait for.
-    pub(super) waits: SortedMap<(TransactionId, SlotId), Wait>,
+    pub(super) waits: BTreeMap<(TransactionId, SlotId), Wait>,
     repaired: bool,
 }
 
@@ -105,13 +104,13 @@ impl Core for Commit {
             last_id: 0,
             storage: Storage::recover(config, me, disk)?,
             done: VecDeque::new(),
-            batches: SortedMap::new(),
+            batches: BTreeMap::new(),
             placement: Placement::of(Ring::first(config), config),
             announces_ring: false,
-            silent: SortedSet::new(),
-            coordinations: SortedMap::new(),
-            errands: SortedMap::new(),
-            waits: SortedMap::new(),
+            silent: BTreeSet::new(),
+            coordinations: BTreeMap::new(),
+            errands: BTreeMap::new(),
+            waits: BTreeMap::new(),
             repaired,
         })
     }

@@ -1,6 +1,7 @@
 //! Requests of clients: their conversion into transactions, and the answers.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Function, Object, Operation, Value};
 
 use super::command::Command;
@@ -82,7 +83,7 @@ impl Commit {
             let command = Command::ChangeRing { id, shard, joins };
             return self.begin_errand((id, asker), (RING_SHARD, command), out);
         }
-        let mut parts: SortedMap<SlotId, Vec<Step>> = SortedMap::new();
+        let mut parts: BTreeMap<SlotId, Vec<Step>> = BTreeMap::new();
         for step in steps_of(&operation).ok_or(Refusal::Rejected)? {
             parts.entry(step.key().map_or(0, slot_of)).or_default().push(step);
         }
@@ -180,8 +181,8 @@ fn steps_of(operation: &Operation) -> Option<Vec<Step>> {
 }
 
 /// Answer to an operation that commits. `reads` has the values that each slot read, in order.
-pub(super) fn result_of(operation: &Operation, reads: SortedMap<SlotId, Vec<Value>>) -> Response {
-    let mut reads: SortedMap<_, _> =
+pub(super) fn result_of(operation: &Operation, reads: BTreeMap<SlotId, Vec<Value>>) -> Response {
+    let mut reads: BTreeMap<_, _> =
         reads.into_iter().map(|(slot, values)| (slot, values.into_iter())).collect();
     let mut read = |key: &Value| reads.get_mut(&slot_of(key)).and_then(Iterator::next);
     Response::Done(match (operation.function, &operation.value) {

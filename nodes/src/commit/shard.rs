@@ -1,7 +1,8 @@
 //! A shard: the state machine that has some of the slots.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 
 use super::bugs::Planted;
 use super::command::{Action, Applied, Command, Reply};
@@ -14,11 +15,11 @@ use crate::Config;
 pub struct Shard {
     /// Newest ring that this shard has made, or has exported slots for.
     pub(super) ring: Ring,
-    pub(super) slots: SortedMap<SlotId, Slot>,
+    pub(super) slots: BTreeMap<SlotId, Slot>,
     /// Slots that are no longer served, each with the shard that has yet to confirm its copy.
-    pub(super) leaving: SortedMap<SlotId, (u16, Slot)>,
+    pub(super) leaving: BTreeMap<SlotId, (u16, Slot)>,
     /// Number of the last move of each slot that came or left. Copies up to it are old.
-    moves: SortedMap<SlotId, u64>,
+    moves: BTreeMap<SlotId, u64>,
     /// Maximum number of sessions in a slot.
     sessions_max: u32,
     planted: Planted,
@@ -31,8 +32,8 @@ impl Shard {
         Shard {
             ring: placement.ring,
             slots: placement.slots(number).map(|slot| (slot, Slot::default())).collect(),
-            leaving: SortedMap::new(),
-            moves: SortedMap::new(),
+            leaving: BTreeMap::new(),
+            moves: BTreeMap::new(),
             sessions_max: config.sessions,
             planted: Planted::of(&config.bugs),
         }

@@ -1,7 +1,8 @@
 //! A slot: the participant of transactions, with values, locks, outcomes and sessions.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{NodeId, Object, Value};
 
 use super::TransactionId;
@@ -16,15 +17,15 @@ use crate::machine::with_element;
 pub struct Slot {
     /// Number of moves so far.
     pub(super) moves: u64,
-    values: SortedMap<Value, Value>,
-    pub(super) prepared: SortedMap<TransactionId, Prepared>,
+    values: BTreeMap<Value, Value>,
+    pub(super) prepared: BTreeMap<TransactionId, Prepared>,
     /// Commits that not all participants have confirmed, with these participants.
-    pub(super) committed: SortedMap<TransactionId, Vec<SlotId>>,
+    pub(super) committed: BTreeMap<TransactionId, Vec<SlotId>>,
     /// Newest transaction of each coordinator that has ended here. Neither it nor an older one can
     /// be prepared any more, so *no record* stays true without a record of each abort.
-    ended: SortedMap<NodeId, TransactionId>,
+    ended: BTreeMap<NodeId, TransactionId>,
     /// Last committed sequence number of each session.
-    sessions: SortedMap<u64, u64>,
+    sessions: BTreeMap<u64, u64>,
     opened: u64,
 }
 
@@ -34,8 +35,8 @@ pub(super) struct Prepared {
     pub(super) participants: Vec<SlotId>,
     pub(super) standing: Standing,
     pub(super) is_overdue: bool,
-    reads: SortedSet<Value>,
-    writes: SortedMap<Value, Value>,
+    reads: BTreeSet<Value>,
+    writes: BTreeMap<Value, Value>,
     results: Vec<Value>,
     /// Session and sequence number.
     sequence: Option<(u64, u64)>,
@@ -70,8 +71,8 @@ impl Slot {
             participants: participants.to_vec(),
             standing: Standing::of(Status::Prepared),
             is_overdue: false,
-            reads: SortedSet::new(),
-            writes: SortedMap::new(),
+            reads: BTreeSet::new(),
+            writes: BTreeMap::new(),
             results: Vec::new(),
             sequence: None,
         };

@@ -1,8 +1,7 @@
 //! Storage of shards: the node's own disk, or one Raft group for each shard.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, NodeId, Note};
 
 use super::bugs::CHECKPOINT_DROPS_COMMITS;
@@ -84,7 +83,7 @@ impl Storage {
     }
 
     /// Shards for whose overdue transactions and moves this node is responsible.
-    pub(super) fn led(&self) -> SortedMap<u16, &Shard> {
+    pub(super) fn led(&self) -> BTreeMap<u16, &Shard> {
         self.shards(Raft::leads)
     }
 
@@ -93,9 +92,9 @@ impl Storage {
         self.shards(|_| true).into_values().map(|shard| shard.ring).max_by_key(|ring| ring.epoch)
     }
 
-    fn shards(&self, is_wanted: fn(&Raft) -> bool) -> SortedMap<u16, &Shard> {
+    fn shards(&self, is_wanted: fn(&Raft) -> bool) -> BTreeMap<u16, &Shard> {
         match self {
-            Storage::Own(own) => SortedMap::from([(own.number, &own.shard)]),
+            Storage::Own(own) => BTreeMap::from([(own.number, &own.shard)]),
             Storage::Replicated(groups) => {
                 let wanted = (0..).zip(groups.cores()).filter(|(_, raft)| is_wanted(raft));
                 let shards = wanted.filter_map(|(number, raft)| match raft.machine().state() {
@@ -113,7 +112,7 @@ impl Shard {
     fn without_commits(&self) -> Shard {
         let mut shard = self.clone();
         for slot in shard.slots.values_mut() {
-            slot.committed = SortedMap::new();
+            slot.committed = BTreeMap::new();
         }
         shard
     }

@@ -4,8 +4,9 @@
 //! backup coordinator. With quorums, the newest attempt that it hears of wins, as in Keidar and
 //! Dolev's E3PC; so a connected majority always ends, which Skeen's quorums do not ensure.
 
+use std::collections::BTreeMap;
+
 use tribunal_history::Note;
-use tribunal_history::sorted::SortedMap;
 
 use super::command::Action;
 use super::coordinator::{Coordination, Next, Phase};
@@ -184,7 +185,7 @@ impl Commit {
 }
 
 /// Step that follows if a participant has ended the transaction already.
-fn known_outcome(answers: &SortedMap<SlotId, Standing>) -> Option<Next> {
+fn known_outcome(answers: &BTreeMap<SlotId, Standing>) -> Option<Next> {
     let has = |status| answers.values().any(|it| it.status == status);
     if has(Status::Committed) {
         return Some(Next::Enter(Phase::Committing));

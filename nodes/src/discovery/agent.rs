@@ -1,9 +1,9 @@
 //! Agent of discovery: it runs the node's instance, checks health, and balances requests.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Nanos, NodeId, Operation, Value};
 
 use super::balancer::{Balancer, Policy};
@@ -60,7 +60,7 @@ pub(crate) struct Agent {
     timers: LeaseTimers,
     watch: Watch,
     balancer: Balancer,
-    calls: SortedMap<u64, Call>,
+    calls: BTreeMap<u64, Call>,
     ttl_needs_agent: bool,
     never_expires: bool,
     black_hole: bool,
@@ -79,7 +79,7 @@ impl Agent {
             timers: LeaseTimers::default(),
             watch: Watch::default(),
             balancer: Balancer::new(me),
-            calls: SortedMap::new(),
+            calls: BTreeMap::new(),
             ttl_needs_agent: config.bugs.has(TTL_NEEDS_AGENT.name),
             never_expires: config.bugs.has(NEVER_EXPIRES.name),
             black_hole: config.bugs.has(BLACK_HOLE.name),

@@ -1,6 +1,7 @@
 //! Choice of the instance for a request.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Nanos, NodeId, Value};
 
 use super::catalog::Instance;
@@ -32,7 +33,7 @@ pub(super) struct Balancer {
     /// Requests that each listed instance is owed by its weight, times the sum of the weights.
     credits: Vec<i64>,
     /// Response time of each instance by its id, and the time of its last measurement.
-    response_times: SortedMap<u64, (Nanos, Nanos)>,
+    response_times: BTreeMap<u64, (Nanos, Nanos)>,
     ring: HashRing,
 }
 
@@ -56,7 +57,7 @@ impl Balancer {
             listed: Vec::new(),
             last: me,
             credits: Vec::new(),
-            response_times: SortedMap::new(),
+            response_times: BTreeMap::new(),
             ring: HashRing::default(),
         }
     }

@@ -1,9 +1,8 @@
 //! State machine of discovery: the registered instances, their health, and the latest changes.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, NodeId, Operation, Value};
 
 use super::bugs::{COMES_BACK, WATCH_SKIPS};
@@ -54,7 +53,7 @@ enum Change {
 /// Catalog with at most one instance for each node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Catalog {
-    pub(super) entries: SortedMap<NodeId, Entry>,
+    pub(super) entries: BTreeMap<NodeId, Entry>,
     /// Number of events so far.
     index: u64,
     /// Latest events; the last one has the number `index`.
@@ -94,7 +93,7 @@ impl Change {
 impl Catalog {
     pub(crate) fn new(config: &Config) -> Catalog {
         Catalog {
-            entries: SortedMap::new(),
+            entries: BTreeMap::new(),
             index: 0,
             events: VecDeque::new(),
             comes_back: config.bugs.has(COMES_BACK.name),

@@ -1,6 +1,7 @@
 //! A node's copy of the list of instances, which it keeps current by asking for events.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Function, Nanos, NodeId, Operation, Value};
 
 use super::catalog::Instance;
@@ -18,12 +19,12 @@ const ASKED_MAX: usize = 16;
 pub(super) struct Watch {
     /// Index of the catalog that the list has; `None` if the whole list must be read.
     index: Option<i64>,
-    pub(super) listed: SortedMap<NodeId, Instance>,
+    pub(super) listed: BTreeMap<NodeId, Instance>,
     /// Time at which the newest answered request was made.
     confirmed: Option<Nanos>,
     next_request: Nanos,
     /// Time of each unanswered request by its number, and whether it reads the whole list.
-    asked: SortedMap<u64, (Nanos, bool)>,
+    asked: BTreeMap<u64, (Nanos, bool)>,
     last_request: u64,
 }
 

@@ -1,4 +1,4 @@
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::{Disk, DiskError, DiskOperation};
 
@@ -19,8 +19,8 @@ use super::{Disk, DiskError, DiskOperation};
 pub struct LossyDisk<D: Disk> {
     below: D,
     is_write_through: bool,
-    files: SortedMap<u64, BufferedFile>,
-    names: SortedMap<String, u64>,
+    files: BTreeMap<u64, BufferedFile>,
+    names: BTreeMap<String, u64>,
     journal: Vec<NameChange>,
     next_file: u64,
 }
@@ -57,8 +57,8 @@ impl<D: Disk> LossyDisk<D> {
     /// # Errors
     /// If the files on `below` cannot be listed.
     pub fn new(mut below: D) -> Result<LossyDisk<D>, DiskError> {
-        let mut files = SortedMap::new();
-        let mut names = SortedMap::new();
+        let mut files = BTreeMap::new();
+        let mut names = BTreeMap::new();
         let mut next_file = 0;
         for name in below.list()? {
             let len = below.len(&name)?.unwrap_or(0);

@@ -1,7 +1,7 @@
+use std::collections::BTreeMap;
 use std::io;
 
 use tribunal_history::Random;
-use tribunal_history::sorted::SortedMap;
 
 use super::{Disk, DiskError, DiskOperation};
 
@@ -16,9 +16,9 @@ const SECTOR_BYTES: usize = 512;
 /// own (a test can call [`MemoryDisk::corrupt`]) and devices that report a sync without doing it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct MemoryDisk {
-    files: SortedMap<u64, File>,
-    names: SortedMap<String, u64>,
-    durable_names: SortedMap<String, u64>,
+    files: BTreeMap<u64, File>,
+    names: BTreeMap<String, u64>,
+    durable_names: BTreeMap<String, u64>,
     /// Changes of names since the last sync of the directory, in order.
     journal: Vec<NameChange>,
     next_file: u64,

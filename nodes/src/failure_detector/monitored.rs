@@ -1,6 +1,7 @@
 //! Failure detectors of a node for all servers that it monitors.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Nanos, NodeId, Note, Suspicion};
 
 use super::SERVER_SUSPECTED;
@@ -10,7 +11,7 @@ use crate::{Config, Core, Effects};
 /// Servers that a node monitors, each with its detector.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct MonitoredServers {
-    servers: SortedMap<NodeId, Monitored>,
+    servers: BTreeMap<NodeId, Monitored>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

@@ -1,9 +1,9 @@
 //! State of a gossiping node, and the dispatch of events.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     CoverageMark, Function, Nanos, NodeId, Note, Object, Operation, Seed, Value,
 };
@@ -58,7 +58,7 @@ pub enum Record {
 struct Stored {
     replica: Replica,
     /// Last sequence number of each session of this node's clients.
-    sessions: SortedMap<u64, u64>,
+    sessions: BTreeMap<u64, u64>,
 }
 
 /// Node of a cluster without a leader.
@@ -97,7 +97,7 @@ impl Core for Gossip {
 
     fn recover(config: &Config, me: NodeId, disk: Recovered<Record>) -> Result<Gossip, Refused> {
         let mut stored = match disk.snapshot {
-            None => Stored { replica: Replica::new(config), sessions: SortedMap::new() },
+            None => Stored { replica: Replica::new(config), sessions: BTreeMap::new() },
             Some(bytes) => decode(&bytes).map_err(|it| Refused { reason: it.to_string() })?,
         };
         disk.records.iter().for_each(|record| stored.apply(record, config.sessions));

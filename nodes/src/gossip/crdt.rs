@@ -1,7 +1,8 @@
 //! Replicated data types. Merging an update twice, or two in either order, gives the same state.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Nanos, Value};
 
 use super::bugs::{FORGETS_REMOVALS, NO_TIEBREAK, SUM_MERGE};
@@ -28,12 +29,12 @@ pub(super) enum Update {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(super) struct Objects {
     /// Number of the newest update of each replica, and its sum.
-    counters: SortedMap<Value, SortedMap<u64, (u64, i64)>>,
+    counters: BTreeMap<Value, BTreeMap<u64, (u64, i64)>>,
     /// Additions of each element that are not removed.
-    sets: SortedMap<Value, SortedMap<Value, SortedSet<Dot>>>,
+    sets: BTreeMap<Value, BTreeMap<Value, BTreeSet<Dot>>>,
     /// Additions that are removed, also if they have not arrived yet.
-    tombstones: SortedSet<Dot>,
-    registers: SortedMap<Value, (Nanos, Dot, Value)>,
+    tombstones: BTreeSet<Dot>,
+    registers: BTreeMap<Value, (Nanos, Dot, Value)>,
     sum_merge: bool,
     forgets_removals: bool,
     no_tiebreak: bool,
@@ -42,10 +43,10 @@ pub(super) struct Objects {
 impl Objects {
     pub(super) fn new(config: &Config) -> Objects {
         Objects {
-            counters: SortedMap::new(),
-            sets: SortedMap::new(),
-            tombstones: SortedSet::new(),
-            registers: SortedMap::new(),
+            counters: BTreeMap::new(),
+            sets: BTreeMap::new(),
+            tombstones: BTreeSet::new(),
+            registers: BTreeMap::new(),
             sum_merge: config.bugs.has(SUM_MERGE.name),
             forgets_removals: config.bugs.has(FORGETS_REMOVALS.name),
             no_tiebreak: config.bugs.has(NO_TIEBREAK.name),
@@ -112,7 +113,7 @@ impl Objects {
     }
 
     pub(super) fn count(&self, key: &Value) -> Value {
-        let sums = self.counters.get(key).into_iter().flat_map(SortedMap::values);
+        let sums = self.counters.get(key).into_iter().flat_map(BTreeMap::values);
         Value::Int(sums.fold(0, |all, (_, sum)| all.wrapping_add(*sum)))
     }
 
@@ -121,7 +122,7 @@ impl Objects {
     }
 
     pub(super) fn elements(&self, key: &Value) -> Value {
-        Value::List(self.sets.get(key).into_iter().flat_map(SortedMap::keys).cloned().collect())
+        Value::List(self.sets.get(key).into_iter().flat_map(BTreeMap::keys).cloned().collect())
     }
 
     pub(super) fn register(&self, key: &Value) -> Value {

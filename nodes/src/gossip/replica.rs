@@ -1,14 +1,15 @@
 //! A node's copy of the data, and its exchange with other copies.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tribunal_history::Value;
-use tribunal_history::sorted::SortedMap;
 
 use super::crdt::{Dot, Objects, Update};
 use crate::Config;
 
 /// For each replica, the number up to which a copy has merged all its updates.
-pub(super) type Versions = SortedMap<u64, u64>;
+pub(super) type Versions = BTreeMap<u64, u64>;
 
 /// Updates of one replica with numbers in `(after, until]`, without those that later ones replace.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -26,13 +27,13 @@ pub(super) struct Replica {
     pub(super) name: Option<u64>,
     pub(super) versions: Versions,
     /// Updates that other copies may need, each with its key.
-    updates: SortedMap<Dot, (Value, Update)>,
+    updates: BTreeMap<Dot, (Value, Update)>,
     pub(super) objects: Objects,
 }
 
 impl Replica {
     pub(super) fn new(config: &Config) -> Replica {
-        let (versions, updates) = (Versions::new(), SortedMap::new());
+        let (versions, updates) = (Versions::new(), BTreeMap::new());
         Replica { name: None, versions, updates, objects: Objects::new(config) }
     }
 

@@ -4,8 +4,9 @@
 //! *alive* with a higher incarnation beats *dead*. So the sides of a partition meet again. A cluster
 //! has at most nine nodes, so every message contains the whole list instead of the latest news.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{NodeId, Note, Random, Suspicion};
 
 use super::bugs::{INCARNATION_RESET, NO_REVIVAL};
@@ -27,7 +28,7 @@ pub enum Health {
 }
 
 /// Incarnation and state of each member. The greater pair is the newer news.
-pub(super) type News = SortedMap<NodeId, (u64, Health)>;
+pub(super) type News = BTreeMap<NodeId, (u64, Health)>;
 
 /// Message about the ping of `target` that `origin` began in this period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -56,7 +57,7 @@ pub(super) struct Swim {
     /// Member that has not answered this period's ping.
     awaited: Option<NodeId>,
     /// Period in which each suspected member is declared dead.
-    deadlines: SortedMap<NodeId, u64>,
+    deadlines: BTreeMap<NodeId, u64>,
     suspicion_periods: u64,
     no_revival: bool,
     incarnation_reset: bool,
@@ -72,7 +73,7 @@ impl Swim {
             period: 0,
             round: Vec::new(),
             awaited: None,
-            deadlines: SortedMap::new(),
+            deadlines: BTreeMap::new(),
             suspicion_periods: config.gossip.suspicion_periods.into(),
             no_revival: config.bugs.has(NO_REVIVAL.name),
             incarnation_reset: config.bugs.has(INCARNATION_RESET.name),

@@ -1,8 +1,9 @@
 //! The store that the locks protect. It knows nothing about them but the tokens that clients show.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 use tribunal_history::Value;
-use tribunal_history::sorted::SortedMap;
 
 use super::{CheckedTokens, LockReply};
 
@@ -11,12 +12,12 @@ use super::{CheckedTokens, LockReply};
 pub(super) struct Files {
     checked: CheckedTokens,
     /// Content of each file, and the highest token that was shown for it.
-    files: SortedMap<Value, (i64, u64)>,
+    files: BTreeMap<Value, (i64, u64)>,
 }
 
 impl Files {
     pub(super) const fn new(checked: CheckedTokens) -> Files {
-        Files { checked, files: SortedMap::new() }
+        Files { checked, files: BTreeMap::new() }
     }
 
     /// Reads a file, or writes it if there is a `new` content. Returns the content afterwards.

@@ -1,9 +1,8 @@
 //! State machine of the lock service: sessions, locks with their queues, and the files.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Operation, Value};
 
 use super::bugs::{DEL_NO_OWNER, NO_RECHECK, UNFENCED_READS};
@@ -19,19 +18,19 @@ pub struct LockTable {
     config: LockConfig,
     sessions_max: u32,
     /// Position of each session's last call, which is the version of its lease.
-    sessions: SortedMap<u64, u64>,
+    sessions: BTreeMap<u64, u64>,
     /// Locks that are held, wanted or delayed.
-    locks: SortedMap<Value, Lock>,
+    locks: BTreeMap<Value, Lock>,
     files: Files,
     /// The planted bug `lock.del_no_owner`.
     frees_others: bool,
     /// Sessions that ended in a queue, with the planted bug `lock.no_recheck`.
-    ended_waiters: Option<SortedSet<u64>>,
+    ended_waiters: Option<BTreeSet<u64>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Lock {
-    holders: SortedSet<u64>,
+    holders: BTreeSet<u64>,
     is_shared: bool,
     /// Position at which the lock was last taken while it was free.
     token: u64,
@@ -78,11 +77,11 @@ impl LockTable {
         LockTable {
             config: config.locks,
             sessions_max: config.sessions,
-            sessions: SortedMap::new(),
-            locks: SortedMap::new(),
+            sessions: BTreeMap::new(),
+            locks: BTreeMap::new(),
             files: Files::new(tokens),
             frees_others: has(DEL_NO_OWNER.name),
-            ended_waiters: has(NO_RECHECK.name).then(SortedSet::new),
+            ended_waiters: has(NO_RECHECK.name).then(BTreeSet::new),
         }
     }
 

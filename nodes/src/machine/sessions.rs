@@ -3,11 +3,11 @@
 //! The design follows Ongaro's thesis (2014), §6.3. Only log entries open, use and drop sessions,
 //! never a clock, so that every replica has the same table at the same position.
 
+use std::collections::BTreeMap;
 use std::hash::{Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 use tribunal_history::Operation;
-use tribunal_history::sorted::SortedMap;
 
 use crate::{Refusal, Response};
 
@@ -58,12 +58,12 @@ pub(super) enum Admission {
 /// Table of open sessions.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Sessions {
-    open: SortedMap<u64, Session>,
+    open: BTreeMap<u64, Session>,
     /// Each session by one of its uses, to find the least recently used one. A command leaves its
     /// session's entry unchanged; only [`Sessions::drop_oldest`] moves it to the last use. Not
     /// stored in snapshots; rebuilt from `open`.
     #[serde(skip)]
-    by_use: SortedMap<u64, u64>,
+    by_use: BTreeMap<u64, u64>,
     #[serde(skip)]
     limit: usize,
 }
@@ -87,7 +87,7 @@ impl Sessions {
     /// Creates an empty table for at most `limit` sessions. A limit of 0 counts as 1.
     pub fn new(limit: u32) -> Sessions {
         let limit = (limit as usize).max(1);
-        Sessions { open: SortedMap::new(), by_use: SortedMap::new(), limit }
+        Sessions { open: BTreeMap::new(), by_use: BTreeMap::new(), limit }
     }
 
     /// Number of open sessions.

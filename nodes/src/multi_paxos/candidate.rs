@@ -1,6 +1,7 @@
 //! Phase 1 of multi-Paxos: the election of a leader.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{CoverageMark, NodeId, Note};
 
 use super::core::{ELECTION, HEARTBEAT, RoleState};
@@ -16,14 +17,14 @@ pub(super) struct Candidacy {
     first: u64,
     /// Nodes that have promised the ballot. Includes this node only once its own promise is
     /// durable.
-    promised_by: SortedSet<NodeId>,
+    promised_by: BTreeSet<NodeId>,
     /// Write that makes this node's own promise durable.
     own_promise: WriteId,
     /// For each node whose promise arrives in several messages: first slot that its next message
     /// must cover.
-    next: SortedMap<NodeId, u64>,
+    next: BTreeMap<NodeId, u64>,
     /// For each slot, the vote with the highest ballot.
-    votes: SortedMap<u64, Vote>,
+    votes: BTreeMap<u64, Vote>,
 }
 
 impl Candidacy {
@@ -52,7 +53,7 @@ impl MultiPaxos {
         if matches!(self.role, RoleState::Leader(_)) {
             return;
         }
-        self.change_role(RoleState::PreCandidate { granted: SortedSet::from([self.me]) }, out);
+        self.change_role(RoleState::PreCandidate { granted: BTreeSet::from([self.me]) }, out);
         self.reset_election_timer(at, out);
         if self.config.majority() == 1 {
             return self.prepare(at, out);
@@ -108,7 +109,7 @@ impl MultiPaxos {
         let (ballot, first) = (self.promised.next(self.me), self.machine.applied() + 1);
         let own_promise = self.promise(ballot, out);
         let votes = self.votes.range(first..).map(|(slot, vote)| (*slot, vote.clone())).collect();
-        let (promised_by, next) = (SortedSet::new(), SortedMap::new());
+        let (promised_by, next) = (BTreeSet::new(), BTreeMap::new());
         let candidacy = Candidacy { ballot, first, promised_by, own_promise, next, votes };
         self.change_role(RoleState::Candidate(candidacy), out);
         self.reset_election_timer(at, out);
@@ -187,7 +188,7 @@ impl MultiPaxos {
         &mut self,
         at: EventContext,
         ballot: Ballot,
-        (first, mut votes): (u64, SortedMap<u64, Vote>),
+        (first, mut votes): (u64, BTreeMap<u64, Vote>),
         out: &mut Effects<MultiPaxos>,
     ) {
         let leadership = Leadership::new(ballot, first - 1, &self.others(), at.monotonic);

@@ -1,8 +1,8 @@
 //! State of a multi-Paxos node, and the dispatch of events.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Role};
 
 use super::bugs::Planted;
@@ -31,7 +31,7 @@ pub(super) enum RoleState {
     /// follower otherwise.
     PreCandidate {
         /// Nodes that would promise the ballot, including this one.
-        granted: SortedSet<NodeId>,
+        granted: BTreeSet<NodeId>,
     },
     /// Phase 1: collects promises.
     Candidate(Candidacy),
@@ -58,7 +58,7 @@ pub struct MultiPaxos {
     /// Highest ballot that this node has promised.
     pub(super) promised: Ballot,
     /// Newest vote for each slot above `compacted`.
-    pub(super) votes: SortedMap<u64, Vote>,
+    pub(super) votes: BTreeMap<u64, Vote>,
     /// Votes up to this slot are removed; the snapshot contains their effects.
     pub(super) compacted: u64,
     /// State machine. Every applied slot is chosen.

@@ -1,9 +1,9 @@
 //! Recovery of a node from its disk.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tribunal_history::NodeId;
-use tribunal_history::sorted::SortedMap;
 
 use super::bugs::Planted;
 use super::core::RoleState;
@@ -29,7 +29,7 @@ pub(super) fn recover(
     };
     let machine = machine.map_err(|error| refused(error.to_string()))?;
     let index = machine.applied();
-    let (mut promised, mut votes) = (Ballot::default(), SortedMap::new());
+    let (mut promised, mut votes) = (Ballot::default(), BTreeMap::new());
     for record in disk.records {
         match record {
             Record::Promise(ballot) if ballot < promised => {

@@ -1,6 +1,7 @@
 //! Acceptor: promises and votes (*Paxos Made Simple*, §2.2).
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Value};
 
 use super::instance::Instance;
@@ -161,7 +162,7 @@ impl Paxos {
     }
 
     /// The planted bug `paxos.no_persist_vote`: a checkpoint contains promises, but no votes.
-    fn without_votes(&self) -> SortedMap<Value, Instance> {
+    fn without_votes(&self) -> BTreeMap<Value, Instance> {
         let mut instances = self.instances.clone();
         for instance in instances.values_mut() {
             if let Instance::Open { vote, .. } = instance {

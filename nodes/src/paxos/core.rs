@@ -1,9 +1,8 @@
 //! State of a Paxos node, and the dispatch of events.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Value};
 
 use super::bugs::Planted;
@@ -33,7 +32,7 @@ pub struct Paxos {
     pub(super) planted: Planted,
     pub(super) me: NodeId,
     /// State of the acceptor for each key.
-    pub(super) instances: SortedMap<Value, Instance>,
+    pub(super) instances: BTreeMap<Value, Instance>,
     /// Maximum number of `instances`.
     pub(super) keys_max: usize,
     /// Highest ballot that this node has promised for any key.
@@ -43,11 +42,11 @@ pub struct Paxos {
     /// Number of records written since the last checkpoint. Stays 0 if compaction is off.
     pub(super) records: u64,
     /// Attempts of this node to decide a key. Each has at least one request in `waiting`.
-    pub(super) attempts: SortedMap<Value, Attempt>,
+    pub(super) attempts: BTreeMap<Value, Attempt>,
     /// Requests that wait for a decision.
     pub(super) waiting: Vec<Waiting>,
     /// Clients' reads in progress, by their random numbers.
-    pub(super) reads: SortedMap<u64, Read>,
+    pub(super) reads: BTreeMap<u64, Read>,
     /// Answers of this node's acceptor to its own proposer, each with the write that must be
     /// durable first.
     own_answers: VecDeque<(WriteId, Message)>,
@@ -56,7 +55,7 @@ pub struct Paxos {
     /// Deadline of the timer [`RETRY`]; `None` if the timer is not set.
     pub(super) wakes_at: Option<Nanos>,
     /// Time of the last change of each key, only for the planted bug `paxos.forgets_state`.
-    pub(super) changed: SortedMap<Value, Nanos>,
+    pub(super) changed: BTreeMap<Value, Nanos>,
     /// Whether recovery removed a torn tail that no note has reported yet.
     repaired: bool,
 }
@@ -153,7 +152,7 @@ impl Paxos {
     pub(super) fn with(
         config: &Config,
         me: NodeId,
-        instances: SortedMap<Value, Instance>,
+        instances: BTreeMap<Value, Instance>,
         repaired: bool,
     ) -> Paxos {
         let highest = instances.values().map(|instance| match instance {
@@ -170,13 +169,13 @@ impl Paxos {
             instances,
             keys_max: KEYS_MAX,
             records: 0,
-            attempts: SortedMap::new(),
+            attempts: BTreeMap::new(),
             waiting: Vec::new(),
-            reads: SortedMap::new(),
+            reads: BTreeMap::new(),
             own_answers: VecDeque::new(),
             durable: WriteId::NONE,
             wakes_at: None,
-            changed: SortedMap::new(),
+            changed: BTreeMap::new(),
             repaired,
         }
     }

@@ -1,6 +1,7 @@
 //! Proposer: phases 1 and 2 of a ballot (*Paxos Made Simple*, §2.2).
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Nanos, NodeId, Note, Value};
 
 use super::message::Body;
@@ -31,7 +32,7 @@ enum Phase {
     /// Phase 1: collects promises.
     Prepare {
         /// Nodes that promised the ballot.
-        promises: SortedSet<NodeId>,
+        promises: BTreeSet<NodeId>,
         /// Newest vote that these nodes reported.
         newest: Option<Vote>,
     },
@@ -40,7 +41,7 @@ enum Phase {
         /// Proposal of the ballot.
         proposal: Proposal,
         /// Nodes that accepted the proposal.
-        votes: SortedSet<NodeId>,
+        votes: BTreeSet<NodeId>,
     },
 }
 
@@ -84,7 +85,7 @@ impl Paxos {
         let Some(attempt) = self.attempts.get_mut(key) else { return };
         attempt.tries = tries;
         attempt.ballot = attempt.ballot.max(attempt.refused_by).max(promised).next(me);
-        attempt.phase = Phase::Prepare { promises: SortedSet::new(), newest: None };
+        attempt.phase = Phase::Prepare { promises: BTreeSet::new(), newest: None };
         attempt.retries_at = retries_at;
         let ballot = attempt.ballot;
         self.wake(retries_at, out);
@@ -130,7 +131,7 @@ impl Paxos {
             }
             None => attempt.own.clone(),
         };
-        attempt.phase = Phase::Accept { proposal: proposal.clone(), votes: SortedSet::new() };
+        attempt.phase = Phase::Accept { proposal: proposal.clone(), votes: BTreeSet::new() };
         let vote = Vote { ballot, proposal };
         // Send to the other nodes first, so that the messages do not wait until this node's own
         // vote is durable.
@@ -189,7 +190,7 @@ impl Paxos {
         now: Nanos,
         out: &mut Effects<Paxos>,
     ) {
-        let wanted: SortedSet<&Value> = self.waiting.iter().map(|waiting| &waiting.key).collect();
+        let wanted: BTreeSet<&Value> = self.waiting.iter().map(|waiting| &waiting.key).collect();
         self.attempts.retain(|key, _| wanted.contains(&key));
         let is_due = |attempt: &Attempt| attempt.retries_at <= now;
         let due = self.attempts.iter().filter(|(_, attempt)| is_due(attempt));

@@ -1,6 +1,7 @@
 //! Reads, which ask a majority for their votes.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Nanos, NodeId, Note, Value};
 
 use super::message::Body;
@@ -20,7 +21,7 @@ pub(super) struct Read {
     /// Time at which the nodes without an answer are asked again.
     pub(super) retries_at: Nanos,
     tries: u32,
-    votes: SortedMap<NodeId, Option<Vote>>,
+    votes: BTreeMap<NodeId, Option<Vote>>,
 }
 
 impl Paxos {
@@ -35,7 +36,7 @@ impl Paxos {
         out: &mut Effects<Paxos>,
     ) {
         let retries_at = at.monotonic + self.answer_timeout(1);
-        let votes = SortedMap::new();
+        let votes = BTreeMap::new();
         let read =
             Read { key: key.clone(), client, request, expires_at, retries_at, tries: 1, votes };
         self.reads.insert(number, read);

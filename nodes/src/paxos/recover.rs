@@ -1,6 +1,7 @@
 //! Recovery of a node from its disk.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{NodeId, Value};
 
 use super::bugs::Planted;
@@ -18,9 +19,9 @@ pub(super) fn recover(
     if !config.nodes.contains(&me) {
         return Err(refused(format!("{me} is not in the cluster")));
     }
-    let mut instances: SortedMap<Value, Instance> = match &disk.snapshot {
+    let mut instances: BTreeMap<Value, Instance> = match &disk.snapshot {
         Some(bytes) => decode(bytes).map_err(|error| refused(error.to_string()))?,
-        None => SortedMap::new(),
+        None => BTreeMap::new(),
     };
     let planted = Planted::of(config);
     for record in disk.records {

@@ -1,8 +1,7 @@
 //! State that a server has only while it is primary.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{CoverageMark, Nanos, NodeId, Note, Operation};
 
 use crate::relay::{Origin, Relays, SeenRequests, respond};
@@ -49,7 +48,7 @@ pub(super) struct WaitingRead {
 pub(super) struct Leadership {
     /// Last index of the log at the beginning of the view.
     pub(super) start: u64,
-    pub(super) backups: SortedMap<NodeId, Peer>,
+    pub(super) backups: BTreeMap<NodeId, Peer>,
     /// Commands without an answer. Their indices are consecutive.
     pub(super) commands: VecDeque<WaitingCommand>,
     /// Waiting reads, in order of arrival.

@@ -5,7 +5,8 @@
 //! And a view without the old primary begins only when its new primary has left the old view, so
 //! that the old primary then lacks an acknowledgement.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Nanos, NodeId, Note, Role};
 
 use super::core::RoleState;
@@ -24,7 +25,7 @@ pub(super) struct Manager {
     monitored: MonitoredServers,
     /// Backups that have everything the primary had at the beginning of the view. A backup stays
     /// ready until the next view, because its copy is durable.
-    ready: SortedSet<NodeId>,
+    ready: BTreeSet<NodeId>,
     /// Time of the last search for silent servers.
     reviewed: Option<Nanos>,
     /// Time until which the primary may still be connecting to this manager after its restart;

@@ -5,7 +5,8 @@
 //! majority has the change, and every majority shares a server with it. Servers that report the end
 //! of their log have entered the new view, so they accept no more entries of earlier ones.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{NodeId, Note, Role};
 
 use super::core::RoleState;
@@ -18,7 +19,7 @@ use crate::{Effects, EventContext};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct TakeOver {
     /// Ends of the logs of the other servers in the view.
-    ends: SortedMap<NodeId, Position>,
+    ends: BTreeMap<NodeId, Position>,
     /// Server with the newest log; `None` until a majority is in the view.
     source: Option<NodeId>,
 }

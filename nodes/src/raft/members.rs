@@ -1,8 +1,9 @@
 //! Members of the cluster, and the log entries that change them (thesis, chapter 4).
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 use tribunal_history::NodeId;
-use tribunal_history::sorted::SortedSet;
 
 use crate::quorum::reached_by_majority;
 
@@ -40,7 +41,7 @@ impl Members {
     }
 
     /// Nodes whose votes count, in order.
-    pub(super) fn all_voters(&self) -> SortedSet<NodeId> {
+    pub(super) fn all_voters(&self) -> BTreeSet<NodeId> {
         self.voters.iter().chain(&self.outgoing).copied().collect()
     }
 
@@ -53,7 +54,7 @@ impl Members {
     }
 
     /// Whether these nodes are a majority, during a joint change a majority of each list.
-    pub(super) fn have_majority(&self, nodes: &SortedSet<NodeId>) -> bool {
+    pub(super) fn have_majority(&self, nodes: &BTreeSet<NodeId>) -> bool {
         self.reached_by_majority(|node| u64::from(nodes.contains(&node))) == 1
     }
 }

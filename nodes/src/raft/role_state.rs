@@ -1,6 +1,7 @@
 //! Role of a node, and the data that only this role needs.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{NodeId, Role};
 
 use super::leadership::Leadership;
@@ -17,13 +18,13 @@ pub(super) enum RoleState {
     /// Asks the other nodes whether they would vote for this node; behaves as a follower otherwise.
     PreCandidate {
         /// Nodes that would vote for this node, including itself.
-        granted: SortedSet<NodeId>,
+        granted: BTreeSet<NodeId>,
     },
     /// Asks for votes in the current term.
     Candidate {
         /// Nodes that voted for this node. Includes the node itself only once its own vote is
         /// durable.
-        granted: SortedSet<NodeId>,
+        granted: BTreeSet<NodeId>,
         /// Write that makes this node's own vote durable.
         own_vote: WriteId,
     },

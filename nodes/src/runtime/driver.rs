@@ -1,3 +1,4 @@
+use std::collections::BTreeMap;
 use std::sync::mpsc as std_mpsc;
 use std::time::Instant;
 
@@ -5,7 +6,6 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::sleep_until;
 use tribunal_history::admin::{Ask, Reply};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Random, Role};
 
 use crate::erased::{AnyCore, AnyMessage, CoreOutput, ReadyEffect};
@@ -37,8 +37,8 @@ pub(super) struct Driver {
     unchecked_forwards: bool,
     timers: Timers,
     notes: Notes,
-    peers: SortedMap<NodeId, PeerQueue<AnyMessage>>,
-    clients: SortedMap<ClientId, mpsc::Sender<Answer>>,
+    peers: BTreeMap<NodeId, PeerQueue<AnyMessage>>,
+    clients: BTreeMap<ClientId, mpsc::Sender<Answer>>,
     store: std_mpsc::Sender<StoreRequest>,
 }
 
@@ -67,7 +67,7 @@ impl Driver {
     pub(super) fn new(
         core: Box<dyn AnyCore>,
         context: DriverContext,
-        peers: SortedMap<NodeId, PeerQueue<AnyMessage>>,
+        peers: BTreeMap<NodeId, PeerQueue<AnyMessage>>,
         store: std_mpsc::Sender<StoreRequest>,
     ) -> Driver {
         Driver {
@@ -81,7 +81,7 @@ impl Driver {
             timers: Timers::default(),
             notes: Notes::new(),
             peers,
-            clients: SortedMap::new(),
+            clients: BTreeMap::new(),
             store,
         }
     }

@@ -1,6 +1,6 @@
 //! Incoming connections of peers. This node only reads from them and never answers on them.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -11,7 +11,6 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 use tokio_util::codec::FramedRead;
 use tribunal_history::NodeId;
-use tribunal_history::sorted::SortedMap;
 
 use super::accept::accept_each;
 use super::framing::{self, PEER_FRAME_BYTES_MAX};
@@ -58,7 +57,7 @@ pub(super) struct PeerIn {
     peers: Vec<NodeId>,
     inbox: mpsc::Sender<Input>,
     /// Connections of each peer, oldest first. Dropping a sender closes its connection.
-    open: Mutex<SortedMap<NodeId, VecDeque<oneshot::Sender<()>>>>,
+    open: Mutex<BTreeMap<NodeId, VecDeque<oneshot::Sender<()>>>>,
 }
 
 impl PeerIn {

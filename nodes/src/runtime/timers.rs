@@ -1,12 +1,13 @@
+use std::collections::BTreeMap;
+
 use tribunal_history::Nanos;
-use tribunal_history::sorted::SortedMap;
 
 use crate::TimerId;
 
 /// Timers of the core: deadlines on the node's monotonic clock.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Timers {
-    deadlines: SortedMap<TimerId, Nanos>,
+    deadlines: BTreeMap<TimerId, Nanos>,
 }
 
 impl Timers {

@@ -1,7 +1,8 @@
 //! State machine of the scheduler: jobs, their tasks, and the attempts that workers run.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Function, NodeId, Operation, Value};
 
 use super::LEASE;
@@ -18,7 +19,7 @@ const PARTS_MAX: usize = 100;
 const SLOW_RENEWALS: u32 = 2;
 
 /// Number of occurrences of each word.
-pub(super) type Counts = SortedMap<String, u64>;
+pub(super) type Counts = BTreeMap<String, u64>;
 /// Node of a worker, and a number that differs for each process.
 pub(super) type WorkerId = (NodeId, u64);
 /// Key of a job, and number of one of its tasks. The reduce task follows the map tasks.
@@ -39,7 +40,7 @@ pub(crate) enum Report {
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Job {
     parts: Vec<String>,
-    committed: SortedSet<usize>,
+    committed: BTreeSet<usize>,
     /// Outputs of the committed map tasks; after the reduce task, only its output.
     outputs: Vec<Counts>,
 }
@@ -60,10 +61,10 @@ pub(super) struct Attempt {
 /// All jobs.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Jobs {
-    jobs: SortedMap<Value, Job>,
+    jobs: BTreeMap<Value, Job>,
     /// Keys of the unfinished jobs, the oldest first.
     unfinished: Vec<Value>,
-    pub(super) attempts: SortedMap<u64, Attempt>,
+    pub(super) attempts: BTreeMap<u64, Attempt>,
     commits_twice: bool,
     endless_lease: bool,
     early_output: bool,
@@ -89,9 +90,9 @@ impl Job {
 impl Jobs {
     pub(crate) fn new(config: &Config) -> Jobs {
         Jobs {
-            jobs: SortedMap::new(),
+            jobs: BTreeMap::new(),
             unfinished: Vec::new(),
-            attempts: SortedMap::new(),
+            attempts: BTreeMap::new(),
             commits_twice: config.bugs.has(COMMITS_TWICE.name),
             endless_lease: config.bugs.has(ENDLESS_LEASE.name),
             early_output: config.bugs.has(EARLY_OUTPUT.name),
@@ -111,7 +112,7 @@ impl Jobs {
         let parts: Option<Vec<String>> = parts.iter().map(text).collect();
         let is_new = !self.jobs.contains_key(&operation.key);
         let parts = parts.filter(|it| is_new && it.len() <= PARTS_MAX).ok_or(Refusal::Rejected)?;
-        let job = Job { parts, committed: SortedSet::new(), outputs: Vec::new() };
+        let job = Job { parts, committed: BTreeSet::new(), outputs: Vec::new() };
         self.jobs.insert(operation.key.clone(), job);
         self.unfinished.push(operation.key.clone());
         Ok(None)

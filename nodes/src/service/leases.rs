@@ -5,8 +5,9 @@
 //! when it asked for the renewal, which is earlier. So even a deposed leader ends no lease early,
 //! and a new leader that has not timed them begins with a full lease for every holder.
 
+use std::collections::BTreeMap;
+
 use tribunal_history::Nanos;
-use tribunal_history::sorted::SortedMap;
 
 /// Time after which the end of a lease is asked for again.
 const REPEAT_INTERVAL: Nanos = Nanos::from_millis(100);
@@ -22,7 +23,7 @@ pub(crate) struct Lease {
 /// Version and deadline of each lease, by the clock of one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(crate) struct LeaseTimers {
-    deadlines: SortedMap<u64, (u64, Nanos)>,
+    deadlines: BTreeMap<u64, (u64, Nanos)>,
 }
 
 impl LeaseTimers {

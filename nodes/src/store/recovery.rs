@@ -1,8 +1,7 @@
 //! Recovery: reads the store's files when the store is opened.
 
+use std::collections::BTreeMap;
 use std::fmt;
-
-use tribunal_history::sorted::SortedMap;
 
 use crate::{Disk, DiskError, Recovered};
 
@@ -52,7 +51,7 @@ pub(super) struct Found {
 struct Files {
     checkpoints: Vec<u64>,
     /// Numbers of the segments of each generation, in order.
-    segments: SortedMap<u64, Vec<u64>>,
+    segments: BTreeMap<u64, Vec<u64>>,
     has_unfinished_checkpoint: bool,
 }
 
@@ -96,7 +95,7 @@ impl Files {
     fn list<D: Disk>(disk: &mut D) -> Result<Files, DiskError> {
         let mut files = Files {
             checkpoints: Vec::new(),
-            segments: SortedMap::new(),
+            segments: BTreeMap::new(),
             has_unfinished_checkpoint: false,
         };
         for name in disk.list()? {

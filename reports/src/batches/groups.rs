@@ -1,6 +1,7 @@
 //! Groups of runs that failed in the same way, each with its rate and its smallest example.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{RunLine, Verdict};
 
 use crate::batches::batch::{Batch, BatchRun, cell, cell_of, operations};
@@ -139,10 +140,10 @@ impl Batch {
     /// A shrunk run only repeats a violation, so counting it would raise the rate.
     pub(crate) fn tested_and_shrunk(
         &self,
-    ) -> (Vec<&BatchRun>, SortedMap<RunKey<'_>, Vec<&BatchRun>>) {
-        let (mut tested, mut shrunk) = (Vec::new(), SortedMap::<_, Vec<_>>::new());
+    ) -> (Vec<&BatchRun>, BTreeMap<RunKey<'_>, Vec<&BatchRun>>) {
+        let (mut tested, mut shrunk) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
         // For each run, the tested run that it repeats or is, with the verdict of that run.
-        let mut origins: SortedMap<RunKey<'_>, (RunKey<'_>, Verdict)> = SortedMap::new();
+        let mut origins: BTreeMap<RunKey<'_>, (RunKey<'_>, Verdict)> = BTreeMap::new();
         for run in &self.runs {
             let line = &run.line;
             let origin =
@@ -165,7 +166,7 @@ impl Batch {
     pub(crate) fn groups(&self) -> Vec<Group<'_>> {
         let (tested, shrunk) = self.tested_and_shrunk();
         let mut groups: Vec<Group<'_>> = Vec::new();
-        let mut places = SortedMap::new();
+        let mut places = BTreeMap::new();
         for run in &tested {
             for (shown_status, key) in failures(&run.line) {
                 let at = *places.entry(key).or_insert_with_key(|key: &GroupKey| {
@@ -209,17 +210,17 @@ impl Batch {
 struct Totals<'a> {
     batch: &'a Batch,
     all: u64,
-    of_cells: SortedMap<String, u64>,
-    of_subjects: SortedMap<Subject, u64>,
-    of_batches: SortedMap<Option<&'a str>, u64>,
+    of_cells: BTreeMap<String, u64>,
+    of_subjects: BTreeMap<Subject, u64>,
+    of_batches: BTreeMap<Option<&'a str>, u64>,
     /// For each group, the runs of the combinations in which it occurred.
-    of_parts: SortedMap<&'a GroupKey, u64>,
+    of_parts: BTreeMap<&'a GroupKey, u64>,
 }
 
 impl<'a> Totals<'a> {
     fn of(batch: &'a Batch, tested: &[&'a BatchRun]) -> Totals<'a> {
         let lines = || tested.iter().map(|run| &run.line);
-        let mut of_parts = SortedMap::new();
+        let mut of_parts = BTreeMap::new();
         for part in &batch.parts {
             part.group_keys()
                 .iter()
@@ -251,7 +252,7 @@ impl<'a> Totals<'a> {
         if passed_by_batch.is_empty() {
             return self.all;
         }
-        let ids: SortedSet<_> = group.runs.iter().map(|run| run.line.batch.as_deref()).collect();
+        let ids: BTreeSet<_> = group.runs.iter().map(|run| run.line.batch.as_deref()).collect();
         let runs = |id: Option<&str>| {
             let passed = id.and_then(|id| passed_by_batch.get(id)).copied().unwrap_or(0);
             passed.saturating_add(self.of_batches.get(&id).copied().unwrap_or(0))
@@ -268,7 +269,7 @@ fn failures(line: &RunLine) -> Vec<(ShownStatus, GroupKey)> {
     let status = ShownStatus::Status(RunStatus::of_line(line));
     let own =
         (status != ShownStatus::PASSED).then(|| group(status, kind(line), harness_error(line)));
-    let thresholds: SortedSet<_> = missed(line).map(|(name, _)| clean(name, 100)).collect();
+    let thresholds: BTreeSet<_> = missed(line).map(|(name, _)| clean(name, 100)).collect();
     let thresholds = thresholds.into_iter().map(|it| group(ShownStatus::Missed, it, String::new()));
     own.into_iter().chain(thresholds).collect()
 }
@@ -279,8 +280,8 @@ fn run_key<'a>(line: &'a RunLine, run_id: &'a str) -> RunKey<'a> {
 }
 
 /// Number of occurrences of each value.
-fn count<T: Ord>(all: impl Iterator<Item = T>) -> SortedMap<T, u64> {
-    let mut counts = SortedMap::new();
+fn count<T: Ord>(all: impl Iterator<Item = T>) -> BTreeMap<T, u64> {
+    let mut counts = BTreeMap::new();
     all.for_each(|one| *counts.entry(one).or_default() += 1);
     counts
 }
@@ -302,7 +303,7 @@ fn harness_error(line: &RunLine) -> String {
 /// that differ are counted, as in `register × 7 nemeses (sim)`.
 fn common_cell(runs: &[&BatchRun]) -> (String, bool) {
     let common = |field: fn(&RunLine) -> &String, many: &str| {
-        let different: SortedSet<_> = runs.iter().map(|run| field(&run.line)).collect();
+        let different: BTreeSet<_> = runs.iter().map(|run| field(&run.line)).collect();
         match different.len() {
             0 | 1 => (runs.first().map_or(String::new(), |run| field(&run.line).clone()), true),
             count => (format!("{count} {many}"), false),

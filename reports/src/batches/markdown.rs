@@ -1,6 +1,6 @@
 //! Many runs as Markdown, for step summaries and mails.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use crate::batches::batch::{Batch, Tally, cell, length};
 use crate::batches::figures::{FIGURES, figures};
@@ -126,7 +126,7 @@ pub(crate) fn push_coverage(out: &mut String, batch: &Batch) {
 }
 
 fn push_cells(out: &mut String, batch: &Batch) {
-    let mut cells = SortedMap::<String, Vec<_>>::new();
+    let mut cells = BTreeMap::<String, Vec<_>>::new();
     for run in batch.tested() {
         cells.entry(cell(&run.line)).or_default().push(&run.line);
     }

@@ -1,6 +1,6 @@
 //! Combinations of a campaign as a matrix, and the details that a cell of it opens.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
 use crate::batches::shown_status::ShownStatus;
@@ -115,7 +115,7 @@ fn arranged(names: &[&str]) -> (Vec<String>, Vec<MatrixRow>) {
 /// Matrix for these pairs of row and column; `None` if it has more than [`COLUMNS_MAX`] columns.
 fn grid(places: Vec<(String, String)>) -> Option<(Vec<String>, Vec<MatrixRow>)> {
     let (mut columns, mut rows) = (Vec::<String>::new(), Vec::<MatrixRow>::new());
-    let mut row_of = SortedMap::new();
+    let mut row_of = BTreeMap::new();
     for (position, (row, column)) in places.into_iter().enumerate() {
         let at = columns.iter().position(|it| *it == column).unwrap_or(columns.len());
         if at == COLUMNS_MAX {

@@ -1,8 +1,9 @@
 //! Page of many runs: the matrix of a campaign, the failures, then a grid of all runs.
 
+use std::collections::BTreeMap;
+
 use askama::Template;
 use tribunal_history::Check;
-use tribunal_history::sorted::SortedMap;
 
 use crate::batches::batch::{Batch, BatchRun, cell};
 use crate::batches::cap_picture::CapPicture;
@@ -218,7 +219,7 @@ fn cells(batch: &Batch, cuts: &mut Vec<String>) -> Vec<CellView> {
     if batch.passed.runs > 0 || !batch.parts.is_empty() {
         return Vec::new();
     }
-    let mut cells: SortedMap<String, Vec<&BatchRun>> = SortedMap::new();
+    let mut cells: BTreeMap<String, Vec<&BatchRun>> = BTreeMap::new();
     for run in batch.tested() {
         cells.entry(cell(&run.line)).or_default().push(run);
     }

@@ -7,7 +7,8 @@
 
 mod document;
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{
     Check, ExpectedViolation, Finding, GateKind, Nanos, Point, Record, RunLine, Seed, Status,
     Trial, Verdict,
@@ -243,7 +244,7 @@ fn batch_suite_name(what: &str, batch: &Batch) -> String {
 
 /// Numbers suites that still have equal names, for example because a store was given twice.
 fn make_names_unique(suites: &mut [TestSuite]) {
-    let mut seen = SortedMap::<String, u64>::new();
+    let mut seen = BTreeMap::<String, u64>::new();
     for suite in suites {
         let count = seen.entry(suite.name.as_str().to_owned()).or_default();
         *count += 1;

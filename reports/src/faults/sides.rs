@@ -1,7 +1,8 @@
 //! Effect of a link fault on a cluster: the nodes that can still communicate, and the nodes whose
 //! packets are affected.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Fault, FaultKind, Group, Link, LinkEnd, LinkFault, NodeId};
 
 /// Maximum number of links that are listed.
@@ -77,8 +78,7 @@ fn links_of_nodes(links: &[Link], nodes: u16) -> Option<String> {
             (LinkEnd::Node(from), LinkEnd::Node(to)) if from != to => Some((from, to)),
             _ => None,
         })
-        .collect::<Option<Vec<_>>>()?;
-    let links = SortedSet::from_iter(links);
+        .collect::<Option<BTreeSet<_>>>()?;
     let others = usize::from(nodes).saturating_sub(1);
     if others < 2 {
         return None;

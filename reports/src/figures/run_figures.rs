@@ -1,7 +1,8 @@
 //! Figures of a run that thresholds and trends use: throughput, latency, share of `ok`, recovery.
 
+use std::collections::BTreeMap;
+
 use tribunal_history::percentile::counted_percentile;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Check, Dropped, History, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::faults::view::{Fate, fault_views};
@@ -96,7 +97,7 @@ fn joined(mut windows: Vec<(Nanos, Nanos)>) -> Vec<(Nanos, Nanos)> {
 
 /// Time until the slowest node answered `ok` to an operation that began after the last heal.
 fn recovery(calls: &[Call], healed: Nanos) -> Option<Nanos> {
-    let mut first_ok = SortedMap::new();
+    let mut first_ok = BTreeMap::new();
     for call in calls.iter().filter(|call| call.invoked_at >= healed && call.result().is_some()) {
         let end = call.completed_at.unwrap_or(call.invoked_at);
         first_ok.entry(call.node).and_modify(|it: &mut Nanos| *it = end.min(*it)).or_insert(end);

@@ -3,13 +3,14 @@
 //! This is a measurement and no verdict. It covers registers with unique values, sets and counters
 //! that only grow; other reads are not measured.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Completion, Function, Nanos, Value, ValueId, Values};
 
 /// For each call, the time for which a read has missed an acknowledged change, which is zero for a
 /// current read; `None` if the call is no measured read. O(n log n + reads of sets × elements).
 pub(crate) fn staleness(calls: &[Call], values: &Values) -> Vec<Option<Nanos>> {
-    let mut keys: SortedMap<ValueId, (Vec<&Call>, Vec<usize>)> = SortedMap::new();
+    let mut keys: BTreeMap<ValueId, (Vec<&Call>, Vec<usize>)> = BTreeMap::new();
     for (position, call) in
         calls.iter().enumerate().filter(|(_, it)| it.completion != Completion::Fail)
     {
@@ -35,7 +36,7 @@ pub(crate) fn staleness(calls: &[Call], values: &Values) -> Vec<Option<Nanos>> {
 /// Changes of one key.
 enum Changes {
     /// For each value, the time at which a write ended that began after it was written.
-    Writes(SortedMap<ValueId, Nanos>),
+    Writes(BTreeMap<ValueId, Nanos>),
     /// Acknowledged adds in order of their ends, and the sum up to each if all are amounts.
     Adds(Vec<(Nanos, ValueId)>, Option<Vec<i64>>),
 }
@@ -91,7 +92,7 @@ impl Changes {
 }
 
 /// [`Changes::Writes`] for calls in order of invocation; `None` if a value is written twice.
-fn replacements(calls: &[&Call], values: &Values) -> Option<SortedMap<ValueId, Nanos>> {
+fn replacements(calls: &[&Call], values: &Values) -> Option<BTreeMap<ValueId, Nanos>> {
     // Start, end if it was acknowledged, and value of each call that may have written.
     let mut writes = Vec::new();
     for call in calls {
@@ -116,7 +117,7 @@ fn replacements(calls: &[&Call], values: &Values) -> Option<SortedMap<ValueId, N
     for (place, (_, end, _)) in writes.iter().enumerate().rev() {
         first_ends[place] = first_ends[place + 1].min(*end);
     }
-    let mut replaced = SortedMap::new();
+    let mut replaced = BTreeMap::new();
     replaced.insert(ValueId::NIL, first_ends[0]);
     for (_, end, value) in &writes {
         let later = writes.partition_point(|(began, ..)| began <= end);

@@ -1,7 +1,8 @@
 //! Counts and latencies of a history, by function and by error.
 
+use std::collections::BTreeMap;
+
 use hdrhistogram::Histogram;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Completion, Dropped, EventKind, Function, History, Nanos, Value, ValueId};
 
 use crate::figures::dropped;
@@ -92,7 +93,7 @@ impl Tally {
 }
 
 fn functions(history: &History) -> Vec<FunctionRow> {
-    let mut tallies: SortedMap<Function, Tally> = SortedMap::new();
+    let mut tallies: BTreeMap<Function, Tally> = BTreeMap::new();
     let mut others: Option<Tally> = None;
     let calls = history.calls();
     for (call, count) in dropped::with_kept(history, &calls) {
@@ -129,7 +130,7 @@ fn error_counts<'a>(
     history: &'a History,
     is_kept: &dyn Fn(&ErrorKey<'a>) -> bool,
 ) -> Vec<(ErrorKey<'a>, (u64, Nanos))> {
-    let mut counts: SortedMap<ErrorKey<'a>, (u64, Nanos)> = SortedMap::new();
+    let mut counts: BTreeMap<ErrorKey<'a>, (u64, Nanos)> = BTreeMap::new();
     let mut add = |(kind, class, text): ErrorKey<'a>, time: Nanos, number: u64| {
         let key = (kind, class, text.map(beginning));
         let key = if is_kept(&key) { key } else { (kind, class, text.and(Some(""))) };

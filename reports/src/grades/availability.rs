@@ -1,6 +1,7 @@
 //! Share of the operations that ended `ok`, and the errors of the others.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, EventKind, FaultFamily, History, Nanos, Record, Trial};
 
 use super::ranking;
@@ -17,7 +18,7 @@ pub(super) struct Availability {
     /// Start of the first operation that did not end `ok`.
     first: Option<Nanos>,
     /// Such operations by function, by node and by error.
-    others: [SortedMap<String, u64>; 3],
+    others: [BTreeMap<String, u64>; 3],
 }
 
 impl Availability {
@@ -69,7 +70,7 @@ impl Availability {
 
 /// Error of each operation, at the position of its invocation; in the node's words if it gave any.
 fn errors(history: &History) -> Vec<&str> {
-    let (mut errors, mut open) = (vec!["no answer"; history.len()], SortedMap::new());
+    let (mut errors, mut open) = (vec!["no answer"; history.len()], BTreeMap::new());
     for (position, event) in history.events().iter().enumerate() {
         if event.kind == EventKind::Invoke {
             open.insert(event.process, position);

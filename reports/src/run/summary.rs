@@ -1,6 +1,7 @@
 //! Texts that describe one run. The page, the terminal output and the Markdown all contain them.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{
     Check, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial, Verdict,
 };
@@ -256,7 +257,7 @@ impl Summary {
         let parts: Vec<_> = lines
             .filter_map(|(by, line)| Some((by, line.strip_prefix(Finding::NOT_JUDGED)?)))
             .collect();
-        for (checker, part) in SortedSet::from_iter(parts).into_iter().take(ROWS_MAX) {
+        for (checker, part) in BTreeSet::from_iter(parts).into_iter().take(ROWS_MAX) {
             let (checker, part) = (clean(checker, 60), clean(part, SENTENCE_MAX));
             self.paragraph.push(format!("Not judged by {checker}: {part}."));
         }

@@ -1,7 +1,8 @@
 //! Page with the campaigns and the batches, newest first.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use askama::Template;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::catalog::{
     Activity, BatchRuns, Catalog, ListedBatch, ListedCampaign, ListedRun, batch_started,
@@ -65,7 +66,7 @@ pub fn render_batches(catalog: &Catalog, query: &Query, site: Site) -> String {
     batches.sort_by_key(|batch| batch.activity != Activity::Running);
     let pager = Pager::new(batches.len(), query, site, "batches");
     let all = counted(catalog.batches.len() as u64, "batch", "batches");
-    let mut last_of_place = SortedMap::new();
+    let mut last_of_place = BTreeMap::new();
     for batch in &catalog.batches {
         last_of_place.insert(batch.place.as_str(), (batch, batch.status(runs.of(batch))));
     }
@@ -95,7 +96,7 @@ pub(super) fn batch_row(batch: &ListedBatch, runs: &[&ListedRun], site: Site) ->
         (count > 0).then(|| format!("{} {}", thousands(count), status.word().to_lowercase()))
     };
     let counts: Vec<String> = Status::ALL.into_iter().filter_map(count).collect();
-    let anomalies: SortedSet<_> = runs.iter().flat_map(|run| run.anomalies()).collect();
+    let anomalies: BTreeSet<_> = runs.iter().flat_map(|run| run.anomalies()).collect();
     let mut remarks: Vec<String> =
         anomalies.into_iter().take(ANOMALIES_MAX).map(|kind| clean(kind, 100)).collect();
     let missed = runs.iter().filter(|run| !run.line.missed_thresholds.is_empty()).count() as u64;
@@ -131,7 +132,7 @@ pub(super) fn batch_row(batch: &ListedBatch, runs: &[&ListedRun], site: Site) ->
 
 fn campaign_row(
     campaign: &ListedCampaign,
-    last_of_place: &SortedMap<&str, (&ListedBatch, Status)>,
+    last_of_place: &BTreeMap<&str, (&ListedBatch, Status)>,
     site: Site,
 ) -> CampaignRow {
     let places = campaign.combinations.iter();

@@ -1,8 +1,8 @@
 //! Runs, batches and campaigns of a store, as the caller has read them.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, RunLine, Verdict};
 
 use super::status::Status;
@@ -232,11 +232,11 @@ pub struct ListedCampaign {
 }
 
 /// Runs of each batch, oldest first, by the batch's place and id.
-pub(super) struct BatchRuns<'a>(SortedMap<(&'a str, &'a str), Vec<&'a ListedRun>>);
+pub(super) struct BatchRuns<'a>(BTreeMap<(&'a str, &'a str), Vec<&'a ListedRun>>);
 
 impl<'a> BatchRuns<'a> {
     pub(super) fn new(catalog: &'a Catalog) -> BatchRuns<'a> {
-        let mut all: SortedMap<_, Vec<_>> = SortedMap::new();
+        let mut all: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for run in &catalog.runs {
             if let Some(batch) = &run.line.batch {
                 all.entry((run.place.as_str(), batch.as_str())).or_default().push(run);

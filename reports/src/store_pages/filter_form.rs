@@ -1,6 +1,6 @@
 //! Form with which a reader changes the filter. It offers the names that occur in the store.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::catalog::Catalog;
 use super::query::Query;
@@ -52,7 +52,7 @@ impl FilterForm {
         ];
         let has_results = page != "trends";
         if has_results {
-            let anomalies: SortedSet<_> =
+            let anomalies: BTreeSet<_> =
                 catalog.runs.iter().flat_map(|it| it.anomalies()).collect();
             let verdict = filter.verdict.map_or("", Status::name);
             fields.push(field("verdict", verdict, Status::ALL.map(Status::name)));
@@ -75,14 +75,14 @@ impl FilterForm {
 }
 
 /// Names of the systems, workloads, nemeses, clusters and bugs in a catalog.
-fn names(catalog: &Catalog) -> [SortedSet<&str>; 5] {
+fn names(catalog: &Catalog) -> [BTreeSet<&str>; 5] {
     let of_runs = catalog.runs.iter().map(|run| &*run.line);
     let of_runs =
         of_runs.map(|it| ([&it.system, &it.workload, &it.nemesis, &it.cluster], &it.bugs));
     let of_batches = catalog.batches.iter().map(|batch| &batch.subject);
     let of_batches =
         of_batches.map(|it| ([&it.system, &it.workload, &it.nemesis, &it.cluster], &it.bugs));
-    let mut names: [SortedSet<&str>; 5] = Default::default();
+    let mut names: [BTreeSet<&str>; 5] = Default::default();
     for ([system, workload, nemesis, cluster], bugs) in of_runs.chain(of_batches) {
         names[0].insert(system);
         names[1].insert(workload);

@@ -1,7 +1,8 @@
 //! Figures of each night, for the trends. A *night* is a date in UTC on which something ran.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::percentile::percentile;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Nanos, RunState};
 
 use super::catalog::{
@@ -33,7 +34,7 @@ pub(super) struct Search {
 }
 
 /// Values of each night, by date.
-pub(super) type ByNight<'a, T> = SortedMap<&'a str, T>;
+pub(super) type ByNight<'a, T> = BTreeMap<&'a str, T>;
 
 /// Settings in which runs must agree to have comparable figures.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -53,11 +54,11 @@ pub(super) struct Nights<'a> {
     pub(super) omitted: usize,
     pub(super) results: ByNight<'a, Results>,
     /// Throughputs of the valid runs.
-    pub(super) throughput: SortedMap<Combination<'a>, ByNight<'a, Vec<u64>>>,
+    pub(super) throughput: BTreeMap<Combination<'a>, ByNight<'a, Vec<u64>>>,
     /// Recovery times in nanoseconds.
-    pub(super) recovery: SortedMap<Combination<'a>, ByNight<'a, Vec<u64>>>,
+    pub(super) recovery: BTreeMap<Combination<'a>, ByNight<'a, Vec<u64>>>,
     /// Searches by system and planted bugs.
-    pub(super) searches: SortedMap<(&'a str, &'a [String]), ByNight<'a, Search>>,
+    pub(super) searches: BTreeMap<(&'a str, &'a [String]), ByNight<'a, Search>>,
 }
 
 /// Search for a planted bug by one batch or one single run.
@@ -77,7 +78,7 @@ impl<'a> Nights<'a> {
         let mut batches: Vec<&ListedBatch> =
             batches.filter(|it| filter.accepts_passed(it)).collect();
         let dates = runs.iter().map(|run| run.night()).chain(batches.iter().map(|it| it.night()));
-        let dates: SortedSet<_> = dates.filter(|date| !date.is_empty()).collect();
+        let dates: BTreeSet<_> = dates.filter(|date| !date.is_empty()).collect();
         let omitted = dates.len().saturating_sub(NIGHTS_MAX);
         let dates: Vec<&str> = dates.into_iter().skip(omitted).collect();
         runs.retain(|run| dates.binary_search(&run.night()).is_ok());
@@ -152,7 +153,7 @@ fn attempts<'a>(
             search: search_of(batch, batch_runs.of(batch)),
         }
     };
-    let summed: SortedSet<_> =
+    let summed: BTreeSet<_> =
         batches.iter().map(|batch| (batch.place.as_str(), batch.id.as_str())).collect();
     let is_single = |run: &&&'a ListedRun| {
         run.line.batch.as_deref().is_none_or(|id| !summed.contains(&(run.place.as_str(), id)))

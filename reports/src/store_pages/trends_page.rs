@@ -2,10 +2,10 @@
 //! planted bug.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use askama::Template;
 use tribunal_history::Nanos;
-use tribunal_history::sorted::SortedMap;
 
 use super::catalog::Catalog;
 use super::filter::Filter;
@@ -192,7 +192,7 @@ impl Trends<'_> {
     fn medians(
         &self,
         (id, title, about): (&'static str, &'static str, &'static str),
-        all: &SortedMap<Combination<'_>, ByNight<'_, Vec<u64>>>,
+        all: &BTreeMap<Combination<'_>, ByNight<'_, Vec<u64>>>,
         scale: Scale,
         text: fn(u64) -> String,
     ) -> Section {

@@ -4,7 +4,8 @@
 
 mod drawing;
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{
     Message, MessageFate, Messages, Nanos, NodeEvent, NodeId, NodeState, Record, Removed, Trial,
     Witness, WitnessOperation,
@@ -299,8 +300,8 @@ fn text_width(changes: &[Change], violation: Option<&str>) -> f64 {
 fn heights(
     timeline: &[(Nanos, TimelinePoint)],
     messages: &[Message],
-) -> (SortedMap<TimelinePoint, f64>, f64) {
-    let mut heights = SortedMap::new();
+) -> (BTreeMap<TimelinePoint, f64>, f64) {
+    let mut heights = BTreeMap::new();
     let mut y = TOP;
     let mut last = timeline.first().map_or(Nanos::ZERO, |first| first.0);
     for (at, point) in timeline {

@@ -1,7 +1,8 @@
 //! Drawing of a counterexample: a lane for each client, bars on a stretched time axis, the legal
 //! order as numbered dots, and the operation that fits into no order.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{
     EventKindName, Nanos, NodeId, ProcessId, TimeBase, Witness, WitnessOperation,
 };
@@ -97,7 +98,7 @@ fn description(summary: &str, witness: &Witness) -> String {
 
 /// Lanes of the clients in order, and the lane of each operation.
 fn lanes(witness: &Witness) -> (Vec<Swimlane>, Vec<usize>) {
-    let mut nodes: SortedMap<ProcessId, Vec<NodeId>> = SortedMap::new();
+    let mut nodes: BTreeMap<ProcessId, Vec<NodeId>> = BTreeMap::new();
     for operation in &witness.operations {
         let of = nodes.entry(operation.process).or_default();
         of.extend(operation.node.filter(|node| !of.contains(node)));

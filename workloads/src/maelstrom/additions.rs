@@ -1,8 +1,8 @@
 //! Additions to one set or counter, whose copies converge.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, Nanos, NodeId, Operation, Outcome, Plan, Random, Value};
 
 use crate::{Generator, GeneratorOptions};
@@ -52,7 +52,7 @@ impl Additions {
     /// Whether some of the additions of unknown outcome may add up to `wanted`.
     fn may_add(&self, wanted: i64) -> bool {
         let (exact, rest) = self.uncertain.split_at(self.uncertain.len().min(EXACT_MAX));
-        let mut sums = SortedSet::from([0]);
+        let mut sums = BTreeSet::from([0]);
         for amount in exact {
             sums.extend(sums.clone().iter().map(|sum| sum + amount));
         }
@@ -109,7 +109,7 @@ impl Generator for Additions {
         match result {
             Value::List(elements) => {
                 let number = |it: &Value| if let Value::Int(it) = it { Some(*it) } else { None };
-                let elements: SortedSet<i64> = elements.iter().filter_map(number).collect();
+                let elements: BTreeSet<i64> = elements.iter().filter_map(number).collect();
                 self.acknowledged.iter().any(|element| !elements.contains(element))
             }
             Value::Int(sum) => !self.may_add(sum.saturating_sub(self.acknowledged.iter().sum())),

@@ -1,6 +1,7 @@
 //! Clients that send to logs, poll several of them, and commit what they have polled.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Function, NodeId, Operation, Outcome, Random, Value};
 
 use crate::final_polls::{FinalPolls, messages};
@@ -17,7 +18,7 @@ pub(super) struct Consumers {
     /// Source of keys and messages, which are those of `list-append`.
     keys: Transactions,
     consumers: Vec<Consumer>,
-    sent_to: SortedSet<i64>,
+    sent_to: BTreeSet<i64>,
     final_polls: FinalPolls,
 }
 
@@ -39,7 +40,7 @@ impl Consumers {
         Consumers {
             keys: Transactions::new(TransactionPattern::ListAppend, options),
             consumers: (0..options.concurrency).map(consumer).collect(),
-            sent_to: SortedSet::new(),
+            sent_to: BTreeSet::new(),
             final_polls: FinalPolls::default(),
         }
     }
@@ -50,7 +51,7 @@ impl Consumer {
     /// the client is polled from 0 whatever the answer is.
     fn assign(&mut self, keys: &Transactions) -> Operation {
         let count = self.random.between(1, ASSIGNED_MAX);
-        let chosen: SortedSet<i64> = (0..count).map(|_| keys.any_key(&mut self.random)).collect();
+        let chosen: BTreeSet<i64> = (0..count).map(|_| keys.any_key(&mut self.random)).collect();
         let kept = |key: &i64| self.positions.iter().copied().find(|it| it.0 == *key);
         self.positions = chosen.iter().map(|key| kept(key).unwrap_or((*key, 0))).collect();
         let keys = Value::List(chosen.into_iter().map(Value::Int).collect());

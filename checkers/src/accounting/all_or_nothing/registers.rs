@@ -1,6 +1,7 @@
 //! Registers that a transaction read and wrote.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Function, ValueId};
 
 use crate::accounting::index::Index;
@@ -45,7 +46,7 @@ impl Transaction {
             let answered = Micro::of_registers(result, values).filter(|it| answer_all(it, &shown));
             shown = answered.ok_or_else(|| key_calls.bad_result(call, STEPS_FORM))?;
         }
-        let mut writes = SortedMap::new();
+        let mut writes = BTreeMap::new();
         let (mut replaced, mut reads, mut missed) = (Vec::new(), Vec::new(), None);
         for micro @ Micro { key, value, .. } in shown {
             let register = registers.number(key)? as u32;

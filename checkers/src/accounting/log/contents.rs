@@ -1,7 +1,7 @@
 //! Contents of the log under one choice of sends: the calls that committed, the offsets of their
 //! messages, and the messages that no poll returned.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::class::{Case, Class, Sighting, Tallies};
 use super::commit_order::commit_order;
@@ -71,8 +71,8 @@ impl Contents {
 
     /// Gives the committed sends without a slot the offsets that they reported, and counts those
     /// that are taken. Returns these offsets.
-    fn place_reported(&mut self, facts: Facts<'_>) -> SortedMap<(u32, i64), Sighting> {
-        let mut reported = SortedMap::new();
+    fn place_reported(&mut self, facts: Facts<'_>) -> BTreeMap<(u32, i64), Sighting> {
+        let mut reported = BTreeMap::new();
         self.unseen.retain(|send| {
             let sent = &facts.steps.sends[*send as usize];
             let (None, Some(offset)) = (self.offsets[*send as usize], sent.offset) else {
@@ -143,10 +143,10 @@ impl Contents {
         &mut self,
         facts: Facts<'_>,
         neighbours: &[[u32; 2]],
-        reported: &SortedMap<(u32, i64), Sighting>,
+        reported: &BTreeMap<(u32, i64), Sighting>,
     ) {
         let sends = &facts.steps.sends;
-        let (mut lost, mut bounded) = (SortedSet::new(), Vec::new());
+        let (mut lost, mut bounded) = (BTreeSet::new(), Vec::new());
         for send in self.unseen.iter().copied() {
             let partition = sends[send as usize].partition;
             let Some(offset) = self.offset(send) else {
@@ -160,7 +160,7 @@ impl Contents {
             }
         }
         bounded.sort_unstable();
-        let mut room = Room { facts, reported, next: SortedMap::new() };
+        let mut room = Room { facts, reported, next: BTreeMap::new() };
         for (high, send) in bounded {
             let (partition, [below, above]) =
                 (sends[send as usize].partition, neighbours[send as usize]);
@@ -185,9 +185,9 @@ impl Contents {
 /// Offsets that hold no known message and lie in no span.
 struct Room<'a> {
     facts: Facts<'a>,
-    reported: &'a SortedMap<(u32, i64), Sighting>,
+    reported: &'a BTreeMap<(u32, i64), Sighting>,
     /// For offsets that are known to be taken, a higher one with no free offset in between.
-    next: SortedMap<(u32, i64), i64>,
+    next: BTreeMap<(u32, i64), i64>,
 }
 
 impl Room<'_> {

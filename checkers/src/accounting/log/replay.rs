@@ -1,10 +1,9 @@
 //! Replays the evidence for a valid log against every argument and result. It shares only the
 //! reading of the notation with the checker.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Completion, ProcessId};
 
 use super::steps::{Move, Origin, Steps};
@@ -91,9 +90,9 @@ fn replay_sends(steps: &Steps<'_>, log: &[(i64, u32)]) -> Replayed {
 /// Checks that each poll returns consecutive messages, from the place at which it had to begin.
 fn replay_positions(steps: &Steps<'_>, Evidence { log, seen, .. }: &Evidence) -> Replayed {
     // For each process, whether it is in a group, and the next offset in each partition.
-    let mut clients: HashMap<ProcessId, (bool, SortedMap<u32, i128>), FixedState> =
+    let mut clients: HashMap<ProcessId, (bool, BTreeMap<u32, i128>), FixedState> =
         HashMap::default();
-    let mut own: SortedMap<u32, i128> = SortedMap::new();
+    let mut own: BTreeMap<u32, i128> = BTreeMap::new();
     for moves in steps.moves.chunk_by(|one, other| one.0 == other.0) {
         let call = steps.call(moves[0].0);
         let (is_in_group, positions) = clients.entry(call.process).or_default();

@@ -1,10 +1,9 @@
 //! Sends and polls of a history, read from the notation of Tribunal or of Jepsen.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 use std::ops::Range;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     Call, Completion, ConsumerMark, EventKind, Function, ProcessId, Value, ValueId,
 };
@@ -90,7 +89,7 @@ pub(super) struct Steps<'a> {
     /// Each move with its call.
     pub moves: Vec<(u32, Move)>,
     /// Each call with the partitions that its group took or gave while it ran.
-    pub rebalanced: SortedSet<(u32, u32)>,
+    pub rebalanced: BTreeSet<(u32, u32)>,
     /// For each call, the event of its completion, even of an `info`; [`NONE`] without one.
     pub ended: Vec<u32>,
     /// Invocations of the polls that may have moved a position past messages which the history
@@ -121,7 +120,7 @@ impl<'a> Steps<'a> {
             polled: Vec::new(),
             committed: Vec::new(),
             moves: Vec::new(),
-            rebalanced: SortedSet::new(),
+            rebalanced: BTreeSet::new(),
             ended: ends(key_calls),
             blind_polls: Vec::new(),
             consuming: Vec::new(),

@@ -1,9 +1,8 @@
 //! Follows the polls of every process, and finds those that go back or skip messages.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, ProcessId};
 
 use super::class::{Case, Class, Tallies};
@@ -66,7 +65,7 @@ impl Place {
 #[derive(Default)]
 struct Client {
     is_in_group: bool,
-    positions: SortedMap<u32, Place>,
+    positions: BTreeMap<u32, Place>,
 }
 
 /// Counts backward steps and skips of all polls. O(n log n).
@@ -74,7 +73,7 @@ pub(super) fn walk(steps: &Steps<'_>, slots: &Slots, tallies: &mut Tallies) -> W
     let mut clients: HashMap<ProcessId, Client, FixedState> = HashMap::default();
     let mut walker = Walker { steps, slots, tallies, walk: Walk::default() };
     // The positions that a transaction reached count only when it does not fail.
-    let mut reached: SortedMap<u32, Option<Place>> = SortedMap::new();
+    let mut reached: BTreeMap<u32, Option<Place>> = BTreeMap::new();
     for moves in steps.moves.chunk_by(|one, other| one.0 == other.0) {
         let call = moves[0].0;
         let client = clients.entry(steps.call(call).process).or_default();

@@ -1,7 +1,8 @@
 //! Replay of `causal-reverse`: each read has a moment by which all its elements were being written,
 //! and before which it misses no acknowledged write.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Call, Completion, Function, ValueId, Values};
 
 use super::{Refuted, is_done, list_of, may_precede, require};
@@ -15,14 +16,14 @@ pub(crate) fn replay(
     let is_write =
         |call: &&Call| call.function != Function::Read && call.completion != Completion::Fail;
     let mut writes: Vec<&Call> = calls.iter().filter(is_write).collect();
-    let mut began: SortedMap<ValueId, u32> = SortedMap::new();
+    let mut began: BTreeMap<ValueId, u32> = BTreeMap::new();
     for write in writes.iter().rev() {
         began.insert(write.argument, write.invoked);
     }
     writes.sort_by_key(|write| write.completed);
     let mut newest = newest.iter().peekable();
     for (position, read) in calls.iter().enumerate().filter(|(_, it)| is_done(it, Function::Read)) {
-        let elements: SortedSet<ValueId> = list_of(read, values)?.iter().copied().collect();
+        let elements: BTreeSet<ValueId> = list_of(read, values)?.iter().copied().collect();
         let Some((_, write)) = newest.next_if(|(of, _)| *of == position) else {
             require(elements.is_empty(), "a read has no moment")?;
             continue;

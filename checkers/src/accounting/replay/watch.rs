@@ -1,6 +1,7 @@
 //! Replay of a store with watches: applies the changes, and compares every result with the store.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Completion, Function, Value, Values};
 
 use super::{Refuted, require};
@@ -95,7 +96,7 @@ fn replay_views(
     log: &[Event],
     views: &[(i64, usize)],
 ) -> Result<(), Refuted> {
-    let (mut store, mut log) = (SortedMap::<Value, [Value; 3]>::new(), log.iter().peekable());
+    let (mut store, mut log) = (BTreeMap::<Value, [Value; 3]>::new(), log.iter().peekable());
     for view in views.iter().map(Some).chain([None]) {
         let is_due = |event: &&Event| view.is_none_or(|view| event[0] <= Value::Int(view.0));
         while let Some([revision, key, value]) = log.next_if(is_due).cloned() {

@@ -1,8 +1,7 @@
 //! Joins all reports of each revision, and compares the events of each watch with them.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
-
-use tribunal_history::sorted::SortedMap;
 
 use super::operations::{Change, Operation, Operations};
 use super::{Stop, breach};
@@ -20,9 +19,9 @@ pub(super) struct Known {
 /// Changes that any call reported.
 pub(super) struct Changes<'a> {
     pub operations: &'a Operations<'a>,
-    pub by_revision: SortedMap<i64, Known>,
+    pub by_revision: BTreeMap<i64, Known>,
     /// Revision of each put that was reported, by its call.
-    pub of_put: SortedMap<usize, i64>,
+    pub of_put: BTreeMap<usize, i64>,
 }
 
 impl<'a> Changes<'a> {
@@ -30,7 +29,7 @@ impl<'a> Changes<'a> {
     /// If the reports contradict each other or real time, or a watch lacks one of the changes.
     pub(super) fn of(operations: &'a Operations<'a>) -> Result<Changes<'a>, Stop> {
         let mut changes =
-            Changes { operations, by_revision: SortedMap::new(), of_put: SortedMap::new() };
+            Changes { operations, by_revision: BTreeMap::new(), of_put: BTreeMap::new() };
         let numbered = || operations.all.iter().enumerate();
         for (call, operation) in numbered() {
             if let Operation::Write { key, value, revision: Some(revision) } = *operation {

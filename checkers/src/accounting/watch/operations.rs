@@ -1,8 +1,8 @@
 //! Reads the calls of a store with watches.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Function, Value, ValueId};
 
 use crate::Malformed;
@@ -51,7 +51,7 @@ pub(super) struct Operations<'a> {
     /// Keys in ascending order.
     pub keys: Vec<Value>,
     /// Call of each put, by key and value.
-    pub puts: SortedMap<(usize, ValueId), usize>,
+    pub puts: BTreeMap<(usize, ValueId), usize>,
     /// For each call, the highest revision that was shown before it began, and the call that did.
     pub floors: Vec<Option<(i64, usize)>>,
 }
@@ -65,7 +65,7 @@ impl<'a> Operations<'a> {
         ids.dedup();
         let mut keys: Vec<Value> = ids.into_iter().map(|key| values.get(key)).collect();
         keys.sort_by_key(Value::clone);
-        let (all, puts, floors) = (Vec::new(), SortedMap::new(), Vec::new());
+        let (all, puts, floors) = (Vec::new(), BTreeMap::new(), Vec::new());
         let mut operations = Operations { key_calls, all, keys, puts, floors };
         for (number, call) in key_calls.calls.iter().enumerate() {
             let operation = operations.read(call)?;

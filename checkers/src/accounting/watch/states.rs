@@ -4,9 +4,8 @@
 //! revision that no watch of the key covered, and an operation with unknown outcome that began in
 //! time. The latest such revision leaves the most operations to choose from.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::changes::{Changes, Known};
 use super::operations::{Change, Operation};
@@ -27,11 +26,11 @@ struct Walk<'a> {
     states: Vec<State>,
     /// Writes with unknown outcome and no known revision, by key and whether they delete. The
     /// newest comes first.
-    spare: SortedMap<(usize, bool), Vec<usize>>,
+    spare: BTreeMap<(usize, bool), Vec<usize>>,
     /// For each key that needed it, the revisions that its watches covered, as ascending intervals.
-    covered: SortedMap<usize, Vec<(i64, i64)>>,
+    covered: BTreeMap<usize, Vec<(i64, i64)>>,
     /// Revisions that were given to changes that nobody reported.
-    assumed: SortedSet<i64>,
+    assumed: BTreeSet<i64>,
     /// Whether such a change had to make room for another one.
     is_crowded: bool,
     /// Revision and call of each change.
@@ -47,9 +46,9 @@ pub(super) fn explain(changes: &Changes<'_>) -> Result<Vec<(i64, usize)>, Stop> 
     let mut walk = Walk {
         changes,
         states: vec![State { put: None, confirmed: None }; operations.keys.len()],
-        spare: SortedMap::new(),
-        covered: SortedMap::new(),
-        assumed: SortedSet::new(),
+        spare: BTreeMap::new(),
+        covered: BTreeMap::new(),
+        assumed: BTreeSet::new(),
         is_crowded: false,
         evidence: Vec::new(),
     };

@@ -1,6 +1,6 @@
 //! Turns the contradiction that ended a search into a proof.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::ordered_graph::Arrow;
 use super::{Decision, Part};
@@ -15,8 +15,8 @@ pub(super) fn proof(
     cycle: &[Part],
 ) -> Proof {
     let versions = dependencies.versions();
-    let mut used = SortedSet::new();
-    let mut links: SortedMap<(u32, u32), Option<Link>> = SortedMap::new();
+    let mut used = BTreeSet::new();
+    let mut links: BTreeMap<(u32, u32), Option<Link>> = BTreeMap::new();
     let mut waiting = vec![cycle];
     while let Some(parts) = waiting.pop() {
         for part in parts {

@@ -1,6 +1,6 @@
 //! Replay of the levels at which a transaction sees the writers that it overwrites.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::Replay;
 use super::visible::FLAW;
@@ -28,7 +28,7 @@ impl Replay<'_> {
         has_process_order: bool,
     ) -> Result<(), Obstacle> {
         let all = self.all;
-        let (mut before, mut last) = (vec![NONE; all.calls.len()], SortedMap::new());
+        let (mut before, mut last) = (vec![NONE; all.calls.len()], BTreeMap::new());
         let (mut seen_by, mut waiting) = (vec![NONE; all.calls.len()], Vec::new());
         for &txn in &self.execution.commits {
             if has_process_order {

@@ -1,6 +1,6 @@
 //! Replay of the promises about each key, and of the versions that the system reported.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::Replay;
 use crate::isolation::decide::Obstacle;
@@ -17,7 +17,7 @@ impl Replay<'_> {
 
     /// Versions are compared by the length of the log that ends with them.
     fn check_key(&self, key: u32, promises: Inference) -> Result<(), Obstacle> {
-        let (all, mut of_process) = (self.all, SortedMap::new());
+        let (all, mut of_process) = (self.all, BTreeMap::new());
         // Transactions with their first version, and completions with their last one.
         let (mut begins, mut ends) = (Vec::new(), Vec::new());
         for own in self.transactions_on(key) {

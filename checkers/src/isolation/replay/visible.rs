@@ -1,7 +1,7 @@
 //! Replay of monotonic atomic view, read atomic and causal: no read misses a write of a
 //! transaction that its own sees.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::Replay;
 use crate::isolation::decide::Obstacle;
@@ -76,7 +76,7 @@ impl Replay<'_> {
     pub(super) fn check_own_writes(&self) -> Result<(), Obstacle> {
         let all = self.all;
         for key in 0..all.keys.len() as u32 {
-            let mut written = SortedMap::new();
+            let mut written = BTreeMap::new();
             for own in self.transactions_on(key) {
                 let txn = all.txn(own[0]);
                 let least = written.entry(all.call(txn).process).or_insert(0);
@@ -129,7 +129,7 @@ impl Replay<'_> {
     /// saw. So it sees the transactions of each process up to some place.
     pub(super) fn check_causal(&self, has_process_order: bool) -> Result<(), Obstacle> {
         let all = self.all;
-        let (mut numbers, mut process_of) = (SortedMap::new(), vec![0; all.calls.len()]);
+        let (mut numbers, mut process_of) = (BTreeMap::new(), vec![0; all.calls.len()]);
         for &txn in &self.execution.commits {
             let next = numbers.len();
             // Without that order, each transaction is a process of its own.

@@ -2,7 +2,8 @@
 //!
 //! Nothing here depends on the model, so this code is compiled once and not for each model.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Cost, Finding, UnsupportedOperation, ValueId, Values, Verdict};
 
 use super::LINEARIZABLE;
@@ -243,7 +244,7 @@ impl<'a> Verdicts<'a> {
 
     /// Line with the number of keys that each algorithm decided.
     fn decided_by(&self) -> Option<String> {
-        let mut counts: SortedMap<&str, u64> = SortedMap::new();
+        let mut counts: BTreeMap<&str, u64> = BTreeMap::new();
         for key in self.keys.iter().filter(|key| !key.decided_by.is_empty()) {
             *counts.entry(key.decided_by).or_insert(0) += 1;
         }

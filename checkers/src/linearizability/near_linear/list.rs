@@ -3,11 +3,10 @@
 //! Every other read must be a prefix of the longest one. The forced-order lemma then decides. See
 //! `docs/checkers/forced-order.md`.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use foldhash::fast::FixedState;
 use tribunal_history::ValueId;
-use tribunal_history::sorted::SortedSet;
 
 use super::forced_order::{Inversion, Ranked, forced_order};
 use crate::Interval;
@@ -133,7 +132,7 @@ impl Lists<'_> {
     ) -> Vec<Operation> {
         let kept: Vec<ValueId> = kept.into_iter().collect();
         let owners = kept.iter().filter_map(|element| self.owners.get(element).copied());
-        let positions: SortedSet<usize> = operations.into_iter().chain(owners).collect();
+        let positions: BTreeSet<usize> = operations.into_iter().chain(owners).collect();
         let form = |position: usize| {
             let mut operation = self.operations[position].clone();
             if let Some(seen) = operation.listed() {

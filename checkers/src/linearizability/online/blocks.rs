@@ -17,10 +17,9 @@
 //! reads and writes; the chains of cas operations are our own (`docs/checkers/blocks.md`). The
 //! proofs are in `docs/checkers/online.md`.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{Step, Stream};
 use crate::{Cell, CellInput, CellOutput, Datum};
@@ -34,13 +33,13 @@ const UNSEEN_MAX: usize = 1 << 20;
 /// number of open operations, and every write whose outcome stays unknown.
 pub(crate) struct Blocks {
     clusters: HashMap<Datum, Cluster, FixedState>,
-    blocks: SortedMap<u32, Block>,
+    blocks: BTreeMap<u32, Block>,
     next_block: u32,
     /// Values that an operation may have written and that no other operation has seen yet.
     unseen: HashMap<Datum, Unseen, FixedState>,
     open: HashMap<usize, Open, FixedState>,
     /// Beginnings of the open operations.
-    begins: SortedSet<u64>,
+    begins: BTreeSet<u64>,
 }
 
 struct Open {
@@ -76,11 +75,11 @@ impl Blocks {
         let state = FixedState::with_seed(0x6f6e_6c69);
         let mut blocks = Blocks {
             clusters: HashMap::with_hasher(state.clone()),
-            blocks: SortedMap::new(),
+            blocks: BTreeMap::new(),
             next_block: 0,
             unseen: HashMap::with_hasher(state.clone()),
             open: HashMap::with_hasher(state),
-            begins: SortedSet::new(),
+            begins: BTreeSet::new(),
         };
         blocks.add_block(Datum::NIL, 0, 0);
         blocks

@@ -1,9 +1,8 @@
 //! Watches each key of a history for the checker `linearizable`.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Call, Completion, Event, EventKind, History, ProcessId, ValueId, Values};
 
 use super::recheck::Recheck;
@@ -28,7 +27,7 @@ pub(crate) struct Keys {
 
 /// Calls that have not ended.
 #[derive(Default)]
-struct OpenCalls(SortedMap<ProcessId, Call>);
+struct OpenCalls(BTreeMap<ProcessId, Call>);
 
 impl OpenCalls {
     /// Returns the call that an event begins or ends; `None` for an end without a beginning.

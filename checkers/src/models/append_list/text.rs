@@ -1,7 +1,8 @@
 //! Anomaly classes of conflicts on a list.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::ValueId;
-use tribunal_history::sorted::SortedSet;
 
 use super::AppendList;
 use crate::Interval;
@@ -57,7 +58,7 @@ fn reordered(conflict: &[Interval<AppendList>]) -> bool {
 /// Whether the read shows an element that no operation had begun to append when the read ended.
 fn shows_unappended(reader: &Interval<AppendList>, all: &[Interval<AppendList>]) -> bool {
     let in_time = all.iter().filter(|append| append.begin < reader.end);
-    let known: SortedSet<ValueId> = in_time.filter_map(Interval::appended).collect();
+    let known: BTreeSet<ValueId> = in_time.filter_map(Interval::appended).collect();
     reader.listed().is_some_and(|seen| seen.iter().any(|element| !known.contains(element)))
 }
 

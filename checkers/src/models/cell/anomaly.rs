@@ -4,10 +4,9 @@
 //! condition is checked against *all* operations of the key, not only against the conflict. A
 //! conflict that meets none of the conditions is `not linearizable`.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
 
 use super::tokens::{Tokens, is_made_of};
 use super::{Cell, CellInput, Datum};
@@ -138,7 +137,7 @@ pub(crate) fn first_from_nowhere(all: &[Operation]) -> Option<usize> {
     if has_appends(all) {
         return None;
     }
-    let mut earliest = SortedMap::new();
+    let mut earliest = BTreeMap::new();
     for operation in all {
         if let Some(value) = operation.value_written() {
             let begin = earliest.entry(value).or_insert(operation.begin);

@@ -1,6 +1,6 @@
 //! Checks whether a conflict on a cell proves that the whole history has no legal order.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::projection::is_projection;
 use super::{Cell, CellInput, CellOutput, Datum};
@@ -26,8 +26,8 @@ pub(super) fn is_reduction(cell: &Cell, conflict: &[Operation], all: &[Operation
     if all.iter().any(|operation| matches!(operation.input, CellInput::Append(_))) {
         return is_projection(conflict, all) || is_plain_reduction(cell, conflict, all);
     }
-    let mut kept: SortedMap<usize, &Operation> = SortedMap::new();
-    let mut met: SortedMap<&Datum, u64> = SortedMap::new();
+    let mut kept: BTreeMap<usize, &Operation> = BTreeMap::new();
+    let mut met: BTreeMap<&Datum, u64> = BTreeMap::new();
     for operation in conflict {
         kept.insert(operation.call, operation);
         if let Some(value) = operation.observes().or_else(|| operation.must_meet()) {

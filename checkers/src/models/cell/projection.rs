@@ -1,10 +1,9 @@
 //! Checks whether a conflict on a key with appends proves that the whole history has no legal
 //! order.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedMap;
 
 use super::tokens::{TokenRule, token};
 use super::{CellInput, CellOutput, Datum};
@@ -43,7 +42,7 @@ pub(super) fn is_projection(conflict: &[Operation], all: &[Operation]) -> bool {
     }
     let mut kept: HashSet<&str, FixedState> =
         HashSet::with_hasher(FixedState::with_seed(0x6b65_7074));
-    let mut until = SortedMap::new();
+    let mut until = BTreeMap::new();
     for operation in conflict {
         kept.extend(token(operation));
         for piece in shown(operation).into_iter().flat_map(|text| token_rule.pieces(text)) {
@@ -86,7 +85,7 @@ fn token_rule(all: &[Operation]) -> Option<TokenRule> {
 /// Original of each operation in the conflict. Fewer are returned if an operation has no original,
 /// or if two have the same.
 fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Vec<&'a Operation> {
-    let mut places: SortedMap<usize, usize> =
+    let mut places: BTreeMap<usize, usize> =
         conflict.iter().enumerate().map(|(place, operation)| (operation.call, place)).collect();
     let mut found: Vec<(usize, &Operation)> = all
         .iter()

@@ -1,9 +1,9 @@
 //! Reductions of a conflict on a cell: they remove values, and operations before a write.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::anomaly::first_from_nowhere;
 use super::normal::drop_needless;
@@ -37,7 +37,7 @@ fn units(_: &Cell, operations: &[Operation]) -> Vec<u64> {
     }
     // The units are in the order of the values, so that the reduced conflict does not depend on
     // hashes.
-    let values: SortedSet<&Datum> = operations.iter().flat_map(touched).collect();
+    let values: BTreeSet<&Datum> = operations.iter().flat_map(touched).collect();
     values.into_iter().map(unit).collect()
 }
 
@@ -98,7 +98,7 @@ pub(crate) fn touched(operation: &Operation) -> impl Iterator<Item = &Datum> {
 /// (or none had changed the state). m still writes u, and no other write comes between them, so u
 /// is met again.
 pub(crate) fn without_units(_: &Cell, operations: &[Operation], units: &[u64]) -> Vec<Operation> {
-    let units: SortedSet<u64> = units.iter().copied().collect();
+    let units: BTreeSet<u64> = units.iter().copied().collect();
     let gone = |value: Option<&Datum>| value.is_some_and(|value| units.contains(&unit(value)));
     let reduce = |operation: &Operation| {
         let met = operation.observes().or_else(|| operation.must_meet());
@@ -127,7 +127,7 @@ pub(crate) fn without_units(_: &Cell, operations: &[Operation], units: &[u64]) -
 /// This is only a guess: the operations on these values are judged like any other candidate.
 fn clashing_values(operations: &[Operation]) -> Option<(Datum, Datum)> {
     // For each value, the first end and the last beginning of the operations on it.
-    let mut zones: SortedMap<&Datum, (u64, u64)> = SortedMap::new();
+    let mut zones: BTreeMap<&Datum, (u64, u64)> = BTreeMap::new();
     for operation in operations.iter().filter(|operation| !operation.is_pending()) {
         for value in touched(operation) {
             let (end, begin) = zones.entry(value).or_insert((NEVER, 0));

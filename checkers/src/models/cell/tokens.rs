@@ -1,9 +1,8 @@
 //! Splits texts into tokens: the parts that operations wrote and appended.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedSet;
 
 use super::{Cell, CellInput, Datum};
 use crate::linearizability::interval::Interval;
@@ -118,7 +117,7 @@ pub(crate) fn is_made_of<'a>(
     operations: impl Iterator<Item = &'a Interval<Cell>>,
 ) -> bool {
     let tokens: HashSet<&str, FixedState> = operations.filter_map(token).collect();
-    let lengths: SortedSet<usize> = tokens.iter().map(|token| token.len()).collect();
+    let lengths: BTreeSet<usize> = tokens.iter().map(|token| token.len()).collect();
     if text.len() > TEXT_MAX {
         return true;
     }

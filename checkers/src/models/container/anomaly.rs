@@ -1,6 +1,6 @@
 //! Anomaly classes of conflicts on a container.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::{Container, ContainerInput, ContainerOutput, Discipline};
 use crate::{Interval, Kind, Speaker};
@@ -26,7 +26,7 @@ pub(crate) enum Anomaly {
 /// conflict.
 pub(crate) fn classify<D: Discipline>(conflict: &[Operation<D>], all: &[Operation<D>]) -> Anomaly {
     // For each element that the conflict returns, the first end of an operation that returned it.
-    let mut ends: SortedMap<D::Element, u64> = SortedMap::new();
+    let mut ends: BTreeMap<D::Element, u64> = BTreeMap::new();
     for operation in conflict {
         for element in operation.output.as_ref().map_or(&[][..], ContainerOutput::elements) {
             let end = ends.entry(*element).or_insert(operation.end);
@@ -35,7 +35,7 @@ pub(crate) fn classify<D: Discipline>(conflict: &[Operation<D>], all: &[Operatio
     }
     // For each of these elements: whether a put of the element began before its first return ended,
     // and the number of puts minus the number of takes.
-    let mut balance: SortedMap<D::Element, (bool, i64)> = SortedMap::new();
+    let mut balance: BTreeMap<D::Element, (bool, i64)> = BTreeMap::new();
     for operation in all {
         for element in operation.elements() {
             let Some(end) = ends.get(element) else { continue };

@@ -1,6 +1,6 @@
 //! Checks whether a conflict on a container proves that the whole history has no legal order.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Container, ContainerInput, Discipline};
 use crate::Interval;
@@ -28,9 +28,9 @@ type Operation<D> = Interval<Container<D>>;
 /// In the third case none remains, because the outputs in the conflict took every copy of its
 /// elements. ∎ O(n log conflict).
 pub(crate) fn is_reduction<D: Discipline>(conflict: &[Operation<D>], all: &[Operation<D>]) -> bool {
-    let kept: SortedMap<usize, &Operation<D>> = conflict.iter().map(|o| (o.call, o)).collect();
+    let kept: BTreeMap<usize, &Operation<D>> = conflict.iter().map(|o| (o.call, o)).collect();
     let until = conflict.iter().map(|operation| operation.end).filter(|end| *end != NEVER).max();
-    let elements: SortedSet<D::Element> =
+    let elements: BTreeSet<D::Element> =
         conflict.iter().flat_map(Interval::elements).copied().collect();
     let settled = are_puts_taken(conflict, all, &elements, until);
     let mut found = 0;
@@ -55,11 +55,11 @@ pub(crate) fn is_reduction<D: Discipline>(conflict: &[Operation<D>], all: &[Oper
 pub(crate) fn are_puts_taken<D: Discipline>(
     conflict: &[Operation<D>],
     all: &[Operation<D>],
-    elements: &SortedSet<D::Element>,
+    elements: &BTreeSet<D::Element>,
     until: Option<u64>,
 ) -> bool {
-    let mut left: SortedMap<D::Element, i64> = SortedMap::new();
-    let calls: SortedSet<usize> = conflict.iter().map(|operation| operation.call).collect();
+    let mut left: BTreeMap<D::Element, i64> = BTreeMap::new();
+    let calls: BTreeSet<usize> = conflict.iter().map(|operation| operation.call).collect();
     for operation in all {
         if let ContainerInput::Put(element) = operation.input
             && elements.contains(&element)

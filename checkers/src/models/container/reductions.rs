@@ -1,9 +1,9 @@
 //! Reductions of a conflict on a container: they remove elements, with all operations on them.
 
+use std::collections::BTreeSet;
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::SortedSet;
 
 use super::normal::normalise;
 use super::{Container, ContainerInput, ContainerOutput, Discipline};
@@ -29,7 +29,7 @@ fn unit<D: Discipline>(element: D::Element) -> u64 {
 
 /// Units of all elements except those that a drain returned.
 fn units<D: Discipline>(_: &Container<D>, operations: &[Operation<D>]) -> Vec<u64> {
-    let drained: SortedSet<D::Element> = operations
+    let drained: BTreeSet<D::Element> = operations
         .iter()
         .filter_map(|operation| match &operation.output {
             Some(ContainerOutput::All(elements)) => Some(elements),
@@ -38,7 +38,7 @@ fn units<D: Discipline>(_: &Container<D>, operations: &[Operation<D>]) -> Vec<u6
         .flatten()
         .copied()
         .collect();
-    let elements: SortedSet<D::Element> =
+    let elements: BTreeSet<D::Element> =
         operations.iter().flat_map(Interval::elements).copied().collect();
     elements
         .iter()
@@ -55,7 +55,7 @@ fn without_units<D: Discipline>(
     operations: &[Operation<D>],
     units: &[u64],
 ) -> Vec<Operation<D>> {
-    let units: SortedSet<u64> = units.iter().copied().collect();
+    let units: BTreeSet<u64> = units.iter().copied().collect();
     let is_gone = |operation: &Operation<D>| {
         let elements = operation.elements();
         !elements.is_empty() && elements.iter().all(|element| units.contains(&unit::<D>(*element)))

@@ -1,6 +1,7 @@
 //! Texts for containers: operations, contents, and reasons why an operation is not legal.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Call, Values};
 
 use super::{Container, ContainerInput, ContainerOutput, Discipline, NOT_EMPTY};
@@ -101,7 +102,7 @@ fn difference<D: Discipline>(
 
 /// First element that `list` has more often than `other`. O(n log n).
 pub(super) fn surplus<E: Copy + Ord>(list: &[E], other: &[E]) -> Option<E> {
-    let mut left: SortedMap<E, i64> = SortedMap::new();
+    let mut left: BTreeMap<E, i64> = BTreeMap::new();
     other.iter().for_each(|element| *left.entry(*element).or_default() += 1);
     list.iter().copied().find(|element| {
         let count = left.entry(*element).or_default();

@@ -1,6 +1,6 @@
 //! Checks whether a conflict on a counter proves that the whole history has no legal order.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::{Counter, CounterInput, CounterOutput};
 use crate::Interval;
@@ -37,7 +37,7 @@ type Operation = Interval<Counter>;
 /// replaces are on one side of the reach, and missing downs come before it. A reach after the read
 /// does not matter. So each read of 4 finds at most the value that it states. ∎
 pub(super) fn is_reduction(conflict: &[Operation], all: &[Operation], sign: i128) -> bool {
-    let mut kept: SortedMap<usize, &Operation> =
+    let mut kept: BTreeMap<usize, &Operation> =
         conflict.iter().map(|operation| (operation.call, operation)).collect();
     if kept.len() != conflict.len() {
         return false;

@@ -1,7 +1,8 @@
 //! Checks whether a conflict on a log proves that the whole history has no legal order.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::ValueId;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{Entry, Log, LogInput, LogOutput};
 use crate::Interval;
@@ -61,11 +62,11 @@ impl Operation {
 /// because the conflict contains the send of each message that it shows, so the offset is in K. ∎
 /// O(n log conflict + length of the conflict's outputs).
 pub(super) fn omits_messages(conflict: &[Operation], all: &[Operation]) -> bool {
-    let forms: SortedMap<usize, &Operation> =
+    let forms: BTreeMap<usize, &Operation> =
         conflict.iter().map(|form| (form.call, form)).collect();
-    let offsets: SortedSet<u64> = conflict.iter().filter_map(Interval::offset).collect();
+    let offsets: BTreeSet<u64> = conflict.iter().filter_map(Interval::offset).collect();
     // For each message that the conflict shows, the last end of a poll that shows it.
-    let mut shown: SortedMap<Entry, u64> = SortedMap::new();
+    let mut shown: BTreeMap<Entry, u64> = BTreeMap::new();
     for poll in conflict {
         for entry in poll.entries().into_iter().flat_map(|entries| entries.iter()) {
             let until = shown.entry(*entry).or_insert(0);
@@ -88,26 +89,25 @@ pub(super) fn omits_messages(conflict: &[Operation], all: &[Operation]) -> bool 
 /// Facts about the offsets and messages in the conflict.
 struct ConflictFacts {
     /// Offsets in the conflict that completed sends returned.
-    returned: SortedSet<u64>,
+    returned: BTreeSet<u64>,
     /// For each message of a crashed send in the conflict, the number of crashed sends of it in
     /// `all`.
-    crashed: SortedMap<ValueId, usize>,
+    crashed: BTreeMap<ValueId, usize>,
     /// Messages that polls in `all` returned at the offsets of these crashed sends.
-    seen: SortedSet<Entry>,
+    seen: BTreeSet<Entry>,
 }
 
 impl ConflictFacts {
     fn of(
         conflict: &[Operation],
         all: &[Operation],
-        shown: &SortedMap<Entry, u64>,
+        shown: &BTreeMap<Entry, u64>,
     ) -> ConflictFacts {
         let crashed_in_conflict = || conflict.iter().filter(|form| form.is_pending());
-        let mut crashed: SortedMap<ValueId, usize> =
+        let mut crashed: BTreeMap<ValueId, usize> =
             crashed_in_conflict().filter_map(Interval::sent).map(|value| (value, 0)).collect();
-        let mut bound: SortedSet<u64> =
-            crashed_in_conflict().filter_map(Interval::offset).collect();
-        let mut seen = SortedSet::new();
+        let mut bound: BTreeSet<u64> = crashed_in_conflict().filter_map(Interval::offset).collect();
+        let mut seen = BTreeSet::new();
         for operation in all {
             let value = operation.sent().filter(|_| operation.is_pending());
             if let Some(count) = value.and_then(|value| crashed.get_mut(&value)) {
@@ -130,7 +130,7 @@ impl ConflictFacts {
     }
 
     /// Whether the operation may have sent a message that the conflict shows.
-    fn needs(&self, operation: &Operation, shown: &SortedMap<Entry, u64>) -> bool {
+    fn needs(&self, operation: &Operation, shown: &BTreeMap<Entry, u64>) -> bool {
         let Some(value) = operation.sent() else { return false };
         match operation.offset() {
             Some(offset) => shown.keys().any(|(at, _)| *at == offset),
@@ -140,7 +140,7 @@ impl ConflictFacts {
         }
     }
 
-    fn is_form_of(&self, form: &Operation, original: &Operation, offsets: &SortedSet<u64>) -> bool {
+    fn is_form_of(&self, form: &Operation, original: &Operation, offsets: &BTreeSet<u64>) -> bool {
         let same = form.begin == original.begin
             && form.end == original.end
             && form.input == original.input;

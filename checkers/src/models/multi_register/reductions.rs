@@ -1,11 +1,10 @@
 //! Independent parts of a history of transactions, its normal form, and the reductions of a
 //! conflict.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{MicroOperation, MultiRegister};
 use crate::linearizability::normal::{Applied, drop_pure};
@@ -65,7 +64,7 @@ pub(super) fn normalise<K: Data, V: Data>(
     if applied.kept == 0 {
         return applied;
     }
-    let mut last_seen: SortedMap<(&K, Option<&V>), u64> = SortedMap::new();
+    let mut last_seen: BTreeMap<(&K, Option<&V>), u64> = BTreeMap::new();
     for operation in operations.iter() {
         let Some(seen) = &operation.output else { continue };
         let keys = operation.input.iter().filter(|micro| !micro.is_write());
@@ -92,7 +91,7 @@ pub(super) fn normalise<K: Data, V: Data>(
 }
 
 /// Last value that a transaction writes to each of its registers.
-fn last_writes<K: Data, V: Data>(operation: &Operation<K, V>) -> SortedMap<&K, Option<&V>> {
+fn last_writes<K: Data, V: Data>(operation: &Operation<K, V>) -> BTreeMap<&K, Option<&V>> {
     let written = operation.input.iter().filter_map(|micro| match micro {
         MicroOperation::Write(key, value) => Some((key, value.as_ref())),
         MicroOperation::Read(_) => None,
@@ -107,7 +106,7 @@ pub(super) fn reductions<K: Data, V: Data>() -> Reductions<MultiRegister<K, V>> 
     Reductions {
         units: |_, operations| {
             let keys = operations.iter().flat_map(|operation| operation.input.iter());
-            let units: SortedSet<u64> = keys.map(|micro| unit(micro.key())).collect();
+            let units: BTreeSet<u64> = keys.map(|micro| unit(micro.key())).collect();
             units.into_iter().collect::<Vec<_>>()
         },
         without: |_, operations, units| {

@@ -1,10 +1,9 @@
 //! Independent parts of a history of a set, its normal form, and the reductions of a conflict.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::BuildHasher;
 
 use foldhash::fast::FixedState;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::{Set, SetInput, SetOutput, saw};
 use crate::linearizability::normal::{Applied, drop_pure};
@@ -66,7 +65,7 @@ pub(super) fn normalise<V: Data>(model: &Set<V>, operations: &mut Vec<Operation<
 struct LastSeen<V> {
     /// For each element, the last end of an operation that found it, and of one that found it
     /// missing.
-    last: SortedMap<V, (u64, u64)>,
+    last: BTreeMap<V, (u64, u64)>,
     /// Last end of a read, which may have found any element missing.
     read: u64,
 }
@@ -84,7 +83,7 @@ impl<V: Data> LastSeen<V> {
 
 fn last_seen<V: Data>(operations: &[Operation<V>]) -> LastSeen<V> {
     // Only elements that a crashed operation changes are needed.
-    let mut last: SortedMap<V, (u64, u64)> = SortedMap::new();
+    let mut last: BTreeMap<V, (u64, u64)> = BTreeMap::new();
     for operation in operations.iter().filter(|operation| operation.is_pending()) {
         if let Some(element) = operation.input.element() {
             last.insert(element.clone(), (0, 0));
@@ -123,7 +122,7 @@ pub(super) fn is_reduction<V: Data>(
     conflict: &[Operation<V>],
     all: &[Operation<V>],
 ) -> bool {
-    let mut elements: SortedSet<&V> = SortedSet::new();
+    let mut elements: BTreeSet<&V> = BTreeSet::new();
     for operation in conflict {
         elements.extend(operation.input.element());
         if let Some(SetOutput::Elements(seen)) = &operation.output {
@@ -131,7 +130,7 @@ pub(super) fn is_reduction<V: Data>(
         }
     }
     let until = last_end(conflict);
-    let mut kept: SortedMap<usize, &Operation<V>> =
+    let mut kept: BTreeMap<usize, &Operation<V>> =
         conflict.iter().map(|operation| (operation.call, operation)).collect();
     if kept.len() != conflict.len() {
         return false;
@@ -152,7 +151,7 @@ pub(super) fn is_reduction<V: Data>(
 fn is_form_of<V: Data>(
     form: &Operation<V>,
     original: &Operation<V>,
-    elements: &SortedSet<&V>,
+    elements: &BTreeSet<&V>,
 ) -> bool {
     let (Some(SetOutput::Elements(some)), Some(SetOutput::Elements(seen))) =
         (&form.output, &original.output)

@@ -1,8 +1,9 @@
 //! Checks whether a conflict on a versioned register proves that the whole history has no legal
 //! order.
 
+use std::collections::BTreeMap;
+
 use tribunal_history::ValueId;
-use tribunal_history::sorted::SortedMap;
 
 use super::{Versioned, VersionedInput, VersionedOutput};
 use crate::Interval;
@@ -12,7 +13,7 @@ type Operation = Interval<Versioned>;
 /// Original of each operation in the conflict, in the same order. `None` if an operation has no
 /// original, or if two have the same.
 fn originals<'a>(conflict: &[Operation], all: &'a [Operation]) -> Option<Vec<&'a Operation>> {
-    let mut places: SortedMap<usize, usize> =
+    let mut places: BTreeMap<usize, usize> =
         conflict.iter().enumerate().map(|(place, operation)| (operation.call, place)).collect();
     let mut found: Vec<(usize, &Operation)> = all
         .iter()
@@ -74,11 +75,11 @@ pub(super) fn omits_revisions(conflict: &[Operation], all: &[Operation]) -> bool
     if !conflict.iter().zip(originals).all(|(form, original)| is_form_of(form, original)) {
         return false;
     }
-    let calls: SortedMap<usize, &Operation> =
+    let calls: BTreeMap<usize, &Operation> =
         conflict.iter().map(|operation| (operation.call, operation)).collect();
     let reads = || conflict.iter().filter(|operation| operation.input == VersionedInput::Read);
     // For each revision that was read, whether a completed operation made it.
-    let mut read: SortedMap<u64, bool> =
+    let mut read: BTreeMap<u64, bool> =
         reads().filter_map(Interval::revision).filter(|at| *at > 0).map(|at| (at, false)).collect();
     let writes = |operation: &&Operation| operation.new_value().is_some();
     for made in all.iter().filter(writes).filter_map(Interval::revision) {
@@ -88,7 +89,7 @@ pub(super) fn omits_revisions(conflict: &[Operation], all: &[Operation]) -> bool
     }
     // For each value read that only a crashed operation can have written, the last end of such a
     // read.
-    let mut wanted: SortedMap<ValueId, u64> = SortedMap::new();
+    let mut wanted: BTreeMap<ValueId, u64> = BTreeMap::new();
     for operation in reads() {
         let seen = operation.version().filter(|seen| read.get(&seen.revision) == Some(&false));
         if let Some(seen) = seen {

@@ -1,6 +1,7 @@
 //! Opinions of nodes about the servers that they monitor.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Nanos, NodeEvent, NodeId, NodeState, Record, Suspicion};
 
 use crate::nodes::outages::Span;
@@ -32,7 +33,7 @@ impl Monitoring {
 /// Opinions by monitoring node and server.
 #[derive(Default)]
 struct Opinions {
-    open: SortedMap<(NodeId, NodeId), Vec<(Nanos, bool)>>,
+    open: BTreeMap<(NodeId, NodeId), Vec<(Nanos, bool)>>,
     done: Vec<Monitoring>,
 }
 
@@ -58,7 +59,7 @@ impl Opinions {
 pub(super) fn monitorings(record: &Record, end: Nanos) -> Vec<Monitoring> {
     let mut opinions = Opinions::default();
     // Opinions that a node has reported since it went down.
-    let mut early: SortedMap<NodeId, SortedMap<NodeId, bool>> = SortedMap::new();
+    let mut early: BTreeMap<NodeId, BTreeMap<NodeId, bool>> = BTreeMap::new();
     for event in &record.node_events {
         match event {
             NodeEvent::Note { time, node, note } => {
@@ -76,7 +77,7 @@ pub(super) fn monitorings(record: &Record, end: Nanos) -> Vec<Monitoring> {
             }
             NodeEvent::State { time, node, state: NodeState::Down, .. } => {
                 opinions.close(Some(*node), *time);
-                early.insert(*node, SortedMap::new());
+                early.insert(*node, BTreeMap::new());
             }
             NodeEvent::State { time, node, state: NodeState::Running, .. } => {
                 for (server, is_suspected) in early.remove(node).unwrap_or_default() {

@@ -1,6 +1,7 @@
 //! The checker `balance`: no balancer keeps choosing an instance that refuses.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Function, NodeId};
 
 use super::answers::{Answer, Request, answers};
@@ -29,7 +30,7 @@ struct Tally {
     requests: u64,
     unserved: u64,
     /// Requests to each instance.
-    shares: SortedMap<i64, u64>,
+    shares: BTreeMap<i64, u64>,
 }
 
 impl Account for Balance {
@@ -42,7 +43,7 @@ impl Account for Balance {
     }
 
     fn judge(&self, key_calls: KeyCalls<'_>) -> Result<KeyResult, UnknownReason> {
-        let mut requests = SortedMap::new();
+        let mut requests = BTreeMap::new();
         for (position, answer) in answers(key_calls)? {
             if let Answer::Requested(request) = answer {
                 requests.insert(position, request);
@@ -58,9 +59,9 @@ impl Account for Balance {
 
 fn black_hole(
     key_calls: KeyCalls<'_>,
-    requests: &SortedMap<usize, Request<'_>>,
+    requests: &BTreeMap<usize, Request<'_>>,
 ) -> Option<KeyViolation> {
-    let mut streaks: SortedMap<(Option<NodeId>, _), Vec<usize>> = SortedMap::new();
+    let mut streaks: BTreeMap<(Option<NodeId>, _), Vec<usize>> = BTreeMap::new();
     for (position, call) in key_calls.calls.iter().enumerate() {
         if call.function != Function::Get {
             continue;
@@ -103,8 +104,8 @@ fn black_hole(
     None
 }
 
-fn lines(requests: &SortedMap<usize, Request<'_>>) -> Vec<String> {
-    let mut tallies: SortedMap<&str, Tally> = SortedMap::new();
+fn lines(requests: &BTreeMap<usize, Request<'_>>) -> Vec<String> {
+    let mut tallies: BTreeMap<&str, Tally> = BTreeMap::new();
     for request in requests.values() {
         let tally = tallies.entry(request.balancer).or_default();
         tally.requests += 1;

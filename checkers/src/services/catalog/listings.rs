@@ -1,6 +1,7 @@
 //! The checkers `listings` and `health`: dead instances leave the list, and living ones stay.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Finding, Function, Nanos, NodeId, Record};
 
 use super::answers::{Answer, answers};
@@ -81,8 +82,8 @@ fn lives(
     key_calls: KeyCalls<'_>,
     answers: &[(usize, Answer<'_>)],
     outages: &Outages<'_>,
-) -> SortedMap<i64, Life> {
-    let (calls, mut lives) = (key_calls.calls, SortedMap::<i64, Life>::new());
+) -> BTreeMap<i64, Life> {
+    let (calls, mut lives) = (key_calls.calls, BTreeMap::<i64, Life>::new());
     for &(position, ref answer) in answers {
         let (call, ended) = (&calls[position], calls[position].completed_at.unwrap_or_default());
         match *answer {
@@ -217,7 +218,7 @@ impl Account for LivingInstances<'_> {
         let (calls, answers) = (key_calls.calls, answers(key_calls)?);
         let mut lives = lives(key_calls, &answers, self.outages);
         // Last `add` of each node, and the time until which one of its calls may still take effect.
-        let mut hosts: SortedMap<Option<NodeId>, (Option<i64>, Nanos)> = SortedMap::new();
+        let mut hosts: BTreeMap<Option<NodeId>, (Option<i64>, Nanos)> = BTreeMap::new();
         for call in calls {
             let mut ends = |instance: Option<i64>| {
                 if let Some(life) = instance.and_then(|instance| lives.get_mut(&instance)) {

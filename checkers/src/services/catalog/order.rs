@@ -1,6 +1,7 @@
 //! The checker `catalog`: all clients see one sequence of changes, in real time.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Finding, Record};
 
 use super::answers::{Answer, Change, answers};
@@ -22,7 +23,7 @@ use crate::{Budget, Checker};
 pub(crate) struct CatalogOrder;
 
 /// Events by index, each with the position of a call that showed it.
-type Events = SortedMap<i64, (Change, i64, usize)>;
+type Events = BTreeMap<i64, (Change, i64, usize)>;
 
 impl Checker for CatalogOrder {
     fn name(&self) -> &'static str {
@@ -153,7 +154,7 @@ fn collect_events(
 }
 
 fn check_registrations(key_calls: KeyCalls<'_>, events: &Events) -> Result<(), Box<KeyViolation>> {
-    let mut removed = SortedMap::new();
+    let mut removed = BTreeMap::new();
     for &(change, instance, position) in events.values() {
         if let Some(&other) = removed.get(&instance) {
             let headline = format!("has instance {instance} again after its deregistration");
@@ -180,8 +181,8 @@ fn check_removals(
     events: &Events,
 ) -> Result<(), Box<KeyViolation>> {
     let registrations = events.iter().filter(|(_, event)| event.0 == Change::Registered);
-    let registered: SortedMap<i64, i64> = registrations.map(|(index, it)| (it.1, *index)).collect();
-    let mut removed = SortedMap::new();
+    let registered: BTreeMap<i64, i64> = registrations.map(|(index, it)| (it.1, *index)).collect();
+    let mut removed = BTreeMap::new();
     for (position, answer) in answers {
         // A removal that overtakes its registration has no effect.
         if let Answer::Deregistered { index, instance } = answer
@@ -216,7 +217,7 @@ fn check_lists(
         }
     }
     lists.sort_unstable();
-    let mut last: (i64, Option<usize>, SortedSet<i64>) = (0, None, SortedSet::new());
+    let mut last: (i64, Option<usize>, BTreeSet<i64>) = (0, None, BTreeSet::new());
     for (index, position, instances) in lists {
         let (from, other, mut expected) = last;
         let mut count = 0;

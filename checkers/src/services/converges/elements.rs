@@ -1,6 +1,7 @@
 //! Elements of a set with copies: which must be there in the end, and how fast they spread.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
+
 use tribunal_history::{Call, Function, History, Nanos, ValueId};
 
 use crate::accounting::key_calls::{KeyCalls, is_ok};
@@ -24,12 +25,12 @@ pub(super) fn wrong_element(
     read: usize,
 ) -> Result<Option<KeyViolation>, UnknownReason> {
     let calls = key_calls.calls;
-    let found: SortedSet<ValueId> =
+    let found: BTreeSet<ValueId> =
         key_calls.result_list(&calls[read], "a list")?.iter().copied().collect();
-    let mut elements: SortedMap<ValueId, Element> =
+    let mut elements: BTreeMap<ValueId, Element> =
         found.iter().map(|it| (*it, Element::default())).collect();
     // Last read of each process, and the read that preceded each removal.
-    let (mut last_reads, mut seen_by) = (SortedMap::new(), SortedMap::new());
+    let (mut last_reads, mut seen_by) = (BTreeMap::new(), BTreeMap::new());
     for (position, call) in calls.iter().enumerate() {
         match call.function {
             Function::Read => drop(last_reads.insert(call.process, position)),
@@ -93,14 +94,14 @@ pub(super) fn wrong_element(
 /// element reached all nodes.
 pub(super) fn spreading(history: &History, calls: &[Call]) -> Option<String> {
     // Elements of each node's last read, which spare the search for those that it had already.
-    let mut last_reads: SortedMap<_, &[ValueId]> = SortedMap::new();
+    let mut last_reads: BTreeMap<_, &[ValueId]> = BTreeMap::new();
     // Time of each element's add, the nodes that have returned it, and the time of the last one.
-    let mut elements: SortedMap<ValueId, (Nanos, SortedSet<_>, Nanos)> = SortedMap::new();
+    let mut elements: BTreeMap<ValueId, (Nanos, BTreeSet<_>, Nanos)> = BTreeMap::new();
     for call in calls {
         if call.function == Function::Add {
             elements.entry(call.argument).or_insert((
                 call.invoked_at,
-                SortedSet::new(),
+                BTreeSet::new(),
                 Nanos::ZERO,
             ));
         }

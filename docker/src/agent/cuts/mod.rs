@@ -3,13 +3,13 @@
 mod rule;
 mod table;
 
+use std::collections::BTreeMap;
 use std::ffi::{CStr, CString};
 use std::net::Ipv4Addr;
 
 use netlink_bindings::nftables::{Chained, ObjData, ObjectType, Request};
 use netlink_bindings::traits::NetlinkChained;
 use netlink_socket2::{NetlinkSocket, ReplyError};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Link, NodeId};
 
 use super::netlink::{self, AckLast};
@@ -50,9 +50,9 @@ pub(super) struct Cuts {
     /// Which of two series of chains gets the next rules that do not fit in one batch: 0 or 1.
     idle_series: usize,
     /// Packets and bytes that were counted in tables that no longer exist.
-    past_tallies: SortedMap<Link, Tally>,
+    past_tallies: BTreeMap<Link, Tally>,
     /// Names of the table's counters by link; `None` without a table.
-    counters: Option<SortedMap<Link, CString>>,
+    counters: Option<BTreeMap<Link, CString>>,
     in_force: Vec<Rule>,
 }
 
@@ -82,7 +82,7 @@ impl Cuts {
     }
 
     fn untested(table: Table) -> Cuts {
-        let (socket, past_tallies) = (NetlinkSocket::new(), SortedMap::new());
+        let (socket, past_tallies) = (NetlinkSocket::new(), BTreeMap::new());
         Cuts { socket, table, idle_series: 0, past_tallies, counters: None, in_force: Vec::new() }
     }
 
@@ -106,7 +106,7 @@ impl Cuts {
     ///
     /// # Errors
     /// Returns the kernel's error.
-    pub(super) fn tallies(&mut self) -> Result<SortedMap<Link, Tally>, String> {
+    pub(super) fn tallies(&mut self) -> Result<BTreeMap<Link, Tally>, String> {
         let live = self.read_counters().map_err(|error| reason(&error))?;
         let mut sums = self.past_tallies.clone();
         add(&mut sums, &live);
@@ -188,11 +188,11 @@ impl Cuts {
     }
 
     /// Current values of the table's counters.
-    fn read_counters(&mut self) -> Result<SortedMap<Link, Tally>, ReplyError> {
-        let Some(counters) = self.counters.clone() else { return Ok(SortedMap::new()) };
+    fn read_counters(&mut self) -> Result<BTreeMap<Link, Tally>, ReplyError> {
+        let Some(counters) = self.counters.clone() else { return Ok(BTreeMap::new()) };
         for _ in 0..LISTINGS_MAX {
             let named = list_counters(&mut self.socket, &self.table)?;
-            let live: SortedMap<Link, Tally> = counters
+            let live: BTreeMap<Link, Tally> = counters
                 .iter()
                 .filter_map(|(link, name)| Some((*link, *named.get(name)?)))
                 .collect();
@@ -233,11 +233,11 @@ pub(super) fn remove_leftovers() -> Result<(), String> {
 fn list_counters(
     socket: &mut NetlinkSocket,
     table: &Table,
-) -> Result<SortedMap<CString, Tally>, ReplyError> {
+) -> Result<BTreeMap<CString, Tally>, ReplyError> {
     let mut request = Request::new().op_getobj_dump(&table.header());
     request.encode().push_table(&table.name).push_type(ObjectType::Counter as u32);
     let mut reply = socket.request(&request)?;
-    let mut named = SortedMap::new();
+    let mut named = BTreeMap::new();
     while let Some(object) = reply.recv() {
         let (_, object) = object?;
         // The kernel filters by table since 4.11. On older kernels, this check excludes the
@@ -253,7 +253,7 @@ fn list_counters(
     Ok(named)
 }
 
-fn add(sums: &mut SortedMap<Link, Tally>, more: &SortedMap<Link, Tally>) {
+fn add(sums: &mut BTreeMap<Link, Tally>, more: &BTreeMap<Link, Tally>) {
     for (link, tally) in more {
         let sum = sums.entry(*link).or_default();
         sum.packets += tally.packets;

@@ -16,10 +16,10 @@ mod impaired_link;
 mod queue;
 mod worker;
 
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use tribunal_history::Link;
-use tribunal_history::sorted::SortedMap;
 
 use super::routes::{Exit, Routes};
 use crate::protocol::{ImpairmentCounters, LinkImpairment};
@@ -58,7 +58,7 @@ pub(super) struct Impairments {
     detours: Vec<Detour>,
     /// Number of packets of each link that were lost because the worker did not read a device fast
     /// enough.
-    overflowed: SortedMap<Link, u64>,
+    overflowed: BTreeMap<Link, u64>,
 }
 
 impl Impairments {
@@ -74,7 +74,7 @@ impl Impairments {
         routes.activate(trial.index()?, 1_500, DEVICE_QUEUE_MAX)?;
         Sender::new(None)?;
         let worker = Worker::start(agent_port)?;
-        Ok(Impairments { routes, worker, detours: Vec::new(), overflowed: SortedMap::new() })
+        Ok(Impairments { routes, worker, detours: Vec::new(), overflowed: BTreeMap::new() })
     }
 
     /// Replaces all packet faults with `impairments`.
@@ -96,7 +96,7 @@ impl Impairments {
     ///
     /// # Errors
     /// If the worker or the kernel does not return its counters.
-    pub(super) fn counters(&mut self) -> Result<SortedMap<Link, ImpairmentCounters>, String> {
+    pub(super) fn counters(&mut self) -> Result<BTreeMap<Link, ImpairmentCounters>, String> {
         for number in 0..self.detours.len() {
             self.count_losses(number)?;
         }

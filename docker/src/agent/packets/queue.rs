@@ -1,10 +1,9 @@
 //! Packets that wait until they are due.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BTreeSet, BinaryHeap};
 
 use tribunal_history::Nanos;
-use tribunal_history::sorted::SortedSet;
 
 /// Maximum number of packets that wait on one link.
 pub(super) const PACKETS_MAX: usize = 4_096;
@@ -31,7 +30,7 @@ pub(super) struct Waiting {
 pub(super) struct Queue {
     heap: BinaryHeap<Reverse<Waiting>>,
     /// Arrival numbers of the waiting packets.
-    orders: SortedSet<u64>,
+    orders: BTreeSet<u64>,
     bytes: usize,
     /// Arrival number of the next packet.
     next: u64,

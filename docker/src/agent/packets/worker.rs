@@ -1,5 +1,6 @@
 //! Thread that applies packet faults.
 
+use std::collections::BTreeMap;
 use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender as RequestSender, SyncSender, channel, sync_channel};
@@ -9,7 +10,6 @@ use std::time::{Duration, Instant};
 use nix::poll::{PollFd, PollFlags, ppoll};
 use nix::sys::eventfd::{EfdFlags, EventFd};
 use nix::sys::time::TimeSpec;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Link, Nanos};
 
 use super::device::{Device, Sender, Sent, destination, is_from_port};
@@ -39,7 +39,7 @@ enum WorkerRequest {
 }
 
 /// Counters of packet faults.
-type CountersByLink = SortedMap<Link, ImpairmentCounters>;
+type CountersByLink = BTreeMap<Link, ImpairmentCounters>;
 
 /// Handle to the thread. Dropping it ends the thread.
 pub(super) struct Worker {
@@ -61,7 +61,7 @@ impl Worker {
             start: Instant::now(),
             wake: Arc::clone(&wake),
             all: Vec::new(),
-            retired: SortedMap::new(),
+            retired: BTreeMap::new(),
         };
         let thread = std::thread::Builder::new()
             .name("packets".to_owned())

@@ -1,8 +1,8 @@
 //! Set of active faults and its combined effect.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{ClockKind, Fault, FaultId, FaultKind, Link, NodeId};
 
 use super::{LinkState, NodeOutage, Transition};
@@ -18,7 +18,7 @@ const CLOCKS: [ClockKind; 2] = [ClockKind::Wall, ClockKind::Monotonic];
 #[derive(Clone, Debug, Default)]
 pub struct ActiveFaults {
     /// Shared, because each change copies the set.
-    active: SortedMap<FaultId, Arc<Fault>>,
+    active: BTreeMap<FaultId, Arc<Fault>>,
 }
 
 impl ActiveFaults {
@@ -131,13 +131,13 @@ fn narrow(wide: i128) -> i64 {
 
 /// Links and nodes that a change to the set of faults can affect.
 struct Touched {
-    links: SortedSet<Link>,
-    nodes: SortedSet<NodeId>,
+    links: BTreeSet<Link>,
+    nodes: BTreeSet<NodeId>,
 }
 
 impl Touched {
     fn by(fault: &Fault) -> Touched {
-        let mut touched = Touched { links: SortedSet::new(), nodes: SortedSet::new() };
+        let mut touched = Touched { links: BTreeSet::new(), nodes: BTreeSet::new() };
         touched.add(fault);
         touched
     }

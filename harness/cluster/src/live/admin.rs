@@ -1,5 +1,6 @@
 //! Controller's side of a node's admin channel.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -11,7 +12,6 @@ use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::codec::{Framed, LinesCodec};
 use tribunal_history::NodeId;
 use tribunal_history::admin::{Ask, FromNode, Reply, Request};
-use tribunal_history::sorted::SortedMap;
 
 use crate::{Connection, DriverEvent, DriverEvents, Handshake};
 
@@ -107,7 +107,7 @@ async fn serve_requests(
     mut lines: Lines,
     pending_requests: &mut mpsc::Receiver<PendingRequest>,
 ) {
-    let mut open: SortedMap<u64, oneshot::Sender<Reply>> = SortedMap::new();
+    let mut open: BTreeMap<u64, oneshot::Sender<Reply>> = BTreeMap::new();
     for number in 1.. {
         let pending = loop {
             tokio::select! {

@@ -1,12 +1,12 @@
 //! Faults that need names of the system: own faults, and those of one process of a node.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultAim, FaultId, FaultKind, Injection, NodeId};
 
 use super::node_request::{NodeOutcome, RequestKind, merge};
@@ -25,7 +25,7 @@ type Deadlines = (Instant, Instant);
 #[derive(Default)]
 pub(super) struct AimedFaults {
     pub(super) system: SystemFaults,
-    pub(super) aims: SortedMap<FaultId, FaultAim>,
+    pub(super) aims: BTreeMap<FaultId, FaultAim>,
     /// All faults in force. Aimed ones are there as a kind without effect, for own faults to see.
     active: Arc<Mutex<ActiveFaults>>,
     /// Own faults that have begun, one entry for each target.

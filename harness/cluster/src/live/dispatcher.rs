@@ -1,5 +1,6 @@
 //! Turns commands into requests to the supervisors, and their answers into events.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -8,7 +9,6 @@ use tokio::join;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
 
 use super::LiveOptions;
@@ -371,7 +371,7 @@ async fn links_answer<T>(
 
 /// Waits until all supervisors have ended and aborts those that have not ended by `by`. The host
 /// then removes their processes.
-async fn end_supervisors(supervisors: SortedMap<NodeId, SupervisorHandle>, by: Instant) {
+async fn end_supervisors(supervisors: BTreeMap<NodeId, SupervisorHandle>, by: Instant) {
     // This drops all request channels, which ends the supervisors in parallel.
     let mut tasks: Vec<_> = supervisors.into_values().map(|supervisor| supervisor.task).collect();
     if timeout_at(by, join_all(&mut tasks)).await.is_ok() {

@@ -1,12 +1,12 @@
 //! State of a cluster that is set up, and the requests that result from faults.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultId, FaultKind, NodeId};
 
 use super::link_supervisor::LinkSupervisor;
@@ -22,8 +22,8 @@ pub(super) struct Running {
     pub(super) has_machines: bool,
     pub(super) driver_events: DriverEvents,
     pub(super) links: LinkSupervisor,
-    pub(super) endpoints: SortedMap<NodeId, SocketAddr>,
-    pub(super) supervisors: SortedMap<NodeId, SupervisorHandle>,
+    pub(super) endpoints: BTreeMap<NodeId, SocketAddr>,
+    pub(super) supervisors: BTreeMap<NodeId, SupervisorHandle>,
     /// Becomes true at tear-down, so that supervisors stop waiting for starts.
     pub(super) ending: watch::Sender<bool>,
     /// True while all faults are healed at the end, which does not wait for first starts.

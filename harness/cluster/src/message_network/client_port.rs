@@ -1,5 +1,6 @@
 //! Address at which clients join a message network. Clients exchange the same lines as nodes.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
@@ -11,7 +12,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::sleep;
-use tribunal_history::sorted::SortedMap;
 
 use super::Router;
 use super::envelope::Envelope;
@@ -74,7 +74,7 @@ async fn serve(stream: TcpStream, router: Arc<Router>) {
     let (answers, outbox) = mpsc::channel(1_024);
     let mut writing = JoinSet::new();
     writing.spawn(write(writer, outbox));
-    let mut clients = SortedMap::new();
+    let mut clients = BTreeMap::new();
     read(reader, &router, &mut clients, &answers, &mut writing).await;
     for (name, number) in clients {
         router.remove(&name, number);
@@ -84,7 +84,7 @@ async fn serve(stream: TcpStream, router: Arc<Router>) {
 async fn read(
     mut reader: OwnedReadHalf,
     router: &Arc<Router>,
-    clients: &mut SortedMap<String, u64>,
+    clients: &mut BTreeMap<String, u64>,
     answers: &mpsc::Sender<Vec<u8>>,
     tasks: &mut JoinSet<()>,
 ) {

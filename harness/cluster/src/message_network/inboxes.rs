@@ -1,7 +1,8 @@
 //! Receivers of a message network, and the messages that wait for them.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use tokio::sync::mpsc;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use super::transfer::Transfer;
 
@@ -12,12 +13,12 @@ pub(super) const INBOX_MAX: usize = 16_384;
 #[derive(Default)]
 pub(super) struct Inboxes {
     /// Registered receivers, each with the number of its registration.
-    pub(super) open: SortedMap<String, (u64, mpsc::Sender<Vec<u8>>)>,
+    pub(super) open: BTreeMap<String, (u64, mpsc::Sender<Vec<u8>>)>,
     /// Messages from other nodes to a node that does not know its name yet. It gets them after its
     /// `init_ok`.
-    pub(super) early: SortedMap<String, Vec<Transfer>>,
+    pub(super) early: BTreeMap<String, Vec<Transfer>>,
     /// Names of all clients that have connected.
-    pub(super) clients: SortedSet<String>,
+    pub(super) clients: BTreeSet<String>,
     registrations: u64,
 }
 

@@ -1,9 +1,9 @@
 //! Control over the links of a message network.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultId, FaultKind, Link, LinkFault};
 
 use super::link::MessageCounters;
@@ -16,12 +16,12 @@ pub(crate) struct RoutedLinks {
     router: Arc<Router>,
     clients: ClientPort,
     /// Counters of each active fault's links when the fault was installed.
-    before: SortedMap<FaultId, MessageCounters>,
+    before: BTreeMap<FaultId, MessageCounters>,
 }
 
 impl RoutedLinks {
     pub(crate) fn new(OpenNetwork { router, clients }: OpenNetwork) -> RoutedLinks {
-        RoutedLinks { router, clients, before: SortedMap::new() }
+        RoutedLinks { router, clients, before: BTreeMap::new() }
     }
 }
 

@@ -1,8 +1,9 @@
 //! The way of each message from its sender to its receiver. The caller gives the time.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde_json::{Value, json};
 use tokio::sync::mpsc::error::TrySendError;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Action, Link, LinkEnd, Message, MessageFate, Nanos, NodeId, Seed};
 
 use super::envelope::Envelope;
@@ -21,11 +22,11 @@ const NODE_NOT_FOUND: u64 = 1;
 pub(super) struct Switch {
     /// Names of the nodes in messages, in order.
     pub(super) names: Vec<String>,
-    pub(super) nodes: SortedMap<String, NodeId>,
-    services: SortedMap<&'static str, Box<dyn MessageService>>,
+    pub(super) nodes: BTreeMap<String, NodeId>,
+    services: BTreeMap<&'static str, Box<dyn MessageService>>,
     latency: MessageLatency,
     pub(super) inboxes: Inboxes,
-    pub(super) links: SortedMap<Link, MessageLink>,
+    pub(super) links: BTreeMap<Link, MessageLink>,
     pub(super) delayed: DelayQueue,
     pub(super) log: MessageLog,
     /// Whether a node has sent a message to another.
@@ -266,7 +267,7 @@ impl Switch {
 
     /// Sets the states of links. If a limit of the bandwidth ends, messages no longer wait for it.
     pub(super) fn set(&mut self, now: Nanos, changes: &[(Link, LinkState)]) {
-        let mut freed = SortedSet::new();
+        let mut freed = BTreeSet::new();
         for (link, new) in changes {
             if self.links.get_mut(link).is_some_and(|it| it.set(*new)) {
                 freed.insert(*link);

@@ -1,7 +1,8 @@
 //! Counts of the messages of a run. They are complete even if the log of messages is full.
 
+use std::collections::BTreeMap;
+
 use serde_json::{Map, Value, json};
-use tribunal_history::sorted::SortedMap;
 
 use super::transfer::Transfer;
 
@@ -18,9 +19,9 @@ pub(super) struct Traffic {
     sent: [u64; 2],
     received: [u64; 2],
     /// Messages between servers by their type.
-    types: SortedMap<String, u64>,
+    types: BTreeMap<String, u64>,
     /// Messages between servers by their `src`.
-    senders: SortedMap<String, u64>,
+    senders: BTreeMap<String, u64>,
     /// Messages that were lost because a queue was full.
     pub(super) overflowed: u64,
 }
@@ -45,7 +46,7 @@ impl Traffic {
 
     /// Content of [`TRAFFIC_FILE`].
     pub(super) fn json(&self) -> Value {
-        let table = |counts: &SortedMap<String, u64>| {
+        let table = |counts: &BTreeMap<String, u64>| {
             let mut table = Map::new();
             counts.iter().for_each(|(name, count)| _ = table.insert(name.clone(), json!(count)));
             table
@@ -61,7 +62,7 @@ impl Traffic {
     }
 }
 
-fn count(counts: &mut SortedMap<String, u64>, name: &str) {
+fn count(counts: &mut BTreeMap<String, u64>, name: &str) {
     if let Some(count) = counts.get_mut(name) {
         return *count += 1;
     }

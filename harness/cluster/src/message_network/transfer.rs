@@ -1,8 +1,7 @@
 //! Messages in transit, and the queue in which they wait for their time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Link, Message, Nanos};
 
 use super::Body;
@@ -82,7 +81,7 @@ impl DelayQueue {
     }
 
     /// Lets the messages of these links wait only for their latency.
-    pub(super) fn release(&mut self, links: &SortedSet<Link>) {
+    pub(super) fn release(&mut self, links: &BTreeSet<Link>) {
         let freed: Vec<_> = self.waiting.extract_if(.., |_, it| links.contains(&it.link)).collect();
         for ((_, number), transfer) in freed {
             self.waiting.insert((transfer.message.sent + transfer.latency, number), transfer);

@@ -1,11 +1,11 @@
 //! Finds the link of a connection by the process that opened it.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Link, LinkEnd, NodeId};
 
 use super::sockets;
@@ -24,7 +24,7 @@ pub(super) struct Callers {
     /// Node that the connections lead to.
     pub(super) to: NodeId,
     /// Gates of all links.
-    pub(super) gates: SortedMap<Link, Arc<LinkGate>>,
+    pub(super) gates: BTreeMap<Link, Arc<LinkGate>>,
     /// Gate for connections of the node to itself, which no fault changes.
     pub(super) own: Arc<LinkGate>,
     pub(super) trees: Arc<ProcessTrees>,
@@ -113,7 +113,7 @@ mod tests {
     fn a_closed_caller_passes_only_while_no_link_is_disturbed() {
         let gate = || Arc::new(LinkGate::new(Seed(1)));
         let link = Link::between(NodeId(1), NodeId(2));
-        let gates = SortedMap::from([(link, gate())]);
+        let gates = BTreeMap::from([(link, gate())]);
         let trees = Arc::new(ProcessTrees::new("a run".into()));
         let refused = Arc::default();
         let callers = Callers { to: NodeId(2), gates, own: gate(), trees, refused };

@@ -1,9 +1,9 @@
 //! Links of a process cluster. Each link has a gate, whose state changes immediately.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tokio::time::Instant;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Fault, FaultId, Link};
 
 use super::addresses::Block;
@@ -16,7 +16,7 @@ use crate::{BoxFuture, LinkCounters, LinkState};
 pub(super) struct ProxyLinks {
     network: Arc<Network>,
     /// Counters of each active fault's links when the fault was installed.
-    before: SortedMap<FaultId, LinkCounters>,
+    before: BTreeMap<FaultId, LinkCounters>,
     /// Address block, reserved as long as the links exist. `None` if the proxies' own sockets
     /// reserve their addresses.
     _block: Option<Block>,
@@ -24,7 +24,7 @@ pub(super) struct ProxyLinks {
 
 impl ProxyLinks {
     pub(super) fn new(network: Arc<Network>, block: Option<Block>) -> ProxyLinks {
-        ProxyLinks { network, before: SortedMap::new(), _block: block }
+        ProxyLinks { network, before: BTreeMap::new(), _block: block }
     }
 
     fn change(&self, changes: &[(Link, LinkState)]) {

@@ -1,10 +1,10 @@
 //! All links of a process cluster.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Link, LinkEnd, NodeId, Seed};
 
 use super::addresses::Block;
@@ -24,8 +24,8 @@ const CLIENT_CONNECTIONS_MAX: usize = 1_024;
 
 /// Gates of all directed links, and the proxies that forward the connections.
 pub(super) struct Network {
-    gates: SortedMap<Link, Arc<LinkGate>>,
-    addresses: SortedMap<(LinkEnd, NodeId), SocketAddr>,
+    gates: BTreeMap<Link, Arc<LinkGate>>,
+    addresses: BTreeMap<(LinkEnd, NodeId), SocketAddr>,
     /// Seed of the random draws on all links.
     seed: Seed,
     /// Number of connections from processes that do not belong to the run.
@@ -39,8 +39,8 @@ pub(super) struct Network {
 impl Network {
     fn new(seed: Seed) -> Network {
         Network {
-            gates: SortedMap::new(),
-            addresses: SortedMap::new(),
+            gates: BTreeMap::new(),
+            addresses: BTreeMap::new(),
             seed: seed.child("links"),
             refused: Arc::default(),
             proxies: Mutex::new(Vec::new()),

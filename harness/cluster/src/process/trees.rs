@@ -4,12 +4,12 @@
 //! their parent. Faults must reach all of them, and a connection belongs to the node whose process
 //! opened it.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use nix::sys::signal::Signal;
 use tribunal_history::NodeId;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 use crate::pidfd::PidFd;
 use crate::procfs::{self, Stat, Variable};
@@ -39,14 +39,14 @@ pub(super) struct ProcessTrees {
     mark: String,
     /// All living processes of nodes that were seen so far. A process stays with its node after its
     /// parent has ended.
-    members: Mutex<SortedMap<Identity, NodeId>>,
+    members: Mutex<BTreeMap<Identity, NodeId>>,
     /// Living processes that do not belong to a node. They are stored, because reading the
     /// environment of every process in every search would take longer than the rest of the search.
-    strangers: Mutex<SortedSet<Identity>>,
+    strangers: Mutex<BTreeSet<Identity>>,
     /// Processes of clients that were found to have a connection open.
-    clients: Mutex<SortedSet<Identity>>,
+    clients: Mutex<BTreeSet<Identity>>,
     /// Folders in `/proc` of the processes that are older than the controller, which scans skip.
-    older: SortedSet<(u32, u64)>,
+    older: BTreeSet<(u32, u64)>,
 }
 
 impl ProcessTrees {
@@ -76,7 +76,7 @@ impl ProcessTrees {
         Ok(started)
     }
 
-    fn lock(&self) -> MutexGuard<'_, SortedMap<Identity, NodeId>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Identity, NodeId>> {
         self.members.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -86,7 +86,7 @@ impl ProcessTrees {
     /// # Errors
     /// If a process cannot be signalled, or new ones appear in every scan.
     pub(super) fn signal(&self, node: NodeId, signal: Signal) -> io::Result<usize> {
-        let mut signalled = SortedSet::new();
+        let mut signalled = BTreeSet::new();
         for _ in 0..SCANS_MAX {
             let members: Vec<Identity> = {
                 let scan = self.scan();
@@ -115,13 +115,13 @@ impl ProcessTrees {
     }
 
     /// Finds new processes of nodes, removes ended ones, and returns all living ones.
-    fn scan(&self) -> SortedMap<Identity, NodeId> {
+    fn scan(&self) -> BTreeMap<Identity, NodeId> {
         let mut members = self.lock();
         let processes = processes_except(&self.older);
         members.retain(|process, _| {
             processes.get(&process.pid).is_some_and(|stat| stat.start_time == process.start_time)
         });
-        let (mut found, mut others) = (SortedMap::new(), SortedSet::new());
+        let (mut found, mut others) = (BTreeMap::new(), BTreeSet::new());
         let mut strangers = self.strangers.lock().unwrap_or_else(PoisonError::into_inner);
         for (pid, stat) in &processes {
             let process = Identity { pid: *pid, start_time: stat.start_time };
@@ -143,8 +143,8 @@ impl ProcessTrees {
     fn inherited(
         &self,
         pid: u32,
-        processes: &SortedMap<u32, Stat>,
-        members: &SortedMap<Identity, NodeId>,
+        processes: &BTreeMap<u32, Stat>,
+        members: &BTreeMap<Identity, NodeId>,
         is_stranger: bool,
     ) -> Option<NodeId> {
         let me = std::process::id();
@@ -217,7 +217,7 @@ impl ProcessTrees {
 }
 
 /// Whether this process started `pid`, directly or through others.
-fn is_descendant(pid: u32, processes: &SortedMap<u32, Stat>) -> bool {
+fn is_descendant(pid: u32, processes: &BTreeMap<u32, Stat>) -> bool {
     let me = std::process::id();
     let mut next = pid;
     for _ in 0..processes.len() {
@@ -231,11 +231,11 @@ fn is_descendant(pid: u32, processes: &SortedMap<u32, Stat>) -> bool {
 }
 
 /// All processes of the machine that have not ended.
-fn processes() -> SortedMap<u32, Stat> {
-    processes_except(&SortedSet::new())
+fn processes() -> BTreeMap<u32, Stat> {
+    processes_except(&BTreeSet::new())
 }
 
-fn processes_except(folders: &SortedSet<(u32, u64)>) -> SortedMap<u32, Stat> {
+fn processes_except(folders: &BTreeSet<(u32, u64)>) -> BTreeMap<u32, Stat> {
     let others = procfs::folders().filter(|folder| !folders.contains(folder));
     let stats = others.filter_map(|(pid, _)| Some((pid, Stat::read(pid)?)));
     stats.filter(|(_, stat)| !stat.has_ended()).collect()

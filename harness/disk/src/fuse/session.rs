@@ -1,12 +1,12 @@
 //! One mount: its connection to the kernel, and its volume.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::IoSlice;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
-use tribunal_history::sorted::SortedMap;
 
 use super::name_calls::Listing;
 use super::waiting::Waiting;
@@ -33,7 +33,7 @@ pub(super) struct Session {
     /// because `sync` cannot report an error.
     pub(super) owes_sync_all: bool,
     /// Listings by the handle of the open directory.
-    pub(super) listings: SortedMap<u64, Listing>,
+    pub(super) listings: BTreeMap<u64, Listing>,
     buffer: Vec<u8>,
 }
 
@@ -52,7 +52,7 @@ impl Session {
             sync_delay,
             waiting: Vec::new(),
             owes_sync_all: false,
-            listings: SortedMap::new(),
+            listings: BTreeMap::new(),
             buffer: vec![0; REQUEST_BYTES_MAX],
         }
     }

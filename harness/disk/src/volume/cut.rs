@@ -1,9 +1,9 @@
 //! Power cuts: the choice of what survives, and the reversal of the rest.
 
+use std::collections::BTreeMap;
 use std::os::unix::fs::FileExt;
 use std::time::Duration;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Random, Seed};
 
 use super::data::{Edit, Undo};
@@ -39,7 +39,7 @@ impl Volume {
         let horizon = self.draw_horizon(random);
         self.commit(horizon);
         let before = self.paths();
-        let mut losses = SortedMap::new();
+        let mut losses = BTreeMap::new();
         for ino in self.dirty() {
             losses.insert(ino, self.cut_file(ino, horizon, random)?);
         }

@@ -1,11 +1,11 @@
 //! Effect of a failed sync: Linux marks the pages clean, so that no later sync writes them
 //! (Rebello et al., *Can Applications Recover from fsync Failures?*, USENIX ATC 2020).
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
 use tribunal_history::FileSystem;
-use tribunal_history::sorted::SortedMap;
 
 use super::data::Edit;
 use super::pages::{self, PAGE};
@@ -18,7 +18,7 @@ const UNWRITTEN_PAGES_MAX: usize = 1024;
 /// State of a file on the device, where failed syncs made it differ from the cache.
 #[derive(Default)]
 pub(super) struct Unwritten {
-    pages: SortedMap<u64, Vec<u8>>,
+    pages: BTreeMap<u64, Vec<u8>>,
     size: Option<u64>,
 }
 

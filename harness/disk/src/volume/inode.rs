@@ -1,9 +1,7 @@
 //! State of one file or directory.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::ffi::OsString;
-
-use tribunal_history::sorted::SortedMap;
 
 use super::damage::Repair;
 use super::data::Undo;
@@ -62,7 +60,7 @@ pub(crate) struct Inode {
     pub(crate) size: u64,
     /// Name that the inode got last.
     pub(crate) entry: Entry,
-    pub(crate) children: SortedMap<OsString, Ino>,
+    pub(crate) children: BTreeMap<OsString, Ino>,
     pub(super) subdirectories: u32,
     pub(super) links: u32,
     /// Number of references of the kernel and of the journal.

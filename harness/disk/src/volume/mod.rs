@@ -17,14 +17,13 @@ mod stored;
 #[cfg(test)]
 mod tests;
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use nix::errno::Errno;
 use nix::fcntl::OFlag;
-use tribunal_history::sorted::SortedMap;
 
 use self::backing::Backing;
 pub use self::damage::Damage;
@@ -47,7 +46,7 @@ pub(crate) const ROOT: Ino = 1;
 pub(crate) struct Volume {
     options: DiskOptions,
     backing: Backing,
-    inodes: SortedMap<Ino, Box<Inode>>,
+    inodes: BTreeMap<Ino, Box<Inode>>,
     last_ino: Ino,
     /// Changes that are not durable, oldest first.
     journal: VecDeque<(Stamp, Change)>,
@@ -63,7 +62,7 @@ impl Volume {
         Volume {
             options,
             backing,
-            inodes: SortedMap::new(),
+            inodes: BTreeMap::new(),
             last_ino: 0,
             journal: VecDeque::new(),
             now: 0,
@@ -144,8 +143,8 @@ impl Volume {
     }
 
     /// Finds the first path of each inode that has a name.
-    fn paths(&self) -> SortedMap<Ino, PathBuf> {
-        let mut paths = SortedMap::new();
+    fn paths(&self) -> BTreeMap<Ino, PathBuf> {
+        let mut paths = BTreeMap::new();
         paths.insert(ROOT, PathBuf::new());
         for (entry, ino) in self.walk(ROOT) {
             let path = paths[&entry.directory].join(entry.name);

@@ -1,8 +1,7 @@
 //! Sets of the pages of a file.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
-
-use tribunal_history::sorted::SortedMap;
 
 /// Bytes of a page.
 pub(super) const PAGE: u64 = 4096;
@@ -14,7 +13,7 @@ pub(super) fn touched(bytes: &Range<u64>) -> Range<u64> {
 
 /// Set of page numbers, as a map from the start of each run to its end.
 #[derive(Clone, Default)]
-pub(super) struct Pages(SortedMap<u64, u64>);
+pub(super) struct Pages(BTreeMap<u64, u64>);
 
 impl Pages {
     pub(super) fn runs(&self) -> impl Iterator<Item = Range<u64>> {

@@ -1,12 +1,10 @@
 //! A node's files between mounts: an ordinary tree, and metadata in memory.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
-
-use tribunal_history::sorted::SortedMap;
 
 use super::backing::{Backing, POOL, pool_name};
 use super::inode::Metadata;
@@ -31,14 +29,14 @@ impl StoredFile {
 /// A node's files between mounts.
 pub(crate) struct Stored {
     pub(super) path: PathBuf,
-    pub(super) files: SortedMap<PathBuf, StoredFile>,
+    pub(super) files: BTreeMap<PathBuf, StoredFile>,
     /// Number of flips and truncations since the last repair.
     pub(super) damages: usize,
 }
 
 impl Stored {
     pub(crate) fn new(path: &Path) -> Stored {
-        Stored { path: path.to_owned(), files: SortedMap::new(), damages: 0 }
+        Stored { path: path.to_owned(), files: BTreeMap::new(), damages: 0 }
     }
 
     /// Reads the tree, all of which is durable. The owner of `mount_point` stands for the owner of
@@ -47,12 +45,12 @@ impl Stored {
         let mut volume = Volume::new(Backing::open(&self.path)?, options);
         let root = volume.backing.root.metadata()?;
         volume.add_inode(Inode { links: 1, ..self.inode(Path::new(""), &root, mount_point) });
-        let mut by_host_ino = SortedMap::new();
+        let mut by_host_ino = BTreeMap::new();
         // The order is that of `Volume::paths`, so both find the same name of a hard link first.
         let mut directories = VecDeque::from([ROOT]);
         while let Some(directory) = directories.pop_front() {
             let parent = volume.path(directory);
-            let mut names = SortedMap::new();
+            let mut names = BTreeMap::new();
             for found in fs::read_dir(self.path.join(&parent))?.take(NAMES_MAX + 2) {
                 names.insert(found?.file_name(), directory);
             }

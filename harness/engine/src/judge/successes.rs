@@ -1,8 +1,7 @@
 //! Gates for a history without a run: enough of its operations succeeded to show a violation.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, Event, EventKind, Function, History, Value, ValueId, Values};
 
 /// Ways in which an operation uses its object.
@@ -139,7 +138,7 @@ fn shows_write(history: &History) -> bool {
     let (events, values) = (history.events(), history.values());
     // A bank is never empty, so only reads that differ show a transfer.
     let is_bank = events.iter().any(|event| event.function == Function::Transfer);
-    let mut first_reads = SortedMap::new();
+    let mut first_reads = BTreeMap::new();
     events.iter().filter(|event| event.kind == EventKind::Ok).any(|read| {
         match Access::of_steps(read.value, values) {
             Some(_) => values.list(read.value).unwrap_or_default().iter().any(|step| {

@@ -1,7 +1,8 @@
 //! Judges the record of a long run in parts, and names the operations that no longer matter.
 
+use std::collections::BTreeSet;
+
 use tribunal_checkers::{Budget, superseded};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{
     Dropped, EventKind, Finding, Function, History, Nanos, Record, Value, ValueId, Verdict,
     with_thousands,
@@ -99,7 +100,7 @@ impl Window {
 
     /// Keys on which an operation saw a value that no write in this history has. Only a dropped
     /// write can tell whether that value is stale or invented.
-    pub(crate) fn keys_in_doubt(history: &History) -> SortedSet<Value> {
+    pub(crate) fn keys_in_doubt(history: &History) -> BTreeSet<Value> {
         let (values, mut written, mut seen) = (history.values(), Vec::new(), Vec::new());
         for event in history.events() {
             let (found, new) = values.pair(event.value).unwrap_or((ValueId::NIL, ValueId::NIL));

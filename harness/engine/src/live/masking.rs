@@ -4,10 +4,10 @@
 //! [`tribunal_cluster::LogCapture`], or as an event or error, through [`Masking`]. So no client and
 //! no cluster can forget a case.
 
+use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tribunal_cluster::{DriverEvent, NodeContext, Secrets, SpecFn};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Injection, Outcome, Value};
 
 /// Minimum number of digits of a secret that is also masked where a client returns it as a number.
@@ -25,7 +25,7 @@ struct State {
     secrets: Secrets,
     /// Replacement of each text or number that contains a secret. Equal results stay equal and
     /// different ones different, so the checkers find the same.
-    aliases: SortedMap<Value, Value>,
+    aliases: BTreeMap<Value, Value>,
 }
 
 impl Masking {

@@ -1,8 +1,9 @@
 //! Record of a live run, in memory and on disk.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
 use tribunal_cluster::Entry;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Dropped, FaultId, FaultRecord, History, HistoryError, NodeId, Record, ValueId, jsonl,
 };
@@ -16,7 +17,7 @@ const BUFFER_BYTES: usize = 64 * 1024;
 pub(super) struct Recorder {
     folder: RunFolder,
     record: Record,
-    faults: SortedMap<FaultId, FaultRecord>,
+    faults: BTreeMap<FaultId, FaultRecord>,
     history: Sink,
     fault_lines: Sink,
     node_lines: Sink,
@@ -79,7 +80,7 @@ impl Recorder {
         Recorder {
             folder: folder.clone(),
             record,
-            faults: SortedMap::new(),
+            faults: BTreeMap::new(),
             history,
             fault_lines,
             node_lines,

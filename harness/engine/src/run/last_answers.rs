@@ -1,6 +1,7 @@
 //! Last answers of the nodes after the heal.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Nanos, NodeId, Object, Value};
 
 /// Time for which the values of a counter must stay equal. Nodes that each lack other additions can
@@ -13,13 +14,13 @@ const EQUAL_SUMS_TIME: Nanos = Nanos::from_secs(1);
 pub(super) struct LastAnswers {
     object: Object,
     /// `None` if the answers need not be compared.
-    answers: Option<SortedMap<NodeId, Value>>,
+    answers: Option<BTreeMap<NodeId, Value>>,
     /// Time of each node's last answer.
-    answered: SortedMap<NodeId, Nanos>,
+    answered: BTreeMap<NodeId, Nanos>,
     /// Time at which an answer last differed from the previous one of its node.
     changed: Nanos,
     /// Start of each node's last answered read.
-    asked: SortedMap<NodeId, Nanos>,
+    asked: BTreeMap<NodeId, Nanos>,
     /// Time at which the last change of the load was acknowledged.
     acknowledged: Nanos,
     /// Nodes whose last answer is known to lack a change.
@@ -29,8 +30,8 @@ pub(super) struct LastAnswers {
 impl LastAnswers {
     /// Creates an empty collection. `must_agree` is [`super::RunOptions::must_agree`].
     pub(super) fn new(object: Object, must_agree: bool) -> LastAnswers {
-        let answers = must_agree.then(SortedMap::new);
-        let (answered, asked, start) = (SortedMap::new(), SortedMap::new(), Nanos::ZERO);
+        let answers = must_agree.then(BTreeMap::new);
+        let (answered, asked, start) = (BTreeMap::new(), BTreeMap::new(), Nanos::ZERO);
         let (changed, acknowledged) = (start, start);
         LastAnswers { object, answers, answered, changed, asked, acknowledged, behind: Vec::new() }
     }

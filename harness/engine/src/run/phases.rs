@@ -1,9 +1,8 @@
 //! Phases of a run and the conditions that end them.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use tribunal_cluster::Command;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     ErrorClass, Function, Nanos, NodeId, NodeState, Object, Operation, Outcome, Phase, PhaseSpan,
 };
@@ -52,7 +51,7 @@ pub(super) struct Phases {
     /// `None` until every key has had one final read.
     pub(super) copies: Option<CopyReads>,
     /// Time of each node's first `ok` after the heal phase. It is cleared when roles have settled.
-    pub(super) recovered: SortedMap<NodeId, Nanos>,
+    pub(super) recovered: BTreeMap<NodeId, Nanos>,
     /// Final reads that must still start, including failed ones to repeat.
     pub(super) unread: VecDeque<Operation>,
     /// Final reads in progress.
@@ -80,7 +79,7 @@ impl Phases {
             writes: RefusedWrites::default(),
             settling: Settling::Skipped,
             copies: None,
-            recovered: SortedMap::new(),
+            recovered: BTreeMap::new(),
             unread: VecDeque::new(),
             reading: Vec::new(),
             keys_read: 0,

@@ -1,9 +1,8 @@
 //! Recorded operations of a scripted run. Such a run has no random operations and no phases after
 //! the heal.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Operation, ProcessId, Record, Script, ScriptedOperation};
 
 /// Remaining operations of a process: time, position in the script and operation.
@@ -18,7 +17,7 @@ pub(super) struct RecordedOperations {
 impl RecordedOperations {
     /// Distributes the operations of a script over threads, in order of the processes.
     pub(super) fn new(script: &Script) -> RecordedOperations {
-        let mut processes: SortedMap<ProcessId, (NodeId, OperationQueue)> = SortedMap::new();
+        let mut processes: BTreeMap<ProcessId, (NodeId, OperationQueue)> = BTreeMap::new();
         for (position, scripted) in (0..).zip(&script.operations) {
             let ScriptedOperation { at, process, node, operation } = scripted;
             let (_, queue) = processes.entry(*process).or_insert((*node, OperationQueue::new()));

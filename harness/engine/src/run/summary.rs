@@ -4,8 +4,9 @@ mod fault_gates;
 mod gate;
 mod live_gates;
 
+use std::collections::BTreeMap;
+
 use tribunal_cluster::launching::Loss;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Check, ExitRecord, FaultProfile, Function, GateKind, Nanos, NodeId, Outcome, PhaseSpan,
 };
@@ -69,13 +70,13 @@ impl Counts {
 /// Data for the gates, which check that a run was meaningful.
 pub(super) struct GateTracker {
     required: Vec<Function>,
-    succeeded: SortedMap<Function, u64>,
+    succeeded: BTreeMap<Function, u64>,
     nodes: u16,
 }
 
 impl GateTracker {
     pub(super) const fn new(required: Vec<Function>, nodes: u16) -> GateTracker {
-        GateTracker { required, succeeded: SortedMap::new(), nodes }
+        GateTracker { required, succeeded: BTreeMap::new(), nodes }
     }
 
     /// Whether one function both reads and writes, as a transaction does.

@@ -1,6 +1,7 @@
 //! Observations of a run in order of time, from which a hunt learns.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Action, Digest, LogPosition, Nanos, NodeId, Observation};
 
 /// Largest number of kinds in a timeline. Observations of further kinds are left out.
@@ -22,7 +23,7 @@ pub struct Timeline {
     pub kinds: Vec<MomentKind>,
     /// The observations.
     pub moments: Vec<Moment>,
-    positions: SortedMap<u64, usize>,
+    positions: BTreeMap<u64, usize>,
 }
 
 /// Observations with the same action and shape.

@@ -1,16 +1,16 @@
 //! Messages that a live run logged, for the diagram of its report.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 
 use tribunal_cluster::LoggedMessage;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Message, MessageFate, Messages, Nanos};
 
 use super::RunFolder;
 
 /// Time of sending, and line in the log. The lines are in the order in which the messages ended.
 type Place = (Nanos, u64);
-type Kept = SortedMap<Place, Message>;
+type Kept = BTreeMap<Place, Message>;
 
 impl RunFolder {
     /// The last `max_count` messages that were sent until `until`. `None` if the nodes of the run

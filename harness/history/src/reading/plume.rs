@@ -3,13 +3,14 @@
 //! Each line is one step: `r(key,value,session,transaction)` or `w(…)`. The value 0 is the initial
 //! value of every key, and the transaction -1 stands for all aborted ones.
 
+use std::collections::BTreeMap;
+
 use super::assemble::Assembler;
 use super::entry::{Entry, Kind, ProcessField};
 use super::indexes::Indexes;
 use super::log::each_line;
 use super::source::Source;
 use super::{PartJudge, ReadError};
-use crate::sorted::SortedMap;
 use crate::{EventKind, Function, ValueId};
 
 const ABORTED: i64 = -1;
@@ -52,7 +53,7 @@ pub(super) fn read_plume(
     judge: &mut Option<&mut dyn PartJudge>,
 ) -> Result<(), ReadError> {
     assembler.notes.is_plume = true;
-    let (mut open, mut begun) = (SortedMap::<i64, Transaction>::new(), Indexes::default());
+    let (mut open, mut begun) = (BTreeMap::<i64, Transaction>::new(), Indexes::default());
     each_line(source, assembler, judge, |text, line, assembler| {
         let refuse = |reason: String| Err(ReadError::Line { line, column: None, reason });
         let Some(step) = step(text) else {

@@ -62,6 +62,7 @@ impl TestFile {
 }
 
 fn own_names<'a>(aims: &mut dyn Iterator<Item = &'a FaultAim>) -> Vec<&'a str> {
-    let names: crate::sorted::SortedSet<&str> = aims.filter_map(|aim| aim.own.as_deref()).collect();
+    let names: std::collections::BTreeSet<&str> =
+        aims.filter_map(|aim| aim.own.as_deref()).collect();
     names.into_iter().collect()
 }

@@ -3,13 +3,13 @@
 //! [`Value`] can get no further variant. So a JSON object, a truth value and a number that is no
 //! 64-bit integer are each a list that begins with a mark. Equal JSON gives equal values.
 
+use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
 use serde::de::IgnoredAny;
 
 use super::Value;
 use crate::reading::number::{Number, parse_json};
-use crate::sorted::SortedMap;
 
 /// Names and values follow in turn, sorted by name.
 const OBJECT: &str = "\0{";
@@ -40,7 +40,7 @@ impl Value {
 
     /// JSON object. Of equal names the last one counts.
     pub fn object(fields: &[(&str, Value)]) -> Value {
-        let sorted: SortedMap<&str, &Value> = fields.iter().map(|(name, it)| (*name, it)).collect();
+        let sorted: BTreeMap<&str, &Value> = fields.iter().map(|(name, it)| (*name, it)).collect();
         let members = sorted.into_iter().flat_map(|(name, it)| [Value::text(name), it.clone()]);
         marked(OBJECT, members.collect::<Vec<_>>())
     }

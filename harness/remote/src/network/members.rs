@@ -1,5 +1,6 @@
 //! Current site of each node, and the faults that its agent must have.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -11,7 +12,6 @@ use tribunal_cluster::private_network::{Dialler, Gateway};
 use tribunal_docker::agent_client::AgentState;
 use tribunal_docker::protocol::{LinkFigures, Path, Wanted};
 use tribunal_docker::shared::{LinkAgent, Scope, add_up};
-use tribunal_history::sorted::SortedMap;
 
 use super::line::Line;
 use super::question::{Counters, Question};
@@ -50,7 +50,7 @@ pub(super) struct Faults {
 
 impl Faults {
     fn counters(&self) -> Vec<LinkFigures> {
-        let mut sum = SortedMap::new();
+        let mut sum = BTreeMap::new();
         add_up(&mut sum, &self.past);
         add_up(&mut sum, &self.latest);
         sum.into_values().collect()

@@ -1,7 +1,8 @@
 //! Choice of the run folders that a batch keeps.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::remove_run;
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{RunLine, Status};
 
 use crate::context::Context;
@@ -78,7 +79,7 @@ impl KeptFolders {
             return None;
         }
         let rank = |it: Standing| (!it.has_violation, it.status.rank());
-        let mut kinds = SortedSet::new();
+        let mut kinds = BTreeSet::new();
         let runs = self.kept.iter().enumerate();
         let (_, _, position) = runs
             .map(|(position, kept)| (rank(kept.standing), !kinds.insert(&kept.kind), position))

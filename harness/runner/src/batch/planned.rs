@@ -1,10 +1,10 @@
 //! Batch before its first run: the check of its settings, and its folder.
 
+use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, Status};
 use tribunal_reports::Batch;
 
@@ -129,7 +129,7 @@ impl<'a> PlannedBatch<'a> {
             done: 0,
             is_over: false,
             earlier_time: Nanos::default(),
-            recorded: SortedMap::new(),
+            recorded: BTreeMap::new(),
             lost: 0,
             waiting: Vec::new(),
             last_gates: Vec::new(),

@@ -3,12 +3,12 @@
 //! Runs end in any order but are evaluated in order of their seeds, so the result does not depend
 //! on the number of jobs: the first reported failure has the lowest seed.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 use std::sync::{Condvar, Mutex, PoisonError};
 
 use tribunal_history::Status;
-use tribunal_history::sorted::SortedMap;
 
 use super::RunningBatch;
 use super::series::Series;
@@ -167,7 +167,7 @@ impl RunningBatch<'_> {
         ends_batch: &dyn Fn(Status) -> bool,
     ) -> Option<Failure> {
         self.show_progress(self.done);
-        let (mut waiting, mut next_number) = (SortedMap::new(), self.done);
+        let (mut waiting, mut next_number) = (BTreeMap::new(), self.done);
         for (number, summary) in results {
             waiting.insert(number, summary);
             while let Some(summary) = waiting.remove(&next_number) {

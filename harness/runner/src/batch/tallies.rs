@@ -1,7 +1,8 @@
 //! Totals over the runs of a batch.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Check, CoverageMark, GateKind, Nanos, PartitionTotals, Seed};
 use tribunal_reports::Passed;
 
@@ -27,16 +28,16 @@ pub(crate) struct Tallies {
     /// Number of simulations that left gates to the batch which no earlier run had passed, by these
     /// gates.
     #[serde(default)]
-    lacking: SortedMap<GateList, u64>,
+    lacking: BTreeMap<GateList, u64>,
     /// Number of runs with a log line whose verdict is *unknown*.
     #[serde(default)]
     pub(super) unknown: u64,
     /// For each coverage mark, the number of runs that reached it.
-    marks: SortedMap<CoverageMark, u64>,
+    marks: BTreeMap<CoverageMark, u64>,
     /// For each kind of violation that the system's claim allows: number of runs, and the first
     /// seed.
     #[serde(default)]
-    expected: SortedMap<String, (u64, Seed)>,
+    expected: BTreeMap<String, (u64, Seed)>,
     /// Digest of all traces.
     digest: u64,
     /// Virtual time of all runs together, in nanoseconds.

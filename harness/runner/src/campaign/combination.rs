@@ -1,9 +1,9 @@
 //! Combinations of a campaign file, each with its command `tribunal run`.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{BugInfo, Digest, FaultFamily, Plan, Status};
 use tribunal_nemesis::SupportedOn;
 use tribunal_systems::{SYSTEMS, System};
@@ -45,7 +45,7 @@ pub(super) struct Combinations {
 }
 
 /// Flags of a combination by their position in the command.
-type Draft = SortedMap<usize, Vec<String>>;
+type Draft = BTreeMap<usize, Vec<String>>;
 
 impl Combination {
     /// Command that runs the combination, for users to copy.
@@ -84,7 +84,7 @@ impl CampaignFile {
     pub(super) fn combinations(&self, given: &CampaignSettings) -> Result<Combinations, Failure> {
         let CampaignSettings { seed, fail_on, .. } = given;
         let mut found = Combinations::default();
-        let mut seen = SortedSet::new();
+        let mut seen = BTreeSet::new();
         for entry in &self.matrix {
             let (mut refused, mut can_run) = (None, false);
             // A nemesis that no system of the matrix knows is misspelt.
@@ -320,19 +320,19 @@ fn name(plan: &Plan, draft: &Draft) -> String {
 
 /// Makes equal names distinct by adding the settings in which their combinations differ.
 fn distinguish(all: &mut [Combination]) {
-    let mut positions: SortedMap<String, Vec<usize>> = SortedMap::new();
+    let mut positions: BTreeMap<String, Vec<usize>> = BTreeMap::new();
     for (position, combination) in all.iter().enumerate() {
         positions.entry(combination.name.clone()).or_default().push(position);
     }
     for positions in positions.values().filter(|positions| positions.len() > 1) {
         // Values of flags may repeat, so flags and values are compared together.
-        let pairs = |position: &usize| -> SortedSet<String> {
+        let pairs = |position: &usize| -> BTreeSet<String> {
             let text = all[*position].words.join(" ");
             text.split(" --").skip(1).map(|flag| format!("--{flag}")).collect()
         };
-        let sets: Vec<SortedSet<String>> = positions.iter().map(pairs).collect();
+        let sets: Vec<BTreeSet<String>> = positions.iter().map(pairs).collect();
         let is_common = |flag: &&String| sets.iter().all(|set| set.contains(*flag));
-        let own = |set: &SortedSet<String>| {
+        let own = |set: &BTreeSet<String>| {
             set.iter().filter(|flag| !is_common(flag)).cloned().collect::<Vec<_>>().join(" ")
         };
         let own: Vec<String> = sets.iter().map(own).collect();

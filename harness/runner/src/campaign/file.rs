@@ -1,12 +1,12 @@
 //! Campaign file: TOML with a matrix of combinations. Errors name the file and the line.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::path::Path;
 
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use tribunal_history::Status;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_nemesis::NEMESES;
 use tribunal_nodes::CoreInfo;
 use tribunal_systems::{SYSTEMS, System, is_folder, maelstrom_command};
@@ -98,13 +98,13 @@ pub(super) struct Entry {
     /// Line of the table in the file.
     pub(super) line: usize,
     /// Names for each key of [`DIMENSIONS`].
-    pub(super) dimensions: SortedMap<&'static str, Vec<String>>,
+    pub(super) dimensions: BTreeMap<&'static str, Vec<String>>,
     /// Names of planted bugs; `None` if the table lists none.
     pub(super) bugs: Option<Vec<String>>,
     /// Thresholds; `None` if the table lists none.
     pub(super) thresholds: Option<Vec<Threshold>>,
     /// Settings by key.
-    pub(super) settings: SortedMap<&'static str, Flags>,
+    pub(super) settings: BTreeMap<&'static str, Flags>,
 }
 
 /// Parsed campaign file.
@@ -381,7 +381,7 @@ fn known(key: &str) -> Vec<&'static str> {
             SYSTEMS.iter().flat_map(|system| system.bugs()).map(|bug| bug.name).collect::<Vec<_>>()
         }
     };
-    let mut seen = SortedSet::new();
+    let mut seen = BTreeSet::new();
     known.retain(|name| seen.insert(*name));
     known
 }

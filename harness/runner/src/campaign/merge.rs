@@ -1,9 +1,9 @@
 //! One result for all shards of a campaign.
 
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Status, Verdict};
 use tribunal_reports::Gap;
 
@@ -86,7 +86,7 @@ pub fn merge(
             });
         rows.push((combination, campaign_folder, result));
     }
-    let shards: SortedSet<Shard> = records.iter().map(|(_, record)| record.shard).collect();
+    let shards: BTreeSet<Shard> = records.iter().map(|(_, record)| record.shard).collect();
     let is_complete: Vec<bool> =
         rows.iter().map(|(_, _, result)| result.as_ref().is_some_and(|it| it.complete)).collect();
     let gap = gap(&shards, &is_complete, &empty);
@@ -133,7 +133,7 @@ fn campaign_folder_in(folder: &Path) -> Result<Option<PathBuf>, Failure> {
 
 /// Reason for missing results, with the shards that still have to run. `None` if all results are
 /// complete.
-fn gap(shards: &SortedSet<Shard>, is_complete: &[bool], empty: &[String]) -> Option<Gap> {
+fn gap(shards: &BTreeSet<Shard>, is_complete: &[bool], empty: &[String]) -> Option<Gap> {
     let of = shards.iter().map(|shard| shard.of).max().unwrap_or(1);
     let lacks = |shard: &Shard| {
         is_complete.iter().enumerate().any(|(position, complete)| shard.has(position) && !complete)
@@ -179,6 +179,6 @@ mod tests {
         assert_eq!(both.as_deref(), Some("shard 3/3 is missing; shard 1/3 is not complete"));
         // Shard 3 has no combination, so no result is missing.
         assert_eq!(words(&all[..2], &[true, true]), None);
-        assert!(gap(&SortedSet::from(all), &[true; 3], &["a".to_owned()]).is_some());
+        assert!(gap(&BTreeSet::from(all), &[true; 3], &["a".to_owned()]).is_some());
     }
 }

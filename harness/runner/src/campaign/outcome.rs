@@ -1,9 +1,9 @@
 //! One result for all combinations of a campaign: table, page, JUnit file, summary, JSON.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use serde::Serialize;
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, Nanos, PartitionTotals, RunLine, Status};
 use tribunal_reports::{Batch, Gap, Part, batch_junit_for_exit};
 
@@ -62,7 +62,7 @@ pub struct EndedCampaign {
     /// Suggested next command.
     pub next: Option<String>,
     /// Id and command of the runs that the `fail-on` of their combination accepts.
-    accepted: SortedSet<(String, String)>,
+    accepted: BTreeSet<(String, String)>,
 }
 
 impl EndedCampaign {
@@ -160,8 +160,8 @@ impl Outcome<'_> {
     }
 
     /// Runs that the `fail-on` of their combination accepts.
-    fn accepted(&self) -> SortedSet<(String, String)> {
-        let mut accepted = SortedSet::new();
+    fn accepted(&self) -> BTreeSet<(String, String)> {
+        let mut accepted = BTreeSet::new();
         for (combination, _, result) in &self.rows {
             // A later version may have made the shard, with settings that this one does not know.
             let fail_on = combination.settings().map(|it| it.fail_on).unwrap_or_default();

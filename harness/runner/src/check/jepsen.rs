@@ -1,8 +1,7 @@
 //! Folders of Jepsen's and Maelstrom's runs: one history among results, logs and plots.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-
-use tribunal_history::sorted::SortedMap;
 
 use super::targets::{Target, is_ours};
 use crate::context::Context;
@@ -44,7 +43,7 @@ pub(super) fn without_byproducts(context: &Context, targets: Vec<Target>) -> Vec
                 && history_in(folder).as_ref() == Some(file)
         })
     };
-    let histories: SortedMap<PathBuf, PathBuf> = targets
+    let histories: BTreeMap<PathBuf, PathBuf> = targets
         .iter()
         .filter_map(path)
         .filter(is_of_run)

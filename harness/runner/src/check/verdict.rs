@@ -1,7 +1,8 @@
 //! Verdict of a check: combines its findings, those of the run, and the failed gates.
 
+use std::collections::BTreeSet;
+
 use tribunal_engine::{Successes, claim_gate_if_failed, doubt_after_loss, give_verdict};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, Finding, RunState, Status, Verdict};
 
 use super::doubts::gate;
@@ -17,7 +18,7 @@ pub(super) fn conclude(subject: &mut Subject, found: Vec<Finding>, model: &str) 
     doubt_after_loss(&mut found, &trial.exits);
     let kept = kept_run_findings(&found, std::mem::take(&mut trial.findings));
     if !kept.is_empty() {
-        let checkers: SortedSet<&str> = kept.iter().map(|finding| &*finding.checker).collect();
+        let checkers: BTreeSet<&str> = kept.iter().map(|finding| &*finding.checker).collect();
         let checkers: Vec<&str> = checkers.into_iter().collect();
         notes.push(format!("the run itself found: {}", checkers.join(", ")));
     }

@@ -2,7 +2,8 @@
 //!
 //! It only delays the operations of the workload and adds reads, so it needs to know no function.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{FaultFamily, Nanos, NodeId, Operation, Outcome, Value};
 use tribunal_workloads::Generator;
 
@@ -18,9 +19,9 @@ pub(crate) struct AimedLoad {
     /// Time since the load began.
     now: Nanos,
     /// Operation that each thread keeps back for the next fault.
-    kept: SortedMap<u32, Operation>,
+    kept: BTreeMap<u32, Operation>,
     /// Whether the last operation of each thread shows that it is connected.
-    is_connected: SortedMap<u32, bool>,
+    is_connected: BTreeMap<u32, bool>,
     /// Keys that operations under a fault may have changed.
     unread: Vec<Value>,
 }
@@ -37,8 +38,8 @@ impl AimedLoad {
             adds_reads,
             began: None,
             now: Nanos::ZERO,
-            kept: SortedMap::new(),
-            is_connected: SortedMap::new(),
+            kept: BTreeMap::new(),
+            is_connected: BTreeMap::new(),
             unread: Vec::new(),
         }
     }

@@ -1,6 +1,7 @@
 //! Mistakes that show in the outcomes and times of the operations under each fault.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{
     At, Call, Completion, ErrorClass, Event, FaultFamily, FaultRecord, Function, History, Link,
     Nanos, Phase, Record, Targets, Trial, Value,
@@ -58,7 +59,7 @@ impl<'a> Symptoms<'a> {
     }
 
     pub(super) fn functions(&self) -> Vec<Tried> {
-        let mut all: SortedMap<String, Tried> = SortedMap::new();
+        let mut all: BTreeMap<String, Tried> = BTreeMap::new();
         for call in &self.calls {
             let tried = all.entry(name(self.history, call)).or_default();
             let met = self.windows.iter().find(|window| window.has(call));

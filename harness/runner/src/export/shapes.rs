@@ -1,6 +1,7 @@
 //! Operations in the shapes that the models of Jepsen, Knossos and Elle expect.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Event, EventKind, Function, History, Object, Value};
 
 use super::edn::{edn, joined, keyword};
@@ -84,7 +85,7 @@ fn seen_by_refusal(first: &Event, last: &Event, history: &History) -> Option<Val
 
 /// Whether this is nil or a list without duplicates, which readers of EDN refuse in sets and maps.
 fn is_set(value: &Value) -> bool {
-    let is_unique = |all: &[Value]| all.iter().collect::<SortedSet<_>>().len() == all.len();
+    let is_unique = |all: &[Value]| all.iter().collect::<BTreeSet<_>>().len() == all.len();
     value.is_nil() || value.as_array().is_some_and(is_unique)
 }
 
@@ -96,7 +97,7 @@ fn name(value: &Value) -> String {
 fn map(value: &Value) -> String {
     let Some(members) = value.as_array() else { return edn(value) };
     let pairs = || members.iter().filter_map(Value::as_pair);
-    if pairs().map(|(key, _)| key).collect::<SortedSet<_>>().len() < members.len() {
+    if pairs().map(|(key, _)| key).collect::<BTreeSet<_>>().len() < members.len() {
         return edn(value);
     }
     let entries = pairs().map(|(key, value)| format!("{} {}", name(key), edn(value)));

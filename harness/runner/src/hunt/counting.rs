@@ -1,6 +1,7 @@
 //! Counts the runs of a hunt, and decides which of them keep a folder.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{RunLine, Status};
 use tribunal_reports::run_words;
 
@@ -23,7 +24,7 @@ const KEPT_ERRORS_MAX: u64 = 5;
 pub(super) struct Counts {
     pub(super) tallies: Tallies,
     /// Number of runs for each reason of *unknown*, and each violation that the claim allows.
-    pub(super) remarks: SortedMap<String, u64>,
+    pub(super) remarks: BTreeMap<String, u64>,
     /// Run that is kept if the hunt lacks evidence, to show why.
     pub(super) example: Option<(Source, SimSummary)>,
     errors_in_a_row: u64,

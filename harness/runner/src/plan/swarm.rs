@@ -3,7 +3,8 @@
 //! Runs with the same size, timeouts and faults find the same bugs repeatedly. Runs that each omit
 //! most features find others (Groce et al., *Swarm Testing*, ISSTA 2012).
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Claim, FaultFamily, Nanos, Random, Seed};
 use tribunal_nemesis::{NEMESES, NemesisInfo, SupportedOn};
 
@@ -13,8 +14,8 @@ use crate::system::SystemUnderTest;
 /// Settings and options of one run, in the form of flags.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DrawnSettings {
-    settings: SortedMap<&'static str, String>,
-    options: SortedMap<&'static str, String>,
+    settings: BTreeMap<&'static str, String>,
+    options: BTreeMap<&'static str, String>,
     /// Whether faults overlap.
     pub overlap: bool,
     /// Interval of the fault schedule, unless it is the default.

@@ -1,7 +1,8 @@
 //! Totals over the live runs of one schedule.
 
+use std::collections::BTreeMap;
+
 use serde::Serialize;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Injection, Record, Status, with_thousands};
 
 use super::rate::Rate;
@@ -87,24 +88,24 @@ fn harness_error(done: &FinishedRun) -> String {
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Tally {
     /// Number of runs with the same failure as the replayed run, for each kind of failure.
-    same: SortedMap<String, u64>,
+    same: BTreeMap<String, u64>,
     /// Number of runs with other failures, for each kind of failure.
-    other: SortedMap<String, u64>,
+    other: BTreeMap<String, u64>,
     passed: u64,
     /// Number of the inconclusive runs that have a violation.
     unconfirmed: u64,
     /// Number of inconclusive runs for each reason.
-    unknown: SortedMap<String, u64>,
+    unknown: BTreeMap<String, u64>,
     /// Number of runs in which the harness failed, for each error.
-    harness: SortedMap<String, u64>,
+    harness: BTreeMap<String, u64>,
     /// Number of planned faults in all runs.
     faults_planned: u64,
     faults_installed: u64,
     /// Number of faults that were not installed, for each reason.
-    faults_skipped: SortedMap<String, u64>,
+    faults_skipped: BTreeMap<String, u64>,
 }
 
-fn count(counts: &SortedMap<String, u64>) -> u64 {
+fn count(counts: &BTreeMap<String, u64>) -> u64 {
     counts.values().sum()
 }
 
@@ -181,7 +182,7 @@ impl Tally {
 
     /// Lines of the table.
     pub(super) fn lines(&self, original_failed: bool) -> Vec<String> {
-        let row = |name: &str, counts: &SortedMap<String, u64>| {
+        let row = |name: &str, counts: &BTreeMap<String, u64>| {
             format!("  {name:<18}{:>6}   {}", with_thousands(count(counts)), listed(counts))
         };
         let mut lines = Vec::new();
@@ -211,7 +212,7 @@ impl Tally {
 }
 
 /// Lists the most frequent entries with their counts.
-fn listed(counts: &SortedMap<String, u64>) -> String {
+fn listed(counts: &BTreeMap<String, u64>) -> String {
     let mut all: Vec<_> = counts.iter().collect();
     all.sort_by_key(|(_, count)| std::cmp::Reverse(**count));
     let mut parts: Vec<String> =

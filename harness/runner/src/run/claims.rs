@@ -1,9 +1,10 @@
 //! Claims as a run uses them: the obligations of a plan, and warnings about a claim's names.
 
+use std::collections::BTreeSet;
+
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
 use tribunal_cluster::commands::FAILED_CHECK;
 use tribunal_engine::{Obligations, PROGRESS};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Claim, FaultProfile, Object, Plan, Promise};
 use tribunal_reports::clean;
 use tribunal_workloads::Workload;
@@ -44,7 +45,7 @@ pub(crate) fn warn_of_unknown_anomalies(prepared: &PreparedTest) {
 }
 
 fn unknown_anomalies(claim: &Claim) -> Vec<String> {
-    let allowed: SortedSet<&String> =
+    let allowed: BTreeSet<&String> =
         claim.rungs.iter().flat_map(|level| level.allows.iter().chain(&level.by_design)).collect();
     if allowed.is_empty() {
         return Vec::new();
@@ -65,7 +66,7 @@ fn unknown_anomalies(claim: &Claim) -> Vec<String> {
 
 /// Every anomaly that a run can report, alone and after the name of its checker. One claim serves
 /// many workloads, so the anomalies of all objects count.
-fn anomalies(claim: &Claim) -> SortedSet<String> {
+fn anomalies(claim: &Claim) -> BTreeSet<String> {
     let promises = claim.rungs.iter().map(|level| level.promise);
     let promises = promises.chain([Promise::Linearizable, Promise::EndsWithin(1)]);
     let of_promise = |promise| Object::ALL.iter().filter_map(move |it| judge_of(*it, promise));

@@ -1,9 +1,8 @@
 //! Profiles of a project file as layers below the caller's settings.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
-
-use tribunal_history::sorted::SortedSet;
 
 use super::keys::{KEYS, Key};
 use super::{Origins, Settings};
@@ -29,7 +28,7 @@ impl Settings {
         profiles: &[(&str, &[Entry])],
         is_used: &dyn Fn(&Key) -> bool,
     ) -> Settings {
-        let mut taken = SortedSet::new();
+        let mut taken = BTreeSet::new();
         taken.extend(KEYS.iter().flat_map(|key| key.taken(&mut self)));
         let mut origins = Origins::of(file);
         for (profile, entries) in profiles {

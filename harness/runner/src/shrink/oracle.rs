@@ -6,7 +6,8 @@ mod simulations;
 pub(super) use live_runs::{LiveRuns, failure_in};
 pub(super) use simulations::Simulations;
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{FaultId, FaultRecord, Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
 
 use super::budget::Budget;
@@ -81,12 +82,12 @@ pub(super) struct Effort {
     pub(super) target: FailureKind,
     pub(super) runs: u64,
     /// Other kinds of failure, with the number of runs that showed them.
-    pub(super) others: SortedMap<FailureKind, u64>,
+    pub(super) others: BTreeMap<FailureKind, u64>,
 }
 
 impl Effort {
     pub(super) fn new(budget: Budget, target: FailureKind) -> Effort {
-        Effort { budget, target, runs: 0, others: SortedMap::new() }
+        Effort { budget, target, runs: 0, others: BTreeMap::new() }
     }
 }
 

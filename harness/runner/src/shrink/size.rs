@@ -1,7 +1,8 @@
 //! Size of a failing plan.
 
+use std::collections::BTreeSet;
+
 use tribunal_history::Plan;
-use tribunal_history::sorted::SortedSet;
 
 /// Describes the change from one plan to a smaller one. Both have a script, or neither.
 pub(super) fn change(before: &Plan, after: &Plan) -> String {
@@ -23,7 +24,7 @@ fn figures(plan: &Plan) -> Vec<(&'static str, String)> {
         let keys = plan.options.get("keys").map_or("default", String::as_str).to_owned();
         return vec![faults, ("clients", plan.concurrency.to_string()), ("keys", keys), load];
     };
-    let processes: SortedSet<_> = script.operations.iter().map(|it| it.process).collect();
+    let processes: BTreeSet<_> = script.operations.iter().map(|it| it.process).collect();
     vec![
         ("operations", script.operations.len().to_string()),
         faults,

@@ -11,10 +11,10 @@ pub use open_folder::{Links, OpenFolder};
 pub use store_reader::{StoreReader, is_campaign_result};
 pub use stored_files::parse_trial;
 
+use std::collections::BTreeSet;
 use std::path::{Component, Path, PathBuf};
 
 use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoredItem, run_remains};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Check, RunLine, Status};
 use tribunal_reports::store_pages::{
     Catalog, Query, Site, render_batches, render_runs, render_trends,
@@ -181,7 +181,7 @@ fn add_passed(batch: &mut Batch, passed: &[PassedLine], runs: &[RunLine]) {
         batch.coverage.extend(missed);
     }
     // The time of a batch already includes all of its runs, so add only the time of other runs.
-    let counted: SortedSet<&str> = passed.iter().map(|line| line.batch.as_str()).collect();
+    let counted: BTreeSet<&str> = passed.iter().map(|line| line.batch.as_str()).collect();
     let is_counted = |run: &&RunLine| run.batch.as_deref().is_some_and(|it| counted.contains(it));
     let others = runs.iter().filter(|run| !is_counted(run));
     sum.took = others.fold(sum.took, |took, run| took + run.duration);
@@ -189,7 +189,7 @@ fn add_passed(batch: &mut Batch, passed: &[PassedLine], runs: &[RunLine]) {
 
 /// Note on the number of finished runs that have a folder but no line in the log.
 fn unlogged_runs(store: &Path, lines: &[RunLine]) -> Option<String> {
-    let logged: SortedSet<&str> = lines.iter().map(|line| line.run_id.as_str()).collect();
+    let logged: BTreeSet<&str> = lines.iter().map(|line| line.run_id.as_str()).collect();
     let runs = run_remains(store).unwrap_or_default();
     let is_unlogged = |run: &&StoredItem| {
         // A name that begins with a dot belongs to a run that is being removed, whose line may

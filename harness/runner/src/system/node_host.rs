@@ -1,10 +1,9 @@
 //! Runs a caller's [`Node`] as a core of the simulator.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Note, Role, Seed};
 use tribunal_nodes::erased::{AnyCore, AnyMessage, CoreOutput, ReadyEffect};
 use tribunal_nodes::{
@@ -30,7 +29,7 @@ pub(super) struct NodeHost<N: Node> {
     nodes: u16,
     tick: Nanos,
     /// Connection and number of each request without an answer.
-    requests: SortedMap<u64, (ClientId, u64)>,
+    requests: BTreeMap<u64, (ClientId, u64)>,
     role: Option<(Role, u64)>,
     written: WriteId,
     durable: WriteId,
@@ -52,7 +51,7 @@ impl<N: Node> NodeHost<N> {
             me,
             nodes,
             tick,
-            requests: SortedMap::new(),
+            requests: BTreeMap::new(),
             role: None,
             written: WriteId::NONE,
             durable: WriteId::NONE,

@@ -1,7 +1,8 @@
 //! Checker that is a user's program.
 
+use std::collections::BTreeSet;
+
 use tribunal_checkers::{Budget, Checker, own_finding, own_witness};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Call, Completion, Finding, History, Record, Value, Verdict};
 use tribunal_reports::clean;
 use tribunal_systems::{OwnProgram, RunningProgram};
@@ -136,7 +137,7 @@ fn finding(
         let found = calls.binary_search_by(|call| Value::Int(call.invoked.into()).cmp(index));
         found.map_err(|_| format!("no operation has the index {index}"))
     };
-    let places: SortedSet<usize> =
+    let places: BTreeSet<usize> =
         optional_list(json, "operations")?.iter().map(place).collect::<Result<_, _>>()?;
     let shown: Vec<Call> = places.into_iter().map(|place| calls[place]).collect();
     Ok(Finding {

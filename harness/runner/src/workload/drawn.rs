@@ -1,8 +1,8 @@
 //! Generator whose operations a caller's function draws.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{Function, NodeId, Object, Operation, Outcome, Random, Value};
 use tribunal_workloads::{Generator, GeneratorOptions, WORKLOADS};
 
@@ -40,7 +40,7 @@ pub(super) struct Drawn {
     clients: Vec<Random>,
     last_unique: i64,
     has_one_key: bool,
-    keys: SortedSet<Value>,
+    keys: BTreeSet<Value>,
     /// Probe of the built-in workload on the same object.
     probe: Operation,
 }
@@ -58,7 +58,7 @@ impl Drawn {
             clients: (0..options.concurrency).map(random).collect(),
             last_unique: 0,
             has_one_key: options.has_one_key || object.is_eventual(),
-            keys: SortedSet::new(),
+            keys: BTreeSet::new(),
             probe,
         }
     }

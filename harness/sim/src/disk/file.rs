@@ -1,7 +1,8 @@
 //! Simulated file: cached and durable content.
 
+use std::collections::BTreeMap;
+
 use tribunal_history::Random;
-use tribunal_history::sorted::SortedMap;
 
 use super::device::{BLOCK_BYTES, Block, DeviceFile, extend};
 use super::failpoint::SyncFailure;
@@ -19,7 +20,7 @@ pub(super) struct SimFile {
     pub(super) device: DeviceFile,
     /// Blocks that are marked clean but differ on the device. If the unsynced part begins within
     /// such a block, the next sync writes the whole block.
-    pub(super) mismatches: SortedMap<usize, Mismatch>,
+    pub(super) mismatches: BTreeMap<usize, Mismatch>,
     /// True if the next sync must fail again.
     pub(super) report_again: bool,
     /// Length that a lying sync reported as durable.
@@ -27,7 +28,7 @@ pub(super) struct SimFile {
     /// Length on the device before the last sync that extended the file.
     pub(super) settled: usize,
     /// Offsets of bytes with flipped bits, with their original value, until they are written again.
-    pub(super) flipped: SortedMap<usize, u8>,
+    pub(super) flipped: BTreeMap<usize, u8>,
 }
 
 /// Reason why a block that is marked clean differs on the device.

@@ -1,6 +1,5 @@
+use std::collections::BTreeMap;
 use std::sync::Arc;
-
-use tribunal_history::sorted::SortedMap;
 
 use super::device::DeviceFile;
 use super::file::SimFile;
@@ -13,8 +12,8 @@ pub struct DiskImage(Arc<Content>);
 
 #[derive(Debug)]
 struct Content {
-    names: SortedMap<Name, FileId>,
-    files: SortedMap<FileId, DeviceFile>,
+    names: BTreeMap<Name, FileId>,
+    files: BTreeMap<FileId, DeviceFile>,
 }
 
 impl SimDisk {

@@ -1,8 +1,7 @@
 //! Directory: current names, and names that survive a crash.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-use tribunal_history::sorted::{SortedMap, SortedSet};
 
 pub(super) type FileId = u64;
 
@@ -13,8 +12,8 @@ pub(super) type Name = Arc<str>;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Names {
     /// Names as the process sees them, with all changes.
-    shown: SortedMap<Name, FileId>,
-    durable: SortedMap<Name, FileId>,
+    shown: BTreeMap<Name, FileId>,
+    durable: BTreeMap<Name, FileId>,
     /// Unsynced changes, in order.
     journal: Vec<Change>,
     /// Number of journal entries that a lying sync reported as durable.
@@ -30,7 +29,7 @@ enum Change {
 
 impl Change {
     /// Applies the change. Returns the file that has lost its name by it.
-    fn apply(self, names: &mut SortedMap<Name, FileId>) -> Option<FileId> {
+    fn apply(self, names: &mut BTreeMap<Name, FileId>) -> Option<FileId> {
         match self {
             Change::Create { name, file } => names.insert(name, file),
             Change::Rename { from, to, file } => {
@@ -43,15 +42,15 @@ impl Change {
 }
 
 impl Names {
-    pub(super) fn durable_only(durable: SortedMap<Name, FileId>) -> Names {
+    pub(super) fn durable_only(durable: BTreeMap<Name, FileId>) -> Names {
         Names { shown: durable.clone(), durable, ..Names::default() }
     }
 
-    pub(super) const fn shown(&self) -> &SortedMap<Name, FileId> {
+    pub(super) const fn shown(&self) -> &BTreeMap<Name, FileId> {
         &self.shown
     }
 
-    pub(super) const fn durable(&self) -> &SortedMap<Name, FileId> {
+    pub(super) const fn durable(&self) -> &BTreeMap<Name, FileId> {
         &self.durable
     }
 
@@ -108,7 +107,7 @@ impl Names {
     }
 
     /// Files to which a name refers now, or can refer after a crash.
-    pub(super) fn reachable(&self) -> SortedSet<FileId> {
+    pub(super) fn reachable(&self) -> BTreeSet<FileId> {
         let created = self.journal.iter().filter_map(|change| match change {
             Change::Create { file, .. } => Some(file),
             Change::Rename { .. } | Change::Remove { .. } => None,

@@ -1,6 +1,6 @@
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{NodeId, Random, Seed};
 use tribunal_nodes::DiskOperation;
 
@@ -19,7 +19,7 @@ use super::{CrashReport, DiskCounts, FaultKind, TriggeredFault};
 /// crash and the next operation, the driver treats the machine as off.
 #[derive(Clone, Debug, Default)]
 pub struct SimDisk {
-    pub(super) files: SortedMap<FileId, SimFile>,
+    pub(super) files: BTreeMap<FileId, SimFile>,
     pub(super) names: Names,
     pub(super) next_file: FileId,
     /// Total size of all files, for the capacity limit.
@@ -190,7 +190,7 @@ impl SimDisk {
             return 0;
         }
         let (first, count) = (region.start * 8, (region.end - region.start) * 8);
-        let mut chosen = SortedSet::new();
+        let mut chosen = BTreeSet::new();
         while (chosen.len() as u64) < bits.min(count) {
             chosen.insert(first + random.below(count));
         }

@@ -1,8 +1,9 @@
 //! Transactions on etcd, which has no appends: the client reads all keys in one request, performs
 //! the steps itself, and writes in a second request if none of the keys that it used has changed.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value as Json, json};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, Function, Object, Operation, Outcome, Value};
 use tribunal_nodes::machine::State;
 
@@ -58,8 +59,8 @@ pub(super) async fn perform(
 }
 
 /// Keys of the steps whose names `is_wanted` accepts.
-fn keys(operation: &Operation, is_wanted: fn(&str) -> bool) -> SortedSet<Value> {
-    let Value::List(steps) = &operation.value else { return SortedSet::new() };
+fn keys(operation: &Operation, is_wanted: fn(&str) -> bool) -> BTreeSet<Value> {
+    let Value::List(steps) = &operation.value else { return BTreeSet::new() };
     let key = |step: &Value| match step {
         Value::List(parts) => match &parts[..] {
             [Value::Text(name), key, _] if is_wanted(name) => Some(key.clone()),
@@ -74,7 +75,7 @@ fn keys(operation: &Operation, is_wanted: fn(&str) -> bool) -> SortedSet<Value> 
 /// request that commits their writes, if there are any.
 fn prepare(
     operation: &Operation,
-    all: &SortedSet<Value>,
+    all: &BTreeSet<Value>,
     snapshot: &Json,
 ) -> Option<(Vec<Value>, Option<Json>)> {
     let mut state = State::of(Object::MultiList);

@@ -1,5 +1,6 @@
 //! `[group.container]`: nodes that run their image as `docker run` would.
 
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::path::{Component, Path, PathBuf};
 
@@ -9,7 +10,6 @@ use tribunal_cluster::container::{
     ContainerSettings, NodeContainer, ParseLimit, is_host_name, parse_cpus, parse_memory,
     parse_pids,
 };
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, NodeId, Plan};
 
 use super::FolderSystem;
@@ -35,15 +35,15 @@ pub(super) struct ContainerTable {
     hosts: Vec<Text>,
     volumes: Vec<Text>,
     tmpfs: Vec<Text>,
-    copy: SortedMap<String, Text>,
+    copy: BTreeMap<String, Text>,
     /// As `copy`, and the content is masked.
-    secrets: SortedMap<String, Text>,
-    texts: SortedMap<String, Text>,
+    secrets: BTreeMap<String, Text>,
+    texts: BTreeMap<String, Text>,
     memory: Option<Spanned<OptionValue>>,
     cpus: Option<Spanned<OptionValue>>,
     pids: Option<Spanned<OptionValue>>,
     shm: Option<Spanned<OptionValue>>,
-    ulimits: SortedMap<String, Spanned<Vec<i64>>>,
+    ulimits: BTreeMap<String, Spanned<Vec<i64>>>,
 }
 
 /// Checked content of the table.

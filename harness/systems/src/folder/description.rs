@@ -1,11 +1,11 @@
 //! Checked content of `system.toml`.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
 use toml::Spanned;
 use tribunal_cluster::{ExistingNodes, SystemPorts};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Nanos, UserMix};
 use tribunal_nodes::NodeCount;
 
@@ -42,7 +42,7 @@ pub(super) struct Description {
     pub(super) ports: SystemPorts,
     pub(super) options: Vec<(String, String)>,
     pub(super) ranges: Vec<(String, super::ranges::OptionRange)>,
-    pub(super) lists: SortedMap<String, NodeList>,
+    pub(super) lists: BTreeMap<String, NodeList>,
     pub(super) files: Vec<File>,
     pub(super) processes: Vec<Process>,
     /// Nodes that Tribunal did not start. If there are any, the system has no processes.
@@ -140,7 +140,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         return Err(source.error(file.name.span(), "the system serves no workload", help));
     }
     let names = Names { ports: &[], options: &options, lists: &[], groups: &[] };
-    let reader = Reader { source, names, group: 0, lists: &SortedMap::new() };
+    let reader = Reader { source, names, group: 0, lists: &BTreeMap::new() };
     let existing = reader.existing(&file)?;
     let groups = reader.groups(&file, existing.len() as u16)?;
     let ports: Vec<_> = groups.iter().flat_map(|group| group.ports.clone()).collect();
@@ -217,7 +217,7 @@ pub(super) struct Reader<'a> {
     pub(super) names: Names<'a>,
     /// Position of the group whose texts are read.
     pub(super) group: usize,
-    lists: &'a SortedMap<String, NodeList>,
+    lists: &'a BTreeMap<String, NodeList>,
 }
 
 impl Reader<'_> {
@@ -330,11 +330,11 @@ impl Reader<'_> {
 
     fn lists(
         &self,
-        lists: &SortedMap<String, file::List>,
-    ) -> Result<SortedMap<String, NodeList>, FolderError> {
+        lists: &BTreeMap<String, file::List>,
+    ) -> Result<BTreeMap<String, NodeList>, FolderError> {
         // A list cannot contain lists, so replacing its placeholders always ends.
         let inner = Reader { names: Names { lists: &[], ..self.names }, ..*self };
-        let mut read = SortedMap::new();
+        let mut read = BTreeMap::new();
         for (name, list) in lists {
             let group = list.group.as_ref().map(|name| self.group_named(name)).transpose()?;
             let inner = group.map_or(inner, |group| inner.for_group(group));
@@ -367,7 +367,7 @@ impl Reader<'_> {
 
     pub(super) fn environment(
         &self,
-        texts: &SortedMap<String, file::Text>,
+        texts: &BTreeMap<String, file::Text>,
         place: Place,
     ) -> Result<Vec<(String, Template)>, FolderError> {
         let read =

@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use toml::Spanned;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Object, Promise};
 
 pub(super) use from_toml::from_toml;
@@ -29,14 +28,14 @@ pub(super) struct SystemFile {
     #[serde(default)]
     pub(super) workloads: Vec<Text>,
     #[serde(default)]
-    pub(super) ports: SortedMap<String, Spanned<u16>>,
+    pub(super) ports: BTreeMap<String, Spanned<u16>>,
     /// Options with their default values.
     #[serde(default)]
-    pub(super) options: SortedMap<String, OptionValue>,
+    pub(super) options: BTreeMap<String, OptionValue>,
     #[serde(default)]
-    pub(super) ranges: SortedMap<String, Spanned<super::ranges::WrittenRange>>,
+    pub(super) ranges: BTreeMap<String, Spanned<super::ranges::WrittenRange>>,
     #[serde(default)]
-    pub(super) lists: SortedMap<String, List>,
+    pub(super) lists: BTreeMap<String, List>,
     #[serde(default, rename = "file")]
     pub(super) files: Vec<File>,
     #[serde(rename = "process")]
@@ -160,7 +159,7 @@ pub(super) struct Process {
     #[serde(default)]
     pub(super) args: Vec<Text>,
     #[serde(default)]
-    pub(super) env: SortedMap<String, Text>,
+    pub(super) env: BTreeMap<String, Text>,
     pub(super) ready: Option<Spanned<Ready>>,
     /// Texts in the output of the process that show a crash.
     #[serde(default)]
@@ -203,7 +202,7 @@ pub(super) struct Client {
     #[serde(default)]
     pub(super) args: Vec<Text>,
     #[serde(default)]
-    pub(super) env: SortedMap<String, Text>,
+    pub(super) env: BTreeMap<String, Text>,
     /// Whether one client gets the message `setup` before the load.
     #[serde(default)]
     pub(super) setup: bool,
@@ -253,5 +252,5 @@ pub(super) struct Claim {
     pub(super) workloads: Vec<Text>,
     /// Options, with the values for which this level applies. All other options may have any value.
     #[serde(default)]
-    pub(super) options: SortedMap<String, OptionValue>,
+    pub(super) options: BTreeMap<String, OptionValue>,
 }

@@ -1,12 +1,12 @@
 //! System that a folder describes, as the harness sees it.
 
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use tribunal_cluster::commands::Moment;
 use tribunal_cluster::launching::SYSTEM_COPY;
 use tribunal_cluster::{Control, ExistingNodes, NodeSpec, SpecFn, SystemImage, SystemPorts};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Claim, Digest, Nanos, NodeId, Object, Plan, TestFile, UserMix};
 
 use super::claim::Level;
@@ -185,7 +185,7 @@ impl FolderSystem {
             here: &self.here,
             context: &context,
             node: NodeId(1),
-            lists: &SortedMap::new(),
+            lists: &BTreeMap::new(),
             groups: &self.described.groups,
             options: &options,
             with_environment,

@@ -1,8 +1,9 @@
 //! `[[process]]` in `system.toml`: programs of a node, and the signs that they are ready.
 
+use std::collections::BTreeSet;
+
 use toml::Spanned;
 use tribunal_history::Nanos;
-use tribunal_history::sorted::SortedSet;
 
 use super::description::{Place, Process, Reader, Ready};
 use super::file;
@@ -27,7 +28,7 @@ impl Reader<'_> {
             let help = format!("add a [[{table}]] with the program of a node");
             return Err(self.error(processes.span(), "the nodes have no process", help));
         }
-        let mut names = SortedSet::new();
+        let mut names = BTreeSet::new();
         for name in processes.get_ref().iter().filter_map(|process| process.name.as_ref()) {
             if !names.insert(self.word(name, "process")?) {
                 let message = format!("two processes have the name '{}'", name.get_ref());

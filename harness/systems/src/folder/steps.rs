@@ -4,12 +4,12 @@ mod planning;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_cluster::commands::Moment;
-use tribunal_history::sorted::SortedMap;
 
 use super::command::Command;
 use super::description::{Place, Reader};
@@ -31,7 +31,7 @@ pub(super) struct StepTable {
     on: Option<On>,
     run: Spanned<Vec<Text>>,
     #[serde(default)]
-    env: SortedMap<String, Text>,
+    env: BTreeMap<String, Text>,
     within: Option<Text>,
     #[serde(default)]
     outside: bool,

@@ -1,11 +1,11 @@
 //! Texts with placeholders, such as `--name={node}`.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
 use tribunal_cluster::NodeContext;
 use tribunal_history::NodeId;
-use tribunal_history::sorted::SortedMap;
 
 use super::groups::{self, Group};
 
@@ -244,7 +244,7 @@ pub(super) struct Values<'a> {
     pub(super) context: &'a NodeContext,
     /// Node to which `{node}`, `{index}`, `{listen.…}` and `{address.…}` refer.
     pub(super) node: NodeId,
-    pub(super) lists: &'a SortedMap<String, NodeList>,
+    pub(super) lists: &'a BTreeMap<String, NodeList>,
     pub(super) groups: &'a [Group],
     /// Values of all options.
     pub(super) options: &'a [(String, String)],

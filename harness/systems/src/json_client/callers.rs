@@ -1,5 +1,6 @@
 //! Clients of a run whose operations a program performs.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -9,7 +10,6 @@ use futures_util::future::join_all;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 use tribunal_cluster::{BoxFuture, LEDGER_FILE, Ledger, Logs};
-use tribunal_history::sorted::SortedSet;
 use tribunal_history::{ErrorClass, NodeId, Operation, Outcome, ProcessId};
 
 use super::ClientProgram;
@@ -58,7 +58,7 @@ struct State {
     /// Address of any node, which identifies the network of the run.
     endpoint: Option<SocketAddr>,
     /// Errors of the program itself, not of the system under test.
-    errors: SortedSet<String>,
+    errors: BTreeSet<String>,
     is_closed: bool,
     /// Number of children whose answers are late.
     late: usize,

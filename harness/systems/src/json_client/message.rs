@@ -1,9 +1,9 @@
 //! Messages between the harness and a client program.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use serde::{Deserialize, Deserializer, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Role, Value};
 
 /// Message to a client program.
@@ -46,7 +46,7 @@ impl Request<'_> {
 }
 
 /// Options by name.
-pub(super) type Options<'a> = SortedMap<&'a str, &'a str>;
+pub(super) type Options<'a> = BTreeMap<&'a str, &'a str>;
 
 /// Answer of a client program.
 #[derive(Debug, PartialEq, Eq, Deserialize)]

@@ -1,5 +1,6 @@
 //! Roles of nodes, as the client program reports them.
 
+use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,7 +9,6 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout_at};
 use tribunal_cluster::{BoxFuture, LogCapture, RoleSource};
 use tribunal_history::Role;
-use tribunal_history::sorted::SortedMap;
 
 use super::ClientProgram;
 use super::child::{Child, Exchange};
@@ -39,7 +39,7 @@ struct RoleClient {
 
 /// Source that asks the client program for the role of a node. The caller sets the time limit.
 pub(crate) fn role_source(program: ClientProgram) -> RoleSource {
-    let shared = Arc::new((program, Mutex::new(SortedMap::new())));
+    let shared = Arc::new((program, Mutex::new(BTreeMap::new())));
     RoleSource(Arc::new(move |endpoint| -> BoxFuture<'static, Option<(Role, u64)>> {
         let shared = Arc::clone(&shared);
         Box::pin(async move {

@@ -1,5 +1,6 @@
 //! Clients of nodes that speak Maelstrom's protocol.
 
+use std::collections::BTreeMap;
 use std::io::{Error, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -9,7 +10,6 @@ use serde_json::{Value as Json, json};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 use tribunal_cluster::{Body, BoxFuture, parse_json};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{ErrorClass, Function, NodeId, Operation, Outcome, ProcessId};
 
 use super::name_of;
@@ -20,7 +20,7 @@ use crate::foreign::{Caller, Callers};
 
 /// For each function, the first error in its answers; `None` after an answer in the right form. As
 /// in Maelstrom, a malformed answer only makes the outcome of its operation unknown.
-type Errors = Arc<Mutex<SortedMap<Function, Option<String>>>>;
+type Errors = Arc<Mutex<BTreeMap<Function, Option<String>>>>;
 
 /// Makes the clients of one run.
 #[derive(Debug)]

@@ -10,12 +10,12 @@ mod services;
 mod topology;
 mod workload;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use tribunal_cluster::{
     Control, MessageLatency, MessageNetwork, NodeContext, NodeSpec, PROTOCOL_ERROR, Probe, SpecFn,
 };
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{
     Claim, ClaimLevel, Digest, FaultFamily, Nanos, NodeId, Object, Plan, PlannedFault, Promise,
     UserMix,
@@ -230,7 +230,7 @@ impl Foreign for MaelstromSystem {
 }
 
 /// Neighbours of each node, by name.
-type Neighbours = SortedMap<String, Vec<String>>;
+type Neighbours = BTreeMap<String, Vec<String>>;
 
 #[cfg(test)]
 mod tests {

@@ -1,11 +1,10 @@
 //! Services that nodes can ask: stores of keys with different consistency, and a source of time
 //! stamps.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use serde_json::{Value as Json, json};
 use tribunal_cluster::{Body, MessageService, json_text};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Random, Seed};
 
 /// Maximum number of states that a client of `seq-kv` may see, including the newest one.
@@ -20,7 +19,7 @@ pub(super) fn all(seed: Seed) -> Vec<Box<dyn MessageService>> {
             store: Store::default(),
             undone: VecDeque::new(),
             newest: 0,
-            seen: SortedMap::new(),
+            seen: BTreeMap::new(),
             random: random("seq-kv"),
         }),
         Box::new(LastWriteWins { replicas: Default::default(), random: random("lww-kv") }),
@@ -29,7 +28,7 @@ pub(super) fn all(seed: Seed) -> Vec<Box<dyn MessageService>> {
 }
 
 /// Values of a store by key. Keys can have any type and are stored as JSON text.
-type Store = SortedMap<String, Json>;
+type Store = BTreeMap<String, Json>;
 
 fn ok_answer(kind: &str) -> Json {
     json!({ "type": format!("{kind}_ok") })
@@ -94,7 +93,7 @@ struct Sequential {
     /// Number of the newest state.
     newest: usize,
     /// Number of the state that each client saw last.
-    seen: SortedMap<String, usize>,
+    seen: BTreeMap<String, usize>,
     random: Random,
 }
 

@@ -1,12 +1,12 @@
 //! Client of Redis in cluster mode. Each master serves a part of the keys, and every node redirects
 //! clients to the master that has a key.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{Error, Result};
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_cluster::BoxFuture;
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{ErrorClass, Function, NodeId, Object, Operation, Outcome, ProcessId};
 
 use super::resp::{Connection, Reply};
@@ -19,7 +19,7 @@ use crate::foreign::{Caller, Callers, ClientSetUp};
 const ASKED_MAX: u32 = 5;
 
 /// Address for clients of each node, by every `host:port` that the node announces.
-pub(super) type Announced = SortedMap<String, SocketAddr>;
+pub(super) type Announced = BTreeMap<String, SocketAddr>;
 
 /// Makes clients of a Redis cluster.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub(crate) struct ClusterCallers {
     local_reads: bool,
     announced: Arc<Mutex<Arc<Announced>>>,
     /// Redirects to servers that do not belong to the run.
-    errors: Arc<Mutex<SortedSet<String>>>,
+    errors: Arc<Mutex<BTreeSet<String>>>,
 }
 
 impl ClusterCallers {
@@ -56,7 +56,7 @@ impl Callers for ClusterCallers {
             local_reads: self.local_reads,
             announced: Arc::clone(&announced),
             errors: Arc::clone(&self.errors),
-            connections: SortedMap::new(),
+            connections: BTreeMap::new(),
             remark: Remark::default(),
         })
     }
@@ -80,10 +80,10 @@ struct ClusterCaller {
     endpoint: SocketAddr,
     local_reads: bool,
     announced: Arc<Announced>,
-    errors: Arc<Mutex<SortedSet<String>>>,
+    errors: Arc<Mutex<BTreeSet<String>>>,
     /// Connections whose last command was answered. Any other one is dropped, because a late reply
     /// could be taken for the reply to the next command.
-    connections: SortedMap<Asked, Connection>,
+    connections: BTreeMap<Asked, Connection>,
     remark: Remark,
 }
 

@@ -1,5 +1,6 @@
 //! Finds the primary for the client of a replica.
 
+use std::collections::BTreeMap;
 use std::io::{Error, Result};
 use std::net::SocketAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -7,7 +8,6 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use futures_util::future::select_ok;
 use tokio::net::lookup_host;
 use tribunal_history::Role;
-use tribunal_history::sorted::SortedMap;
 
 use super::resp::{Connection, Reply};
 
@@ -23,7 +23,7 @@ pub(super) struct Nodes {
     addresses: Vec<SocketAddr>,
     /// For each node whose clients have searched, the primary outside the run that it names; `None`
     /// once they have reached a primary.
-    strangers: Mutex<SortedMap<SocketAddr, Option<String>>>,
+    strangers: Mutex<BTreeMap<SocketAddr, Option<String>>>,
 }
 
 impl Nodes {
@@ -31,7 +31,7 @@ impl Nodes {
         Nodes { addresses, strangers: Mutex::default() }
     }
 
-    fn strangers(&self) -> MutexGuard<'_, SortedMap<SocketAddr, Option<String>>> {
+    fn strangers(&self) -> MutexGuard<'_, BTreeMap<SocketAddr, Option<String>>> {
         self.strangers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

@@ -1,7 +1,8 @@
 //! Counters, which can also generate unique ids.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Operation, Value};
 
 use crate::Refusal;
@@ -11,7 +12,7 @@ use crate::machine::{Answer, StateMachine};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Counter {
-    counts: SortedMap<Value, i64>,
+    counts: BTreeMap<Value, i64>,
 }
 
 impl Counter {

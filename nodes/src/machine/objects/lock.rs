@@ -1,7 +1,8 @@
 //! Locks with fencing tokens: each acquisition gets a greater token than all earlier ones.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Operation, Value};
 
 use crate::Refusal;
@@ -14,7 +15,7 @@ use crate::machine::{Answer, StateMachine, truth_value};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Lock {
-    holders: SortedMap<Value, Value>,
+    holders: BTreeMap<Value, Value>,
 }
 
 impl StateMachine for Lock {

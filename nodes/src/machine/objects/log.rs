@@ -1,7 +1,8 @@
 //! Message logs with offsets.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Operation, Value};
 
 use super::list_size::ListSize;
@@ -12,7 +13,7 @@ use crate::machine::{Answer, StateMachine};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Log {
-    logs: SortedMap<Value, (ListSize, Vec<Value>)>,
+    logs: BTreeMap<Value, (ListSize, Vec<Value>)>,
 }
 
 /// First offset and maximum number of messages that a poll requests. The argument is nil (all

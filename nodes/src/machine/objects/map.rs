@@ -1,7 +1,8 @@
 //! Maps, registers, and transactions over several keys.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Operation, Value};
 
 use crate::Refusal;
@@ -12,7 +13,7 @@ use crate::machine::{Answer, StateMachine, VALUE_BYTES_MAX};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Map {
-    values: SortedMap<Value, Value>,
+    values: BTreeMap<Value, Value>,
 }
 
 impl StateMachine for Map {
@@ -62,7 +63,7 @@ impl Map {
     /// Executes all steps atomically. The answer repeats the steps with the values read.
     fn transaction(&mut self, steps: &Value) -> Answer {
         let Value::List(steps) = steps else { return Err(Refusal::Rejected) };
-        let mut written: SortedMap<&Value, Value> = SortedMap::new();
+        let mut written: BTreeMap<&Value, Value> = BTreeMap::new();
         let mut answer = Vec::with_capacity(steps.len());
         for asked in &**steps {
             let (name, access, key, value) = parse_step(asked).ok_or(Refusal::Rejected)?;

@@ -1,9 +1,8 @@
 //! First-in, first-out queues.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{Function, Operation, Value};
 
 use super::list_size::ListSize;
@@ -14,7 +13,7 @@ use crate::machine::{Answer, StateMachine};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Queue {
-    queues: SortedMap<Value, (ListSize, VecDeque<Value>)>,
+    queues: BTreeMap<Value, (ListSize, VecDeque<Value>)>,
 }
 
 impl Queue {

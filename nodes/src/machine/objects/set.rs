@@ -1,7 +1,8 @@
 //! Sets of values.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{Function, Operation, Value};
 
 use super::list_size::ListSize;
@@ -12,7 +13,7 @@ use crate::machine::{Answer, StateMachine, truth_value};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Set {
-    sets: SortedMap<Value, (ListSize, SortedSet<Value>)>,
+    sets: BTreeMap<Value, (ListSize, BTreeSet<Value>)>,
 }
 
 impl Set {

@@ -11,9 +11,9 @@
 //!
 //! The result of an operation that did not end `ok` is its error, if possible in the client's words.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{
     Call, Completion, EventKind, History, Nanos, NodeId, Value, ValueId, Values,
 };
@@ -50,7 +50,7 @@ impl Columns {
         column(&mut |call| difference(&mut last, time(call.invoked_at)));
         column(&mut |call| time(call.completed_at.unwrap_or(end).since(call.invoked_at)));
         column(&mut |call| call.process.0.into());
-        let mut nodes = SortedSet::new();
+        let mut nodes = BTreeSet::new();
         column(&mut |call| {
             nodes.extend(call.node);
             call.node.map_or(0, |node| node.0.into())
@@ -61,7 +61,7 @@ impl Columns {
             nodes.extend(node);
             node.map_or(0, |node| node.0.into())
         });
-        let mut functions = SortedMap::new();
+        let mut functions = BTreeMap::new();
         column(&mut |call| {
             let next = functions.len() as u64;
             let outcome = match call.completion {
@@ -74,7 +74,7 @@ impl Columns {
         let error = |call: &Call| endings.get(&call.invoked).map_or(ValueId::NIL, |it| it.0);
         let mut texts = Texts {
             values: history.values(),
-            positions: SortedMap::new(),
+            positions: BTreeMap::new(),
             all: Vec::new(),
             bytes: 0,
         };
@@ -97,8 +97,8 @@ impl Columns {
 }
 
 /// Error and answering node of each operation that has either, by the position of its invocation.
-fn endings(history: &History) -> SortedMap<u32, (ValueId, Option<NodeId>)> {
-    let (mut invoked, mut endings) = (SortedMap::new(), SortedMap::new());
+fn endings(history: &History) -> BTreeMap<u32, (ValueId, Option<NodeId>)> {
+    let (mut invoked, mut endings) = (BTreeMap::new(), BTreeMap::new());
     for (position, event) in (0..).zip(history.events()) {
         if event.kind == EventKind::Invoke {
             invoked.insert(event.process, position);
@@ -117,7 +117,7 @@ fn endings(history: &History) -> SortedMap<u32, (ValueId, Option<NodeId>)> {
 /// Distinct values that are no small integers.
 struct Texts<'a> {
     values: &'a Values,
-    positions: SortedMap<(ValueId, bool), u64>,
+    positions: BTreeMap<(ValueId, bool), u64>,
     all: Vec<String>,
     bytes: usize,
 }

@@ -1,6 +1,7 @@
 //! Lines, arrows and texts of the message diagram.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
+
 use tribunal_history::{Message, MessageFate, Nanos, WitnessOperation};
 
 use super::{
@@ -18,7 +19,7 @@ pub(super) struct Drawing<'a> {
     pub svg: Svg,
     pub clock: AxisUnit,
     pub timeline: &'a [(Nanos, TimelinePoint)],
-    pub heights: &'a SortedMap<TimelinePoint, f64>,
+    pub heights: &'a BTreeMap<TimelinePoint, f64>,
     pub bottom: f64,
     /// Left edge of the column of texts.
     pub texts: f64,

@@ -1,6 +1,6 @@
 //! Contradictions between elements of a container, and the conflicts that show them.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::lifetimes::{Lifetime, NONE};
 use super::slots::FOREVER;
@@ -27,7 +27,7 @@ const WIDTH_MAX: usize = 10;
 /// Elements that contradict each other, and the positions of the operations that show the
 /// contradiction.
 pub(crate) struct ElementConflict<E> {
-    elements: SortedSet<E>,
+    elements: BTreeSet<E>,
     needed: Vec<u32>,
 }
 

@@ -4,7 +4,7 @@
 //! first operation that contradicts its presence. If a crashed take had begun by then, it removes
 //! the element just before that operation. An element that contradicts no operation stays.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::crashed_takes::{CrashedTakes, Judge};
 use super::element_conflict::ElementConflict;
@@ -244,7 +244,7 @@ pub(super) fn by_lower<E: Copy + Ord>(
     answers.sort_unstable();
     let mut order: Vec<usize> = (0..loose.len()).collect();
     order.sort_by_key(|value| element(loose[*value].lifetime));
-    let (mut answers, mut lower) = (answers.into_iter().peekable(), SortedSet::new());
+    let (mut answers, mut lower) = (answers.into_iter().peekable(), BTreeSet::new());
     for value in order {
         while let Some((_, place)) =
             answers.next_if(|(look, _)| *look < element(loose[value].lifetime))

@@ -1,7 +1,7 @@
 //! Turns contradictions between numbered changes into conflicts: a few operations that have no
 //! legal order by themselves.
 
-use tribunal_history::sorted::{SortedMap, SortedSet};
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Changes, Failure, Numbered};
 use crate::linearizability::algorithm::Obstacle;
@@ -57,9 +57,9 @@ impl<M: Numbered> Changes<'_, M> {
     pub(crate) fn forms(&self, positions: &[usize], kept: &[u64]) -> (Vec<Interval<M>>, bool) {
         let own = positions.iter().filter_map(|at| M::effect(&self.operations[*at]).number());
         let kept: Vec<u64> = kept.iter().copied().chain(own).collect();
-        let mut all: SortedSet<usize> = positions.iter().copied().collect();
+        let mut all: BTreeSet<usize> = positions.iter().copied().collect();
         // Crashed operations, each with a change that it may have made.
-        let mut crashed: SortedMap<usize, u64> = SortedMap::new();
+        let mut crashed: BTreeMap<usize, u64> = BTreeMap::new();
         for position in positions {
             let operation = &self.operations[*position];
             for (number, value) in

@@ -4,7 +4,7 @@
 //! If several operations show the same contradiction, those that give the smallest conflict are
 //! chosen.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::Operation;
 use super::clusters::{Chains, Clusters, NONE};
@@ -230,8 +230,8 @@ impl<'a> BlockConflicts<'a> {
         let (f, first) = other.first_end?;
         let late = |placed: &&Placed| placed.begin > f;
         let nearest = self.members(head.block).iter().find(late)?.position;
-        let late = SortedSet::from_iter([nearest, head.last_begin.1 as u32]);
-        let early: SortedSet<u32> = self.with_writers(&[first as u32]);
+        let late = BTreeSet::from_iter([nearest, head.last_begin.1 as u32]);
+        let early: BTreeSet<u32> = self.with_writers(&[first as u32]);
         for late in late.iter().flat_map(|position| self.halves(*position)) {
             for early in early.iter().flat_map(|position| self.halves(*position)) {
                 let here = self.chains.place(early.cluster).0 == other.block;
@@ -262,7 +262,7 @@ impl<'a> BlockConflicts<'a> {
     }
 
     /// The operations at `positions`, and the writers of the values that these operations found.
-    fn with_writers(&self, positions: &[u32]) -> SortedSet<u32> {
+    fn with_writers(&self, positions: &[u32]) -> BTreeSet<u32> {
         let halves = positions.iter().flat_map(|position| self.halves(*position));
         let writers = halves.filter_map(|half| self.clusters.writer.get(half.cluster as usize));
         writers.chain(positions).copied().filter(|position| *position != NONE).collect()

@@ -1,6 +1,6 @@
 //! Builds a conflict. Each operation is reduced to the effects that the contradiction needs.
 
-use tribunal_history::sorted::SortedMap;
+use std::collections::BTreeMap;
 
 use super::Operation;
 use super::clusters::{Clusters, Proof};
@@ -22,14 +22,14 @@ struct Halves {
 /// value it found, and for a crashed operation the proof that it took effect.
 pub(super) struct ConflictBuilder<'a> {
     clusters: &'a Clusters<'a>,
-    halves: SortedMap<u32, Halves>,
+    halves: BTreeMap<u32, Halves>,
     /// Clusters whose crashed writers are in the conflict.
     crashed: Vec<u32>,
 }
 
 impl<'a> ConflictBuilder<'a> {
     pub(super) const fn new(clusters: &'a Clusters<'a>) -> ConflictBuilder<'a> {
-        ConflictBuilder { clusters, halves: SortedMap::new(), crashed: Vec::new() }
+        ConflictBuilder { clusters, halves: BTreeMap::new(), crashed: Vec::new() }
     }
 
     /// Adds the value that this operation (a position) found. If the operation crashed, its write

@@ -1,7 +1,7 @@
 //! Turns contradictions between texts into conflicts: a few operations that have no legal order by
 //! themselves.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::conflict_builder::ConflictBuilder;
 use super::texts::Texts;
@@ -129,7 +129,7 @@ impl<'a> Contradictions<'a> {
             late.min_by_key(|placed| placed.begin).map(|placed| placed.position as usize)
         });
         let ends = zone.first_end.map(|(_, position)| position);
-        let wanted: SortedSet<usize> =
+        let wanted: BTreeSet<usize> =
             ends.into_iter().chain([zone.last_begin.1]).chain(late.flatten()).collect();
         let is_wanted = |(at, placed): &(usize, &Placed)| {
             *at == 0 || wanted.contains(&(placed.position as usize))

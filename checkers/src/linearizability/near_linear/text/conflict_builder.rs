@@ -1,6 +1,6 @@
 //! Builds a conflict. The texts read in it are reduced to a few tokens.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::Operation;
 use super::texts::{Texts, own_block};
@@ -13,9 +13,9 @@ const WHOLE_MAX: usize = 5;
 /// A conflict under construction. Each reader added brings the put with which its text begins.
 pub(super) struct ConflictBuilder<'a> {
     texts: &'a Texts<'a>,
-    positions: SortedSet<usize>,
+    positions: BTreeSet<usize>,
     /// Tokens that remain in the texts read.
-    kept: SortedSet<&'a str>,
+    kept: BTreeSet<&'a str>,
     /// Block and group of each token that only a read assigns to its block. For each of them, the
     /// conflict needs a reader whose text contains the token.
     placed: Vec<(u32, u32)>,
@@ -23,7 +23,7 @@ pub(super) struct ConflictBuilder<'a> {
 
 impl<'a> ConflictBuilder<'a> {
     pub(super) fn new(texts: &'a Texts<'a>) -> ConflictBuilder<'a> {
-        let (positions, kept) = (SortedSet::new(), SortedSet::new());
+        let (positions, kept) = (BTreeSet::new(), BTreeSet::new());
         ConflictBuilder { texts, positions, kept, placed: Vec::new() }
     }
 
@@ -92,7 +92,7 @@ impl<'a> ConflictBuilder<'a> {
             }
         });
         let pieces = texts.flat_map(|text| self.texts.token_rule.pieces(text).take(WHOLE_MAX + 1));
-        let pieces: SortedSet<&'a str> = pieces.collect();
+        let pieces: BTreeSet<&'a str> = pieces.collect();
         let mut positions = self.positions.clone();
         positions.extend(pieces.iter().filter_map(|piece| self.texts.owner(piece)));
         if positions.len() <= WHOLE_MAX && pieces.len() <= WHOLE_MAX {

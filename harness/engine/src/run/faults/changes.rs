@@ -1,6 +1,7 @@
 //! Changes of the schedule during a run.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{At, FaultId, Nanos, PlannedFault};
 
 use super::{FaultEntry, FaultTracker, Stage};
@@ -26,7 +27,7 @@ impl FaultTracker {
 
     /// Time from the start of the next waiting fault until each family has had a fault.
     pub(in crate::run) fn time_for_all_families(&self) -> Nanos {
-        let (mut families, mut next, mut end) = (SortedSet::new(), Nanos::MAX, Nanos::ZERO);
+        let (mut families, mut next, mut end) = (BTreeSet::new(), Nanos::MAX, Nanos::ZERO);
         for entry in &self.entries {
             let fault = &entry.record.planned;
             let is_first =

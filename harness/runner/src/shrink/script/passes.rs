@@ -1,6 +1,7 @@
 //! Order of the steps that make a failing plan smaller.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{Nanos, Plan, PlannedFault, ScriptedOperation, Span};
 
 use super::ddmin::ddmin;
@@ -178,7 +179,7 @@ impl ScriptPasses<'_> {
     fn remove_operations_by<K: Ord + Clone>(&mut self, key: impl Fn(&ScriptedOperation) -> K) {
         let base = self.plan.clone();
         let with = |some: &[K]| {
-            let some: SortedSet<&K> = some.iter().collect();
+            let some: BTreeSet<&K> = some.iter().collect();
             let mut plan = base.clone();
             if let Some(script) = &mut plan.script {
                 script.operations.retain(|operation| some.contains(&key(operation)));

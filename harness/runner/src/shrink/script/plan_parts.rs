@@ -1,6 +1,7 @@
 //! Parts of a recorded plan that shrinking tries: windows, spans of time, and keys.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
+
 use tribunal_history::{At, Nanos, Plan, Schedule, ScriptedOperation, Span};
 
 use crate::plan::recorded::{LOAD_MIN, until};
@@ -56,6 +57,6 @@ pub(super) fn spans(lasts: Nanos) -> Vec<Span> {
 /// Distinct keys of a plan's operations, in ascending order.
 pub(super) fn distinct_keys<K: Ord>(plan: &Plan, key: impl Fn(&ScriptedOperation) -> K) -> Vec<K> {
     let operations = plan.script.iter().flat_map(|script| &script.operations);
-    let keys: SortedSet<K> = operations.map(key).collect();
+    let keys: BTreeSet<K> = operations.map(key).collect();
     keys.into_iter().collect()
 }

@@ -1,12 +1,11 @@
 //! Parsed files, kept between two readings of a store so that only changed files are parsed again.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::io::Read;
 use std::os::unix::fs::MetadataExt;
 use std::path::PathBuf;
 use std::sync::Arc;
-
-use tribunal_history::sorted::SortedMap;
 
 use super::open_folder::OpenFolder;
 
@@ -22,14 +21,14 @@ type Stamp = (u64, u64, i64, i64);
 /// Files of one kind. The cache holds only those of the current and the previous reading.
 #[derive(Debug)]
 pub(super) struct FileCache<T> {
-    previous: SortedMap<PathBuf, (Stamp, Arc<T>)>,
-    current: SortedMap<PathBuf, (Stamp, Arc<T>)>,
+    previous: BTreeMap<PathBuf, (Stamp, Arc<T>)>,
+    current: BTreeMap<PathBuf, (Stamp, Arc<T>)>,
     bytes: u64,
 }
 
 impl<T> Default for FileCache<T> {
     fn default() -> FileCache<T> {
-        FileCache { previous: SortedMap::new(), current: SortedMap::new(), bytes: 0 }
+        FileCache { previous: BTreeMap::new(), current: BTreeMap::new(), bytes: 0 }
     }
 }
 

@@ -1,13 +1,13 @@
 //! Reads the runs, batches and campaigns of stores into a catalog, for `index`, `list` and `serve`.
 //! It writes nothing.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::sync::Arc;
 
 use tribunal_engine::{BATCH_LOCK, RUN_LOG};
-use tribunal_history::sorted::{SortedMap, SortedSet};
 use tribunal_history::{RunLine, RunState};
 use tribunal_reports::Passed;
 use tribunal_reports::store_pages::{
@@ -108,7 +108,7 @@ impl StoreReader {
         // List the folders first, so that a run that ends meanwhile has its line in the log.
         let folders = self.folder(store, "runs");
         let names = folders.as_ref().map(OpenFolder::names).unwrap_or_default();
-        let mut unlogged: SortedSet<String> = names.into_iter().collect();
+        let mut unlogged: BTreeSet<String> = names.into_iter().collect();
         let path = store.path().join(RUN_LOG);
         let log = self.logs.get(store, RUN_LOG, |bytes| Ok(Log::parse(bytes)));
         let log = self.noted(&path, log).unwrap_or_default();
@@ -155,7 +155,7 @@ impl StoreReader {
 
     /// Adds the batches that have a folder or a line in the log.
     fn add_batches(&mut self, store: &OpenFolder, place: &str, log: &Log, known: Option<&Subject>) {
-        let mut batches: SortedMap<String, ListedBatch> = SortedMap::new();
+        let mut batches: BTreeMap<String, ListedBatch> = BTreeMap::new();
         let new = |id: &str, subject: Subject| ListedBatch {
             id: id.to_owned(),
             place: place.to_owned(),
@@ -229,7 +229,7 @@ impl StoreReader {
         let Some(record) = self.newest_shard(folder) else { return };
         // The record has only the combinations of the last start. Those of earlier starts have
         // another digest at the end of their ids, and the same settings if the rest is unambiguous.
-        let mut subjects: SortedMap<&str, Option<Subject>> = SortedMap::new();
+        let mut subjects: BTreeMap<&str, Option<Subject>> = BTreeMap::new();
         for combination in &record.combinations {
             let subject = combination.subject();
             let shared = subjects.entry(without_digest(&combination.id)).or_insert(subject.clone());

@@ -1,9 +1,10 @@
 //! `[[fault]]` in `system.toml`.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_cluster::own_faults::NodeFate;
-use tribunal_history::sorted::SortedMap;
 use tribunal_history::{FaultFamily, Nanos, OwnFault, PlannedKind, Targets};
 
 use super::Fault;
@@ -33,12 +34,12 @@ pub(in crate::folder) struct FaultTable {
     heal: Words,
     when_ready: Words,
     #[serde(default)]
-    env: SortedMap<String, Text>,
+    env: BTreeMap<String, Text>,
     within: Option<Text>,
     outside: Option<bool>,
     #[serde(default)]
     wipe: bool,
-    options: Option<Spanned<SortedMap<String, OptionValue>>>,
+    options: Option<Spanned<BTreeMap<String, OptionValue>>>,
 }
 
 impl FaultTable {

@@ -1,8 +1,9 @@
 //! Format of `[[group]]`.
 
+use std::collections::BTreeMap;
+
 use serde::Deserialize;
 use toml::Spanned;
-use tribunal_history::sorted::SortedMap;
 
 use crate::folder::container::ContainerTable;
 use crate::folder::file::{File, Nodes, Process, Text};
@@ -21,7 +22,7 @@ pub(in crate::folder) struct GroupTable {
     pub(super) image: Option<String>,
     pub(super) container: Option<Spanned<ContainerTable>>,
     #[serde(default)]
-    pub(super) ports: SortedMap<String, Spanned<u16>>,
+    pub(super) ports: BTreeMap<String, Spanned<u16>>,
     #[serde(rename = "role-port")]
     pub(super) role_port: Option<Text>,
     #[serde(default, rename = "file")]

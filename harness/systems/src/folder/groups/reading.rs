@@ -1,9 +1,10 @@
 //! Checks `[[group]]`, and reads the processes and files of each group.
 
+use std::collections::BTreeMap;
+
 use toml::Spanned;
 use tribunal_cluster::SystemPorts;
 use tribunal_history::NodeId;
-use tribunal_history::sorted::SortedMap;
 use tribunal_nodes::NodeCount;
 
 use super::format::{GroupTable, Size};
@@ -171,7 +172,7 @@ impl Reader<'_> {
 
     fn port_numbers(
         &self,
-        ports: &SortedMap<String, Spanned<u16>>,
+        ports: &BTreeMap<String, Spanned<u16>>,
     ) -> Result<Vec<(String, u16)>, FolderError> {
         if let Some(port) = ports.values().find(|port| *port.get_ref() == 0) {
             return Err(self.error(port.span(), "a port has a number from 1", "choose one"));

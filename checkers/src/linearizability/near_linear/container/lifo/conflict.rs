@@ -1,6 +1,6 @@
 //! Finds a few elements of a stack that contradict each other.
 
-use tribunal_history::sorted::SortedSet;
+use std::collections::BTreeSet;
 
 use super::super::cover::Cover;
 use super::super::element_conflict::ElementConflict;
@@ -33,7 +33,7 @@ pub(super) fn contradiction<E: Copy + Ord>(
     let stride = stuck.len().div_ceil(STARTS_MAX).max(1);
     let starts = stuck.iter().step_by(stride);
     let sets = starts.filter_map(|start| windows.closure(&cover, *start));
-    let set = windows.minimal(sets.min_by_key(SortedSet::len)?);
+    let set = windows.minimal(sets.min_by_key(BTreeSet::len)?);
     let cover = windows.cover(set.iter());
     let mut needed = Vec::new();
     for number in set.iter() {
@@ -85,8 +85,8 @@ impl<E> Windows<'_, E> {
     }
 
     /// A set of elements that contains `start`, each with a window that others of the set cover.
-    fn closure(&self, cover: &Cover, start: u32) -> Option<SortedSet<u32>> {
-        let (mut set, mut open) = (SortedSet::from_iter([start]), vec![start]);
+    fn closure(&self, cover: &Cover, start: u32) -> Option<BTreeSet<u32>> {
+        let (mut set, mut open) = (BTreeSet::from_iter([start]), vec![start]);
         while let Some(number) = open.pop() {
             let chains =
                 self.of(number).filter_map(|(_, first, last)| cover.chain(first, last, number));
@@ -105,7 +105,7 @@ impl<E> Windows<'_, E> {
     }
 
     /// Removes elements from the set as long as a contradiction remains.
-    fn minimal(&self, mut set: SortedSet<u32>) -> SortedSet<u32> {
+    fn minimal(&self, mut set: BTreeSet<u32>) -> BTreeSet<u32> {
         for number in set.clone() {
             let mut rest = set.clone();
             rest.remove(&number);
@@ -118,7 +118,7 @@ impl<E> Windows<'_, E> {
     }
 
     /// Elements of the set that would stay unjudged if there were no others.
-    fn stuck_part(&self, mut set: SortedSet<u32>) -> SortedSet<u32> {
+    fn stuck_part(&self, mut set: BTreeSet<u32>) -> BTreeSet<u32> {
         loop {
             let cover = self.cover(set.iter());
             let before = set.len();
