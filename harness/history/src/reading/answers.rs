@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use foldhash::fast::FixedState;
 
 use super::steps::are_steps;
-use crate::history::ByProcess;
+use crate::operations::history::ByProcess;
 use crate::{Completion, EventKind, Function, History, Value, ValueId, Values};
 
 /// Set of values. No result may depend on its order.

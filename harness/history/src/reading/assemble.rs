@@ -11,7 +11,7 @@ use super::nemesis::{Axis, Nemesis};
 use super::times::Times;
 use super::unnamed::{Clue, Unnamed};
 use super::{Notes, Parsed, ReadError, ReadOptions};
-use crate::history::ByProcess;
+use crate::operations::history::ByProcess;
 use crate::{EventKind, FaultRecord, History, Nanos, ProcessId, Values, with_thousands};
 
 /// Maximum number of problems that get a warning of their own; further problems are only counted.

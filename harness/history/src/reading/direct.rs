@@ -12,7 +12,7 @@ use super::scanner::{Lead, Scanner};
 use super::source::Source;
 use super::times::TimeField;
 use super::{ReadError, number, short};
-use crate::values::Renumbering;
+use crate::operations::values::Renumbering;
 use crate::{EventKind, Function, NodeId, ValueId, Values};
 
 #[cfg(test)]

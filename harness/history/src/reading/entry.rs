@@ -6,7 +6,7 @@ use super::lexer::{TextKind, Token};
 use super::number;
 use super::source::{ReadFailure, SyntaxProblem};
 use super::times::TimeField;
-use crate::values::Renumbering;
+use crate::operations::values::Renumbering;
 use crate::{ConsumerMark, EventKind, Function, NodeId, ValueId, Values};
 
 /// Fields of an entry; `None` for missing fields.

@@ -2,7 +2,7 @@
 
 use super::completion::repeats_its_argument;
 use super::steps::are_steps;
-use crate::history::ByProcess;
+use crate::operations::history::ByProcess;
 use crate::{Event, EventKind, Function, History, ValueId, Values};
 
 /// Evidence on whether the values of a history are pairs of key and value.
