@@ -60,7 +60,7 @@ fn lines(random: &mut Random) -> Vec<Line> {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn agreement_is_linearizability_of_unique_proposals() {
+fn slow_test_agreement_is_linearizability_of_unique_proposals() {
     let mut met: BTreeMap<String, u64> = BTreeMap::new();
     for number in 0..sample(40_000) {
         let lines = lines(&mut Seed(18).child_at("agreement", number).random());

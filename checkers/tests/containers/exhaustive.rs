@@ -75,7 +75,7 @@ fn check_small_histories<D: Tested>(name: &str, stride: usize) {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn small_histories_agree_with_the_oracle() {
+fn slow_test_small_histories_agree_with_the_oracle() {
     // The stride is coprime to the number of kinds, so that every kind occurs in every place.
     const STRIDE: usize = 7;
     check_small_histories::<Fifo>("seventh queue", STRIDE);

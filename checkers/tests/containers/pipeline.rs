@@ -334,7 +334,7 @@ fn random_conflict<D: Tested>(
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn reductions_keep_a_legal_history_legal() {
+fn slow_test_reductions_keep_a_legal_history_legal() {
     check_reductions::<Fifo>("queues");
     check_reductions::<Lifo>("stacks");
     check_reductions::<Priority>("priority queues");

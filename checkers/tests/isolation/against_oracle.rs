@@ -60,13 +60,13 @@ fn registers_agree_with_the_oracle() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn longer_histories_of_registers_agree_with_the_oracle() {
+fn slow_test_longer_histories_of_registers_agree_with_the_oracle() {
     compare_longer(200);
 }
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn promises_about_keys_agree_with_the_oracle() {
+fn slow_test_promises_about_keys_agree_with_the_oracle() {
     compare_with_promises(300);
 }
 
@@ -90,7 +90,7 @@ fn many_promises_about_keys_agree_with_the_oracle() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn long_histories_have_the_level_of_their_store_only() {
+fn slow_test_long_histories_have_the_level_of_their_store_only() {
     for (number, mode) in (0..).zip(Mode::ALL) {
         for has_lists in [true, false] {
             let shape = Shape {
@@ -118,7 +118,7 @@ fn long_histories_have_the_level_of_their_store_only() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn true_promises_about_keys_refute_nothing() {
+fn slow_test_true_promises_about_keys_refute_nothing() {
     let inference = Inference::named("wfr-keys,sequential-keys,linearizable-keys").unwrap();
     for number in 0..200 {
         let shape =

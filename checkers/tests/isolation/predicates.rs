@@ -345,7 +345,7 @@ fn a_crashed_delete_commits_with_its_transaction() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn correct_tables_with_crashes_are_valid_at_all_their_levels() {
+fn long_test_correct_tables_with_crashes_are_valid_at_all_their_levels() {
     for seed in 0..40 {
         let txns = run(Isolation::Snapshots, (200, 6), &mut Seed(seed).random());
         for name in ["read-atomic", "causal", "prefix", "strong-snapshot-isolation"] {

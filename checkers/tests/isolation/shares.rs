@@ -7,7 +7,7 @@ use crate::{checker, findings, level};
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn findings_are_right_with_any_number_of_threads() {
+fn slow_test_findings_are_right_with_any_number_of_threads() {
     let cases = [
         (Mode::Serial, false, "strong-session-read-atomic"),
         (Mode::Snapshot, true, "strong-snapshot-isolation"),

@@ -103,7 +103,7 @@ fn histories_of_three_operations_agree_with_the_oracle() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn four_operations_of_two_processes_agree_with_the_oracle() {
+fn slow_test_four_operations_of_two_processes_agree_with_the_oracle() {
     assert_eq!(orders(4, 2).len(), 27);
     assert_eq!(compare_first(sample(27), 4, 2), sample(27) * 11 * 11 * 11 * 11);
 }

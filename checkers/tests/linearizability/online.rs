@@ -43,7 +43,7 @@ fn alarm(checker: &Linearizable, history: &History) -> (Option<u32>, Watching) {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn an_alarm_comes_at_the_first_illegal_event() {
+fn slow_test_an_alarm_comes_at_the_first_illegal_event() {
     let unique = Shape { unique: true, ..Shape::SMALL };
     let shapes = [
         unique,

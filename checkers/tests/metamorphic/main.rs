@@ -131,7 +131,7 @@ fn an_unknown_outcome_keeps_a_history_valid() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn an_added_crash_keeps_a_history_valid() {
+fn slow_test_an_added_crash_keeps_a_history_valid() {
     compare_for_all_objects("one more", Change::Looser(changes::one_crash_more));
 }
 

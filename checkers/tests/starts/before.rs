@@ -80,7 +80,7 @@ fn counters_may_begin_with_a_sum() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn queues_may_begin_with_elements() {
+fn slow_test_queues_may_begin_with_elements() {
     let drained = Object {
         step: |state, function, argument| match function {
             Function::Drain => (list(Vec::new()), state.clone()),

@@ -27,7 +27,7 @@ fn roles(nodes: u16) -> Roles {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn every_nemesis_generates_valid_schedules() {
+fn slow_test_every_nemesis_generates_valid_schedules() {
     for nemesis in NEMESES {
         for seed in 0..60 {
             let schedule = schedule_of(nemesis.name, seed);

@@ -61,7 +61,7 @@ fn in_bounds(fault: PacketFault) -> bool {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn generated_packet_faults_are_survivable() {
+fn slow_test_generated_packet_faults_are_survivable() {
     let mine = NEMESES.iter().filter(|nemesis| nemesis.family == FaultFamily::Packet);
     for nemesis in mine {
         for seed in 0..1_000 {

@@ -72,7 +72,7 @@ fn poisoned(seed: u64) -> (Trial, Record) {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn hostile_strings_leave_every_output_well_formed() {
+fn slow_test_hostile_strings_leave_every_output_well_formed() {
     for seed in 0..200 {
         let run = poisoned(seed);
         let report = parse(&junit(&run.0, &run.1));

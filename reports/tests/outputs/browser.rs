@@ -18,7 +18,7 @@ const PAGE_CHECKS: &str = include_str!("chromium/look.js");
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn every_page_is_readable_and_loads_nothing_else() {
+fn slow_test_every_page_is_readable_and_loads_nothing_else() {
     let Some(mut browser) = Browser::start_or_skip() else { return };
     let pictures = std::env::var_os("TRIBUNAL_PICTURES").map(PathBuf::from);
     let mut complaints = Vec::new();

@@ -140,7 +140,7 @@ fn campaign() -> Batch {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn batches_are_readable_and_a_matrix_can_be_filtered() {
+fn long_test_batches_are_readable_and_a_matrix_can_be_filtered() {
     let Some(mut browser) = Browser::start_or_skip() else { return };
     let pictures = std::env::var_os("TRIBUNAL_PICTURES").map(PathBuf::from);
     let mut complaints = Vec::new();

@@ -46,7 +46,7 @@ fn pages() -> [(&'static str, String); 5] {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn every_page_of_a_store_is_readable() {
+fn long_test_every_page_of_a_store_is_readable() {
     let Some(mut browser) = Browser::start_or_skip() else { return };
     let pictures = std::env::var_os("TRIBUNAL_PICTURES").map(PathBuf::from);
     let mut complaints = Vec::new();

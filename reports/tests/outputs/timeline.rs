@@ -50,7 +50,7 @@ fn sees(browser: &mut Browser, action: &str, wanted: &str) {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn filters_links_keys_and_the_pointer_work() {
+fn long_test_filters_links_keys_and_the_pointer_work() {
     let Some(mut browser) = Browser::start_or_skip() else { return };
     let (mut trial, record) = synthetic::invalid(20, 200);
     // The counterexample is made up, so give it the places of real operations.
@@ -151,7 +151,7 @@ fn speed_with_a_million_operations() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_page_shows_remarks_and_opens_at_a_lost_message() {
+fn long_test_the_page_shows_remarks_and_opens_at_a_lost_message() {
     let Some(mut browser) = Browser::start_or_skip() else { return };
     let (trial, mut record) = synthetic::invalid(20, 200);
     record.messages = Some(crate::messages::messages(200));

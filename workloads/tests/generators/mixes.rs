@@ -233,7 +233,7 @@ fn functions_occur_in_their_shares() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn workloads_use_exactly_the_functions_that_they_name() {
+fn long_test_workloads_use_exactly_the_functions_that_they_name() {
     for workload in WORKLOADS {
         let mut load = Load::new(workload, 10, 2);
         load.run(20_000);

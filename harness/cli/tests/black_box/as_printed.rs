@@ -15,7 +15,7 @@ const SYSTEMS: [(&str, &str, usize); 4] = [
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_run_without_faults_shrinks_to_a_few_operations() {
+fn long_test_a_run_without_faults_shrinks_to_a_few_operations() {
     for (system, anomaly, size) in SYSTEMS {
         let tribunal = Tribunal::new();
         let run = ["run", "--cluster", "sim", "--system", system, "--nemesis", "none"];

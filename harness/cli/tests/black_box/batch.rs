@@ -106,7 +106,7 @@ fn a_single_run_keeps_its_folder_with_junit_and_summary() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_batch_stops_at_its_first_failure() {
+fn long_test_a_batch_stops_at_its_first_failure() {
     let tribunal = Tribunal::new();
     // On a busy machine a run may be inconclusive, which this test accepts.
     let ten = ["--runs", "10", "--fail-on", "invalid"];

@@ -153,7 +153,7 @@ fn interrupt(tribunal: &Tribunal, text: &str, signal: Signal, is_due: impl FnMut
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_killed_simulation_continues_with_the_same_result() {
+fn long_test_a_killed_simulation_continues_with_the_same_result() {
     let text = "name = \"long\"\n[[matrix]]\nsystems = [\"raft\"]\nclusters = [\"sim\"]\nseed = 1\n\
                 runs = 30\ntime-limit = \"5s\"\nkeep-going = true\nbugs = [\"read.local_leader\"]\n";
     let outcome = |tribunal: &Tribunal| {
@@ -194,7 +194,7 @@ fn a_killed_simulation_continues_with_the_same_result() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn an_interrupted_campaign_makes_only_the_missing_runs() {
+fn slow_test_an_interrupted_campaign_makes_only_the_missing_runs() {
     let text = "name = \"live\"\n[[matrix]]\nsystems = [\"memory\"]\nworkloads = [\"register\", \
                 \"queue\"]\nseed = 1\nruns = 6\ntime-limit = \"300ms\"\n\
                 fail-on = [\"invalid\", \"harness\"]\n";

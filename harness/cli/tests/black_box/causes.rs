@@ -12,7 +12,7 @@ fn simulate(tribunal: &Tribunal, flags: &str) -> Ended {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_stale_read_names_its_rule_its_node_and_its_fault() {
+fn long_test_a_stale_read_names_its_rule_its_node_and_its_fault() {
     let tribunal = Tribunal::new();
     let ended = simulate(
         &tribunal,

@@ -127,7 +127,7 @@ fn wrong_settings_of_containers_are_refused_with_a_line() {
 
 #[tokio::test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-async fn each_group_runs_its_own_image_with_its_settings() {
+async fn long_test_each_group_runs_its_own_image_with_its_settings() {
     if !has_docker().await || !has_program("redis-server") {
         return;
     }

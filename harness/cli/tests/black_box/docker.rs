@@ -27,7 +27,7 @@ fn remaining(tribunal: &Tribunal) -> Vec<String> {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_run_in_containers_is_valid_and_removes_them() {
+fn long_test_a_run_in_containers_is_valid_and_removes_them() {
     if !has_engine() {
         return;
     }
@@ -46,7 +46,7 @@ fn a_run_in_containers_is_valid_and_removes_them() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn clean_removes_only_the_containers_of_killed_runs() {
+fn slow_test_clean_removes_only_the_containers_of_killed_runs() {
     if !has_engine() {
         return;
     }
@@ -85,7 +85,7 @@ fn clean_removes_only_the_containers_of_killed_runs() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_demo_finds_its_bug_in_containers() {
+fn long_test_the_demo_finds_its_bug_in_containers() {
     if !has_engine() {
         return;
     }

@@ -32,7 +32,7 @@ fn paxos_is_explored_with_a_command_by_default() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_planted_bug_is_found_and_its_run_replayed() {
+fn long_test_a_planted_bug_is_found_and_its_run_replayed() {
     let tribunal = Tribunal::new();
     let found = tribunal.call(&["explore", "--bug", "vote.no_persist"]).exits(1);
     let found = found.prints("INVALID: election safety").prints("loses power and restarts");

@@ -71,7 +71,7 @@ fn a_wrong_time_in_a_description_is_refused() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_cut_lasts_until_etcd_has_a_new_leader() {
+fn long_test_a_cut_lasts_until_etcd_has_a_new_leader() {
     if !has_program("etcd") {
         return;
     }
@@ -86,7 +86,7 @@ fn a_cut_lasts_until_etcd_has_a_new_leader() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn clients_of_a_primary_need_no_service_while_cut() {
+fn long_test_clients_of_a_primary_need_no_service_while_cut() {
     if !has_program("redis-sentinel") {
         return;
     }

@@ -28,7 +28,7 @@ fn stored(tribunal: &Tribunal, name: &str) -> String {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_correct_application_is_valid_and_its_database_is_spared() {
+fn long_test_a_correct_application_is_valid_and_its_database_is_spared() {
     if !has_program("python3") {
         return;
     }
@@ -48,7 +48,7 @@ fn a_correct_application_is_valid_and_its_database_is_spared() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_cut_from_an_unharmed_database_shows_a_stale_cache() {
+fn long_test_a_cut_from_an_unharmed_database_shows_a_stale_cache() {
     if has_program("python3") {
         let flags = "--option cache=1 --stop-on-violation --time-limit 60s";
         run(&Tribunal::new(), &[], flags).exits(1).prints("(app, ");
@@ -57,7 +57,7 @@ fn a_cut_from_an_unharmed_database_shows_a_stale_cache() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_only_database_tells_its_role_and_needs_no_failover() {
+fn long_test_the_only_database_tells_its_role_and_needs_no_failover() {
     if !has_program("python3") {
         return;
     }

@@ -52,7 +52,7 @@ fn a_seed_gives_one_result_whatever_the_jobs_and_the_store() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_finding_is_shrunk_and_fails_again_in_the_next_hunt() {
+fn slow_test_a_finding_is_shrunk_and_fails_again_in_the_next_hunt() {
     let tribunal = Tribunal::new();
     let first = hunt(&tribunal, &format!("{BUG} --seed 1 --shrink-budget 2s")).exits(1);
     first.prints("\n  found in run ").prints("needs:").prints("power");

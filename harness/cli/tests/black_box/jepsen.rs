@@ -108,7 +108,7 @@ fn every_level_of_a_list_must_hold() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn an_export_has_jepsens_shapes_and_the_verdict_of_its_run() {
+fn slow_test_an_export_has_jepsens_shapes_and_the_verdict_of_its_run() {
     for (flags, model, code, shape) in [
         ("register", "cas-register", 0, ":f :cas, :value [0 ["),
         ("append", "list-append", 0, ":f :txn, :value [[:append "),

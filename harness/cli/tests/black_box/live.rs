@@ -100,7 +100,7 @@ fn a_correct_cluster_is_valid_and_leaves_nothing_running() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_plan_and_a_schedule_repeat_a_run() {
+fn slow_test_a_plan_and_a_schedule_repeat_a_run() {
     let tribunal = Tribunal::new();
     let first = ["run", "--system", "single", "--nemesis", "pause", "--time-limit", "3s"];
     tribunal.call(&[&first[..], &["--seed", "7"]].concat()).exits(0);
@@ -122,7 +122,7 @@ fn a_plan_and_a_schedule_repeat_a_run() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_power_cut_reveals_an_answer_before_the_sync() {
+fn long_test_a_power_cut_reveals_an_answer_before_the_sync() {
     let tribunal = Tribunal::new();
     let run = |bug: &[&str]| {
         let args = ["run", "--system", "single", "--nemesis", "power:all", "--seed", "3"];
@@ -161,7 +161,7 @@ fn an_interrupt_still_heals_checks_and_reports() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn parallel_runs_do_not_disturb_each_other() {
+fn long_test_parallel_runs_do_not_disturb_each_other() {
     let tribunal = Tribunal::new();
     let (a, b) = (start(&tribunal, SHORT_RAFT), start(&tribunal, SHORT_RAFT));
     end(a).exits(0);
@@ -203,7 +203,7 @@ fn format_json_prints_valid_json() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn stop_on_violation_ends_the_load_early() {
+fn slow_test_stop_on_violation_ends_the_load_early() {
     let tribunal = Tribunal::new();
     let mut run = vec!["run", "--nodes", "3", "--concurrency", "9", "--rate", "300"];
     run.extend(["--nemesis", "isolate-leader", "--time-limit", "60s", "--seed", "7"]);
@@ -220,7 +220,7 @@ fn stop_on_violation_ends_the_load_early() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_demo_finds_its_bug() {
+fn long_test_the_demo_finds_its_bug() {
     let tribunal = Tribunal::new();
     let ended = tribunal.call(&["demo"]).exits(1).prints("INVALID").prints("planted");
     assert!(ended.stdout.contains("stale read"), "{}", ended.stdout);
@@ -228,7 +228,7 @@ fn the_demo_finds_its_bug() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn repeated_commands_without_sessions_are_found() {
+fn long_test_repeated_commands_without_sessions_are_found() {
     let tribunal = Tribunal::new();
     let run = |bug: &[&str]| {
         let args = ["run", "--nodes", "3", "--workload", "kv-append", "--nemesis", "lose-reply"];
@@ -252,7 +252,7 @@ fn a_history_is_checked_without_its_run_json() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn processes_support_packet_delay_but_not_loss() {
+fn long_test_processes_support_packet_delay_but_not_loss() {
     let tribunal = Tribunal::new();
     let run = |nemesis| {
         tribunal.call(&["run", "--nemesis", nemesis, "--time-limit", "6s", "--seed", "1", "-v"])
@@ -270,7 +270,7 @@ fn processes_support_packet_delay_but_not_loss() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_load_begins_when_the_cluster_serves() {
+fn long_test_the_load_begins_when_the_cluster_serves() {
     let tribunal = Tribunal::new();
     for system in ["raft", "multi-raft"] {
         let run = ["run", "--system", system, "--nemesis", "none", "--time-limit", "1s", "-v"];
@@ -285,7 +285,7 @@ fn the_load_begins_when_the_cluster_serves() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_run_says_early_what_it_knows() {
+fn long_test_a_run_says_early_what_it_knows() {
     let tribunal = Tribunal::new();
     let ended = tribunal.call(&["run", "--system", "memory", "--time-limit", "3s"]).exits(0);
     assert!(ended.stderr.contains("so far      no violation found in "), "{}", ended.stderr);

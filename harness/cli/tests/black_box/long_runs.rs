@@ -70,7 +70,7 @@ fn a_run_drops_operations_from_memory_and_still_counts_them() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn other_workloads_and_a_window_of_zero_keep_all_operations() {
+fn long_test_other_workloads_and_a_window_of_zero_keep_all_operations() {
     for flags in ["--window 0", "--window 200 --workload list-append"] {
         let tribunal = Tribunal::new();
         call(&tribunal, &format!("{MEMORY} {flags}")).exits(0);
@@ -81,7 +81,7 @@ fn other_workloads_and_a_window_of_zero_keep_all_operations() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_late_violation_is_found_and_names_the_lines_of_the_file() {
+fn slow_test_a_late_violation_is_found_and_names_the_lines_of_the_file() {
     if !has_program("redis-server") {
         return;
     }
@@ -126,7 +126,7 @@ fn a_run_that_cannot_fit_into_memory_says_so_at_its_start() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_compressed_history_serves_every_command() {
+fn long_test_a_compressed_history_serves_every_command() {
     for (run, replay) in
         [(MEMORY, "replay latest --times 1"), ("run --cluster sim --seed 1", "replay latest")]
     {

@@ -19,7 +19,7 @@ fn run(tribunal: &Tribunal, arguments: &str, workload: &str, flags: &[&str]) -> 
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_example_keeps_the_promise_of_every_workload() {
+fn long_test_the_example_keeps_the_promise_of_every_workload() {
     if !has_program("python3") {
         return;
     }
@@ -35,7 +35,7 @@ fn the_example_keeps_the_promise_of_every_workload() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
+fn long_test_lost_messages_and_repeated_ids_and_stale_reads_are_found() {
     if !has_program("python3") {
         return;
     }
@@ -51,7 +51,7 @@ fn lost_messages_and_repeated_ids_and_stale_reads_are_found() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_log_that_hides_its_last_messages_is_not_valid() {
+fn slow_test_a_log_that_hides_its_last_messages_is_not_valid() {
     if has_program("python3") {
         let flags = ["--nemesis", "none", "--recovery-limit", "2s"];
         run(&Tribunal::new(), "hide", "kafka", &flags).exits(2).prints("final read of every key ✗");
@@ -69,7 +69,7 @@ fn under(fault: &str, (arguments, workload): (&str, &str), flags: &[&str]) -> En
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn messages_behind_a_bandwidth_limit_arrive_at_the_heal() {
+fn long_test_messages_behind_a_bandwidth_limit_arrive_at_the_heal() {
     if has_program("python3") {
         let fault = r#""family":"packet","kind":{"packet":{"fault":{"bandwidth":1000}}}"#;
         under(fault, ("once", "broadcast"), &["--recovery-limit", "3s", "--rate", "400"]).exits(0);
@@ -87,7 +87,7 @@ fn requests_of_clients_are_never_duplicated() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn transactions_are_judged_at_the_chosen_level() {
+fn long_test_transactions_are_judged_at_the_chosen_level() {
     if !has_program("python3") {
         return;
     }
@@ -101,7 +101,7 @@ fn transactions_are_judged_at_the_chosen_level() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_report_shows_the_messages() {
+fn long_test_the_report_shows_the_messages() {
     if !has_program("python3") {
         return;
     }
@@ -136,7 +136,7 @@ fn errors_teach_the_protocol() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_stored_plan_needs_the_program_again() {
+fn long_test_a_stored_plan_needs_the_program_again() {
     if !has_program("python3") {
         return;
     }

@@ -20,7 +20,7 @@ const SEEDS: &[(&str, &str)] = &[
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn listed_commands_find_their_bugs_and_spare_correct_nodes() {
+fn long_test_listed_commands_find_their_bugs_and_spare_correct_nodes() {
     let tribunal = Tribunal::new();
     let listed = tribunal.call(&["list", "bugs"]).exits(0).stdout;
     for (bug, seed) in sample_of(SEEDS) {

@@ -33,7 +33,7 @@ fn process(tribunal: &Tribunal, name: &str) -> Option<u32> {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn nothing_survives_the_kill_of_any_part() {
+fn slow_test_nothing_survives_the_kill_of_any_part() {
     if !has_namespaces() {
         return;
     }
@@ -79,7 +79,7 @@ fn systems_without_a_network_of_ours_are_refused() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn faults_of_clients_reach_a_client_program() {
+fn long_test_faults_of_clients_reach_a_client_program() {
     if !has_namespaces() || !has_program("python3") {
         return;
     }

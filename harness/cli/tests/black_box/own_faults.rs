@@ -162,7 +162,7 @@ fn a_heal_outlasts_other_faults_and_may_fail_after_them() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn only_a_claim_that_names_a_wipe_is_violated_by_it() {
+fn long_test_only_a_claim_that_names_a_wipe_is_violated_by_it() {
     if !has_program("redis-server") {
         return;
     }
@@ -179,7 +179,7 @@ fn only_a_claim_that_names_a_wipe_is_violated_by_it() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_fault_of_one_process_spares_the_others() {
+fn long_test_a_fault_of_one_process_spares_the_others() {
     for cluster in ["process", "namespace"] {
         if !has_program("redis-server") || cluster == "namespace" && !has_namespaces() {
             continue;

@@ -65,7 +65,7 @@ fn check(history: &str, kind: &str, (text, argument): (&str, &str)) -> Ended {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn correct_seats_are_valid_but_only_with_their_model() {
+fn long_test_correct_seats_are_valid_but_only_with_their_model() {
     if !has_program("python3") {
         return;
     }
@@ -83,7 +83,7 @@ fn correct_seats_are_valid_but_only_with_their_model() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_planted_bug_ends_the_load_and_is_found_again() {
+fn long_test_the_planted_bug_ends_the_load_and_is_found_again() {
     if !has_program("python3") {
         return;
     }
@@ -98,7 +98,7 @@ fn the_planted_bug_ends_the_load_and_is_found_again() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_model_judges_files_in_json_and_edn() {
+fn long_test_a_model_judges_files_in_json_and_edn() {
     if !has_program("python3") {
         return;
     }
@@ -127,7 +127,7 @@ fn the_checker_of_the_manual_shows_its_operations() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_built_in_object_takes_a_generator_or_a_model_alone() {
+fn long_test_a_built_in_object_takes_a_generator_or_a_model_alone() {
     if !has_program("python3") {
         return;
     }
@@ -150,7 +150,7 @@ fn a_built_in_object_takes_a_generator_or_a_model_alone() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_broken_program_is_an_error_of_the_harness() {
+fn slow_test_a_broken_program_is_an_error_of_the_harness() {
     if !has_program("python3") {
         return;
     }

@@ -38,7 +38,7 @@ fn run(tribunal: &Tribunal, folder: &str, flags: &[&str]) -> Ended {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_new_system_runs_and_its_weak_option_is_found() {
+fn slow_test_a_new_system_runs_and_its_weak_option_is_found() {
     if !has_program("python3") {
         return;
     }
@@ -133,7 +133,7 @@ def perform(body):
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn lagging_nodes_are_valid_and_diverging_ones_are_not() {
+fn long_test_lagging_nodes_are_valid_and_diverging_ones_are_not() {
     if !has_program("python3") {
         return;
     }
@@ -162,7 +162,7 @@ fn lagging_nodes_are_valid_and_diverging_ones_are_not() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_fatal_line_about_a_full_disk_is_no_violation() {
+fn slow_test_a_fatal_line_about_a_full_disk_is_no_violation() {
     let tribunal = Tribunal::new();
     let folder = new_system(&tribunal);
     let ends = [
@@ -193,7 +193,7 @@ fn wrong_paths_of_a_system_are_explained() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_killed_server_restarts_with_its_data() {
+fn long_test_a_killed_server_restarts_with_its_data() {
     if !has_program("python3") {
         return;
     }
@@ -206,7 +206,7 @@ fn a_killed_server_restarts_with_its_data() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_client_in_python_needs_no_copy_of_the_module_and_may_print() {
+fn long_test_a_client_in_python_needs_no_copy_of_the_module_and_may_print() {
     if !has_program("python3") {
         return;
     }
@@ -223,7 +223,7 @@ fn a_client_in_python_needs_no_copy_of_the_module_and_may_print() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
+fn long_test_a_client_that_breaks_the_protocol_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
     }
@@ -247,7 +247,7 @@ fn a_client_that_breaks_the_protocol_makes_the_harness_fail() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
+fn long_test_a_client_that_ends_during_the_load_makes_the_harness_fail() {
     if !has_program("python3") {
         return;
     }
@@ -268,7 +268,7 @@ fn a_client_that_ends_during_the_load_makes_the_harness_fail() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn servers_that_do_not_start_are_reported_with_their_last_lines() {
+fn long_test_servers_that_do_not_start_are_reported_with_their_last_lines() {
     if !has_program("python3") {
         return;
     }
@@ -308,7 +308,7 @@ fn errors_in_the_description_name_file_and_line() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_secret_reaches_the_programs_but_no_file() {
+fn slow_test_a_secret_reaches_the_programs_but_no_file() {
     if !has_program("python3") {
         return;
     }
@@ -337,7 +337,7 @@ fn a_secret_reaches_the_programs_but_no_file() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_node_is_down_when_one_of_its_processes_ends() {
+fn long_test_a_node_is_down_when_one_of_its_processes_ends() {
     if !has_program("python3") {
         return;
     }
@@ -354,7 +354,7 @@ fn a_node_is_down_when_one_of_its_processes_ends() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_workload_of_the_folder_is_run_and_checked_again() {
+fn long_test_a_workload_of_the_folder_is_run_and_checked_again() {
     if !has_program("python3") {
         return;
     }
@@ -374,7 +374,7 @@ fn a_workload_of_the_folder_is_run_and_checked_again() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn existing_nodes_are_tested_and_keep_running() {
+fn long_test_existing_nodes_are_tested_and_keep_running() {
     if !has_program("python3") {
         return;
     }

@@ -67,7 +67,7 @@ const SEEDS: &[(&str, u32)] = &[
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn listed_commands_find_their_bugs_and_spare_correct_nodes() {
+fn long_test_listed_commands_find_their_bugs_and_spare_correct_nodes() {
     try_listed_commands(5);
 }
 
@@ -103,7 +103,7 @@ fn random_walks_find_the_promise_that_paxos_does_not_write() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn correct_nodes_pass_the_plans_that_hunts_found() {
+fn long_test_correct_nodes_pass_the_plans_that_hunts_found() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../fixtures/regressions");
     let files: Vec<_> = std::fs::read_dir(folder).unwrap().map(|it| it.unwrap().path()).collect();
     assert!(!files.is_empty());

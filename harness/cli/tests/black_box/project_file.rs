@@ -115,7 +115,7 @@ fn the_repeat_command_does_not_depend_on_the_file() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn stored_plans_replay_shrink_and_demo_ignore_the_file() {
+fn long_test_stored_plans_replay_shrink_and_demo_ignore_the_file() {
     let project = Project::new("[profile.default]\nnodse = 3");
     project.call("demo --cluster sim").exits(1);
     let plan = project.latest()["plan"].clone();
@@ -198,7 +198,7 @@ fn a_missed_threshold_is_exit_5_and_the_verdict_stays() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn more_severe_codes_win_unless_fail_on_accepts_them() {
+fn long_test_more_severe_codes_win_unless_fail_on_accepts_them() {
     let project = Project::new("");
     for (flags, code) in [
         ("--threshold p50<1ns", 2),

@@ -39,7 +39,7 @@ fn edit_run_json(folder: &Path, change: impl Fn(&mut Value)) {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_check_has_the_exit_code_of_its_run() {
+fn slow_test_a_check_has_the_exit_code_of_its_run() {
     for (flags, code, words) in [
         ("--seed 7", 0, "VALID"),
         // The run is too short for faults to take effect.

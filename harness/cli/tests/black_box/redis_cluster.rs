@@ -12,7 +12,7 @@ fn run(tribunal: &Tribunal, flags: &[&str]) -> Ended {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn every_workload_is_valid_without_faults() {
+fn long_test_every_workload_is_valid_without_faults() {
     if !has_program("redis-server") {
         return;
     }
@@ -24,7 +24,7 @@ fn every_workload_is_valid_without_faults() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_killed_master_causes_no_unexpected_violation() {
+fn long_test_a_killed_master_causes_no_unexpected_violation() {
     if !has_program("redis-server") {
         return;
     }

@@ -9,7 +9,7 @@ const LAST_CUT: &str = r#"{"tribunal_schedule":1,"faults":[{"id":1,"family":"par
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn final_reads_show_the_writes_that_a_replaced_primary_drops() {
+fn long_test_final_reads_show_the_writes_that_a_replaced_primary_drops() {
     if !has_program("redis-server") || !has_program("redis-sentinel") {
         return;
     }

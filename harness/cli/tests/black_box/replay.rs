@@ -198,7 +198,7 @@ fn a_live_run_is_repeated_and_its_failures_counted() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_simulated_failure_is_repeated_with_real_processes() {
+fn long_test_a_simulated_failure_is_repeated_with_real_processes() {
     let tribunal = simulated(&[WITH_BUG, &["--option", "transport=stream"]].concat(), 1);
     let id = file(&tribunal, "").file_name().unwrap().to_string_lossy().into_owned();
     let play = |more: &[&str]| {
@@ -230,7 +230,7 @@ fn a_simulated_failure_is_repeated_with_real_processes() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_shrunk_run_is_repeated_with_its_exact_operations() {
+fn long_test_a_shrunk_run_is_repeated_with_its_exact_operations() {
     let tribunal = simulated(WITH_BUG, 1);
     tribunal.call(&["shrink", "--time-limit", "20s"]).exits(1);
     tribunal.call(&["replay"]).exits(0).prints("the same bytes");

@@ -106,7 +106,7 @@ fn the_flag_overlap_skips_no_fault_for_a_majority() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn etcd_is_killed_at_a_line_of_its_restart() {
+fn long_test_etcd_is_killed_at_a_line_of_its_restart() {
     if !has_program("etcd") {
         return;
     }
@@ -128,7 +128,7 @@ fn etcd_is_killed_at_a_line_of_its_restart() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_schedule_that_waits_for_a_sync_gets_a_disk() {
+fn long_test_a_schedule_that_waits_for_a_sync_gets_a_disk() {
     let device = tribunal_disk::probe_device().map_err(|it| it.what);
     if !(is_met("TRIBUNAL_REQUIRE_FUSE", device) && has_namespaces() && has_program("redis-server"))
     {

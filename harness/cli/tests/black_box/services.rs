@@ -12,7 +12,7 @@ fn simulate(tribunal: &Tribunal, flags: &str) -> Ended {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn classic_violations_are_expected_unless_the_claim_is_strict() {
+fn long_test_classic_violations_are_expected_unless_the_claim_is_strict() {
     for (flags, anomaly) in [
         ("--system two-phase-commit --nemesis kill --runs 20", "blocked"),
         (
@@ -30,7 +30,7 @@ fn classic_violations_are_expected_unless_the_claim_is_strict() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn losses_that_a_claim_allows_are_expected() {
+fn long_test_losses_that_a_claim_allows_are_expected() {
     for (flags, anomaly) in [
         ("--system paxos --nemesis disk:lying-sync --seed 1001", "progress"),
         ("--system two-phase-commit --nemesis membership --seed 1000", "progress"),
@@ -79,7 +79,7 @@ fn gossip_reports_its_traffic_and_the_time_to_converge() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn seeds_that_once_found_bugs_of_correct_nodes_are_valid() {
+fn long_test_seeds_that_once_found_bugs_of_correct_nodes_are_valid() {
     for (system, seed) in [
         // Two leaders outbid each other forever.
         ("bully-textbook", "50210"),

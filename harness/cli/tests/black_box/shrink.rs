@@ -135,7 +135,7 @@ fn shrink_all_of(bug: &str, seeds: (u64, u64), most: usize, time_limit: &str) ->
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn shrunk_runs_fail_in_the_same_way() {
+fn slow_test_shrunk_runs_fail_in_the_same_way() {
     for (bug, seeds) in sample_of([
         ("read.local_leader", (3, 1)),
         ("session.none", (1, 1)),
@@ -221,7 +221,7 @@ fn changed(tribunal: &Tribunal, change: impl Fn(&mut Value)) -> String {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn operations_on_missing_nodes_are_refused() {
+fn slow_test_operations_on_missing_nodes_are_refused() {
     let tribunal = small();
     let plan = changed(&tribunal, |plan| plan["script"]["operations"][0]["node"] = "n99".into());
     tribunal
@@ -257,7 +257,7 @@ fn a_plan_of_another_version_is_refused() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_modified_run_is_not_shrunk() {
+fn slow_test_a_modified_run_is_not_shrunk() {
     let tribunal = stale();
     let file = |name: &str| tribunal.store().join("latest").canonicalize().unwrap().join(name);
     let set = |name: &str, change: &dyn Fn(&mut Value)| {
@@ -280,7 +280,7 @@ fn a_modified_run_is_not_shrunk() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_run_stopped_by_its_violation_is_shrunk() {
+fn long_test_a_run_stopped_by_its_violation_is_shrunk() {
     let tribunal = Tribunal::new();
     let run = ["run", "--cluster", "sim", "--seed", "1", "--stop-on-violation"];
     let planted = ["--bug", "read.local_leader", "--nemesis", "isolate-leader"];
@@ -294,7 +294,7 @@ fn a_run_stopped_by_its_violation_is_shrunk() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn recorded_faults_do_not_depend_on_the_seed() {
+fn long_test_recorded_faults_do_not_depend_on_the_seed() {
     let tribunal = small();
     let file = changed(&tribunal, |_| {});
     let schedule = || json(&tribunal.store().join("latest/schedule.json"));

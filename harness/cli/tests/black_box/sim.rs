@@ -70,7 +70,7 @@ fn is_verifying(tribunal: &Tribunal) -> bool {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_interrupted_verify_still_prints_the_result() {
+fn long_test_an_interrupted_verify_still_prints_the_result() {
     let tribunal = Tribunal::new();
     let long = ["run", "--cluster", "sim", "--seed", "7", "--time-limit", "3m", "--verify"];
     let mut command = tribunal.command(&long);
@@ -158,7 +158,7 @@ fn a_cluster_that_does_not_recover_violates_progress() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn raft_survives_machine_faults_reproducibly() {
+fn long_test_raft_survives_machine_faults_reproducibly() {
     let tribunal = Tribunal::new();
     let faults = "disk,crash-at-sync,clock:suspend,clock:strobe,packet:corrupt,swizzle-clog";
     let args = ["run", "--cluster", "sim", "--time-limit", "70s", "--seed", "7", "--verify"];
@@ -222,7 +222,7 @@ fn no_client_gets_the_answer_of_another() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_timeout_below_the_round_trip_is_no_violation() {
+fn long_test_a_timeout_below_the_round_trip_is_no_violation() {
     let command = "run --cluster sim --seed 7000 --system three-phase-commit --workload bank \
                    --nemesis none --time-limit 2s --option termination=quorum \
                    --option timeout-ms=10 --option delay=uneven";

@@ -129,7 +129,7 @@ fn invalid_options_are_refused() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_shrunk_failure_is_a_run_that_can_be_repeated() {
+fn long_test_a_shrunk_failure_is_a_run_that_can_be_repeated() {
     let tribunal = Tribunal::new();
     let planted = ["--bug", "session.none", "--nemesis", "lose-reply", "--workload", "kv-append"];
     let batch = ["--runs", "40", "--seed", "1"];
@@ -161,7 +161,7 @@ fn a_shrunk_failure_is_a_run_that_can_be_repeated() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_batch_with_shrink_shows_a_shrunk_example() {
+fn long_test_a_batch_with_shrink_shows_a_shrunk_example() {
     let tribunal = Tribunal::new();
     let run = "run --cluster sim --system single --bug session.none --workload kv-append \
                --nemesis lose-reply --time-limit 3s --seed 1 --runs 4 --keep-going --shrink";

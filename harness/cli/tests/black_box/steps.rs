@@ -74,7 +74,7 @@ fn stored(tribunal: &Tribunal, file: &str) -> String {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn steps_run_in_order_at_their_places_and_save_their_output() {
+fn long_test_steps_run_in_order_at_their_places_and_save_their_output() {
     for cluster in clusters().filter(|_| has_program("redis-server")) {
         let tribunal = Tribunal::new();
         let steps = [
@@ -187,7 +187,7 @@ fn no_step_outlives_an_interrupt_or_the_kill_of_tribunal() {
 
 #[tokio::test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-async fn steps_in_containers_share_the_data_of_their_node() {
+async fn long_test_steps_in_containers_share_the_data_of_their_node() {
     if !has_docker().await {
         return;
     }

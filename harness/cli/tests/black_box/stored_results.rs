@@ -20,7 +20,7 @@ fn index(tribunal: &Tribunal, stores: &[&Path]) -> String {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_index_omits_valid_runs_before_a_violation() {
+fn long_test_an_index_omits_valid_runs_before_a_violation() {
     let (bad, good) = (Tribunal::new(), Tribunal::new());
     call(&bad, INVALID).exits(1);
     call(&good, VALID).exits(0);

@@ -16,7 +16,7 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_run_with_tls_is_valid_and_stores_no_key() {
+fn long_test_a_run_with_tls_is_valid_and_stores_no_key() {
     let tribunal = Tribunal::new();
     let args = [RUN, &["--time-limit", "15s", "--nemesis", "kill"]].concat();
     tribunal.call(&args).exits(0).prints("VALID");
@@ -36,7 +36,7 @@ fn a_run_with_tls_is_valid_and_stores_no_key() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn unauthorized_clients_find_planted_bugs() {
+fn long_test_unauthorized_clients_find_planted_bugs() {
     for (bug, words) in [
         ("tls.any_authority", "opened a session for a client of another authority"),
         ("rights.unchecked_forwards", "opened a session for a client that may only read"),

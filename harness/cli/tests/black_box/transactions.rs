@@ -52,7 +52,7 @@ fn a_repeated_append_is_an_error_with_its_line() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn reads_outside_the_snapshot_are_found_and_shrunk() {
+fn long_test_reads_outside_the_snapshot_are_found_and_shrunk() {
     let tribunal = Tribunal::new();
     let run = "run --cluster sim --seed 1 --time-limit 5s --nemesis none --workload";
     for workload in ["list-append", "rw-register", "long-fork", "monotonic"] {
@@ -65,7 +65,7 @@ fn reads_outside_the_snapshot_are_found_and_shrunk() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn reads_outside_the_snapshot_are_found_on_processes() {
+fn long_test_reads_outside_the_snapshot_are_found_on_processes() {
     let run = "run --nodes 3 --seed 1 --time-limit 3s --nemesis none --workload list-append";
     let planted = format!("{run} --bug txn.outside_snapshot");
     Tribunal::new().call(&words(&planted)).exits(1).prints("Strict-serializable does not hold");

@@ -60,7 +60,7 @@ fn assert_evidence(tribunal: &Tribunal, texts: &[&str]) {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn synced_writes_survive_cuts_at_every_call() {
+fn slow_test_synced_writes_survive_cuts_at_every_call() {
     if !has_disks() {
         return;
     }
@@ -72,7 +72,7 @@ fn synced_writes_survive_cuts_at_every_call() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_cut_loses_unsynced_writes_and_a_kill_does_not() {
+fn slow_test_a_cut_loses_unsynced_writes_and_a_kill_does_not() {
     if !has_disks() {
         return;
     }
@@ -97,7 +97,7 @@ fn files_of_the_set_up_survive_a_cut() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_node_may_stop_after_disk_errors() {
+fn slow_test_a_node_may_stop_after_disk_errors() {
     if !has_disks() {
         return;
     }
@@ -152,7 +152,7 @@ fn a_loss_that_the_disk_could_explain_is_unknown() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_clock_jump_ends_a_long_timeout() {
+fn slow_test_a_clock_jump_ends_a_long_timeout() {
     if !has_tracer() {
         return;
     }
@@ -167,7 +167,7 @@ fn a_clock_jump_ends_a_long_timeout() {
 
 #[tokio::test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-async fn containers_get_clocks_and_disks() {
+async fn long_test_containers_get_clocks_and_disks() {
     let device = std::fs::metadata("/dev/fuse").map_err(|error| format!("/dev/fuse: {error}"));
     if !has_docker().await || !has_tracer() || !is_met("TRIBUNAL_REQUIRE_FUSE", device) {
         return;

@@ -12,7 +12,7 @@ fn run(tribunal: &Tribunal, flags: &str) -> Ended {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_watches_of_etcd_are_valid() {
+fn long_test_the_watches_of_etcd_are_valid() {
     if has_program("etcd") {
         let tribunal = Tribunal::new();
         run(&tribunal, "--system etcd").exits(0).prints("watch");
@@ -22,7 +22,7 @@ fn the_watches_of_etcd_are_valid() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_client_that_drops_an_event_at_a_reconnect_is_found() {
+fn long_test_a_client_that_drops_an_event_at_a_reconnect_is_found() {
     if !has_program("etcd") {
         return;
     }
@@ -39,7 +39,7 @@ fn a_client_that_drops_an_event_at_a_reconnect_is_found() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn watches_go_on_after_a_compaction() {
+fn long_test_watches_go_on_after_a_compaction() {
     if !has_program("etcd") {
         return;
     }

@@ -13,7 +13,7 @@ use crate::rig::{ClusterKind, Rig};
 
 #[tokio::test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-async fn a_node_that_ends_with_its_agent_is_a_harness_error() {
+async fn long_test_a_node_that_ends_with_its_agent_is_a_harness_error() {
     let Some(cluster_kind) = ClusterKind::docker().await else { return };
     let mut rig = Rig::chatting(cluster_kind).await;
     let docker = Docker::connect_with_defaults().unwrap();
@@ -27,7 +27,7 @@ async fn a_node_that_ends_with_its_agent_is_a_harness_error() {
 
 #[tokio::test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-async fn clean_keeps_foreign_containers_and_live_runs() {
+async fn slow_test_clean_keeps_foreign_containers_and_live_runs() {
     let Some(cluster_kind) = ClusterKind::docker().await else { return };
     let rig = Rig::chatting(cluster_kind).await;
     let docker = Docker::connect_with_defaults().unwrap();

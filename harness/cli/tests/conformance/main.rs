@@ -55,7 +55,7 @@ conforms! {
     ],
     process: Some(ClusterKind::Process), ignored = (false, "");
     namespace: ClusterKind::namespace(), ignored = (false, "");
-    docker: ClusterKind::docker().await,
+    long_test_docker: ClusterKind::docker().await,
         ignored = (true, "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it");
     ssh: Some(ClusterKind::Ssh), ignored = (true, "needs .ci/machines/conformance");
     kubernetes: Some(ClusterKind::Kubernetes), ignored = (true, "needs .ci/machines/conformance");
@@ -75,7 +75,7 @@ fn a_foreign_system_runs_in_namespaces() {
 
 #[tokio::test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-async fn a_foreign_system_runs_in_containers() {
+async fn long_test_a_foreign_system_runs_in_containers() {
     if prerequisites::has_docker().await {
         foreign::a_foreign_system_is_judged("docker");
     }

@@ -61,7 +61,7 @@ impl Client for LocalReads {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_isolated_leader_of_etcd_serves_stale_reads() {
+fn long_test_the_isolated_leader_of_etcd_serves_stale_reads() {
     let version = Command::new("etcd").arg("--version").output();
     if !crate::prerequisites::is_met("TRIBUNAL_REQUIRE_PROGRAMS", version) {
         return;

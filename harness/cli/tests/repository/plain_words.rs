@@ -172,6 +172,8 @@ fn test_names_are_subject_and_behaviour() {
             let Some((_, rest)) = line.split_once("fn ").filter(|_| is_test) else { continue };
             is_test = false;
             let name = rest.split('(').next().unwrap_or_default();
+            let marks = ["slow_test_", "long_test_"];
+            let name = marks.iter().find_map(|it| name.strip_prefix(it)).unwrap_or(name);
             if name.len() > TEST_NAME_MAX || TEST_NAME_STARTS.iter().any(|it| name.starts_with(it))
             {
                 hits.push(format!("{file}: {name}"));

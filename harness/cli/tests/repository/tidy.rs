@@ -42,6 +42,21 @@ fn sources_have_no_open_tasks_or_disabled_tests() {
     }
 }
 
+/// `.ci/slow-tests` selects by name, so it would never run a test that has only the mark.
+#[test]
+fn tests_that_are_ignored_as_slow_say_so_in_their_name() {
+    for (name, text) in sources::read(".rs") {
+        for (line, next) in text.lines().zip(text.lines().skip(1)) {
+            for mark in ["slow", "long"] {
+                if line.trim_start().starts_with(&format!("#[ignore = \"{mark}; ")) {
+                    let prefix = format!("{mark}_test_");
+                    assert!(next.contains(&prefix), "{name}: begin the name with {prefix}: {next}");
+                }
+            }
+        }
+    }
+}
+
 #[test]
 fn pages_have_one_title() {
     for (name, text) in sources::read(".md") {

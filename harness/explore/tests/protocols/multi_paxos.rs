@@ -12,7 +12,7 @@ fn setup(system: &str, bounds: &str) -> Setup {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_election_of_three_nodes_is_exhausted() {
+fn long_test_an_election_of_three_nodes_is_exhausted() {
     let search = search(setup("multi-paxos", "terms=1,crashes=1,timeouts=2"), UNLIMITED, |_| None);
     let search = search.unwrap();
     assert_eq!(search.ended, Ended::Exhausted, "{} states", search.states);
@@ -21,7 +21,7 @@ fn an_election_of_three_nodes_is_exhausted() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_unsynced_promise_is_found_and_replayed() {
+fn long_test_an_unsynced_promise_is_found_and_replayed() {
     let setup = setup("multi-paxos", "terms=1,crashes=1,timeouts=2,commands=0");
     let setup = setup.with_bug("wal.ack_before_fsync").unwrap();
     let search = search(setup, UNLIMITED, |_| None).unwrap();

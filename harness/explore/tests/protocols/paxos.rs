@@ -22,7 +22,7 @@ fn small_clusters_always_decide_one_value() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_vote_kept_in_memory_leads_to_two_decisions() {
+fn long_test_a_vote_kept_in_memory_leads_to_two_decisions() {
     let setup = setup("commands=2,crashes=1,timeouts=0");
     let setup = setup.with_bug("paxos.no_persist_vote").unwrap();
     let search = search(setup, UNLIMITED, |_| None).unwrap();

@@ -15,7 +15,7 @@ fn explored(system: &str, bug: Option<&str>, bounds: &str) -> Search {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn small_bounds_are_exhausted_without_a_violation() {
+fn long_test_small_bounds_are_exhausted_without_a_violation() {
     // The first bounds allow a failover while a change is replicated, the second a crash at any
     // time.
     for bounds in ["commands=1,crashes=0,heartbeats=1", "commands=1,crashes=1,heartbeats=0"] {

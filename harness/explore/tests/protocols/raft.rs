@@ -69,7 +69,7 @@ fn a_single_node_is_exhausted() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_election_of_three_nodes_is_exhausted_repeatably() {
+fn long_test_an_election_of_three_nodes_is_exhausted_repeatably() {
     let search = || explored(setup("terms=1,crashes=1,timeouts=2"), UNLIMITED);
     let (one, other) = (search(), search());
     assert_eq!(one.ended, Ended::Exhausted);
@@ -79,7 +79,7 @@ fn an_election_of_three_nodes_is_exhausted_repeatably() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_unsaved_vote_leads_to_two_leaders() {
+fn long_test_an_unsaved_vote_leads_to_two_leaders() {
     let bounds = "terms=1,crashes=1,timeouts=2";
     let search = explored(planted("vote.no_persist", bounds), UNLIMITED);
     let trail = found(search);
@@ -96,7 +96,7 @@ fn an_unsaved_vote_leads_to_two_leaders() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn messages_before_the_sync_lead_to_two_leaders() {
+fn long_test_messages_before_the_sync_lead_to_two_leaders() {
     let trail =
         found(explored(planted("wal.ack_before_fsync", "terms=1,crashes=1,timeouts=2"), UNLIMITED));
     assert_eq!(trail.broken.property, "election safety", "{}", trail.broken);
@@ -105,7 +105,7 @@ fn messages_before_the_sync_lead_to_two_leaders() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn committing_by_count_breaks_safety_from_figure_8() {
+fn long_test_committing_by_count_breaks_safety_from_figure_8() {
     let from =
         |setup: Setup| Setup { start: Start::Figure8, bounds: Start::Figure8.bounds(), ..setup };
     let bug = from(Setup::new()).with_bug("commit.prior_term_by_count").unwrap();
@@ -142,7 +142,7 @@ fn walks_without_a_violation_report_their_number() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_search_reports_the_limit_that_stopped_it() {
+fn slow_test_a_search_reports_the_limit_that_stopped_it() {
     let whole = explored(setup("terms=1,crashes=0,timeouts=2"), UNLIMITED);
     assert_eq!(whole.ended, Ended::Exhausted);
     let bounds = || setup("terms=1,crashes=0,timeouts=2");
@@ -237,7 +237,7 @@ fn invalid_setups_are_refused() {
 /// Two leaders are each asked to remove a server, in a cluster of four that starts healthy.
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_early_change_of_members_loses_a_committed_entry() {
+fn long_test_an_early_change_of_members_loses_a_committed_entry() {
     let start = Start::Elected;
     let bounds = start.bounds().with("terms=3,timeouts=2,removals=2,prompt=1").unwrap();
     let setup = Setup { nodes: 4, start, membership: Membership::Single, bounds, ..Setup::new() };

@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-    fn a_bug_is_blamed_for_an_allowed_anomaly_that_only_it_causes() {
+    fn long_test_a_bug_is_blamed_for_an_allowed_anomaly_that_only_it_causes() {
         let flags = "--system gossip --bug crdt.reuse_replica_id --workload g-set --nemesis wipe";
         assert!(is_blamed(&format!("{flags} --time-limit 4s")));
     }

@@ -91,7 +91,7 @@ fn a_client_that_missed_a_deadline_is_not_used_again() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_killed_server_starts_again_with_its_data() {
+fn long_test_a_killed_server_starts_again_with_its_data() {
     let test = crate::own_server::test(false).nodes(1).nemesis("kill");
     let run = test.set("time-limit", "5s").run().unwrap();
     assert!(run.record().faults.iter().any(|fault| fault.is_installed()));

@@ -54,7 +54,7 @@ fn a_correct_node_has_no_violation_under_any_drawn_faults() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_shrunk_failure_is_small_and_gone_after_the_fix() {
+fn slow_test_a_shrunk_failure_is_small_and_gone_after_the_fix() {
     let test = |is_durable| {
         short(single(Object::Register, is_durable)).nemesis("kill").set("time-limit", "6s")
     };
@@ -75,7 +75,7 @@ fn a_shrunk_failure_is_small_and_gone_after_the_fix() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn the_finding_of_a_hunt_fails_again_until_it_is_fixed() {
+fn slow_test_the_finding_of_a_hunt_fails_again_until_it_is_fixed() {
     let store = tempfile::tempdir().unwrap();
     let hunt = |is_durable, seconds| {
         let test = Test::new(single(Object::Register, is_durable)).store(store.path()).nodes(1);
@@ -181,7 +181,7 @@ impl Checker for AtMostFive {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn an_own_checker_judges_and_guides_shrinking() {
+fn slow_test_an_own_checker_judges_and_guides_shrinking() {
     let workload = additions().checker(|| AtMostFive);
     let test = Test::new("raft").cluster("sim").workload(workload).set("time-limit", "1s").seed(1);
     let small = test.shrink(test.run().unwrap(), Duration::MAX).unwrap();

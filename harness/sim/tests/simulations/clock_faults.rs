@@ -13,7 +13,7 @@ fn trial_under(nemesis: &'static str, seed: u64) -> Trial {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn runs_are_clean_under_each_clock_fault() {
+fn long_test_runs_are_clean_under_each_clock_fault() {
     for nemesis in NEMESES {
         for seed in 0..sample(6) {
             let trial = trial_under(nemesis, seed);
@@ -37,7 +37,7 @@ fn runs_are_clean_under_clock_faults_and_crashes() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_strobe_jumps_once_per_period() {
+fn slow_test_a_strobe_jumps_once_per_period() {
     let mut seen = 0;
     for seed in 0..6 {
         for fault in run(&trial_under("clock:strobe", seed)).simulated.record.faults {

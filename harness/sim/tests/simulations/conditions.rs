@@ -202,7 +202,7 @@ fn assert_no_violation(trial: &Trial, outcome: &Outcome) -> u64 {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn correct_nodes_survive_a_storm_and_reach_every_mark() {
+fn long_test_correct_nodes_survive_a_storm_and_reach_every_mark() {
     for system in SYSTEMS {
         let (mut marks, mut undecided) = (BTreeSet::new(), 0);
         for seed in 0..240 {
@@ -226,7 +226,7 @@ fn correct_nodes_survive_a_storm_and_reach_every_mark() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn correct_nodes_are_clean_under_all_conditions() {
+fn long_test_correct_nodes_are_clean_under_all_conditions() {
     for system in SYSTEMS {
         for conditions in ALL {
             let mut ok = 0;

@@ -34,7 +34,7 @@ fn count_effective(outcome: &Outcome) -> usize {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn raft_survives_disk_faults_within_its_claim() {
+fn long_test_raft_survives_disk_faults_within_its_claim() {
     for nemesis in SURVIVABLE {
         let mut triggered = 0;
         for seed in 0..sample(4) {
@@ -97,7 +97,7 @@ fn a_node_stopped_by_its_disk_restarts_after_the_heal() {
 /// Under these faults, Raft promises only that no value is invented.
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn disk_loss_weakens_the_claim_of_raft() {
+fn long_test_disk_loss_weakens_the_claim_of_raft() {
     let claim = tribunal_systems::find("raft").unwrap().claim();
     for nemesis in OUTSIDE_CLAIM {
         let mut triggered = 0;
@@ -118,7 +118,7 @@ fn disk_loss_weakens_the_claim_of_raft() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn equal_seeds_give_equal_disks() {
+fn long_test_equal_seeds_give_equal_disks() {
     for nemesis in SURVIVABLE.iter().chain(OUTSIDE_CLAIM) {
         let trace = |seed| run(&Trial { secs: 20, ..trial_under(nemesis, seed) }).simulated.trace;
         assert_eq!(trace(3), trace(3), "{nemesis}");

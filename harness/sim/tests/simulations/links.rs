@@ -64,7 +64,7 @@ fn assert_in_order(trial: &Trial, messages: &[Message]) {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn streams_keep_their_order_under_every_fault() {
+fn long_test_streams_keep_their_order_under_every_fault() {
     for nemesis in ["partition", "pause", "clog", "packet:delay", "packet:bandwidth", "packet:loss"]
     {
         for seed in 0..sample(4) {
@@ -80,7 +80,7 @@ fn streams_keep_their_order_under_every_fault() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_healed_bandwidth_limit_has_no_later_effect() {
+fn long_test_a_healed_bandwidth_limit_has_no_later_effect() {
     let narrow = PacketFault { bandwidth: 1_000, ..PacketFault::CLEAR };
     for transport in [Transport::Stream, Transport::Datagram] {
         let kind = PlannedKind::Packet { direction: None, fault: narrow };
@@ -153,7 +153,7 @@ fn only_the_crash_that_occurred_is_reported() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_power_cut_clears_the_page_cache_of_a_killed_node() {
+fn slow_test_a_power_cut_clears_the_page_cache_of_a_killed_node() {
     // The kill leaves unsynced bytes only in some runs.
     let texts = (0..sample(20)).flat_map(|seed| {
         let faults = vec![

@@ -24,7 +24,7 @@ fn elections(outcome: &Outcome) -> Vec<(Nanos, NodeId)> {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn members_change_under_other_faults() {
+fn long_test_members_change_under_other_faults() {
     for config in MODES {
         for nemesis in [
             "membership",

@@ -24,21 +24,21 @@ fn assert_every_workload_is_clean(system: &'static str, nodes: u16, nemesis: &'s
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn raft_serves_every_workload() {
+fn long_test_raft_serves_every_workload() {
     assert_every_workload_is_clean("raft", 5, "partition,kill");
     assert_every_workload_is_clean("raft", 3, "power,clock");
 }
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn multi_paxos_serves_every_workload() {
+fn long_test_multi_paxos_serves_every_workload() {
     assert_every_workload_is_clean("multi-paxos", 5, "partition,kill");
     assert_every_workload_is_clean("multi-paxos", 3, "power,clock");
 }
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn several_raft_groups_serve_every_workload() {
+fn long_test_several_raft_groups_serve_every_workload() {
     assert_every_workload_is_clean("multi-raft", 5, "partition,kill");
     assert_every_workload_is_clean("multi-raft", 3, "power,clock");
 }
@@ -50,7 +50,7 @@ fn a_single_node_serves_every_workload() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn commitment_services_and_gossip_keep_their_claims() {
+fn long_test_commitment_services_and_gossip_keep_their_claims() {
     let commitment = ["two-phase-commit", "three-phase-commit"];
     for system in commitment.into_iter().chain(["lock-service", "discovery", "scheduler", "gossip"])
     {
@@ -69,7 +69,7 @@ fn commitment_services_and_gossip_keep_their_claims() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn nodes_join_and_leave() {
+fn long_test_nodes_join_and_leave() {
     for system in ["raft", "multi-paxos", "multi-raft"] {
         for (nodes, nemesis) in [(3, "membership"), (5, "membership"), (5, "membership,kill")] {
             for seed in 0..sample(4) {
@@ -92,7 +92,7 @@ fn nodes_join_and_leave() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn commands_applied_twice_are_found_on_each_object() {
+fn long_test_commands_applied_twice_are_found_on_each_object() {
     for system in ["raft", "multi-paxos"] {
         for workload in ["kv-append", "queue", "set", "counter", "log"] {
             let is_found = (0..60).any(|seed| {

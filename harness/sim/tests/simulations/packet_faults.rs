@@ -32,7 +32,7 @@ fn healed(fault: &FaultRecord) -> &str {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn runs_are_clean_under_each_packet_fault() {
+fn long_test_runs_are_clean_under_each_packet_fault() {
     for (nemesis, family) in NEMESES {
         let mut texts = String::new();
         for seed in 0..sample(4) {
@@ -68,7 +68,7 @@ fn replayed_messages_do_no_harm_after_restarts() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn equal_seeds_give_equal_links() {
+fn slow_test_equal_seeds_give_equal_links() {
     for (nemesis, _) in NEMESES {
         let trial = Trial { secs: 20, ..trial_under(nemesis, 3, Transport::Stream) };
         assert_eq!(run(&trial).simulated.trace, run(&trial).simulated.trace, "{nemesis}");

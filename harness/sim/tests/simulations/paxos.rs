@@ -39,7 +39,7 @@ fn compacting(config: &mut Config) {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn correct_nodes_agree_under_every_claimed_fault() {
+fn long_test_correct_nodes_agree_under_every_claimed_fault() {
     let mut marks = BTreeSet::new();
     let networks = [
         network(&[]),
@@ -78,7 +78,7 @@ fn runs_with_default_options_pass_every_gate() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_listed_options_find_every_bug() {
+fn long_test_the_listed_options_find_every_bug() {
     // `list bugs` gives a search with `explore` for this bug.
     let bugs = system().bugs().iter().filter(|bug| bug.name != "paxos.no_persist_promise");
     for BugInfo { name, nemesis, workload, options, .. } in bugs {
@@ -108,7 +108,7 @@ fn the_listed_options_find_every_bug() {
 /// A wiped node forgets its vote, and a partition hides the votes of others.
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn lost_disks_cause_expected_violations_only() {
+fn long_test_lost_disks_cause_expected_violations_only() {
     let (mut anomalies, nemesis) = (BTreeSet::new(), "partition,wipe");
     let options =
         GenerateOptions { medium: Medium::Packets, overlap: true, ..GenerateOptions::default() };
@@ -128,7 +128,7 @@ fn lost_disks_cause_expected_violations_only() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn other_protocols_serve_the_workload() {
+fn long_test_other_protocols_serve_the_workload() {
     for (system, nodes) in [("raft", 5), ("multi-paxos", 5), ("multi-raft", 5), ("single", 1)] {
         for seed in 0..4 {
             let nemesis = if nodes == 1 { "kill" } else { "partition,kill" };

@@ -78,13 +78,13 @@ fn assert_loses_nothing(system: &'static str) {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_view_manager_promotes_only_complete_copies() {
+fn long_test_a_view_manager_promotes_only_complete_copies() {
     assert_loses_nothing("primary-backup");
 }
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_elected_primary_takes_the_newest_log() {
+fn long_test_an_elected_primary_takes_the_newest_log() {
     assert_loses_nothing("primary-backup-elected");
 }
 

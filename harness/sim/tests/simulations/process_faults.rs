@@ -45,7 +45,7 @@ fn a_rolling_restart_visits_the_nodes_in_turn() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn crashes_at_syncs_reveal_early_acknowledgements() {
+fn long_test_crashes_at_syncs_reveal_early_acknowledgements() {
     let found = (0..12).filter(|seed| {
         let outcome = run(&Trial { bug: ACK_BEFORE_FSYNC, ..trial_under("crash-at-sync", *seed) });
         outcome.verdict == Verdict::Invalid || outcome.simulated.violation.is_some()
@@ -56,7 +56,7 @@ fn crashes_at_syncs_reveal_early_acknowledgements() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn failed_syncs_reveal_early_acknowledgements() {
+fn long_test_failed_syncs_reveal_early_acknowledgements() {
     let planned = |number: u32| PlannedFault {
         id: FaultId(number),
         family: FaultFamily::Disk,
@@ -86,7 +86,7 @@ fn failed_syncs_reveal_early_acknowledgements() {
 /// acknowledges this data, and a later power cut loses it.
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_warm_restart_after_a_failed_sync_is_found() {
+fn long_test_a_warm_restart_after_a_failed_sync_is_found() {
     let found = (0..12).filter(|seed| {
         let bug = Some("wal.warm_restart");
         let outcome = run(&Trial { bug, ..trial_under("disk:fsync-fails", *seed) });

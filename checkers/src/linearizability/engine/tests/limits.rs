@@ -30,7 +30,7 @@ fn concurrent_queue(enqueues: usize, wanted: &[u8]) -> Vec<Interval<Queue>> {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_search_exceeds_its_budget_by_at_most_a_tenth() {
+fn slow_test_a_search_exceeds_its_budget_by_at_most_a_tenth() {
     let operations = concurrent_queue(7, &[6, 1, 3, 3]);
     let all = search(&Typed::new(&Queue, &operations), &Budget::DEFAULT);
     assert!(matches!(all.answer, Answer::Impossible(_)));
@@ -195,7 +195,7 @@ fn crashed_operations_alone_have_the_empty_order() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_stretch_gives_the_same_verdict_with_fewer_states() {
+fn slow_test_a_stretch_gives_the_same_verdict_with_fewer_states() {
     let (mut invalid, mut saved) = (0, 0);
     for seed in 0..120 {
         let generator = Generator {

@@ -70,7 +70,7 @@ const WIDE: Shape = Shape { operations: 11, clients: 6, crash_every: 20, lie_eve
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn random_lists_agree_with_the_oracle() {
+fn slow_test_random_lists_agree_with_the_oracle() {
     assert!(compare_random("lists", 15_000, SMALL) <= 4);
     assert!(compare_random("wide lists", 5_000, WIDE) <= 4);
 }

@@ -79,7 +79,7 @@ const WIDE: Shape = Shape { operations: 11, clients: 6, crash_every: 12, lie_eve
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn random_logs_agree_with_the_oracle() {
+fn slow_test_random_logs_agree_with_the_oracle() {
     compare_random("logs", 8_000, (SMALL, None));
     compare_random("wide logs", 8_000, (WIDE, None));
     compare_random("logs of few values", 4_000, (SMALL, Some(3)));
@@ -161,7 +161,7 @@ fn a_crashed_send_gets_an_offset_assigned_after_it_began() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn an_accepted_reduction_of_a_log_keeps_a_legal_order() {
+fn slow_test_an_accepted_reduction_of_a_log_keeps_a_legal_order() {
     let part = |random: &mut Random, history: &[Operation]| {
         let Ok(offsets) = Changes::of(&Log, history) else { return Vec::new() };
         let some: Vec<usize> = (0..history.len()).filter(|_| random.chance(1, 3)).collect();

@@ -181,7 +181,7 @@ fn a_short_chain_of_overlapping_cas_is_in_the_conflict() {
 /// of them.
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_short_chain_of_crashed_cas_is_in_the_conflict() {
+fn slow_test_a_short_chain_of_crashed_cas_is_in_the_conflict() {
     for (links, applies) in [(20, true), (100, false)] {
         let saw = |number: u64| CellOutput::Saw(value(number));
         let mut operations = vec![

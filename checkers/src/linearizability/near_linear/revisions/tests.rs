@@ -76,7 +76,7 @@ const WIDE: Shape = Shape { operations: 11, clients: 6, crash_every: 12, lie_eve
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn random_revisions_agree_with_the_oracle() {
+fn slow_test_random_revisions_agree_with_the_oracle() {
     compare_random("revisions", 10_000, (SMALL, 3));
     compare_random("wide revisions", 10_000, (WIDE, 20));
 }

@@ -104,7 +104,7 @@ const WIDE: Shape = Shape { operations: 11, clients: 6, crash_every: 20, lie_eve
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn random_maps_agree_with_the_oracle() {
+fn slow_test_random_maps_agree_with_the_oracle() {
     assert!(compare_random("maps", 15_000, SMALL) <= 8);
     assert!(compare_random("wide maps", 5_000, WIDE) <= 8);
 }

@@ -72,7 +72,7 @@ fn each(name: &str, count: u64, mut test: impl FnMut(&mut Random, &History, Vec<
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn the_normal_form_keeps_every_verdict() {
+fn slow_test_the_normal_form_keeps_every_verdict() {
     let (mut dropped, mut bounded, mut possible) = (0, 0, 0);
     each("normal", sample(40_000), |_, history, operations| {
         let before = is_possible(&operations);
@@ -92,7 +92,7 @@ fn the_normal_form_keeps_every_verdict() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn reductions_keep_a_possible_history_possible() {
+fn slow_test_reductions_keep_a_possible_history_possible() {
     let mut reduced = 0;
     each("reductions", sample(30_000), |random, history, operations| {
         if !is_possible(&operations) || operations.is_empty() {
@@ -131,7 +131,7 @@ fn reductions_keep_a_possible_history_possible() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_shrunk_conflict_is_impossible_and_small() {
+fn slow_test_a_shrunk_conflict_is_impossible_and_small() {
     let (mut conflicts, mut largest, mut total) = (0, 0, 0);
     each("cores", 20_000, |_, history, operations| {
         let mut normal = operations.clone();
@@ -171,7 +171,7 @@ fn a_shrunk_conflict_is_impossible_and_small() {
 /// whole history is given as the conflict.
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_possible_history_has_no_anomaly_class() {
+fn slow_test_a_possible_history_has_no_anomaly_class() {
     let mut classes = std::collections::BTreeMap::new();
     each("classes", sample(80_000), |_, history, operations| {
         let possible = brute_verdict(history) == Verdict::Valid;

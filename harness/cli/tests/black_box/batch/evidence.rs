@@ -51,7 +51,7 @@ fn a_long_batch_without_evidence_fails_early() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_live_batch_whose_runs_all_lack_the_evidence_is_unknown() {
+fn slow_test_a_live_batch_whose_runs_all_lack_the_evidence_is_unknown() {
     if !has_program("python3") {
         return;
     }
@@ -80,7 +80,7 @@ fn a_live_batch_whose_runs_all_lack_the_evidence_is_unknown() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_thin_run_waits_across_a_restart_of_its_campaign() {
+fn slow_test_a_thin_run_waits_across_a_restart_of_its_campaign() {
     if !has_program("python3") {
         return;
     }

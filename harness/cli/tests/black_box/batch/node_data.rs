@@ -25,7 +25,7 @@ fn a_passed_run_loses_large_data_and_says_why() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn the_limit_depends_on_the_result_and_the_flags() {
+fn slow_test_the_limit_depends_on_the_result_and_the_flags() {
     if !has_program("python3") {
         return;
     }

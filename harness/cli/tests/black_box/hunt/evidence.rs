@@ -90,7 +90,7 @@ fn every_output_names_what_a_short_hunt_did_not_reach() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_simulated_hunt_reaches_the_whole_claim_in_two_rounds() {
+fn slow_test_a_simulated_hunt_reaches_the_whole_claim_in_two_rounds() {
     let report = document(&Tribunal::new(), "hunt --seed 1 --runs 128", 0);
     assert_eq!(
         report["not_reached"],
@@ -100,7 +100,7 @@ fn a_simulated_hunt_reaches_the_whole_claim_in_two_rounds() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_workload_that_never_succeeds_fails_this_hunt_and_the_next() {
+fn slow_test_a_workload_that_never_succeeds_fails_this_hunt_and_the_next() {
     if !has_program("python3") {
         return;
     }
@@ -120,7 +120,7 @@ fn a_workload_that_never_succeeds_fails_this_hunt_and_the_next() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn passes_add_up_over_hunts_until_a_finding_is_gone() {
+fn slow_test_passes_add_up_over_hunts_until_a_finding_is_gone() {
     let tribunal = Tribunal::new();
     let found = &result(&tribunal, &format!("{BUG} --seed 1 --shrink-budget 0"), 1)["findings"][0];
     assert_eq!(found["rate"], json!([1, found["run"]]));

@@ -25,7 +25,7 @@ fn call(command: &mut Command) -> Ended {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_low_file_limit_is_reported_with_flags_that_fit() {
+fn long_test_a_low_file_limit_is_reported_with_flags_that_fit() {
     let tribunal = Tribunal::new();
     let none = call(&mut script(&tribunal, "ulimit -n 64; exec \"$1\" run --store \"$2\""));
     none.exits(69).prints("the limit is 64").prints("prlimit --pid $$");
@@ -156,7 +156,7 @@ fn only_a_closed_pipe_may_drop_the_result() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn signals_ignored_at_the_start_stay_ignored() {
+fn long_test_signals_ignored_at_the_start_stay_ignored() {
     let tribunal = Tribunal::new();
     let run = "trap '' HUP INT; exec \"$1\" run --system single --nemesis pause --time-limit 3s \
                --seed 7 --store \"$2\"";
@@ -169,7 +169,7 @@ fn signals_ignored_at_the_start_stay_ignored() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn nodes_restart_after_the_program_file_was_replaced() {
+fn long_test_nodes_restart_after_the_program_file_was_replaced() {
     let tribunal = Tribunal::new();
     // Use a folder next to the program, because the folder for temporary files may forbid
     // execution.

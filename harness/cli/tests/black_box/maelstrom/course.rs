@@ -55,7 +55,7 @@ fn every_challenge_tells_solutions_from_mistakes() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn typed_solutions_pass() {
+fn long_test_typed_solutions_pass() {
     if has_program("python3") {
         for challenge in ["1", "2", "3c", "4", "5b", "6c"] {
             attempt(challenge, "", "--time-limit 1 --rate 300").exits(0);
@@ -81,7 +81,7 @@ fn waiting_for_a_peer_is_not_totally_available() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn the_run_waits_for_values_that_no_node_shows_yet() {
+fn slow_test_the_run_waits_for_values_that_no_node_shows_yet() {
     if has_program("python3") {
         attempt("3a", "slow", "--time-limit 0.5 --rate 200").exits(0);
     }
@@ -89,7 +89,7 @@ fn the_run_waits_for_values_that_no_node_shows_yet() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn an_early_read_of_a_node_that_falls_silent_proves_no_loss() {
+fn slow_test_an_early_read_of_a_node_that_falls_silent_proves_no_loss() {
     if has_program("python3") {
         let more = "--time-limit 0.5 --rate 200 --operation-timeout 1 --recovery-limit 3";
         attempt("3a", "stalling", more).exits(2).prints("later reads of its node timed out");
@@ -98,7 +98,7 @@ fn an_early_read_of_a_node_that_falls_silent_proves_no_loss() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn nodes_are_read_again_while_another_is_silent() {
+fn long_test_nodes_are_read_again_while_another_is_silent() {
     if has_program("python3") {
         let more = "--node-count 2 --time-limit 0.5 --rate 200 --recovery-limit 4";
         attempt("3b", "slow-and-mute", more).exits(2).prints("not n2");

@@ -29,7 +29,7 @@ fn wrong_rows(plants: &[Plant<'_>], expected: &[&str]) {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn the_doctor_names_each_planted_mistake_and_no_other() {
+fn long_test_the_doctor_names_each_planted_mistake_and_no_other() {
     let unsure_is_fail = ("tribunal_client.py", "\"info\" if kind", "\"fail\" if kind");
     let no_deadline = ("tribunal_client.py", "raise _Late(\"timed out\")", "pass");
     let retry = "    class Again(Registers):

@@ -61,7 +61,7 @@ fn a_server_that_goes_into_the_background_gets_a_hint() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn locks_that_are_held_in_the_end_leave_a_run_valid() {
+fn slow_test_locks_that_are_held_in_the_end_leave_a_run_valid() {
     // Each lock is a folder. The client never answers false to an acquire, and its fifth release
     // is lost.
     let client = "lock = 'lock%s' % m.get('key')
@@ -81,7 +81,7 @@ fn locks_that_are_held_in_the_end_leave_a_run_valid() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_wrong_total_or_a_crash_ends_a_live_load() {
+fn long_test_a_wrong_total_or_a_crash_ends_a_live_load() {
     if has_program("python3") {
         let flags =
             |workload| format!("--workload {workload} --time-limit 20s --stop-on-violation");

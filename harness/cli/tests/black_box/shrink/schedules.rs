@@ -91,7 +91,7 @@ fn a_run_with_triggers_is_repeated_shrunk_and_retested() {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn an_interrupted_live_shrink_keeps_only_its_best_run() {
+fn long_test_an_interrupted_live_shrink_keeps_only_its_best_run() {
     let tribunal = Tribunal::new();
     let schedule = tribunal.file(
         "faults.json",

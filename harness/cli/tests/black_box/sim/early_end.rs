@@ -20,7 +20,7 @@ fn load_time(tribunal: &Tribunal, flags: &str, code: i32) -> Nanos {
 
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_violation_ends_the_load_at_the_same_event_each_time() {
+fn long_test_a_violation_ends_the_load_at_the_same_event_each_time() {
     for flags in [
         TRANSACTIONS,
         "--system two-phase-commit --workload bank --bug 2pc.reads_pass_prepared --nemesis none",

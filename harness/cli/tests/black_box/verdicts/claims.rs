@@ -92,7 +92,7 @@ impl Toy {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_stall_outside_the_claim_leaves_a_clean_run_valid() {
+fn slow_test_a_stall_outside_the_claim_leaves_a_clean_run_valid() {
     if has_program("python3") {
         Toy::claiming(&[WITHOUT_PAUSES]).run_with_stall("").exits(0);
     }
@@ -100,7 +100,7 @@ fn a_stall_outside_the_claim_leaves_a_clean_run_valid() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_stall_that_may_explain_a_violation_is_named() {
+fn slow_test_a_stall_that_may_explain_a_violation_is_named() {
     if has_program("python3") {
         let run = Toy::claiming(&[WITHOUT_PAUSES]).run_with_stall("--option local-reads=1");
         let run = run.exits(2).prints("this machine stalled for").prints("a less busy machine");
@@ -110,7 +110,7 @@ fn a_stall_that_may_explain_a_violation_is_named() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_repetition_without_a_stall_proves_the_violation() {
+fn slow_test_a_repetition_without_a_stall_proves_the_violation() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES]);
         let run = toy.run_with_stall_before_the_defect("--option local-reads=1");
@@ -120,7 +120,7 @@ fn a_repetition_without_a_stall_proves_the_violation() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_violation_that_pauses_allow_is_unknown_after_a_stall() {
+fn slow_test_a_violation_that_pauses_allow_is_unknown_after_a_stall() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
         toy.run_with_stall("--option local-reads=1").exits(2).prints("this machine stalled for");
@@ -129,7 +129,7 @@ fn a_violation_that_pauses_allow_is_unknown_after_a_stall() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_stall_counts_although_a_pause_is_injected_later() {
+fn slow_test_a_stall_counts_although_a_pause_is_injected_later() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK, ALLOWS_STALE]);
         let flags = toy.local_reads_with(r#""family": "pause", "kind": "pause", "at": "3500ms""#);
@@ -139,7 +139,7 @@ fn a_stall_counts_although_a_pause_is_injected_later() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_fault_excuses_no_earlier_violation_on_another_key() {
+fn slow_test_a_fault_excuses_no_earlier_violation_on_another_key() {
     if has_program("python3") {
         let after_kills = WEAK.replace("'pause'", "'pause', 'kill'");
         let toy = Toy::claiming(&[EXACT, &after_kills, ALLOWS_STALE]);
@@ -157,7 +157,7 @@ fn a_fault_excuses_no_earlier_violation_on_another_key() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_stall_excuses_nothing_that_the_weaker_level_forbids() {
+fn slow_test_a_stall_excuses_nothing_that_the_weaker_level_forbids() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, WEAK]);
         toy.run_with_stall("--option local-reads=1").exits(1);
@@ -166,7 +166,7 @@ fn a_stall_excuses_nothing_that_the_weaker_level_forbids() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_stall_leaves_an_allowed_violation_expected() {
+fn slow_test_a_stall_leaves_an_allowed_violation_expected() {
     if has_program("python3") {
         let toy = Toy::claiming(&[WITHOUT_PAUSES, ALLOWS_STALE]);
         toy.run_with_stall("--option local-reads=1").exits(0).prints("This is expected");
@@ -175,7 +175,7 @@ fn a_stall_leaves_an_allowed_violation_expected() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_stall_inside_the_claim_excuses_no_violation() {
+fn slow_test_a_stall_inside_the_claim_excuses_no_violation() {
     if has_program("python3") {
         Toy::claiming(&[EXACT]).run_with_stall("--option local-reads=1").exits(1);
     }
@@ -183,7 +183,7 @@ fn a_stall_inside_the_claim_excuses_no_violation() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_strict_claim_keeps_the_promise_behind_a_time_limit() {
+fn slow_test_a_strict_claim_keeps_the_promise_behind_a_time_limit() {
     if has_program("python3") {
         let toy = Toy::claiming(&[ENDS, EXACT]);
         let run = toy.run("--time-limit 2s --option local-reads=1 --strict-claim").exits(1);
@@ -195,7 +195,7 @@ fn a_strict_claim_keeps_the_promise_behind_a_time_limit() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn causal_nodes_that_never_replicate_do_not_converge() {
+fn slow_test_causal_nodes_that_never_replicate_do_not_converge() {
     if has_program("python3") {
         let levels = ["causal", "convergent"].map(|it| EXACT.replace("linearizable", it));
         let toy = Toy::claiming(&[&levels.concat()]);
@@ -206,7 +206,7 @@ fn causal_nodes_that_never_replicate_do_not_converge() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn run_and_check_allow_an_anomaly_behind_a_time_limit() {
+fn slow_test_run_and_check_allow_an_anomaly_behind_a_time_limit() {
     if has_program("python3") {
         let toy = Toy::claiming(&[ENDS, EXACT, ALLOWS_STALE]);
         let run = toy.run("--time-limit 2s --option local-reads=1");
@@ -218,7 +218,7 @@ fn run_and_check_allow_an_anomaly_behind_a_time_limit() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_monitor_ends_the_load_although_a_time_limit_follows() {
+fn slow_test_a_monitor_ends_the_load_although_a_time_limit_follows() {
     if has_program("python3") {
         let toy = Toy::claiming(&[EXACT, ENDS]);
         let flags = "--time-limit 30s --option local-reads=1 --stop-on-violation --format json";
@@ -243,7 +243,7 @@ fn a_misspelt_anomaly_gets_a_warning_with_the_right_name() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_level_applies_only_to_the_workloads_that_it_names() {
+fn slow_test_a_level_applies_only_to_the_workloads_that_it_names() {
     if !has_program("python3") {
         return;
     }

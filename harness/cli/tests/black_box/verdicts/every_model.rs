@@ -52,11 +52,11 @@ fn a_cas_that_repeats_a_value_is_a_write() {
 }
 
 macro_rules! families {
-    ($($(#[$slow:meta])? $name:ident: $cases:path),* $(,)?) => {
+    ($($(#[$slow:meta])? $name:ident: $cases:ident),* $(,)?) => {
         $(#[test]
         $(#[$slow])?
         fn $name() {
-            examine(&$cases(), FEW);
+            examine(&cases::$cases(), FEW);
         })*
 
         /// The long versions, which `.ci/oracles` runs.
@@ -65,22 +65,22 @@ macro_rules! families {
 
             $(#[test]
             #[ignore = "a minute in release mode"]
-            fn $name() {
-                examine(&$cases(), MANY);
+            fn $cases() {
+                examine(&cases::$cases(), MANY);
             })*
         }
     };
 }
 
 families! {
-    registers_get_the_right_verdicts: cases::registers,
+    registers_get_the_right_verdicts: registers,
     #[ignore = "slow; .ci/slow-tests runs it"]
-    weaker_stores_get_the_right_verdicts: cases::weaker,
+    slow_test_weaker_stores_get_the_right_verdicts: weaker,
     #[ignore = "slow; .ci/slow-tests runs it"]
-    linearizable_objects_get_the_right_verdicts: cases::linearizable,
+    slow_test_linearizable_objects_get_the_right_verdicts: linearizable,
     #[ignore = "slow; .ci/slow-tests runs it"]
-    accounted_objects_get_the_right_verdicts: cases::accounted,
+    slow_test_accounted_objects_get_the_right_verdicts: accounted,
     #[ignore = "slow; .ci/slow-tests runs it"]
-    transactions_get_the_right_verdicts: cases::transactions,
-    logs_get_the_right_verdicts: cases::logs,
+    slow_test_transactions_get_the_right_verdicts: transactions,
+    logs_get_the_right_verdicts: logs,
 }

@@ -201,7 +201,7 @@ fn run(flaw: &str, recovery_limit: &str) -> Ended {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_live_log_with_late_and_short_polls_is_valid() {
+fn slow_test_a_live_log_with_late_and_short_polls_is_valid() {
     if has_program("python3") {
         run("none", "30s").exits(0);
     }
@@ -209,7 +209,7 @@ fn a_live_log_with_late_and_short_polls_is_valid() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_live_log_whose_first_messages_are_late_is_unknown() {
+fn slow_test_a_live_log_whose_first_messages_are_late_is_unknown() {
     if has_program("python3") {
         run("late", "1s").exits(2).prints("late or lost");
     }
@@ -217,7 +217,7 @@ fn a_live_log_whose_first_messages_are_late_is_unknown() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_live_log_that_skips_or_hides_a_message_is_invalid() {
+fn slow_test_a_live_log_that_skips_or_hides_a_message_is_invalid() {
     if has_program("python3") {
         run("skip", "30s").exits(1).prints("poll skip");
         run("hide", "1s").exits(1).prints("lost write");

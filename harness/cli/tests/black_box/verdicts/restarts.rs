@@ -27,7 +27,7 @@ fn refusing_for(seconds: u32) -> Toy {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn allowed_stale_reads_pass_but_hide_no_loss_of_data() {
+fn slow_test_allowed_stale_reads_pass_but_hide_no_loss_of_data() {
     if has_program("python3") {
         let toy = Toy::claiming(&[CLAIM, ALLOWS_STALE]);
         let flags = "--option local-reads=1 --recovery-limit 3s";
@@ -40,7 +40,7 @@ fn allowed_stale_reads_pass_but_hide_no_loss_of_data() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_system_that_recovers_late_passes_with_more_time() {
+fn slow_test_a_system_that_recovers_late_passes_with_more_time() {
     if has_program("python3") {
         let toy = refusing_for(5);
         run_with_restart(&toy, "--nodes 1 --recovery-limit 1s").exits(0).prints("and gets 30.0 s");
@@ -50,7 +50,7 @@ fn a_system_that_recovers_late_passes_with_more_time() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_system_that_again_does_not_recover_is_invalid() {
+fn slow_test_a_system_that_again_does_not_recover_is_invalid() {
     if has_program("python3") {
         let toy = refusing_for(1_000);
         run_with_restart(&toy, "--nodes 1 --recovery-limit 1s")
@@ -62,7 +62,7 @@ fn a_system_that_again_does_not_recover_is_invalid() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_crash_at_the_start_counts_only_if_another_start_works() {
+fn slow_test_a_crash_at_the_start_counts_only_if_another_start_works() {
     if has_program("python3") {
         let toy = Toy::claiming(&[CLAIM]);
         let marker = toy.folder.join("started");
@@ -79,7 +79,7 @@ fn a_crash_at_the_start_counts_only_if_another_start_works() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn replicas_that_are_all_late_have_lost_nothing() {
+fn slow_test_replicas_that_are_all_late_have_lost_nothing() {
     if has_program("python3") {
         let eventual = CLAIM.replace("linearizable", "convergent");
         for levels in [[eventual.as_str(), ""], [CLAIM, ALLOWS_STALE]] {
@@ -95,7 +95,7 @@ fn replicas_that_are_all_late_have_lost_nothing() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_system_that_once_does_not_recover_never_passes() {
+fn slow_test_a_system_that_once_does_not_recover_never_passes() {
     if has_program("python3") {
         let toy = refusing_for(1_000);
         let marker = toy.folder.join("stuck");
@@ -112,7 +112,7 @@ fn a_system_that_once_does_not_recover_never_passes() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_system_that_recovers_only_its_reads_is_invalid() {
+fn slow_test_a_system_that_recovers_only_its_reads_is_invalid() {
     if has_program("python3") {
         let toy = refusing_for(1_000);
         toy.replace("server.py", "< UNTIL:", "< UNTIL and b'read' not in body:");

@@ -140,7 +140,7 @@ async fn the_load_waits_until_every_node_leads_or_follows() {
 
 #[tokio::test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-async fn a_cluster_that_never_serves_gets_its_load_and_a_warning() {
+async fn long_test_a_cluster_that_never_serves_gets_its_load_and_a_warning() {
     let (_, row, _) = run(|_| roles([None; 3]), false).await;
     assert!(row.passed == Some(false) && row.figure.starts_with("not within "), "{row:?}");
 }

@@ -75,7 +75,7 @@ fn run(mut model: Model, (mut plan, fitting): (Plan, Fitting)) -> Ended {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_slow_system_fails_over_and_its_stored_plan_does_too() {
+fn slow_test_a_slow_system_fails_over_and_its_stored_plan_does_too() {
     for (seed, nemesis) in (0..40).zip(["partition", "partition,kill", "pause"].iter().cycle()) {
         let model = Model { acknowledges_alone: seed % 2 == 0, ..slow() };
         let (plan, fitting) = drawn(nemesis, seed, None);

@@ -204,7 +204,7 @@ fn compare(rounds: u64) {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn the_direct_reader_agrees_with_the_general_one() {
+fn slow_test_the_direct_reader_agrees_with_the_general_one() {
     compare(sample(1_500));
 }
 
@@ -216,7 +216,7 @@ fn the_direct_reader_agrees_on_many_files() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn reading_ahead_gives_the_same_with_any_number_of_threads() {
+fn slow_test_reading_ahead_gives_the_same_with_any_number_of_threads() {
     for (layout, round) in LAYOUTS.into_iter().flat_map(|it| (0..40).map(move |round| (it, round)))
     {
         let mut writer =
@@ -249,7 +249,7 @@ fn reading_ahead_gives_the_same_with_any_number_of_threads() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn other_threads_parse_whole_blocks_of_transactions() {
+fn slow_test_other_threads_parse_whole_blocks_of_transactions() {
     let line = |number: u64| {
         let (process, key, value) =
             (number % 7, number * 7_919 % 10_000, 10_u64.pow(number as u32 % 11));

@@ -165,7 +165,7 @@ proptest! {
     /// data and lose the same unsynced data.
     #[test]
     #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-    fn the_simulated_disk_agrees_with_the_memory_disk(steps in steps()) {
+    fn long_test_the_simulated_disk_agrees_with_the_memory_disk(steps in steps()) {
         let mut memory = MemoryDisk::new();
         let mut disk = SimDisk::new();
         for step in &steps {

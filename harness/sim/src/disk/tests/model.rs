@@ -206,7 +206,7 @@ proptest! {
 
     #[test]
     #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-    fn crashes_leave_a_state_that_the_model_allows(steps in steps()) {
+    fn long_test_crashes_leave_a_state_that_the_model_allows(steps in steps()) {
         let mut disk = SimDisk::new();
         let mut model = Model { files: Vec::new(), names: vec![BTreeMap::new()] };
         for step in &steps {

@@ -195,7 +195,7 @@ pub(super) fn plan_crash(disk: &mut SimDisk, random: &mut Random) {
 /// between operations.
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn crashes_lose_no_durable_data() {
+fn long_test_crashes_lose_no_durable_data() {
     let (mut in_call, mut torn, mut recovering) = (0, 0, 0);
     for seed in 0..sample(200) {
         let mut random = Seed(seed).child("store").random();

@@ -39,7 +39,7 @@ fn arm_survivable(node: &mut Node, random: &mut Random) {
 /// lost.
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn disk_errors_stop_the_store_without_data_loss() {
+fn long_test_disk_errors_stop_the_store_without_data_loss() {
     let (mut refused, mut triggered) = (0, 0);
     for seed in 0..sample(150) {
         let mut random = Seed(seed).child("errors").random();
@@ -72,7 +72,7 @@ fn disk_errors_stop_the_store_without_data_loss() {
 /// obsolete.
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn a_store_refuses_flipped_bits() {
+fn long_test_a_store_refuses_flipped_bits() {
     let (mut refused, mut harmless) = (0, 0);
     for seed in 0..sample(3_000) {
         let mut random = Seed(seed).child("rot").random();
@@ -108,7 +108,7 @@ fn a_store_refuses_flipped_bits() {
 /// not have before.
 #[test]
 #[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
-fn faults_outside_the_claim_only_restore_earlier_states() {
+fn long_test_faults_outside_the_claim_only_restore_earlier_states() {
     let kinds = [
         InjectedFault::LyingSync,
         InjectedFault::LostWrite,

@@ -43,7 +43,7 @@ const PARTITION: &str = "--workload unique-ids --nodes 3 --concurrency 3 --rate 
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_run_that_needs_udp_through_the_proxies_says_so() {
+fn slow_test_a_run_that_needs_udp_through_the_proxies_says_so() {
     if !has_program("python3") {
         return;
     }
@@ -70,7 +70,7 @@ def reaches_first():
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_server_that_hides_its_sockets_is_named_as_the_cause() {
+fn slow_test_a_server_that_hides_its_sockets_is_named_as_the_cause() {
     if !has_program("python3") {
         return;
     }
@@ -100,7 +100,7 @@ def reaches_first():
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn faults_go_to_the_node_that_has_commands() {
+fn slow_test_faults_go_to_the_node_that_has_commands() {
     if !has_program("python3") {
         return;
     }

@@ -5,7 +5,7 @@ use crate::support::{Ended, Tribunal, has_program};
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_fatal_line_counts_in_the_middle_of_a_cut_log() {
+fn slow_test_a_fatal_line_counts_in_the_middle_of_a_cut_log() {
     if !has_program("python3") {
         return;
     }

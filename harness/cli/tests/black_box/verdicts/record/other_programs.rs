@@ -81,7 +81,7 @@ fn an_error_of_a_redis_proxy_leaves_the_outcome_unknown() {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn a_redis_client_never_stays_on_a_replica() {
+fn slow_test_a_redis_client_never_stays_on_a_replica() {
     let first = redis(primary());
     let outside = redis(|_| panic!("a client has left the nodes of the run"));
     let (by_name, by_other_address) =

@@ -28,7 +28,7 @@ fn changing(statement: &str) -> String {
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn errors_of_a_client_have_no_secret() {
+fn slow_test_errors_of_a_client_have_no_secret() {
     if !has_program("python3") {
         return;
     }
@@ -68,7 +68,7 @@ for form in (*literals, url.quote, url.quote_plus, html.escape, shlex.quote):
 
 #[test]
 #[ignore = "slow; .ci/slow-tests runs it"]
-fn masked_results_keep_their_verdict() {
+fn slow_test_masked_results_keep_their_verdict() {
     if !has_program("python3") {
         return;
     }
