@@ -90,7 +90,7 @@ impl Stability {
             let stable = reads.get(element.streak).map_or(Nanos::ZERO, |it| it.1 + Nanos(1));
             element.latency = Some(stable.since(element.known).as_millis());
         }
-        elements.sort_by(|a, b| (a.latency, a.value).cmp(&(b.latency, b.value)));
+        elements.sort_by_key(|it| (it.latency, it.value));
         Stability { elements }
     }
 
