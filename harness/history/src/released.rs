@@ -1,0 +1,6 @@
+//! Translation between our model and the released types and files.
+//!
+//! Released types cannot grow, so later facts travel in their names, texts and numbers. Only this
+//! module knows these encodings.
+
+mod result;
