@@ -1,6 +1,7 @@
 //! Batches: many runs with one page and one status. Simulations run in parallel, live runs one
 //! after the other.
 
+mod awaiting_evidence;
 pub(crate) mod checkpoint;
 mod coverage;
 mod flags;
@@ -13,7 +14,6 @@ mod series;
 mod shrinking;
 mod simulated;
 pub(crate) mod tallies;
-mod thin_runs;
 
 pub(crate) use flags::refuse_flags;
 pub use results::EndedBatch;
@@ -36,13 +36,13 @@ use crate::plan::PreparedTest;
 use crate::run::FinishedRun;
 use crate::run::claims::warn_of_unknown_anomalies;
 use crate::run::threshold::Threshold;
-use crate::settings::{Settings, Standing};
+use crate::settings::{FullStatus, Settings};
 use crate::store::run_log;
+use awaiting_evidence::AwaitingEvidence;
 use kept_folders::KeptFolders;
 use planned::PlannedBatch;
 use series::Series;
 use tallies::Tallies;
-use thin_runs::ThinRun;
 
 /// Number of failed runs up to which the batch's page is rewritten after each of them. Later, the
 /// page is rewritten only when the number of failed runs is a multiple of this constant.
@@ -158,7 +158,7 @@ struct RunningBatch<'a> {
     /// removes old lines at its maximum size.
     lost: u64,
     /// Evaluated runs that wait for the evidence of later runs, the oldest first.
-    waiting: Vec<ThinRun>,
+    waiting: Vec<AwaitingEvidence>,
     /// Shared gates of the run that has ended but is not evaluated yet. Its log line lacks them.
     last_gates: Vec<Check>,
 }
@@ -219,8 +219,8 @@ impl RunningBatch<'_> {
 
     /// Applies `--fail-on` to the status of a run and returns the result. Counts the run as failed
     /// if the result is not [`Status::Valid`].
-    fn count_if_failed(&mut self, standing: Standing) -> Status {
-        let status = standing.counted(&self.settings.fail_on);
+    fn count_if_failed(&mut self, full_status: FullStatus) -> Status {
+        let status = full_status.counted(&self.settings.fail_on);
         if status != Status::Valid {
             self.failed += 1;
             // Write the page now, so that the results survive if the batch is killed. With many

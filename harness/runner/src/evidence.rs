@@ -3,7 +3,7 @@
 //!
 //! Only a *conclusive* run gives evidence: it is *invalid*, or *valid* apart from its shared gates.
 //! So a run without recovery or final reads gives none. No evidence outweighs a violation; see
-//! [`Standing`](crate::settings::Standing).
+//! [`FullStatus`](crate::settings::FullStatus).
 
 mod policy;
 mod repetitions;

@@ -19,7 +19,7 @@ use crate::evidence::{Policy, REPETITIONS_MAX};
 use crate::failure::{Failure, usage};
 use crate::plan::{read_plan_text, whole_number};
 use crate::run::{FinishedRun, prepare_run};
-use crate::settings::{BatchSettings, Settings, Standing};
+use crate::settings::{BatchSettings, FullStatus, Settings};
 use runs::Runs;
 
 /// Result of a regression test.
@@ -39,9 +39,9 @@ pub struct Retested {
 
 impl Retested {
     /// The result as `--fail-on` sees it.
-    pub fn standing(&self) -> Standing {
+    pub fn full_status(&self) -> FullStatus {
         let has_violation = self.failed.as_ref().is_some_and(|(_, line)| line.has_violation());
-        Standing { has_violation, ..Standing::of(self.status) }
+        FullStatus { has_violation, ..FullStatus::of(self.status) }
     }
 }
 

@@ -11,7 +11,7 @@ mod origins;
 mod sites;
 mod words;
 
-pub use fail_on::{FailOn, Standing, counts};
+pub use fail_on::{FailOn, FullStatus, counts};
 pub use layers::Entry;
 pub use origins::Origins;
 pub use sites::SiteSettings;

@@ -23,7 +23,7 @@ pub use crate::run::{
     FinishedRun, prepare_run, report_name, report_page, run, workload_and_nemesis,
 };
 pub use crate::settings::{
-    BatchSettings, Entry, FailOn, Origins, Settings, SiteSettings, Standing, counts, parse_time,
+    BatchSettings, Entry, FailOn, FullStatus, Origins, Settings, SiteSettings, counts, parse_time,
     parse_time_with_unit,
 };
 pub use crate::shrink::{Shrunk, shrink};

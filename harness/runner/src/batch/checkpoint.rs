@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunLog, remove_run};
 use tribunal_history::{Check, Nanos, RunLine, Status};
 
+use super::awaiting_evidence::AwaitingEvidence;
 use super::tallies::Tallies;
-use super::thin_runs::ThinRun;
 use super::{RunningBatch, folder, kept_folders};
 use crate::failure::Failure;
 
@@ -36,7 +36,7 @@ pub(super) struct Checkpoint {
     tallies: Tallies,
     /// Evaluated runs that have no log line yet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    waiting: Vec<ThinRun>,
+    waiting: Vec<AwaitingEvidence>,
     /// Shared gates of the run after the evaluated ones, if it has ended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     last_gates: Vec<Check>,
@@ -59,7 +59,7 @@ impl RunningBatch<'_> {
     /// machine. If the checkpoint cannot be written, a killed batch continues from an earlier run.
     pub(super) fn mark_evaluated(&mut self, done: u64) {
         self.done = done;
-        let has_failed = self.failed > 0 || self.waiting.iter().any(ThinRun::is_missed);
+        let has_failed = self.failed > 0 || self.waiting.iter().any(AwaitingEvidence::is_missed);
         let is_ended_by_failure = has_failed && !self.settings.batch.keep_going;
         self.is_over = done == self.series.count || is_ended_by_failure;
         if !self.is_continuable {

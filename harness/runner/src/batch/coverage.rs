@@ -5,7 +5,7 @@ use tribunal_history::{Check, GateKind, Status};
 use tribunal_reports::Passed;
 
 use super::{RunningBatch, Unsaved};
-use crate::settings::Standing;
+use crate::settings::FullStatus;
 use crate::store::run_log;
 
 impl RunningBatch<'_> {
@@ -14,7 +14,7 @@ impl RunningBatch<'_> {
         let mut rows = self.tallies.coverage(self.marks);
         let unknown = self.tallies.inconclusive();
         if rows.iter().any(|row| row.passed == Some(false)) {
-            self.merge_status(Standing::of(Status::Unknown).counted(&self.settings.fail_on));
+            self.merge_status(FullStatus::of(Status::Unknown).counted(&self.settings.fail_on));
             if self.tallies.passes() > 0 && unknown == self.done {
                 rows.push(GateKind::Conclusive.check(false, format!("none of {unknown}"), ""));
             }

@@ -7,7 +7,7 @@ use tribunal_history::{RunLine, Status};
 
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::settings::{BatchSettings, Standing};
+use crate::settings::{BatchSettings, FullStatus};
 
 /// Default of `--keep-failures`.
 const KEEP_FAILURES_DEFAULT: i64 = 20;
@@ -18,7 +18,7 @@ const KEEP_FAILURES_MAX: i64 = 10_000;
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct KeptRun {
     run_id: String,
-    standing: Standing,
+    full_status: FullStatus,
     /// Kind of failure.
     kind: String,
 }
@@ -57,32 +57,37 @@ impl KeptFolders {
 
     /// Adds a run with this result. Returns the id of the run whose folder must be removed, if any:
     /// this run if it passed, or, above the limit, the latest of the least severe failures.
-    pub(crate) fn add(&mut self, run_id: &str, standing: Standing) -> Option<String> {
-        self.add_of_kind(run_id, standing, String::new())
+    pub(crate) fn add(&mut self, run_id: &str, full_status: FullStatus) -> Option<String> {
+        self.add_of_kind(run_id, full_status, String::new())
     }
 
     /// Like [`KeptFolders::add`], for the run with this log line, which has its kind of failure.
     pub(crate) fn add_line(&mut self, line: &RunLine) -> Option<String> {
         let kind = line.points.first().map(|point| point.kind.clone());
-        self.add_of_kind(&line.run_id, Standing::of_line(line), kind.unwrap_or_default())
+        self.add_of_kind(&line.run_id, FullStatus::of_line(line), kind.unwrap_or_default())
     }
 
-    fn add_of_kind(&mut self, run_id: &str, standing: Standing, kind: String) -> Option<String> {
+    fn add_of_kind(
+        &mut self,
+        run_id: &str,
+        full_status: FullStatus,
+        kind: String,
+    ) -> Option<String> {
         if self.all {
             return None;
         }
-        if standing.status == Status::Valid {
+        if full_status.status == Status::Valid {
             return Some(run_id.to_owned());
         }
-        self.kept.push(KeptRun { run_id: run_id.to_owned(), standing, kind });
+        self.kept.push(KeptRun { run_id: run_id.to_owned(), full_status, kind });
         if self.kept.len() <= self.limit {
             return None;
         }
-        let rank = |it: Standing| (!it.has_violation, it.status.rank());
+        let rank = |it: FullStatus| (!it.has_violation, it.status.rank());
         let mut kinds = BTreeSet::new();
         let runs = self.kept.iter().enumerate();
         let (_, _, position) = runs
-            .map(|(position, kept)| (rank(kept.standing), !kinds.insert(&kept.kind), position))
+            .map(|(position, kept)| (rank(kept.full_status), !kinds.insert(&kept.kind), position))
             .max()?;
         self.removed += 1;
         Some(self.kept.remove(position).run_id)
@@ -128,29 +133,29 @@ mod tests {
     #[test]
     fn folders_of_the_most_severe_failures_are_kept() {
         let mut kept_folders = kept_folders(2);
-        assert_eq!(kept_folders.add("a", Standing::of(Status::Valid)), Some("a".into()));
-        assert_eq!(kept_folders.add("b", Standing::of(Status::Unknown)), None);
-        assert_eq!(kept_folders.add("c", Standing::of(Status::Invalid)), None);
+        assert_eq!(kept_folders.add("a", FullStatus::of(Status::Valid)), Some("a".into()));
+        assert_eq!(kept_folders.add("b", FullStatus::of(Status::Unknown)), None);
+        assert_eq!(kept_folders.add("c", FullStatus::of(Status::Invalid)), None);
         assert_eq!(
-            kept_folders.add("d", Standing::of(Status::Unknown)),
+            kept_folders.add("d", FullStatus::of(Status::Unknown)),
             Some("d".into()),
             "of equally severe failures the earliest stays"
         );
         assert_eq!(
-            kept_folders.add("e", Standing::of(Status::Invalid)),
+            kept_folders.add("e", FullStatus::of(Status::Invalid)),
             Some("b".into()),
             "the least severe failure is removed"
         );
-        assert_eq!(kept_folders.add("f", Standing::of(Status::Harness)), Some("f".into()));
-        assert_eq!(kept_folders.add("g", Standing::of(Status::Invalid)), Some("g".into()));
+        assert_eq!(kept_folders.add("f", FullStatus::of(Status::Harness)), Some("f".into()));
+        assert_eq!(kept_folders.add("g", FullStatus::of(Status::Invalid)), Some("g".into()));
         assert_eq!(kept_folders.removed, 4);
     }
 
     #[test]
     fn an_unconfirmed_violation_replaces_a_harness_error() {
         let mut kept_folders = kept_folders(1);
-        let unconfirmed = Standing { has_violation: true, ..Standing::of(Status::Unknown) };
-        assert_eq!(kept_folders.add("a", Standing::of(Status::Harness)), None);
+        let unconfirmed = FullStatus { has_violation: true, ..FullStatus::of(Status::Unknown) };
+        assert_eq!(kept_folders.add("a", FullStatus::of(Status::Harness)), None);
         assert_eq!(kept_folders.add("b", unconfirmed), Some("a".into()));
     }
 
@@ -158,7 +163,7 @@ mod tests {
     fn a_rare_kind_of_failure_replaces_a_repeated_one() {
         let mut kept_folders = kept_folders(2);
         let mut add = |id, kind: &str| {
-            kept_folders.add_of_kind(id, Standing::of(Status::Invalid), kind.into())
+            kept_folders.add_of_kind(id, FullStatus::of(Status::Invalid), kind.into())
         };
         assert_eq!((add("a", "stale"), add("b", "stale")), (None, None));
         assert_eq!(add("c", "lost"), Some("b".into()));
@@ -170,9 +175,9 @@ mod tests {
     fn keep_all_keeps_every_folder_and_a_limit_of_0_none() {
         let settings = BatchSettings { keep_all: true, ..BatchSettings::default() };
         let mut all = KeptFolders::new(&settings).unwrap();
-        assert_eq!(all.add("a", Standing::of(Status::Valid)), None);
+        assert_eq!(all.add("a", FullStatus::of(Status::Valid)), None);
         let mut none = kept_folders(0);
-        assert_eq!(none.add("a", Standing::of(Status::Invalid)), Some("a".into()));
+        assert_eq!(none.add("a", FullStatus::of(Status::Invalid)), Some("a".into()));
         for out_of_range in [-1, 10_001] {
             let settings =
                 BatchSettings { keep_failures: Some(out_of_range), ..BatchSettings::default() };

@@ -9,7 +9,7 @@ use super::folder::Document;
 use super::{RunningBatch, Unsaved, folder};
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
-use crate::settings::{Standing, counts};
+use crate::settings::{FullStatus, counts};
 
 /// Result of a batch.
 pub struct EndedBatch {
@@ -152,7 +152,7 @@ impl RunningBatch<'_> {
             ));
         }
         let is_accepted =
-            |run: &&BatchRun| Standing::of_line(&run.line).is_accepted(&self.settings.fail_on);
+            |run: &&BatchRun| FullStatus::of_line(&run.line).is_accepted(&self.settings.fail_on);
         let count = self.batch.runs.iter().filter(is_accepted).count();
         if count > 0 {
             let noun = if count == 1 { "run" } else { "runs" };

@@ -9,7 +9,7 @@ use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::observer::BatchPosition;
 use crate::run::attempt_with;
-use crate::settings::Standing;
+use crate::settings::FullStatus;
 
 impl RunningBatch<'_> {
     /// Performs the runs one after the other, until all are done or one of them ends the batch.
@@ -31,7 +31,7 @@ impl RunningBatch<'_> {
                 return None;
             }
             self.tallies.evidence.add_gates(&std::mem::take(&mut self.last_gates));
-            self.settle_thin_runs();
+            self.settle_waiting();
             self.mark_evaluated(number + 1);
         }
         None
@@ -59,20 +59,20 @@ impl RunningBatch<'_> {
             return Ok(Status::Valid);
         }
         self.store_run(number, self.line_and_step(number, &done));
-        let standing = Standing::of_run(&done);
+        let full_status = FullStatus::of_run(&done);
         // End the batch, because a problem of the machine would affect the next seed as well.
         if let Some(failure) = done.failure.filter(|it| it.status == Status::Environment) {
             return Err(failure);
         }
-        Ok(self.count_if_failed(standing))
+        Ok(self.count_if_failed(full_status))
     }
 
     /// Counts a run if an earlier process logged it after its last checkpoint. Returns the run's
     /// status after applying `--fail-on`.
     pub(super) fn count_recorded(&mut self, number: u64) -> Option<Status> {
         let line = self.recorded.remove(&number)?;
-        let standing = Standing::of_line(&line);
+        let full_status = FullStatus::of_line(&line);
         self.adopt_new(line);
-        Some(self.count_if_failed(standing))
+        Some(self.count_if_failed(full_status))
     }
 }

@@ -19,7 +19,7 @@ use crate::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition};
 use crate::plan::PreparedTest;
 use crate::run::{SimSummary, attempt_with, sim_summary};
-use crate::settings::{BatchSettings, FailOn, Settings, Standing};
+use crate::settings::{BatchSettings, FailOn, FullStatus, Settings};
 
 /// Largest value of `--jobs`.
 const JOBS_MAX: i64 = 1_024;
@@ -105,7 +105,8 @@ impl Worker<'_> {
                     self.interrupt_counter.interrupts(),
                 )
             });
-            let status = summary.as_ref().map(|it| Standing::of_summary(it).counted(self.fail_on));
+            let status =
+                summary.as_ref().map(|it| FullStatus::of_summary(it).counted(self.fail_on));
             if status.map_or(true, self.ends_batch) {
                 self.queue.end_at(number + 1);
             }
@@ -214,7 +215,7 @@ impl RunningBatch<'_> {
         if let Some(line) = self.recorded.remove(&number) {
             let has_violation = summary.has_violation || line.has_violation();
             let status = self.adopt_new(line).merge(summary.status);
-            let status = self.count_if_failed(Standing { status, has_violation, is_missed });
+            let status = self.count_if_failed(FullStatus { status, has_violation, is_missed });
             self.merge_status(status);
             return Ok(status);
         }
@@ -229,12 +230,12 @@ impl RunningBatch<'_> {
         self.store_run(number, self.line_and_step(number, &done));
         // Merge the statuses of both simulations, because the checkers may have had less time in
         // either. Only the second includes write errors.
-        let has_violation = summary.has_violation || Standing::of_run(&done).has_violation;
+        let has_violation = summary.has_violation || FullStatus::of_run(&done).has_violation;
         let status = match done.status() {
             Status::Interrupted => Status::Interrupted,
             status => status.merge(summary.status),
         };
-        let status = self.count_if_failed(Standing { status, has_violation, is_missed });
+        let status = self.count_if_failed(FullStatus { status, has_violation, is_missed });
         self.merge_status(status);
         Ok(status)
     }

@@ -15,7 +15,7 @@ use super::{RunningHunt, evidence, merge};
 use crate::batch::folder::{Document, replace};
 use crate::evidence::Policy;
 use crate::failure::Failure;
-use crate::settings::Standing;
+use crate::settings::FullStatus;
 use crate::store::run_log;
 
 pub(super) const VERSION: u32 = 1;
@@ -154,7 +154,8 @@ impl RunningHunt<'_> {
         report.status = results.clone().fold(least, Status::merge).code();
         let counted = results.map(|status| {
             let has_violation = status == Status::Unknown && report.has_unconfirmed();
-            Standing { has_violation, ..Standing::of(status) }.counted(&self.planned.fixed.fail_on)
+            FullStatus { has_violation, ..FullStatus::of(status) }
+                .counted(&self.planned.fixed.fail_on)
         });
         report.exit = counted.fold(least, Status::merge).code();
         report.missing = missing.map(|(words, _)| words);

@@ -44,7 +44,7 @@ impl RunningHunt<'_> {
                 return Status::Unknown;
             }
         };
-        let has_violation = retested.standing().has_violation;
+        let has_violation = retested.full_status().has_violation;
         let Retested { status, streak, sentence, failed: example, .. } = retested;
         (finding.streak, finding.remark) = (streak, sentence);
         finding.example = example.map(|(_, line)| line);

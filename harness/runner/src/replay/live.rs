@@ -18,7 +18,7 @@ use crate::observer::BatchPosition;
 use crate::plan::PreparedTest;
 use crate::replay::ReplaySettings;
 use crate::run::{FailureKind, FinishedRun, attempt, failure_kinds};
-use crate::settings::{BatchSettings, Settings, Standing};
+use crate::settings::{BatchSettings, FullStatus, Settings};
 use crate::store::run_log;
 use crate::store::stored::StoredRun;
 use crate::text::quoted;
@@ -188,7 +188,7 @@ impl RunningReplay<'_> {
         self.made += u64::from(ending != Ending::Interrupted);
         self.tally.add(&ending, &done.record);
         let (context, run_id) = (self.context, &done.trial.run_id);
-        let removed_id = self.kept_folders.add(run_id, Standing::of_run(done));
+        let removed_id = self.kept_folders.add(run_id, FullStatus::of_run(done));
         let is_kept = removed_id.as_ref() != Some(run_id);
         let line = run_log::line(context, &Settings::default(), done, None, is_kept);
         let line = RunLine { repeat: self.repeat.clone(), ..line };

@@ -23,7 +23,7 @@ use crate::observer::{Activity, BatchPosition, Observer};
 use crate::plan::{PreparedTest, WrittenSchedule};
 use crate::run::sim;
 use crate::run::watchdog::Watchdog;
-use crate::settings::{Settings, Standing};
+use crate::settings::{FullStatus, Settings};
 use crate::store::bundle;
 use crate::store::node_data::DataLimits;
 use crate::{clusters, environment};
@@ -106,7 +106,7 @@ pub(super) fn write_accepted_junit(
     folder: &RunFolder,
     settings: &Settings,
 ) -> Result<(), StoreError> {
-    if !Standing::of_run(done).is_accepted(&settings.fail_on) {
+    if !FullStatus::of_run(done).is_accepted(&settings.fail_on) {
         return Ok(());
     }
     folder.replace("junit.xml", accepted_junit(&done.trial, &done.record).as_bytes())

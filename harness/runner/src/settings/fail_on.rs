@@ -51,7 +51,7 @@ impl FailOn {
 
 /// Result of a run or a command, with the facts that a more severe status hides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing {
+pub struct FullStatus {
     /// Status before `--fail-on`.
     pub status: Status,
     /// Whether a threshold was missed.
@@ -60,31 +60,35 @@ pub struct Standing {
     pub has_violation: bool,
 }
 
-impl Standing {
+impl FullStatus {
     /// Result that hides nothing.
-    pub const fn of(status: Status) -> Standing {
-        Standing { status, is_missed: false, has_violation: false }
+    pub const fn of(status: Status) -> FullStatus {
+        FullStatus { status, is_missed: false, has_violation: false }
     }
 
     /// Result of the run with this log line.
-    pub fn of_line(line: &RunLine) -> Standing {
-        Standing {
+    pub fn of_line(line: &RunLine) -> FullStatus {
+        FullStatus {
             status: Status::of_code(line.exit),
             is_missed: !line.missed_thresholds.is_empty(),
             has_violation: line.has_violation(),
         }
     }
 
-    pub(crate) fn of_run(done: &FinishedRun) -> Standing {
-        Standing {
+    pub(crate) fn of_run(done: &FinishedRun) -> FullStatus {
+        FullStatus {
             status: done.status(),
             is_missed: is_missed(&done.trial),
             has_violation: done.trial.forbidden_violations().next().is_some(),
         }
     }
 
-    pub(crate) const fn of_summary(run: &SimSummary) -> Standing {
-        Standing { status: run.status, is_missed: run.is_missed, has_violation: run.has_violation }
+    pub(crate) const fn of_summary(run: &SimSummary) -> FullStatus {
+        FullStatus {
+            status: run.status,
+            is_missed: run.is_missed,
+            has_violation: run.has_violation,
+        }
     }
 
     /// Whether `--fail-on` accepts a status that would fail otherwise. A list that names `invalid`
@@ -109,7 +113,7 @@ impl Standing {
 
 /// Whether a run has failed after `--fail-on` is applied.
 pub fn counts(line: &RunLine, fail_on: &[FailOn]) -> bool {
-    line.exit != Status::Valid.code() && !Standing::of_line(line).is_accepted(fail_on)
+    line.exit != Status::Valid.code() && !FullStatus::of_line(line).is_accepted(fail_on)
 }
 
 #[cfg(test)]
@@ -128,7 +132,11 @@ mod tests {
             (Status::Interrupted, &[Invalid], Status::Interrupted),
             (Status::Bug, &[Invalid], Status::Bug),
         ] {
-            assert_eq!(Standing::of(status).counted(fail_on), ends, "{status:?} with {fail_on:?}");
+            assert_eq!(
+                FullStatus::of(status).counted(fail_on),
+                ends,
+                "{status:?} with {fail_on:?}"
+            );
         }
     }
 
@@ -140,7 +148,7 @@ mod tests {
             (Status::Unknown, FailOn::Unknown, Status::Unknown),
             (Status::Unknown, FailOn::Harness, Status::Valid),
         ] {
-            let violated = Standing { has_violation: true, ..Standing::of(status) };
+            let violated = FullStatus { has_violation: true, ..FullStatus::of(status) };
             assert_eq!(violated.counted(&[named]), ends, "{status:?} with {named:?}");
         }
     }
@@ -155,7 +163,7 @@ mod tests {
             (Status::Invalid, &[FailOn::Invalid], Status::Invalid),
             (Status::Interrupted, &[FailOn::Invalid], Status::Interrupted),
         ] {
-            let missed = Standing { is_missed: true, ..Standing::of(status) };
+            let missed = FullStatus { is_missed: true, ..FullStatus::of(status) };
             assert_eq!(missed.counted(fail_on), ends, "{status:?} with {fail_on:?}");
         }
     }

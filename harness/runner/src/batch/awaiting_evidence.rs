@@ -1,6 +1,6 @@
-//! Thin runs of a batch whose runs follow each other.
+//! Runs of a sequential batch that await the evidence of later runs.
 //!
-//! A live run cannot be made again, so a thin one keeps its folder and gets no log line until the
+//! A live run cannot be made again, so such a run keeps its folder and gets no log line until the
 //! batch knows its verdict. No file ever calls it *valid* before the evidence exists.
 
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,7 @@ use tribunal_history::{GateKind, RunLine};
 use super::RunningBatch;
 use super::tallies::Tallies;
 use crate::run::{FinishedRun, report_name};
-use crate::settings::Standing;
+use crate::settings::FullStatus;
 
 /// Largest number of runs that wait. Beyond it the oldest is *unknown*, so that a long batch that
 /// tests nothing fails early and does not fill the disk.
@@ -18,7 +18,7 @@ const WAITING_MAX: usize = 20;
 
 /// Run that only shared gates keep from being *valid*.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ThinRun {
+pub(super) struct AwaitingEvidence {
     /// Number in the batch, counted from 0.
     pub(super) number: u64,
     /// These gates.
@@ -29,7 +29,7 @@ pub(super) struct ThinRun {
     step: String,
 }
 
-impl ThinRun {
+impl AwaitingEvidence {
     /// Whether the run missed a threshold, so that it fails whatever its verdict will be.
     pub(super) fn is_missed(&self) -> bool {
         !self.line.missed_thresholds.is_empty()
@@ -41,12 +41,12 @@ impl ThinRun {
 }
 
 impl RunningBatch<'_> {
-    /// Adds a thin run to those that wait.
+    /// Adds a run to those that wait.
     pub(super) fn wait_for_evidence(&mut self, number: u64, done: &FinishedRun) {
         let failed = done.trial.gates.iter().filter(|gate| gate.passed == Some(false));
         let lacks: Vec<_> = failed.map(|gate| gate.kind()).collect();
         let (line, step) = self.line_and_step(number, done);
-        let run = ThinRun { number, lacks, line, step };
+        let run = AwaitingEvidence { number, lacks, line, step };
         if !run.has_evidence(&self.tallies) && number + 1 < self.series.count {
             self.announce(number, &run.line, "(waits for the evidence of later runs)");
         }
@@ -54,7 +54,7 @@ impl RunningBatch<'_> {
     }
 
     /// Stores the waiting runs whose gates other runs have passed, and those beyond the limit.
-    pub(super) fn settle_thin_runs(&mut self) {
+    pub(super) fn settle_waiting(&mut self) {
         while let Some(at) = self.waiting.iter().position(|run| run.has_evidence(&self.tallies)) {
             self.settle(at);
         }
@@ -92,14 +92,14 @@ impl RunningBatch<'_> {
             None
         });
         let (line, step) = passed.unwrap_or((run.line, run.step));
-        let standing = Standing::of_line(&line);
+        let full_status = FullStatus::of_line(&line);
         self.store_run(run.number, (line, step));
-        let status = self.count_if_failed(standing);
+        let status = self.count_if_failed(full_status);
         self.merge_status(status);
     }
 
     /// Gives a stored run the verdict that it has in the batch. Returns its new line and step.
-    fn pass(&self, run: &ThinRun) -> Result<(RunLine, String), StoreError> {
+    fn pass(&self, run: &AwaitingEvidence) -> Result<(RunLine, String), StoreError> {
         let folder = RunFolder::find(&self.context.store, &run.line.run_id)?;
         let mut trial = folder.trial()?;
         leave_gates_to_batch(&mut trial);
