@@ -16,15 +16,15 @@ fix:
 # Pack the program with its manual, man pages and completions into target/archive.
 archive:
     cargo build --release --locked
-    .ci/archive target/release/tribunal target/archive
+    scripts/release/archive target/release/tribunal target/archive
 
-# Run a short part of the nightly tests; for flags see `.ci/nightly --help`.
+# Run a short part of the nightly tests; for flags see `scripts/nightly/run --help`.
 nightly *flags:
-    .ci/nightly --runs 3 --time-limit 10s {{flags}}
+    scripts/nightly/run --runs 3 --time-limit 10s {{flags}}
 
-# Compare the checkers with brute-force oracles on a million histories of each model; for flags see `.ci/oracles --help`.
+# Compare the checkers with brute-force oracles on a million histories of each model; for flags see `scripts/measure/oracles --help`.
 oracles *flags:
-    .ci/oracles {{flags}}
+    scripts/measure/oracles {{flags}}
 
 # Test the exit codes on a server with defects; for flags see `.ci/matrix/main.py --help`.
 matrix *flags:
@@ -49,11 +49,11 @@ shrinks time="1s":
 
 # Run the runner's example as a package of its own, which depends on the last commit through git.
 example:
-    .ci/example
+    scripts/nightly/example
 
 # Compare the public items with those of a release, by default 52508ade (needs `cargo install cargo-semver-checks`).
 semver *release:
-    .ci/semver {{release}}
+    scripts/nightly/semver {{release}}
 
 # Check the workflows against the schema of GitHub Actions (needs `cargo install action-validator`).
 workflows:

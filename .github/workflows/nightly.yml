@@ -66,7 +66,7 @@ jobs:
         # A time limit or a cancelled job reaches only the process a step begins with: `exec` makes that
         # the script, and the script the run, which then heals and tells what it found.
         run: >-
-          exec .ci/nightly --cluster "$CLUSTER" --workload "$WORKLOAD" --nemesis "$NEMESIS"
+          exec scripts/nightly/run --cluster "$CLUSTER" --workload "$WORKLOAD" --nemesis "$NEMESIS"
           --runs "$RUNS" --time-limit "$TIME_LIMIT" --night "$NIGHT" --shard "$SHARD" --store "stores/store-$SHARD"
       # The store's own folder is part of the artifact: download-artifact makes none if only one artifact came.
       - uses: actions/upload-artifact@v7
@@ -91,7 +91,7 @@ jobs:
         run: .ci/servers
       - name: test every system
         timeout-minutes: 100
-        run: exec .ci/nightly --campaign --night "$NIGHT"
+        run: exec scripts/nightly/run --campaign --night "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
@@ -107,7 +107,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: exec .ci/nightly --canary --cluster "$CLUSTER"
+      - run: exec scripts/nightly/run --canary --cluster "$CLUSTER"
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:
@@ -146,7 +146,7 @@ jobs:
         timeout-minutes: 60
         env:
           FOLDER: ${{ matrix.folder }}
-        run: exec .ci/nightly --folder "$FOLDER" --runs 5 --night "$NIGHT"
+        run: exec scripts/nightly/run --folder "$FOLDER" --runs 5 --night "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
@@ -184,7 +184,7 @@ jobs:
         timeout-minutes: 60
         env:
           ROW: ${{ matrix.row }}
-        run: exec .ci/findings --seed "$NIGHT" "$ROW"
+        run: exec scripts/nightly/findings --seed "$NIGHT" "$ROW"
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
@@ -206,10 +206,10 @@ jobs:
           persist-credentials: false
       - name: the listed command of each planted bug
         timeout-minutes: 25
-        run: exec .ci/listed-bugs
+        run: exec scripts/nightly/listed-bugs
       - name: an hour on all cores, shared among the systems of the simulator
         timeout-minutes: 85
-        run: exec .ci/correct-hunts 3600 --seed "$NIGHT"
+        run: exec scripts/nightly/correct-hunts 3600 --seed "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:
@@ -261,7 +261,7 @@ jobs:
           persist-credentials: false
           # Cargo cannot fetch a git dependency from a shallow clone.
           fetch-depth: 0
-      - run: .ci/example
+      - run: scripts/nightly/example
 
   verdicts:
     name: the matrix of verdicts
@@ -271,7 +271,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: exec .ci/nightly --matrix --night "$NIGHT"
+      - run: exec scripts/nightly/run --matrix --night "$NIGHT"
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:
@@ -292,7 +292,7 @@ jobs:
           persist-credentials: false
           # A shallow clone lacks the commit of the release.
           fetch-depth: 0
-      - run: .ci/semver --install
+      - run: scripts/nightly/semver --install
 
   course:
     runs-on: ubuntu-latest
@@ -301,7 +301,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: .ci/course
+      - run: scripts/nightly/course
 
   index:
     needs: [cell, canary]
@@ -318,7 +318,7 @@ jobs:
           path: stores
           merge-multiple: true
       # Every cell by its number, so that one that brought no store is a gap that shows.
-      - run: exec .ci/nightly --night "$NIGHT" --index stores/store-{0..8}
+      - run: exec scripts/nightly/run --night "$NIGHT" --index stores/store-{0..8}
       - uses: actions/upload-artifact@v7
         if: ${{ !cancelled() }}
         with:

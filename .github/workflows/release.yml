@@ -23,7 +23,7 @@ jobs:
       - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - run: .ci/release build "$TAG"
+      - run: scripts/release/run build "$TAG"
       - uses: actions/upload-artifact@v7
         with:
           name: release
@@ -45,6 +45,6 @@ jobs:
         with:
           name: release
           path: target/publish
-      - run: .ci/release publish "$TAG"
+      - run: scripts/release/run publish "$TAG"
         env:
           GH_TOKEN: ${{ github.token }}

@@ -267,7 +267,7 @@ fn watches_and_inserts_agree_with_their_oracles() {
 }
 
 #[test]
-#[ignore = "takes minutes; see .ci/oracles"]
+#[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_watches_and_inserts_agree_with_their_oracles() {
     compare_both(300_000);
 }

@@ -178,7 +178,7 @@ fn small_histories_with_crashed_takes_agree_with_the_oracle() {
     compare_all(2_000);
 }
 
-/// Long version of the previous test, which `.ci/oracles` runs.
+/// Long version of the previous test, which `scripts/measure/oracles` runs.
 #[test]
 #[ignore = "minutes in release mode"]
 fn many_histories_with_crashed_takes_agree_with_the_oracle() {

@@ -139,7 +139,7 @@ fn crashed_puts_that_touch_their_observers_are_legal() {
     ]);
 }
 
-/// Comparisons with the oracle on a million histories each, which `.ci/oracles` runs.
+/// Comparisons with the oracle on a million histories each, which `scripts/measure/oracles` runs.
 mod a_million {
     use super::*;
 

@@ -202,7 +202,7 @@ fn long_conflicts_are_found_if_few_operations_overlap() {
     check_long_conflicts::<Unordered>();
 }
 
-/// Comparisons with the oracle on a million histories each, which `.ci/oracles` runs.
+/// Comparisons with the oracle on a million histories each, which `scripts/measure/oracles` runs.
 mod a_million {
     use super::*;
 

@@ -71,19 +71,19 @@ fn slow_test_promises_about_keys_agree_with_the_oracle() {
 }
 
 #[test]
-#[ignore = "takes minutes; see .ci/oracles"]
+#[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_transactions_on_lists_agree_with_the_oracle() {
     compare(true, (260_000, 6), &LEVELS, Promises::None);
 }
 
 #[test]
-#[ignore = "takes minutes; see .ci/oracles"]
+#[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_transactions_on_registers_agree_with_the_oracle() {
     compare(false, (260_000, 6), &LEVELS, Promises::None);
 }
 
 #[test]
-#[ignore = "takes minutes; see .ci/oracles"]
+#[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_promises_about_keys_agree_with_the_oracle() {
     compare_with_promises(20_000);
 }

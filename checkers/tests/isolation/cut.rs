@@ -71,7 +71,7 @@ fn short_histories_keep_their_verdicts() {
 }
 
 #[test]
-#[ignore = "takes minutes; see .ci/oracles"]
+#[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_short_histories_keep_their_verdicts() {
     compare_short_histories(1_000_000);
 }

@@ -90,7 +90,7 @@ fn weaker_levels_failures_and_timeouts_refute_nothing() {
 }
 
 #[test]
-#[ignore = "takes minutes; see .ci/oracles"]
+#[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_weaker_levels_failures_and_timeouts_refute_nothing() {
     check_relations(20_000);
 }

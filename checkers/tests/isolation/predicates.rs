@@ -273,7 +273,7 @@ fn predicates_agree_with_the_oracle() {
 }
 
 #[test]
-#[ignore = "takes minutes; see .ci/oracles"]
+#[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_predicates_agree_with_the_oracle() {
     compare(300_000);
 }

@@ -64,7 +64,7 @@ mod default_run {
     }
 }
 
-/// Comparisons with the oracle on a million histories each, which `.ci/oracles` runs.
+/// Comparisons with the oracle on a million histories each, which `scripts/measure/oracles` runs.
 mod a_million {
     const HISTORY_COUNT: u64 = 1_000_000;
 

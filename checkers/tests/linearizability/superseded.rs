@@ -105,7 +105,7 @@ fn dropping_superseded_operations_changes_no_verdict() {
 }
 
 #[test]
-#[ignore = "takes minutes; see .ci/oracles"]
+#[ignore = "takes minutes; see scripts/measure/oracles"]
 fn many_drops_of_superseded_operations_change_no_verdict() {
     compare(300_000);
 }

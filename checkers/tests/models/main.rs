@@ -116,7 +116,7 @@ fn transactions_agree_with_brute_force() {
     compare_transactions(sample(COUNT));
 }
 
-/// Comparisons with the oracle on a million histories each, which `.ci/oracles` runs.
+/// Comparisons with the oracle on a million histories each, which `scripts/measure/oracles` runs.
 mod a_million {
     use super::*;
 

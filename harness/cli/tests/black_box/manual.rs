@@ -98,11 +98,11 @@ fn man_pages_have_flags_examples_and_exit_codes() {
     tribunal.call(&["man", file.to_str().expect("UTF-8")]).exits(69).prints("another folder");
 }
 
-/// Runs `.ci/archive` under a mask for the modes of new files.
+/// Runs `scripts/release/archive` under a mask for the modes of new files.
 fn archive(program: &Path, folder: &Path, mask: &str) -> Ended {
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("umask {mask} && exec \"$@\""), "sh"]);
-    Ended::of(shell.arg(root().join(".ci/archive")).arg(program).arg(folder))
+    Ended::of(shell.arg(root().join("scripts/release/archive")).arg(program).arg(folder))
 }
 
 #[test]

@@ -91,7 +91,8 @@ fn workflows_have_minimal_permissions_and_time_limits() {
 
 #[test]
 fn steps_run_scripts_of_this_repository_with_valid_flags() {
-    let help = Command::new(root().join(".ci/nightly")).arg("--help").output().expect("it starts");
+    let help =
+        Command::new(root().join("scripts/nightly/run")).arg("--help").output().expect("it starts");
     assert!(help.status.success());
     let help = String::from_utf8(help.stdout).expect("UTF-8");
     let known = named(&help, " --");
@@ -102,9 +103,10 @@ fn steps_run_scripts_of_this_repository_with_valid_flags() {
                 let Some(run) = get(step, "run").and_then(Yaml::as_str) else { continue };
                 let command = run.strip_prefix("exec ").unwrap_or(run);
                 let script = command.split_whitespace().next().expect("a command");
-                let is_nightly = script == ".ci/nightly";
+                let is_nightly = script == "scripts/nightly/run";
                 assert!(!is_nightly || command != run, "{name}: signals reach the run: {run}");
-                assert!(script.starts_with(".ci/"), "{name}: {job} calls only our scripts: {run}");
+                let is_ours = script.starts_with(".ci/") || script.starts_with("scripts/");
+                assert!(is_ours, "{name}: {job} calls only our scripts: {run}");
                 let mode = std::fs::metadata(root().join(script)).expect(script).permissions();
                 assert!(mode.mode() & 0o111 != 0, "{script} can be executed");
                 assert!(!run.contains("${{"), "{name}: values come by environment: {run}");
@@ -192,7 +194,7 @@ fn the_nightly_campaign_tests_every_system() {
     let systems = systems.filter_map(|line| line.split_whitespace().next());
     let correct: Vec<&str> = systems.filter(|name| !name.starts_with("as-printed/")).collect();
     assert!(correct.len() >= 10, "{correct:?}");
-    let plan = ["campaign", ".ci/systems.toml", "--seed", "1", "--dry-run"];
+    let plan = ["campaign", "scripts/nightly/systems.toml", "--seed", "1", "--dry-run"];
     let output =
         Command::new(env!("CARGO_BIN_EXE_tribunal")).args(plan).current_dir(root()).output();
     let output = output.expect("it starts");
@@ -218,12 +220,12 @@ case "$*" in
 esac
 "#;
 
-/// The script `.ci/nightly` with the replacement program, in the given folder.
+/// The script `scripts/nightly/run` with the replacement program, in the given folder.
 fn nightly(folder: &Path, args: &[&str]) -> Command {
     let program = folder.join("program");
     std::fs::write(&program, REPLACEMENT).expect("a temporary file");
     std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).expect("it is ours");
-    let mut command = Command::new(root().join(".ci/nightly"));
+    let mut command = Command::new(root().join("scripts/nightly/run"));
     command.args(args).current_dir(folder).env("TRIBUNAL", program);
     command.env("CALLS", folder.join("calls")).env("GITHUB_ACTIONS", "true");
     command
@@ -278,7 +280,7 @@ fn the_script_refuses_unknown_flags_and_values() {
         &["--shard", "100"],
     ] {
         let output =
-            Command::new(root().join(".ci/nightly")).args(bad).output().expect("it starts");
+            Command::new(root().join("scripts/nightly/run")).args(bad).output().expect("it starts");
         assert_eq!(output.status.code(), Some(64), "{bad:?}");
         let printed = String::from_utf8_lossy(&output.stderr);
         assert!(printed.starts_with("error: ") && printed.contains("help: "), "{printed}");
@@ -288,7 +290,8 @@ fn the_script_refuses_unknown_flags_and_values() {
 #[test]
 fn a_tag_of_another_version_is_not_released() {
     for step in ["build", "publish"] {
-        let output = Command::new(root().join(".ci/release")).args([step, "v0.0.0"]).output();
+        let output =
+            Command::new(root().join("scripts/release/run")).args([step, "v0.0.0"]).output();
         let output = output.expect("it starts");
         let error = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(64), "{error}");

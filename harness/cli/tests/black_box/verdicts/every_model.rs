@@ -59,7 +59,7 @@ macro_rules! families {
             examine(&cases::$cases(), FEW);
         })*
 
-        /// The long versions, which `.ci/oracles` runs.
+        /// The long versions, which `scripts/measure/oracles` runs.
         mod many {
             use super::*;
 

@@ -1,6 +1,6 @@
 """Repeats Hermitage's table of anomalies by isolation level, on PostgreSQL and MariaDB.
 
-Usage: python3 .ci/hermitage.py PROGRAM [SECONDS OF EACH RUN]
+Usage: python3 scripts/measure/hermitage.py PROGRAM [SECONDS OF EACH RUN]
 
 Prints the table in Markdown, and fails if a cell differs from that of github.com/ept/hermitage.
 Needs the packages of systems/postgresql-transactions and systems/mariadb.
@@ -12,7 +12,7 @@ import sys
 import tempfile
 from pathlib import Path
 
-SYSTEMS = Path(__file__).resolve().parent.parent / "systems"
+SYSTEMS = Path(__file__).resolve().parents[2] / "systems"
 
 # Name in Hermitage: the workload, the weakest level that forbids it, and the name in findings.
 ANOMALIES = {
