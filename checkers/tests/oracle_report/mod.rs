@@ -1,4 +1,4 @@
-//! Output of the tests that compare a checker with an oracle, collected by `scripts/measure/oracles`.
+//! Output of the tests that compare a checker with an oracle, for `scripts/measure/oracles`.
 
 /// Prints a row of the table: the number of histories, and how many of them the checker found legal
 /// and impossible. The others are undecided. The row shows no disagreements with the oracle,

@@ -234,7 +234,7 @@ fn more_sessions_do_not_change_a_verdict() {
     }
 }
 
-/// Comparisons with the definitions on 200,000 histories each, which `scripts/measure/oracles` runs.
+/// Comparisons with the definitions on 200,000 histories each, for `scripts/measure/oracles`.
 mod many {
     use super::*;
 

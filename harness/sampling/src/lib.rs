@@ -1,5 +1,9 @@
-//! Share of their seeds and cases that our long tests run: a quarter, or all if the variable
-//! `TRIBUNAL_FULL_TESTS` is 1, as in the nightly.
+//! Choice of what our tests run. Long tests run a quarter of their seeds and cases, or all if the
+//! variable `TRIBUNAL_FULL_TESTS` is 1, as in the nightly. Tests that lack a prerequisite [`skip`].
+
+mod skipping;
+
+pub use skipping::{is_met, skip};
 
 use std::ffi::OsStr;
 use std::ops::{Add, Div};

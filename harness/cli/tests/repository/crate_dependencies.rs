@@ -1,5 +1,5 @@
 //! Checks the dependencies between crates against the diagram in ARCHITECTURE.md, and the
-//! requirements for installing, packaging and testing examples.
+//! requirements for installing and packaging.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

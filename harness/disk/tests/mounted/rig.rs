@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -21,8 +21,7 @@ fn losing_seed() -> Seed {
 
 /// Returns a prerequisite, or prints the reason for the skip.
 pub(crate) fn need<T>(what: &str, found: Result<T, impl Display>) -> Option<T> {
-    // The test harness captures `eprintln!`.
-    found.map_err(|error| writeln!(io::stderr(), "SKIPPED, not tested: {what}: {error}")).ok()
+    found.map_err(|error| tribunal_sampling::skip(format!("{what}: {error}"))).ok()
 }
 
 pub(crate) fn wait_until(mut condition: impl FnMut() -> bool) {

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+pub(crate) use tribunal_sampling::skip;
 use tribunal_tracer::{Clock, Control, Needs};
 
 pub(crate) const SECOND: i64 = 1_000_000_000;
@@ -34,11 +35,6 @@ pub(crate) fn until(mut condition: impl FnMut() -> bool) {
         assert!(start.elapsed() < TIMEOUT, "the condition stayed false");
         std::thread::park_timeout(Duration::from_millis(1));
     }
-}
-
-pub(crate) fn skip(reason: &str) {
-    // The test harness captures `eprintln!`.
-    let _ = writeln!(std::io::stderr(), "SKIPPED, not tested: {reason}");
 }
 
 /// Whether tracers may copy descriptors. Containers often forbid it.

@@ -74,13 +74,8 @@ impl Browser {
     /// panics if `TRIBUNAL_REQUIRE_BROWSER=1`.
     pub(crate) fn start_or_skip() -> Option<Browser> {
         let program = program();
-        if program.is_none() {
-            let missing = "no chromium, chromium-browser or google-chrome on PATH";
-            let is_required =
-                std::env::var_os("TRIBUNAL_REQUIRE_BROWSER").is_some_and(|it| it == "1");
-            assert!(!is_required, "{missing}; install one");
-            eprintln!("SKIPPED: {missing}");
-        }
+        let missing = "no chromium, chromium-browser or google-chrome on PATH";
+        tribunal_sampling::is_met("TRIBUNAL_REQUIRE_BROWSER", program.as_ref().ok_or(missing));
         program.map(|program| Browser::start(&program))
     }
 

@@ -210,7 +210,7 @@ fn a_failed_start_is_reported_with_the_nodes_output() {
     let maps = std::fs::read_to_string("/proc/self/maps").expect("/proc");
     let loader = maps.lines().filter_map(|line| line.find('/').map(|at| &line[at..]));
     let Some(loader) = loader.into_iter().find(|path| path.contains("/ld-")) else {
-        eprintln!("SKIPPED, not tested: this program has no loader");
+        tribunal_sampling::skip("this program has no loader");
         return;
     };
     let run = format!(
