@@ -3,6 +3,9 @@
 //! Each node's network namespace belongs to an [`agent`], a process in a separate container. The
 //! agent cuts links and applies packet faults inside the namespace, and they stay in force when the
 //! node is killed and started again. Controller and agent communicate over [`protocol`].
+//!
+//! This crate is a part of the program; write your tests with `tribunal-runner`. Its released items
+//! keep working. New ones are hidden and may change.
 
 mod addresses;
 pub mod agent;

@@ -4,6 +4,9 @@
 //! schedule from a seed, and [`validate`] checks a schedule from a user. [`resolve`] chooses the
 //! nodes and links of a planned fault when it is due, and [`LeaderTracker`] determines the current
 //! leader. The engine executes the schedule, and clusters install the faults.
+//!
+//! This crate is a part of the program; write your tests with `tribunal-runner`. Its released items
+//! keep working. New ones are hidden and may change.
 
 mod aimed_spec;
 mod clique;

@@ -10,6 +10,9 @@
 //!
 //! This crate does not write files or decide exit codes. The texts of findings and counterexamples
 //! come from the checkers and the models.
+//!
+//! This crate is a part of the program; write your tests with `tribunal-runner`. Its released items
+//! keep working. New ones are hidden and may change.
 
 mod batches;
 mod ci;

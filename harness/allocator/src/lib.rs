@@ -1,7 +1,5 @@
 //! Global allocator of the program, which notes its failures and asks for huge pages. No library
 //! may depend on this crate.
-//!
-//! The program's own crate is not optimised, so an allocator there would slow every allocation.
 
 use std::alloc::{GlobalAlloc, Layout, System};
 use std::sync::atomic::{AtomicBool, Ordering};

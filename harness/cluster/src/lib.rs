@@ -1,4 +1,7 @@
 //! Clusters: commands, events, the interface of live clusters, and the cluster of local processes.
+//!
+//! Users need only `NodeContext`, and the traits for a cluster of their own. The other released
+//! items keep working. New items for our own crates are hidden and may change.
 
 mod active_faults;
 mod clean;

@@ -6,6 +6,8 @@
 //!
 //! `volume` has the files and the crash models, `control` decides which calls wait or fail, and
 //! `fuse` connects both to the kernel.
+//!
+//! The clusters use this crate. Its items may change in any release.
 
 #![deny(unsafe_code)]
 

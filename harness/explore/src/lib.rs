@@ -9,6 +9,9 @@
 //! [`replay`], which repeats a stored run. `explorer` defines the possible steps, `explored_node`
 //! one node, and `model` the adapter to the model checker stateright. For the extent of the
 //! exploration, see `docs/explore.md`.
+//!
+//! This crate is a part of the program; write your tests with `tribunal-runner`. Its released items
+//! keep working. New ones are hidden and may change.
 
 mod bounds;
 mod cluster_state;

@@ -14,6 +14,8 @@
 //!
 //! Start with [`Test`]. The folder `example` has both tests, the server, and a test of the crate
 //! `raft`. `tribunal help rust` has the limits.
+//!
+//! This crate is for users: every documented item keeps working in later releases.
 
 #![deny(clippy::print_stdout, clippy::print_stderr, clippy::exit)]
 

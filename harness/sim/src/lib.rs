@@ -14,6 +14,9 @@
 //! counts the starts of a node. A *link* is a directed path between two nodes, or between the
 //! clients and a node. An *epoch* counts the connections on a link. *Conditions* are the delays,
 //! losses and duplicates that occur without a fault.
+//!
+//! This crate is a part of the program; write your tests with `tribunal-runner`. Its released items
+//! keep working. New ones are hidden and may change.
 
 mod bursts;
 mod clients;

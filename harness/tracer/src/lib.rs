@@ -4,6 +4,8 @@
 //! The controller has a [`Control`] for each node. Each process of the node starts through
 //! [`launch`], which attaches a tracer and executes the program. They share one file and nothing
 //! else, so they may be in different namespaces or containers.
+//!
+//! The clusters use this crate. Its items may change in any release.
 
 #![deny(unsafe_code)]
 // Other processors have only the controller's side.

@@ -3,6 +3,7 @@
 
 #[path = "../ended/mod.rs"]
 mod ended;
+mod forwards;
 mod later_formats;
 mod library;
 #[expect(dead_code, reason = "no promise needs Docker")]
