@@ -129,9 +129,9 @@ pub(super) enum Client {
 /// Returns the first error, with its line.
 pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError> {
     let source = Source { path, text };
-    let file: SystemFile = file::from_toml(text).map_err(|error| {
-        let at = error.span.unwrap_or(0..0);
-        source.error(at, error.message.as_str(), "see docs/own-system.md")
+    let file: SystemFile = toml::from_str(text).map_err(|error| {
+        let at = error.span().unwrap_or(0..0);
+        source.error(at, error.message(), "see docs/own-system.md")
     })?;
     let options = file.options.iter().map(|(name, value)| (name.clone(), value.to_text()));
     let options: Vec<(String, String)> = options.collect();

@@ -1,14 +1,10 @@
 //! Format of `system.toml`.
 
-mod from_toml;
-
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 use toml::Spanned;
 use tribunal_history::{Function, Object, Promise};
-
-pub(super) use from_toml::from_toml;
 
 /// Text with placeholders, and its place in the file.
 pub(super) type Text = Spanned<String>;
