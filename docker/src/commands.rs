@@ -7,14 +7,13 @@ use std::time::Duration;
 use bollard::container::AttachContainerResults;
 use bollard::errors::Error;
 use bollard::exec::StartExecResults;
-use bollard::models::{ContainerCreateBody, ExecConfig, HostConfig};
+use bollard::models::{ContainerCreateBody, ContainerInspectResponse, ExecConfig, HostConfig};
 use bollard::query_parameters::AttachContainerOptionsBuilder;
 use tokio::time::sleep;
 use tribunal_cluster::commands::{CommandHost, NodeCommand};
 use tribunal_cluster::{BoxFuture, End, Ledger, LogCapture, NodeContext};
 
 use crate::disk_keeper::DISK_KEEPER_COMMAND;
-use crate::engine::queries::Container;
 use crate::engine::{Engine, error_text};
 use crate::equipment::{ROOT, SHARED_FOLDER};
 use crate::image::{DATA, NOBODY};
@@ -64,7 +63,11 @@ struct Job {
 }
 
 impl ContainerCommands {
-    async fn run_inside(&self, node: Container, mut job: Job) -> Result<i64, String> {
+    async fn run_inside(
+        &self,
+        node: ContainerInspectResponse,
+        mut job: Job,
+    ) -> Result<i64, String> {
         let entry = node.config.and_then(|it| it.entrypoint).unwrap_or_default();
         // A container with a disk begins as root, outside its data directory.
         let has_keeper = entry.iter().any(|it| it == DISK_KEEPER_COMMAND);
@@ -92,7 +95,7 @@ impl ContainerCommands {
         code.map_err(|it| error_text(&it))
     }
 
-    async fn run_beside(&self, node: Container, job: Job) -> Result<i64, String> {
+    async fn run_beside(&self, node: ContainerInspectResponse, job: Job) -> Result<i64, String> {
         let config = node.config.unwrap_or_default();
         // Keep the words that mount the disk and attach the tracer. They end with `FOLDER --`.
         let mut entry = config.entrypoint.unwrap_or_default();

@@ -1,16 +1,19 @@
 //! Connection to the Docker engine.
 
-pub(crate) mod queries;
-mod transport;
-
+use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use bollard::Docker;
 use bollard::errors::Error;
+use bollard::models::{
+    ContainerInspectResponse, ContainerSummary, ImageInspect, ImageSummary, Network, SystemInfo,
+};
+use bollard::query_parameters::{ListContainersOptions, ListImagesOptions, ListNetworksOptions};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::de::DeserializeOwned;
+use serde_json::Value;
 use tribunal_cluster::ClusterError;
-
-use self::transport::Transport;
 
 /// Oldest supported API version, that of Docker 20.10.
 pub const API_MIN: (usize, usize) = (1, 41);
@@ -26,11 +29,14 @@ const DOCKER_SOCKET: &str = "/var/run/docker.sock";
 /// Socket of Podman, below `/run` for root and below `XDG_RUNTIME_DIR` for other users.
 const PODMAN_SOCKET: &str = "podman/podman.sock";
 
+/// All characters but those of the names of images and containers.
+const ENCODED: &AsciiSet =
+    &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'/').remove(b':').remove(b'@');
+
 /// A Docker engine that has answered and is new enough.
 #[derive(Clone, Debug)]
 pub struct Engine {
     docker: Docker,
-    transport: Transport,
     pub(crate) is_podman: bool,
     /// Version of the engine, such as `20.10.24` or `5.8.2 (Podman)`.
     pub version: String,
@@ -58,8 +64,7 @@ impl Engine {
     /// # Errors
     /// As [`Engine::connect`].
     pub async fn connect_to(host: &str) -> Result<Engine, ClusterError> {
-        let transport = transport_to(host)?;
-        let docker = client(transport.clone()).map_err(|error| cannot_reach(host, &error))?;
+        let docker = client(host)?;
         let docker =
             docker.negotiate_version().await.map_err(|error| cannot_reach(host, &error))?;
         let answer = docker.version().await.map_err(|error| cannot_reach(host, &error))?;
@@ -73,7 +78,7 @@ impl Engine {
             });
         }
         let kernel = answer.kernel_version.unwrap_or_default();
-        Ok(Engine { docker, transport, is_podman, version, api, kernel })
+        Ok(Engine { docker, is_podman, version, api, kernel })
     }
 
     /// Client for requests whose answer begins within [`ANSWER_TIMEOUT`].
@@ -96,6 +101,64 @@ impl Engine {
         let late = |_| Err(Error::RequestTimeoutError);
         tokio::time::timeout(ANSWER_TIMEOUT, request).await.unwrap_or_else(late)
     }
+
+    pub(crate) async fn info(&self) -> Result<SystemInfo, Error> {
+        self.bounded(self.docker.info()).await
+    }
+
+    pub(crate) async fn container(&self, name: &str) -> Result<ContainerInspectResponse, Error> {
+        let answer = self.bounded(self.docker.inspect_container(&encoded(name), None)).await;
+        answer.or_else(|error| read_without(&["/State/Status", "/State/Health"], error))
+    }
+
+    pub(crate) async fn image(&self, name: &str) -> Result<ImageInspect, Error> {
+        self.bounded(self.docker.inspect_image(&encoded(name))).await
+    }
+
+    /// Running and stopped containers with a label, given as `name` or `name=value`.
+    pub(crate) async fn containers(&self, label: &str) -> Result<Vec<ContainerSummary>, Error> {
+        let options =
+            ListContainersOptions { all: true, filters: Some(filter(label)), ..Default::default() };
+        let answer = self.bounded(self.docker.list_containers(Some(options))).await;
+        answer.or_else(|error| read_without(&["/State", "/Health"], error))
+    }
+
+    /// Networks with a label, or all of them.
+    pub(crate) async fn networks(&self, label: Option<&str>) -> Result<Vec<Network>, Error> {
+        let options = label.map(|label| ListNetworksOptions { filters: Some(filter(label)) });
+        self.bounded(self.docker.list_networks(options)).await
+    }
+
+    pub(crate) async fn images(&self, label: &str) -> Result<Vec<ImageSummary>, Error> {
+        let options = ListImagesOptions { filters: Some(filter(label)), ..Default::default() };
+        self.bounded(self.docker.list_images(Some(options))).await
+    }
+}
+
+fn filter(label: &str) -> HashMap<String, Vec<String>> {
+    HashMap::from([("label".into(), vec![label.into()])])
+}
+
+/// Name as part of a path. The library escapes neither `?` nor `#`, and resolves `..`.
+fn encoded(name: &str) -> String {
+    utf8_percent_encode(name, ENCODED).to_string().replace("./", ".%2F").replace("/.", "%2F.")
+}
+
+/// Reads a refused answer about containers again, without the fields at these JSON pointers.
+/// Podman has states that the library does not know, such as `stopped` just after a kill.
+fn read_without<T: DeserializeOwned>(unused: &[&str], error: Error) -> Result<T, Error> {
+    let Error::JsonDataError { contents, .. } = error else { return Err(error) };
+    let mut answer: Value = serde_json::from_str(&contents)?;
+    let containers = match &mut answer {
+        Value::Array(all) => all.as_mut_slice(),
+        one => std::slice::from_mut(one),
+    };
+    for container in containers {
+        for pointer in unused {
+            container.pointer_mut(pointer).map(Value::take);
+        }
+    }
+    Ok(serde_json::from_value(answer)?)
 }
 
 /// Address of the first usual socket that exists; Docker's if none does.
@@ -106,14 +169,10 @@ fn usual_host(runtime_folder: Option<&str>, exists: &dyn Fn(&str) -> bool) -> St
     format!("unix://{}", found.as_deref().unwrap_or(DOCKER_SOCKET))
 }
 
-fn client(transport: Transport) -> Result<Docker, Error> {
-    let send = move |request| transport.clone().send(request);
+/// Client that gives each request a connection of its own, so none is sent twice.
+fn client(host: &str) -> Result<Docker, ClusterError> {
     let (seconds, version) = (ANSWER_TIMEOUT.as_secs(), bollard::API_DEFAULT_VERSION);
-    Docker::connect_with_custom_transport(send, Some("http://localhost"), seconds, version)
-}
-
-fn transport_to(host: &str) -> Result<Transport, ClusterError> {
-    if let Some(path) = host.strip_prefix("unix://") {
+    let client = if let Some(path) = host.strip_prefix("unix://") {
         if !std::path::Path::new(path).exists() {
             return Err(ClusterError::Environment {
                 what: format!("no Docker engine: {path} does not exist"),
@@ -122,19 +181,21 @@ fn transport_to(host: &str) -> Result<Transport, ClusterError> {
                     .into(),
             });
         }
-        Ok(Transport::Unix(path.into()))
+        Docker::connect_with_unix(path, seconds, version)
     } else if let Some(address) = host.strip_prefix("tcp://") {
+        let is_port = |text: &str| text.trim_end_matches('/').parse::<u16>().is_ok();
         let is_local = address == "localhost"
-            || address.starts_with("localhost:")
+            || address.strip_prefix("localhost:").is_some_and(is_port)
             || address.parse::<SocketAddr>().is_ok_and(|address| address.ip().is_loopback())
             || address.parse::<IpAddr>().is_ok_and(|address| address.is_loopback());
         if !is_local {
             return Err(not_local(host));
         }
-        Transport::tcp(address).map_err(|error| cannot_reach(host, &error.into()))
+        Docker::connect_with_http(host, seconds, version)
     } else {
-        Err(not_local(host))
-    }
+        return Err(not_local(host));
+    };
+    client.map_err(|error| cannot_reach(host, &error))
 }
 
 fn not_local(host: &str) -> ClusterError {
@@ -219,6 +280,9 @@ pub(crate) mod fake;
 
 #[cfg(test)]
 mod tests {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::UnixListener;
+
     use super::*;
 
     async fn refusal(host: &str) -> String {
@@ -255,5 +319,74 @@ mod tests {
         let host = fake::engine(vec![("GET /version", 200, body)]).await;
         let text = refusal(&host).await;
         assert!(text.contains("is 19.03.1 (API 1.40), too old"), "{text}");
+    }
+
+    #[tokio::test]
+    async fn names_and_labels_cannot_change_the_request() {
+        let (engine, requests) = fake::connected(Vec::new()).await;
+        requests.lock().unwrap().clear();
+        engine.image("shop/db:1.0 ?#").await.unwrap_err();
+        engine.image("../a/..").await.unwrap_err();
+        engine.containers("a=b&c").await.unwrap_err();
+        engine.images("a").await.unwrap_err();
+        engine.networks(Some("a")).await.unwrap_err();
+        engine.networks(None).await.unwrap_err();
+        let expected = [
+            "GET /images/shop/db:1.0%20%3F%23/json",
+            "GET /images/..%2Fa%2F../json",
+            "GET /containers/json?all=true&size=false\
+             &filters=%7B%22label%22%3A%5B%22a%3Db%26c%22%5D%7D",
+            "GET /images/json?all=false&filters=%7B%22label%22%3A%5B%22a%22%5D%7D\
+             &shared-size=false&digests=false&manifests=false",
+            "GET /networks?filters=%7B%22label%22%3A%5B%22a%22%5D%7D",
+            "GET /networks",
+        ];
+        assert_eq!(*requests.lock().unwrap(), expected);
+    }
+
+    #[tokio::test]
+    async fn a_refusal_keeps_its_status_and_its_message() {
+        for body in [r#"{"message":"disk full"}"#, "disk full\n"] {
+            let (engine, _) = fake::connected(vec![("GET /info", 500, body)]).await;
+            let error = engine.info().await.unwrap_err();
+            assert_eq!((status(&error), error_text(&error)), (Some(500), "disk full".into()));
+        }
+    }
+
+    #[tokio::test]
+    async fn a_container_in_an_unknown_state_is_read() {
+        let list = r#"[{"Id":"a","State":"initialized","Labels":null},{"State":"stopped"}]"#;
+        let one = r#"{"State":{"Status":"stopped","Health":{"Status":"reset"},"ExitCode":137}}"#;
+        let answers = vec![("GET /containers/json", 200, list), ("GET /containers/a/", 200, one)];
+        let (engine, _) = fake::connected(answers).await;
+        assert_eq!(engine.containers("a").await.unwrap()[0].id.as_deref(), Some("a"));
+        assert_eq!(engine.container("a").await.unwrap().state.unwrap().exit_code, Some(137));
+    }
+
+    #[test]
+    fn an_address_may_lack_its_port_or_end_with_a_slash() {
+        assert!(client("tcp://127.0.0.1").is_ok() && client("tcp://localhost:2375/").is_ok());
+        assert!(client("tcp://localhost:port").is_err());
+    }
+
+    #[tokio::test]
+    async fn an_abandoned_request_closes_its_connection() {
+        for head in ["", "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n"] {
+            let folder = tempfile::tempdir().unwrap();
+            let path = folder.path().join("socket");
+            let listener = UnixListener::bind(&path).unwrap();
+            let docker = client(&format!("unix://{}", path.display())).unwrap();
+            let request = tokio::spawn(async move { docker.version().await });
+            let served = async {
+                let mut engine = listener.accept().await.unwrap().0;
+                engine.read_u8().await.unwrap();
+                engine.write_all(head.as_bytes()).await.unwrap();
+                tokio::task::yield_now().await;
+                request.abort();
+                // A reset ends the connection too.
+                let _ = engine.read_to_end(&mut Vec::new()).await;
+            };
+            tokio::time::timeout(ANSWER_TIMEOUT, served).await.unwrap();
+        }
     }
 }

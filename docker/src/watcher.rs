@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bollard::errors::Error;
+use bollard::models::ContainerState;
 use bollard::query_parameters::WaitContainerOptions;
 use futures_util::StreamExt;
 use tokio::sync::watch;
@@ -13,7 +14,6 @@ use tokio::time::{Instant, sleep};
 use tribunal_cluster::End;
 
 use crate::containers;
-use crate::engine::queries::ContainerState;
 use crate::engine::{Engine, error_text};
 
 /// Time limit for the engine to report the reason of a node's end. The engine reports the end

@@ -182,7 +182,7 @@ pub async fn remove_images(engine: &Engine) -> Result<(Vec<String>, Vec<String>)
     let (mut removed, mut left) = (Vec::new(), Vec::new());
     for image in images {
         // If two runs create the same image at the same time, one of the two has no name.
-        let tag = image.repo_tags.iter().flatten().find(|tag| *tag != NO_TAG);
+        let tag = image.repo_tags.iter().find(|tag| *tag != NO_TAG);
         // Podman lists names with the registry that it assumes.
         let short = tag
             .map(|it| it.trim_start_matches("localhost/").trim_start_matches("docker.io/library/"));
@@ -190,7 +190,7 @@ pub async fn remove_images(engine: &Engine) -> Result<(Vec<String>, Vec<String>)
             // A user gave the image another name, so leave it to the user.
             continue;
         }
-        let Some(name) = tag.cloned().or(image.id) else { continue };
+        let name = tag.cloned().unwrap_or(image.id);
         match engine.docker().remove_image(&name, None::<RemoveImageOptions>, None).await {
             Ok(_) => removed.push(name),
             Err(error) if status(&error) == Some(404) => {}
