@@ -16,6 +16,7 @@ use futures_util::StreamExt;
 use tokio::time::{Duration, timeout};
 use tribunal_cluster::{ClusterError, Ledger, LedgerEntry, NodeSpec};
 use tribunal_history::NodeId;
+use tribunal_netfault::ADMIN_PORT;
 
 use crate::commands::share_folders;
 use crate::engine::{Engine, error_text, status};
@@ -26,12 +27,6 @@ use crate::limits::Limits;
 use crate::network::Network;
 use crate::settings::{self, HostNames};
 
-/// Port of every node for its peers. The engine does not publish it.
-pub(crate) const PEER_PORT: u16 = 7_001;
-/// Port of every node for clients, unless the system specifies another port.
-pub(crate) const CLIENT_PORT: u16 = 7_000;
-/// Port of every node for the controller.
-pub(crate) const ADMIN_PORT: u16 = 7_002;
 /// Port on which the agent of a node listens.
 pub(crate) const AGENT_PORT: u16 = 7_003;
 

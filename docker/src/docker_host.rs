@@ -14,20 +14,23 @@ use tribunal_cluster::{
     NodePlacement, SystemImage, SystemPorts, Unsupported,
 };
 use tribunal_history::{Fault, Nanos, NodeId, Seed};
+use tribunal_netfault::protocol::Abilities;
+use tribunal_netfault::{
+    ADMIN_PORT, AgentClient, AgentLinks, ClientProxy, LinkAddresses, NODES_MAX, addresses,
+    check_agents, common_abilities, link_ports,
+};
 
-use crate::addresses::{addresses, link_ports};
-use crate::agent_client::AgentClient;
-use crate::client_proxy::ClientProxy;
-use crate::containers::{self, ADMIN_PORT, AGENT_PORT, ContainerMaker, Published};
+use crate::containers::{self, AGENT_PORT, ContainerMaker, Published};
 use crate::engine::{Engine, cannot, error_text, status};
 use crate::image::{DATA, Image, NodeImages, UserImage};
 use crate::limits::Limits;
-use crate::links::{AgentLinks, LinkAddresses};
-use crate::network::{NODES_MAX, Network};
+use crate::network::Network;
 use crate::process::ContainerLauncher;
-use crate::protocol::Abilities;
 use crate::settings::HostNames;
-use crate::{supported, sweep};
+use crate::sweep;
+
+/// Host of the agents, as the refusal of a fault names it.
+const AGENT_HOST: &str = "the engine's kernel";
 
 /// Time limit for an agent to answer after its start.
 const AGENT_TIMEOUT: Duration = Duration::from_secs(15);
@@ -126,7 +129,7 @@ impl DockerHost {
     /// # Errors
     /// Returns the reason if no engine can install the fault.
     pub fn can_install(fault: &Fault) -> Result<(), Unsupported> {
-        supported::check(fault, &Abilities::default())
+        check_agents(fault, &Abilities::default(), AGENT_HOST)
     }
 
     async fn create_setup(&mut self, nodes: u16) -> Result<HostSetup, ClusterError> {
@@ -160,7 +163,7 @@ impl DockerHost {
         let agents: Vec<_> = join_all(agents).await;
         let agents: Vec<Agent> = agents.into_iter().collect::<Result<Vec<_>, _>>()?;
         self.record_step("start the agents", began);
-        self.abilities = supported::common_abilities(agents.iter().map(|agent| &agent.abilities));
+        self.abilities = common_abilities(agents.iter().map(|agent| &agent.abilities));
         let ports = link_ports(self.options.ports.as_ref());
         let mut links = AgentLinks::new(ports, self.options.seed);
         let images = Arc::new(NodeImages::with(self.options.program.clone(), &image));
@@ -302,7 +305,7 @@ impl Host for DockerHost {
     }
 
     fn supports(&self, fault: &Fault) -> Result<(), Unsupported> {
-        supported::check(fault, &self.abilities)
+        check_agents(fault, &self.abilities, AGENT_HOST)
     }
 
     fn sweep(&mut self) -> BoxFuture<'_, Vec<String>> {

@@ -7,29 +7,21 @@
 //! This crate is a part of the program; write your tests with `tribunal-runner`. Its released items
 //! keep working. New ones are hidden and may change.
 
-mod addresses;
-pub mod agent;
-pub mod agent_client;
-mod client_proxy;
 mod commands;
 mod containers;
 mod disk_keeper;
 mod docker_host;
 mod engine;
 mod equipment;
-mod evidence;
 mod image;
 mod labels;
 mod limits;
-mod link_agent;
-mod links;
 mod network;
 mod process;
-pub mod protocol;
 mod settings;
 #[doc(hidden)]
+#[deprecated(note = "use `tribunal_netfault`")]
 pub mod shared;
-mod supported;
 mod survey;
 mod sweep;
 mod watcher;
@@ -42,8 +34,11 @@ pub use disk_keeper::{DISK_KEEPER_COMMAND, run_disk_keeper};
 pub use docker_host::docker_cluster_of;
 pub use docker_host::{DockerCluster, DockerHost, DockerOptions, docker_cluster};
 pub use engine::{API_MIN, Engine};
+#[doc(hidden)]
+pub use image::program_files;
 pub use image::{Image, ObjectsError, REPOSITORY, remove_images};
 pub use labels::{IMAGE_LABEL, MARK_LABEL, NODE_LABEL, RUN_LABEL, agent_name, node_name};
 pub use limits::{LIMIT_OPTIONS, LimitError, Limits};
 pub use survey::{Survey, survey};
 pub use sweep::{clean, left_of};
+pub use tribunal_netfault::{agent, agent_client, protocol};

@@ -4,13 +4,11 @@ use std::net::Ipv4Addr;
 
 use bollard::models::{Ipam, IpamConfig, NetworkCreateRequest};
 use tribunal_cluster::{ClusterError, Ledger, LedgerEntry};
-use tribunal_history::{NodeId, Seed};
+use tribunal_history::Seed;
+use tribunal_netfault::Subnet;
 
 use crate::engine::{Engine, cannot, error_text, status};
 use crate::labels;
-
-/// Maximum number of nodes in a subnet.
-pub const NODES_MAX: u16 = 64;
 
 /// Maximum number of subnets to try. The engine rejects a subnet if it is in use.
 const TRIES_MAX: u32 = 32;
@@ -19,41 +17,6 @@ const TRIES_MAX: u32 = 32;
 /// not hide a real network. It has 512 subnets of 256 addresses.
 const RANGE: u32 = u32::from_be_bytes([198, 18, 0, 0]);
 const SUBNETS: u32 = 512;
-
-/// Last byte of the first node's address.
-const FIRST_NODE: u32 = 11;
-
-/// A subnet of 256 addresses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Subnet(u32);
-
-impl Subnet {
-    /// Subnet that begins with this address.
-    pub fn at(first: Ipv4Addr) -> Subnet {
-        Subnet(first.into())
-    }
-
-    /// Address from which clients reach the nodes.
-    pub fn gateway(self) -> Ipv4Addr {
-        Ipv4Addr::from(self.0 + 1)
-    }
-
-    /// Address of a node.
-    pub fn node(self, node: NodeId) -> Ipv4Addr {
-        Ipv4Addr::from(self.0 + FIRST_NODE - 1 + u32::from(node.0))
-    }
-
-    fn overlaps(self, block: Block) -> bool {
-        self.0 & block.mask() == block.address & block.mask()
-            || block.address & 0xffff_ff00 == self.0
-    }
-}
-
-impl std::fmt::Display for Subnet {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}/24", Ipv4Addr::from(self.0))
-    }
-}
 
 /// A block of addresses that is in use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,6 +31,11 @@ impl Block {
             0 => 0,
             bits => u32::MAX << (32 - bits),
         }
+    }
+
+    /// Whether the block shares an address with the subnet that begins at `subnet`.
+    const fn overlaps(self, subnet: u32) -> bool {
+        subnet & self.mask() == self.address & self.mask() || self.address & 0xffff_ff00 == subnet
     }
 
     /// Parses a block such as `198.18.4.0/24`.
@@ -146,8 +114,9 @@ fn is_overlap(error_text: &str) -> bool {
 fn candidates<'a>(run_id: &str, taken: &'a [Block]) -> impl Iterator<Item = Subnet> + use<'a> {
     let first = Seed(0).child(run_id).random().below(u64::from(SUBNETS)) as u32;
     (0..SUBNETS)
-        .map(move |step| Subnet(RANGE + (first + step) % SUBNETS * 256))
-        .filter(|subnet| !taken.iter().any(|block| subnet.overlaps(*block)))
+        .map(move |step| RANGE + (first + step) % SUBNETS * 256)
+        .filter(|subnet| !taken.iter().any(|block| block.overlaps(*subnet)))
+        .map(|subnet| Subnet::at(subnet.into()))
 }
 
 /// Address blocks used by other networks of the engine and by routes of this machine.
@@ -206,15 +175,6 @@ mod tests {
         let ids: std::collections::BTreeSet<_> =
             (0..20).filter_map(|id| candidates(&format!("run {id}"), &[]).next()).collect();
         assert!(ids.len() > 15, "different runs begin at different subnets");
-    }
-
-    #[test]
-    fn node_addresses_are_distinct_and_in_the_subnet() {
-        let subnet = Subnet(RANGE + 256);
-        assert_eq!(subnet.to_string(), "198.18.1.0/24");
-        assert_eq!(subnet.gateway().to_string(), "198.18.1.1");
-        assert_eq!(subnet.node(NodeId(1)).to_string(), "198.18.1.11");
-        assert_eq!(subnet.node(NodeId(NODES_MAX)).to_string(), "198.18.1.74");
     }
 
     #[tokio::test]

@@ -4,9 +4,9 @@ use bollard::models::{ContainerCreateBody, ResourcesUlimits};
 use tribunal_cluster::NodeSpec;
 use tribunal_cluster::container::{CAPABILITIES, ContainerSettings};
 use tribunal_history::NodeId;
+use tribunal_netfault::Subnet;
 
 use crate::image::UserImage;
-use crate::network::Subnet;
 
 /// Changes the container of a node if its image has settings.
 pub(crate) fn apply(image: &UserImage, spec: &NodeSpec, body: &mut ContainerCreateBody) {

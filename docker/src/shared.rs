@@ -1,13 +1,9 @@
-//! Parts of the Docker cluster that other clusters share. They may change in any release.
+//! Released paths of items that have moved.
 
-pub use crate::addresses::{addresses, link_ports};
-pub use crate::agent::breaks::callers;
-pub use crate::agent::link_message::{Message, attribute, link};
-pub use crate::agent::namespace::Namespace;
-pub use crate::agent::scope::{ControlConnection, Scope};
-pub use crate::client_proxy::ClientProxy;
-pub use crate::image::program_files;
-pub use crate::link_agent::LinkAgent;
-pub use crate::links::{AgentLinks, LinkAddresses, LinkPorts, add_up};
-pub use crate::network::{NODES_MAX, Subnet};
-pub use crate::supported::{check_agents, common_abilities};
+pub use tribunal_netfault::{
+    AgentLinks, ClientProxy, ControlConnection, LinkAddresses, LinkAgent, LinkPorts, Message,
+    NODES_MAX, Namespace, Scope, Subnet, add_up, addresses, attribute, callers, check_agents,
+    common_abilities, link, link_ports,
+};
+
+pub use crate::program_files;

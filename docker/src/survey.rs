@@ -10,11 +10,11 @@ use futures_util::StreamExt;
 use serde::Serialize;
 use tokio::time::timeout;
 use tribunal_cluster::{ClusterError, Controller, RunOwner};
+use tribunal_netfault::protocol::Abilities;
 
 use crate::containers::{self, TUN, lacks_tun};
 use crate::engine::{Engine, cannot};
 use crate::image::{Image, PROGRAM, library_path};
-use crate::protocol::Abilities;
 use crate::{labels, network};
 
 /// Time limit for the container that runs the test.

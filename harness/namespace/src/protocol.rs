@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use tribunal_cluster::launching::ProcessSpec;
-use tribunal_docker::shared::Subnet;
 use tribunal_history::NodeId;
+use tribunal_netfault::Subnet;
 
 /// Argument with which the program must call [`run_hub`](crate::run_hub).
 pub const HUB_COMMAND: &str = "namespace-hub";

@@ -11,10 +11,10 @@ use tribunal_cluster::{
     BoxFuture, Cause, ClusterError, DriverEvent, DriverEvents, Host, HostSetup, Ledger,
     LiveCluster, LiveOptions, MachineOptions, NodePlacement, SystemPorts, Unsupported,
 };
-use tribunal_docker::protocol::Abilities;
-use tribunal_docker::shared::check_agents;
 use tribunal_history::{Fault, Nanos, NodeId, NodeState, Seed};
 use tribunal_namespace::InitLauncher;
+use tribunal_netfault::check_agents;
+use tribunal_netfault::protocol::Abilities;
 
 use crate::network::{Network, NetworkOptions};
 use crate::nodes::{Presence, RemoteInits, Upload, Visit};

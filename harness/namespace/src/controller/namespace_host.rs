@@ -12,11 +12,11 @@ use tribunal_cluster::{
     BoxFuture, ClusterError, Host, HostSetup, Ledger, LiveCluster, LiveOptions, NodePlacement,
     SystemPorts, Unsupported,
 };
-use tribunal_docker::protocol::{Abilities, Path};
-use tribunal_docker::shared::{
+use tribunal_history::{Fault, LinkEnd, Nanos, NodeId, Seed};
+use tribunal_netfault::protocol::{Abilities, Path};
+use tribunal_netfault::{
     AgentLinks, ClientProxy, LinkAddresses, NODES_MAX, addresses, check_agents, link_ports,
 };
-use tribunal_history::{Fault, LinkEnd, Nanos, NodeId, Seed};
 
 use super::hub_inits::HubInits;
 use super::launcher::InitLauncher;

@@ -14,10 +14,9 @@ use tokio::net::{TcpListener, TcpSocket};
 use tokio::time::Instant;
 use tribunal_cluster::ClusterError;
 use tribunal_cluster::private_network::{self, Dialler, PrivateNetwork};
-use tribunal_docker::AgentClient;
-use tribunal_docker::protocol::Abilities;
-use tribunal_docker::shared::{Subnet, common_abilities};
 use tribunal_history::NodeId;
+use tribunal_netfault::protocol::Abilities;
+use tribunal_netfault::{AgentClient, Subnet, common_abilities};
 
 use super::hub_process::{HubProcess, Namespaces};
 use super::{broken, environment, remove_web_proxies};

@@ -6,8 +6,8 @@ use std::os::fd::{AsRawFd, OwnedFd};
 
 use netlink_bindings::rt_addr::Ifaddrmsg;
 use netlink_socket2::NetlinkSocket;
-use tribunal_docker::shared::{Message, attribute, link};
 use tribunal_history::NodeId;
+use tribunal_netfault::{Message, attribute, link};
 
 use crate::refusal::{Refusal, Step};
 

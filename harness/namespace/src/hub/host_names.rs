@@ -7,8 +7,8 @@ use std::os::unix::fs::PermissionsExt;
 
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
 use nix::sched::{CloneFlags, unshare};
-use tribunal_docker::shared::Subnet;
 use tribunal_history::NodeId;
+use tribunal_netfault::Subnet;
 
 use crate::refusal::{Refusal, Step};
 

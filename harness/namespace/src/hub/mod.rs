@@ -12,9 +12,9 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::prctl::set_name;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use tribunal_docker::agent::{self, AgentOptions};
-use tribunal_docker::shared::Subnet;
 use tribunal_history::NodeId;
+use tribunal_netfault::Subnet;
+use tribunal_netfault::agent::{self, AgentOptions};
 
 use crate::protocol::{AGENT_PORT, HubAnswer, HubPlan};
 use crate::refusal::{Refusal, Step};

@@ -6,8 +6,8 @@ use std::os::fd::OwnedFd;
 
 use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
-use tribunal_docker::shared::Subnet;
 use tribunal_history::NodeId;
+use tribunal_netfault::Subnet;
 
 use super::devices::{Devices, ETHERNET, LOOPBACK};
 use crate::protocol::{HubPlan, Side, controller_address};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use nix::sys::stat::{Mode, SFlag, makedev, mknod};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
-use tribunal_docker::shared::{Namespace, callers};
+use tribunal_netfault::{Namespace, callers};
 
 use crate::channel::Stream;
 use crate::network::question::{Counters, Question, Survey, control_connection};

@@ -11,7 +11,7 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio::time::{Instant, timeout};
 use tribunal_cluster::THIS_PROGRAM;
 use tribunal_cluster::launching::every_pid;
-use tribunal_docker::shared::program_files;
+use tribunal_docker::program_files;
 
 /// Hidden command of `tribunal` that calls [`run_in_pod`].
 pub const POD_COMMAND: &str = "in-pod";

@@ -3,8 +3,8 @@
 use std::net::Ipv4Addr;
 
 use tribunal_cluster::ClusterError;
-use tribunal_docker::protocol::Abilities;
-use tribunal_docker::shared::common_abilities;
+use tribunal_netfault::common_abilities;
+use tribunal_netfault::protocol::Abilities;
 
 use super::line::Line;
 use super::members::{Member, own_addresses, scope};

@@ -9,9 +9,9 @@ use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout_at};
 use tribunal_cluster::BoxFuture;
 use tribunal_cluster::private_network::{Dialler, Gateway};
-use tribunal_docker::agent_client::AgentState;
-use tribunal_docker::protocol::{LinkFigures, Path, Wanted};
-use tribunal_docker::shared::{LinkAgent, Scope, add_up};
+use tribunal_netfault::agent_client::AgentState;
+use tribunal_netfault::protocol::{LinkFigures, Path, Wanted};
+use tribunal_netfault::{LinkAgent, Scope, add_up};
 
 use super::line::Line;
 use super::question::{Counters, Question};

@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 use tribunal_cluster::{Addresses, BoxFuture, ClusterError, Links, SystemPorts, Unsupported};
-use tribunal_docker::protocol::Abilities;
-use tribunal_docker::shared::{ClientProxy, check_agents};
 use tribunal_history::{Fault, FaultKind, LinkEnd, NodeId, Seed};
+use tribunal_netfault::protocol::Abilities;
+use tribunal_netfault::{ClientProxy, check_agents};
 
 use crate::{Session, Site};
 use line::Line;

@@ -8,8 +8,8 @@ use futures_util::future::join_all;
 use tokio::net::TcpStream;
 use tokio::time::{Instant, timeout};
 use tribunal_cluster::ClusterError;
-use tribunal_docker::protocol::{Cut, CutFate, Path, Wanted, Way};
 use tribunal_history::{Link, NodeId};
+use tribunal_netfault::protocol::{Cut, CutFate, Path, Wanted, Way};
 
 use super::line::Line;
 use super::members::{Member, own_addresses, scope};

@@ -4,8 +4,8 @@ use std::net::IpAddr;
 use std::os::unix::fs::MetadataExt;
 
 use serde::{Deserialize, Serialize};
-use tribunal_docker::protocol::{LinkFigures, Path, Wanted};
-use tribunal_docker::shared::{ControlConnection, Scope};
+use tribunal_netfault::protocol::{LinkFigures, Path, Wanted};
+use tribunal_netfault::{ControlConnection, Scope};
 
 /// Question to an agent.
 #[derive(Serialize, Deserialize)]

@@ -5,9 +5,9 @@ use std::sync::{Arc, Mutex};
 
 use futures_util::future::join_all;
 use tribunal_cluster::{Addresses, BoxFuture, ClusterError, Links, private_network};
-use tribunal_docker::protocol::{Abilities, Path};
-use tribunal_docker::shared::{AgentLinks, ClientProxy, LinkAddresses, addresses, link_ports};
 use tribunal_history::{NodeId, Seed};
+use tribunal_netfault::protocol::{Abilities, Path};
+use tribunal_netfault::{AgentLinks, ClientProxy, LinkAddresses, addresses, link_ports};
 
 use super::line::Line;
 use super::members::{Faults, Member, MemberAgent, Members};

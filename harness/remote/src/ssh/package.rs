@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use sha2::{Digest, Sha256};
-use tribunal_docker::shared::program_files;
+use tribunal_docker::program_files;
 
 use super::Problem;
 

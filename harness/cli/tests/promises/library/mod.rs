@@ -4,6 +4,7 @@
 //! **Code may only be added to this folder.** If a change breaks a line here, change the library so
 //! that the line works again, never the line.
 
+mod agent;
 mod checker;
 mod exhaustive;
 mod literals;

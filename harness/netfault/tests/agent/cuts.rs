@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use netlink_bindings::nftables::{Chained, Nfgenmsg, Request};
 use netlink_socket2::NetlinkSocket;
-use tribunal_docker::protocol::{CutFate, Wanted, Way};
 use tribunal_history::{LinkEnd, NodeId};
+use tribunal_netfault::protocol::{CutFate, Wanted, Way};
 
 use crate::lab::{Agent, BREAKS, CUTS, Lab, PORT, TEST_TIMEOUT, cuts, dial, link, path};
 

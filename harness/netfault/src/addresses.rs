@@ -5,9 +5,15 @@ use std::net::{Ipv4Addr, SocketAddr};
 use tribunal_cluster::{Addresses, NamedPort, PortAddress, SystemPorts};
 use tribunal_history::NodeId;
 
-use crate::containers::{ADMIN_PORT, CLIENT_PORT, PEER_PORT};
 use crate::links::LinkPorts;
 use crate::protocol::Path;
+
+/// Port of every node for its peers.
+const PEER_PORT: u16 = 7_001;
+/// Port of every node for clients, unless the system specifies another port.
+const CLIENT_PORT: u16 = 7_000;
+/// Port of every node for the controller.
+pub const ADMIN_PORT: u16 = 7_002;
 
 /// Ports at which links end. `ports` are those that the system specifies.
 pub fn link_ports(ports: Option<&SystemPorts>) -> LinkPorts {

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use hdrhistogram::Histogram;
 use nix::sys::socket::{setsockopt, sockopt};
-use tribunal_docker::agent::fate;
-use tribunal_docker::protocol::{CutFate, Wanted, Way};
 use tribunal_history::{Nanos, PacketFault};
+use tribunal_netfault::agent::fate;
+use tribunal_netfault::protocol::{CutFate, Wanted, Way};
 
 use crate::lab::{
     Agent, CUTS, Lab, NODE, PACKET_FAULTS, PEER, PORT, TEST_TIMEOUT, cuts, impairment, link,

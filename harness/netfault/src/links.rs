@@ -13,8 +13,8 @@ use tribunal_history::{Fault, FaultId, Link, LinkEnd, LinkHeal, NodeId, Seed};
 use crate::client_proxy::ClientProxy;
 use crate::evidence::{self, EffectCounters};
 use crate::link_agent::{AgentKeepAlive, LinkAgent};
-use crate::network::Subnet;
 use crate::protocol::{Cut, CutFate, LinkFigures, LinkImpairment, Path, Wanted, Way};
+use crate::subnet::Subnet;
 
 /// Addresses by which agents recognise the links of one node.
 #[derive(Clone, Copy, Debug)]

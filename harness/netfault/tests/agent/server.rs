@@ -4,9 +4,9 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-use tribunal_docker::agent_client::{AgentClient, AgentClientError};
-use tribunal_docker::protocol::{CutFate, Reply, Response, Wanted, Way};
 use tribunal_history::PacketFault;
+use tribunal_netfault::agent_client::{AgentClient, AgentClientError};
+use tribunal_netfault::protocol::{CutFate, Reply, Response, Wanted, Way};
 
 use crate::cuts::{add_table, tables};
 use crate::lab::{
@@ -175,7 +175,7 @@ fn a_probe_leaves_the_cuts_of_a_running_agent() {
         agent.needs(&[CUTS])?;
         agent.set(one_cut(), Vec::new());
         let runtime = tokio::runtime::Builder::new_current_thread().build()?;
-        let probed = lab.node.inside(|| runtime.block_on(tribunal_docker::agent::probe()))?;
+        let probed = lab.node.inside(|| runtime.block_on(tribunal_netfault::agent::probe()))?;
         assert_eq!(probed, agent.abilities);
         assert_eq!(lab.node.inside(tables), ["tribunal"]);
         Ok(())

@@ -8,7 +8,7 @@ mod server;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-use tribunal_docker::agent::{AgentOptions, heal, run};
+use tribunal_netfault::agent::{AgentOptions, heal, run};
 
 /// Not a test: other tests start this function as a separate process in the node's namespace.
 #[test]

@@ -18,11 +18,11 @@ use nix::sched::{CloneFlags, setns, unshare};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use tokio::runtime::Runtime;
-use tribunal_docker::agent_client::{AgentClient, AgentClientError, AgentState};
-use tribunal_docker::protocol::{
+use tribunal_history::{Link, NodeId, PacketFault};
+use tribunal_netfault::agent_client::{AgentClient, AgentClientError, AgentState};
+use tribunal_netfault::protocol::{
     Abilities, Cut, CutFate, ImpairmentCounters, LinkFigures, LinkImpairment, Path, Wanted, Way,
 };
-use tribunal_history::{Link, NodeId, PacketFault};
 
 pub(crate) const NODE: Ipv4Addr = Ipv4Addr::new(10, 99, 0, 2);
 pub(crate) const PEER: Ipv4Addr = Ipv4Addr::new(10, 99, 0, 3);

@@ -14,11 +14,6 @@ pub fn common_abilities<'a>(all: impl Iterator<Item = &'a Abilities>) -> Abiliti
     })
 }
 
-/// Checks whether the agents of this engine can install a fault.
-pub(crate) fn check(fault: &Fault, abilities: &Abilities) -> Result<(), Unsupported> {
-    check_agents(fault, abilities, "the engine's kernel")
-}
-
 /// Checks whether agents with these abilities can install a fault. `host` names their host.
 ///
 /// # Errors
@@ -68,7 +63,7 @@ mod tests {
     fn refusal(kind: LinkFault, link: Link, abilities: &Abilities) -> Option<String> {
         let kind = FaultKind::Link(kind);
         let fault = Fault { id: FaultId(1), kind, links: vec![link], nodes: vec![] };
-        check(&fault, abilities).err().map(|lack| lack.to_string())
+        check_agents(&fault, abilities, "the engine's kernel").err().map(|lack| lack.to_string())
     }
 
     #[test]
