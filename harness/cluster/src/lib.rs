@@ -4,6 +4,8 @@
 //! items keep working. New items for our own crates are hidden and may change.
 
 mod active_faults;
+#[doc(hidden)]
+pub mod child_guard;
 mod clean;
 mod cluster;
 mod command;

@@ -1,12 +1,12 @@
 //! Calls of `kubectl` in one named context and namespace.
 
 use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::Duration;
 
 use serde_json::Value;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
+use tribunal_cluster::child_guard::bounded_output;
 use tribunal_cluster::{BoxFuture, ClusterError, RUN_VARIABLE, RunOwner};
 
 /// Label by which the owner of a namespace allows faults in it, and its value.
@@ -86,22 +86,17 @@ impl Kubectl {
         input: &'a [u8],
     ) -> BoxFuture<'a, Result<Vec<u8>, ClusterError>> {
         Box::pin(async move {
-            let mut command = tokio::process::Command::from(self.command(args));
-            command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-            let mut child = command.kill_on_drop(true).spawn().map_err(|error| {
-                refusal(format!("cannot start kubectl: {error}"), "install it in a folder of PATH")
-            })?;
-            let pipes = child.stdin.take().zip(child.stdout.take()).zip(child.stderr.take());
-            let ((mut stdin, stdout), stderr) = pipes.expect("invariant: all three are pipes");
-            let write = async move { stdin.write_all(input).await };
-            let (output, errors) = (read(Box::new(stdout)), read(Box::new(stderr)));
-            let all = async { tokio::join!(write, output, errors, child.wait()) };
-            let reason = match timeout(CALL_TIMEOUT, all).await {
-                Ok((_, output, ..)) if output.len() as u64 == OUTPUT_BYTES_MAX => {
+            let output = bounded_output(self.command(args), input, OUTPUT_BYTES_MAX);
+            let reason = match timeout(CALL_TIMEOUT, output).await {
+                Ok(Ok(output)) if output.stdout.len() as u64 == OUTPUT_BYTES_MAX => {
                     format!("it printed more than {} MiB", OUTPUT_BYTES_MAX >> 20)
                 }
-                Ok((_, output, _, Ok(status))) if status.success() => return Ok(output),
-                Ok((_, _, errors, _)) => String::from_utf8_lossy(&errors).into(),
+                Ok(Ok(output)) if output.status.success() => return Ok(output.stdout),
+                Ok(Ok(output)) => String::from_utf8_lossy(&output.stderr).into(),
+                Ok(Err(error)) => {
+                    let what = format!("cannot start kubectl: {error}");
+                    return Err(refusal(what, "install it in a folder of PATH"));
+                }
                 Err(_) => format!("no answer within {} s", CALL_TIMEOUT.as_secs()),
             };
             Err(self.failure(args, &reason))
@@ -162,10 +157,4 @@ pub(super) fn plain(text: &str) -> String {
         .take(ERROR_CHARS_MAX)
         .map(|c| if c.is_control() { ' ' } else { c })
         .collect()
-}
-
-async fn read(pipe: Box<dyn AsyncRead + Send + Unpin>) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    let _ = pipe.take(OUTPUT_BYTES_MAX).read_to_end(&mut bytes).await;
-    bytes
 }

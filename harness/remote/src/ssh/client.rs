@@ -1,13 +1,12 @@
 //! Calls of the system's `ssh`.
 
 use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::Duration;
 
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::AsyncWriteExt;
 use tokio::time::{sleep, timeout};
+use tribunal_cluster::child_guard::{ChildGuard, read_bounded};
 use tribunal_cluster::{BoxFuture, ClusterError, RUN_VARIABLE};
 
 use super::SshHost;
@@ -67,18 +66,6 @@ pub(super) struct Client {
     pub(super) mark: Option<String>,
 }
 
-/// Ends a process group when it is dropped: `ssh` starts another one for each jump host.
-struct Group(tokio::process::Child);
-
-impl Drop for Group {
-    fn drop(&mut self) {
-        // The child is not reaped before, so the id is still its own.
-        if let Some(id) = self.0.id() {
-            let _ = killpg(Pid::from_raw(id.cast_signed()), Signal::SIGKILL);
-        }
-    }
-}
-
 impl Client {
     /// Command that runs one line of `sh` on a host.
     pub(super) fn command(&self, host: &SshHost, line: &str) -> Command {
@@ -108,14 +95,12 @@ impl Client {
         input: &'a [u8],
         failure: String,
     ) -> BoxFuture<'a, Result<Vec<String>, Problem>> {
-        let mut command = tokio::process::Command::from(self.command(host, line));
-        command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+        let command = self.command(host, line);
         Box::pin(async move {
-            let child = command.spawn().map_err(|it| problem(format!("cannot start ssh: {it}")))?;
-            let Group(child) = &mut Group(child);
-            let pipes = child.stdin.take().zip(child.stdout.take()).zip(child.stderr.take());
-            let ((mut stdin, stdout), stderr) = pipes.expect("invariant: all three are pipes");
-            let (errors, mut stdout) = (follow(stderr), stdout.take(OUTPUT_BYTES_MAX));
+            // The guard also ends the `ssh` of each jump host, which is in the same process group.
+            let (_guard, mut stdin, stdout, stderr) = ChildGuard::piped(command)
+                .map_err(|it| problem(format!("cannot start ssh: {it}")))?;
+            let errors = follow(stderr);
             let write = async move {
                 for chunk in input.chunks(CHUNK_BYTES) {
                     if timeout(STEP_TIMEOUT, stdin.write_all(chunk)).await.is_err() {
@@ -127,7 +112,7 @@ impl Client {
             };
             let mut output = Vec::new();
             let failure = tokio::select! {
-                _ = stdout.read_to_end(&mut output) => failure,
+                () = read_bounded(stdout, OUTPUT_BYTES_MAX, &mut output) => failure,
                 () = write => format!("{failure}: no answer within {} s", STEP_TIMEOUT.as_secs()),
             };
             let output = String::from_utf8_lossy(&output);

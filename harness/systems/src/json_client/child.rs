@@ -3,12 +3,14 @@
 use std::io::{Error, ErrorKind};
 use std::net::SocketAddr;
 use std::os::unix::process::CommandExt;
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::process::Command;
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::unix::pipe::{Receiver, Sender};
+use tokio::process::{ChildStdin, ChildStdout};
 use tokio::time::timeout;
+use tribunal_cluster::child_guard::ChildGuard;
 use tribunal_cluster::{LogCapture, RUN_VARIABLE, Secrets, private_network};
 
 use super::ClientProgram;
@@ -43,9 +45,9 @@ pub(super) enum Exchange {
 
 /// A child process. It answers one request at a time.
 pub(super) struct Child {
-    process: std::process::Child,
-    input: Option<Sender>,
-    output: Receiver,
+    process: ChildGuard,
+    input: Option<ChildStdin>,
+    output: ChildStdout,
     /// Bytes that were read and do not form a whole line yet.
     unread: Vec<u8>,
     /// Id of the latest request.
@@ -67,19 +69,10 @@ impl Child {
         endpoint: Option<SocketAddr>,
         errors: LogCapture,
     ) -> std::io::Result<Child> {
-        let path = match program.program.contains('/') {
-            true => program.folder.join(&program.program),
-            false => (&program.program).into(),
-        };
-        let mut command = Command::new(path);
+        let mut command = command_in(&program.folder, &program.program, &program.args);
         command
-            .args(&program.args)
             .envs(program.env.iter().map(|(name, value)| (name, value)))
             .envs(owner.map(|owner| (RUN_VARIABLE, owner)))
-            .current_dir(&program.folder)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
             // Use a separate process group: Ctrl-C in the terminal then reaches only the harness,
             // which ends the clients last.
             .process_group(0);
@@ -89,12 +82,7 @@ impl Child {
         let errors = errors.without_secrets(&program.secrets);
         // Most programs do not need the module, and the others say that they miss it.
         let _module = super::python_module::offer(&mut command);
-        let mut process = command.spawn()?;
-        let pipes = (process.stdin.take(), process.stdout.take(), process.stderr.take());
-        let (Some(input), Some(output), Some(stderr)) = pipes else {
-            return Err(ErrorKind::BrokenPipe.into());
-        };
-        let mut stderr = Receiver::from_owned_fd(stderr.into())?;
+        let (process, input, output, mut stderr) = ChildGuard::piped(command)?;
         let capture = errors.clone();
         let reading_errors = tokio::spawn(async move {
             let mut buffer = vec![0; 16 << 10];
@@ -105,8 +93,8 @@ impl Child {
         });
         Ok(Child {
             process,
-            input: Some(Sender::from_owned_fd(input.into())?),
-            output: Receiver::from_owned_fd(output.into())?,
+            input: Some(input),
+            output,
             unread: Vec::new(),
             last_id: 0,
             exchange: Exchange::Done,
@@ -192,15 +180,11 @@ impl Child {
     /// Error for a child that has closed its output.
     async fn why_ended(&mut self) -> Error {
         let _ = timeout(LAST_LINES_TIMEOUT, &mut self.reading_errors).await;
-        // Show only the last lines, because these say most in a stack trace.
-        let tail = self.errors.tail();
-        let lines: Vec<&str> = tail.lines().collect();
-        let lines = lines[lines.len().saturating_sub(LAST_LINES)..].join("\n");
+        let lines = last_lines(&self.errors, LAST_LINES);
         let status = match self.process.try_wait() {
             Ok(Some(status)) => format!("it ended ({status})"),
             _ => "it closed its output".to_owned(),
         };
-        let lines = if lines.is_empty() { lines } else { format!("; its last lines:\n{lines}") };
         Error::new(ErrorKind::UnexpectedEof, format!("{status}{lines}"))
     }
 
@@ -217,15 +201,25 @@ impl Child {
 impl Drop for Child {
     fn drop(&mut self) {
         self.reading_errors.abort();
-        if let Ok(None) = self.process.try_wait() {
-            // Kill the process group, which has the id of the process.
-            if let Ok(group) = i32::try_from(self.process.id()) {
-                let group = nix::unistd::Pid::from_raw(group);
-                let _ = nix::sys::signal::killpg(group, nix::sys::signal::Signal::SIGKILL);
-            }
-            let _ = self.process.wait();
-        }
+        // A client that has ended by itself keeps what it has started, such as a shared tunnel.
+        let _ = self.process.try_wait();
     }
+}
+
+/// Command that runs in `folder`. A program without a slash is searched in `PATH`.
+pub(super) fn command_in(folder: &Path, program: &str, args: &[String]) -> Command {
+    let path = if program.contains('/') { folder.join(program) } else { program.into() };
+    let mut command = Command::new(path);
+    command.args(args).current_dir(folder);
+    command
+}
+
+/// End of an error message with the last `count` lines, because these say most in a stack trace.
+pub(super) fn last_lines(log: &LogCapture, count: usize) -> String {
+    let tail = log.tail();
+    let lines: Vec<&str> = tail.lines().collect();
+    let lines = lines[lines.len().saturating_sub(count)..].join("\n");
+    if lines.is_empty() { lines } else { format!("; its last lines:\n{lines}") }
 }
 
 fn invalid(what: String) -> Error {

@@ -7,17 +7,16 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
-use std::process::{Child, Command, Stdio};
+use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::poll::{PollFd, PollFlags, poll};
-use nix::sys::signal::{Signal, killpg};
-use nix::unistd::Pid;
+use tribunal_cluster::child_guard::ChildGuard;
 use tribunal_cluster::{LogCapture, Secrets};
 use tribunal_history::Value;
 
-use super::child::{ANSWER_BYTES_MAX, SHOWN_CHARS_MAX};
+use super::child::{ANSWER_BYTES_MAX, SHOWN_CHARS_MAX, command_in, last_lines};
 use crate::program::command_line;
 
 /// Number of last lines of standard error in a message.
@@ -72,23 +71,16 @@ impl OwnProgram {
     fn spawn(&self) -> io::Result<RunningProgram> {
         let mut guard = Command::new("/bin/sh");
         guard.args(["-c", GUARD]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
-        let group = Group(guard.process_group(0).spawn()?);
-        let mut command = Command::new(match self.program.contains('/') {
-            true => self.folder.join(&self.program),
-            false => (&self.program).into(),
-        });
+        let group = ChildGuard::spawn(guard.process_group(0))?;
+        let mut command = command_in(&self.folder, &self.program, &self.args);
         let (input, output, errors) = (io::pipe()?, io::pipe()?, io::pipe()?);
-        command
-            .args(&self.args)
-            .current_dir(&self.folder)
-            .process_group(group.0.id().cast_signed());
-        command.stdin(input.0).stdout(output.1).stderr(errors.1);
+        command.stdin(input.0).stdout(output.1).stderr(errors.1).process_group(group.id());
         let _module = super::python_module::offer(&mut command);
         Ok(RunningProgram {
             input: not_blocking(input.1.into())?,
             output: not_blocking(output.0.into())?,
             errors: Some(not_blocking(errors.0.into())?),
-            process: command.spawn()?,
+            process: ChildGuard::spawn(&mut command)?,
             _group: group,
             name: format!("the {} `{}`", self.kind, self.line()),
             within: self.within,
@@ -105,24 +97,14 @@ fn not_blocking(pipe: OwnedFd) -> io::Result<File> {
     Ok(pipe.into())
 }
 
-/// Process group, by its leader.
-struct Group(Child);
-
-impl Drop for Group {
-    fn drop(&mut self) {
-        let _ = killpg(Pid::from_raw(self.0.id().cast_signed()), Signal::SIGKILL);
-        let _ = self.0.wait();
-    }
-}
-
 /// Started [`OwnProgram`]. Dropping it kills its processes.
 pub struct RunningProgram {
+    process: ChildGuard,
+    _group: ChildGuard,
     input: File,
     output: File,
     /// `None` after its end.
     errors: Option<File>,
-    process: Child,
-    _group: Group,
     name: String,
     within: Duration,
     secrets: Secrets,
@@ -177,10 +159,7 @@ impl RunningProgram {
     pub fn blame(&mut self, error: &str) -> String {
         self.read_errors();
         self.log.finish();
-        let tail = self.log.tail();
-        let lines: Vec<&str> = tail.lines().collect();
-        let lines = lines[lines.len().saturating_sub(LAST_LINES)..].join("\n");
-        let lines = if lines.is_empty() { lines } else { format!("; its last lines:\n{lines}") };
+        let lines = last_lines(&self.log, LAST_LINES);
         format!("{}: {}{lines}", self.name, self.mask(error))
     }
 
@@ -244,13 +223,6 @@ impl RunningProgram {
             let _ = poll(&mut [], POLL_MILLIS);
         }
         "it closed its output".into()
-    }
-}
-
-impl Drop for RunningProgram {
-    fn drop(&mut self) {
-        let _ = self.process.kill();
-        let _ = self.process.wait();
     }
 }
 

@@ -2,12 +2,11 @@
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
+use std::process::{Command, Output};
 use std::time::Duration;
 
 use serde_json::Value;
-use tokio::io::{AsyncRead, AsyncReadExt};
-use tokio::process::Command;
+use tribunal_cluster::child_guard::bounded_output;
 
 use super::lines::find_key;
 use crate::exit::{Exit, Failure};
@@ -102,16 +101,10 @@ fn no_compose() -> Failure {
 /// Runs a command. Returns its output, or the end of its error output if it fails.
 fn call(command: &[&str]) -> io::Result<Result<String, String>> {
     let run = async {
-        let mut child = Command::new(command[0])
-            .args(&command[1..])
-            .stdin(Stdio::null())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .kill_on_drop(true)
-            .spawn()?;
-        let (output, errors) =
-            tokio::try_join!(read(child.stdout.take()), read(child.stderr.take()))?;
-        let status = child.wait().await?;
+        let mut program = Command::new(command[0]);
+        program.args(&command[1..]);
+        let Output { status, stdout, stderr } = bounded_output(program, &[], BYTES_MAX).await?;
+        let [output, errors] = [stdout, stderr].map(|it| String::from_utf8_lossy(&it).into_owned());
         if status.success() || output.len() as u64 >= BYTES_MAX {
             return Ok(Ok(output));
         }
@@ -122,12 +115,6 @@ fn call(command: &[&str]) -> io::Result<Result<String, String>> {
     let late = |_| Err(io::Error::other(format!("no end within {} s", CALL_TIMEOUT.as_secs())));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async { tokio::time::timeout(CALL_TIMEOUT, run).await.unwrap_or_else(late) })
-}
-
-async fn read(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    pipe.ok_or(io::ErrorKind::BrokenPipe)?.take(BYTES_MAX).read_to_end(&mut bytes).await?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
 /// Elements of a list; none for any other value.
