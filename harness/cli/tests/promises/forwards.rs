@@ -41,3 +41,14 @@ fn tasks_are_still_run() {
         assert_eq!(results.into_iter().collect_ok().unwrap(), [1, 2]);
     });
 }
+
+#[test]
+fn shared_parts_of_docker_keep_their_paths() {
+    #[expect(unused_imports, reason = "the paths must only exist")]
+    use tribunal_docker::shared::{
+        AgentLinks, ClientProxy, ControlConnection, LinkAddresses, LinkAgent, LinkPorts, Message,
+        NODES_MAX, Namespace, Scope, Subnet, add_up, addresses, attribute, callers, check_agents,
+        common_abilities, link, link_ports, program_files,
+    };
+    assert_eq!(link_ports(None).client, 7_000);
+}

@@ -1,7 +1,7 @@
 //! Test network of two connected namespaces: one with a node's agent, one for its peer.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Write as _};
+use std::io::{self, BufRead, BufReader};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, TcpListener, TcpStream};
 use std::os::fd::AsRawFd;
 use std::process::{Child, ChildStdin, Command, Stdio};
@@ -140,10 +140,7 @@ impl std::error::Error for MissingAbility {}
 
 /// Reports a skipped test, or fails if no test may be skipped.
 fn skip(why: &str) {
-    // Write to stderr directly, because the test harness captures `eprintln!`.
-    let _ = writeln!(io::stderr(), "SKIPPED, not tested: {why}");
-    let is_required = std::env::var_os("TRIBUNAL_REQUIRE_DOCKER");
-    assert!(is_required.is_none(), "skipped: {why}");
+    tribunal_sampling::is_met("TRIBUNAL_REQUIRE_DOCKER", Err::<(), _>(why));
 }
 
 /// Connects to a listener of the node and accepts the connection.
