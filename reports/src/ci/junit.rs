@@ -5,16 +5,14 @@
 //! A problem that `--fail-on` accepts is `skipped`: the file then agrees with the exit code, and a
 //! test that proved nothing still does not look green.
 
-mod document;
-
 use std::collections::BTreeMap;
 
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use tribunal_history::{
     Check, ExpectedViolation, Finding, GateKind, Nanos, Point, Record, RunLine, Seed, Status,
     Trial, Verdict,
 };
 
-use self::document::{Problem, Severity, TestCase, TestSuite, XmlText};
 use crate::batches::batch::{Batch, Gap, cell, cell_of};
 use crate::batches::shown_status::{ShownStatus, missed};
 use crate::faults::view::fault_views;
@@ -34,6 +32,8 @@ const LINES_MAX: usize = 80;
 const LINE_MAX: usize = 300;
 /// Type of the failure for a missed threshold.
 const THRESHOLD_KIND: &str = "threshold";
+/// Characters that XML 1.0 forbids and `quick_junit` does not remove.
+const NOT_XML: [char; 2] = ['\u{fffe}', '\u{ffff}'];
 
 /// Renders a run as a JUnit file: a suite with a test case for each property, gate and health
 /// check. The size is bounded, the XML is well-formed whatever the system under test wrote, and the
@@ -51,10 +51,10 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
     let plan = &trial.plan;
     let names = [&plan.workload, &plan.nemesis, &plan.cluster, &plan.system].map(String::as_str);
     let name = suite_name(&cell_of(names, plan.bugs.names()), plan.seed, &trial.run_id);
-    let mut suite = TestSuite::new(&name);
+    let mut suite = TestSuite::new(name);
     let class = class_name(&trial.plan.workload, &trial.plan.nemesis);
     let ended = trial.phases.iter().filter_map(|span| span.ended).max();
-    (suite.started, suite.time) = (trial.started.clone(), ended.map(Nanos::to_duration));
+    set_times(&mut suite, &trial.started, ended);
     let seed = trial.plan.seed.to_string();
     let version = trial.environment.facts.iter().find(|(name, _)| name == "tribunal");
     for (name, value) in [
@@ -82,7 +82,7 @@ fn run_suite(trial: &Trial, record: &Record) -> TestSuite {
     cases.extend(trial.gates.iter().map(|check| case(&class, &gate(check), &repeat(trial))));
     cases.extend(trial.health.iter().filter(|it| !is_grade(it)).map(|check| health(&class, check)));
     cases.extend(harness(trial).map(|point| case(&class, &point, &repeat(trial))));
-    if !cases.iter().any(TestCase::fails) && RunStatus::of(trial) != RunStatus::Valid {
+    if !cases.iter().any(fails) && RunStatus::of(trial) != RunStatus::Valid {
         let summary = Summary::new(trial, record, &fault_views(trial, record));
         cases.push(undecided(&class, &summary.sentence, &repeat(trial)));
     }
@@ -108,11 +108,10 @@ pub fn batch_junit_for_exit(
     counts: &dyn Fn(&RunLine) -> bool,
 ) -> String {
     let mut suites = batch_suites(batch, RunStatus::from(exit) != RunStatus::Valid, counts);
-    if exit != Status::Valid && !suites.iter().any(|suite| suite.cases.iter().any(TestCase::fails))
-    {
-        let mut suite = TestSuite::new(&batch_suite_name("batch", batch));
+    if exit != Status::Valid && suites.iter().all(|suite| suite.failures + suite.errors == 0) {
+        let mut suite = TestSuite::new(batch_suite_name("batch", batch));
         let words = format!("the command ended with exit code {}; see its output", exit.code());
-        suite.cases.push(undecided("batch", &words, &[]));
+        suite.add_test_case(undecided("batch", &words, &[]));
         suites.insert(0, suite);
     }
     file(&batch.title, suites)
@@ -133,21 +132,23 @@ fn batch_suites(
     make_names_unique(&mut suites);
     let rest = runs.len().saturating_sub(SUITES_MAX);
     if let (Some(last), true) = (suites.last_mut(), rest > 0) {
-        last.output = Some(XmlText::new(&format!("{rest} more runs are left out of this file")));
+        last.set_system_out(format!("{rest} more runs are left out of this file"));
     }
     suites
 }
 
 /// Marks the problems in a suite as skipped, except missed thresholds, which always count.
 fn accepted(mut suite: TestSuite) -> TestSuite {
-    for case in &mut suite.cases {
-        if let Some(problem) = &mut case.problem
-            && problem.kind.as_str() != THRESHOLD_KIND
+    (suite.tests, suite.failures, suite.errors) = (0, 0, 0);
+    for mut case in std::mem::take(&mut suite.test_cases) {
+        if let TestCaseStatus::NonSuccess { ty, message, description, .. } = &case.status
+            && ty.as_deref() != Some(THRESHOLD_KIND)
         {
-            problem.severity = Severity::Skipped;
-            let why = format!("accepted by --fail-on: {}", problem.message.as_str());
-            problem.message = XmlText::new(&why);
+            let why = format!("accepted by --fail-on: {}", message.as_deref().unwrap_or_default());
+            let (ty, description) = (ty.clone(), description.clone());
+            case.status = TestCaseStatus::Skipped { message: Some(why.into()), ty, description };
         }
+        suite.add_test_case(case);
     }
     suite
 }
@@ -158,17 +159,17 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
     if batch.passed.runs == 0 && batch.coverage.is_empty() && batch.parts.is_empty() {
         return None;
     }
-    let mut suite = TestSuite::new(&batch_suite_name("together", batch));
+    let mut suite = TestSuite::new(batch_suite_name("together", batch));
     // Any other combination of a campaign appears as failed test cases of its runs, coverage or
     // gap.
     let valid = batch.parts.iter().filter(|part| part.shown_status() == ShownStatus::PASSED);
     for part in valid.take(SUITES_MAX) {
         let name = format!("{}: {} runs", part.name(), part.runs());
-        suite.cases.push(case("together", &passed_point(&name), &[]));
+        suite.add_test_case(case("together", &passed_point(&name), &[]));
     }
     if batch.passed.runs > 0 && batch.parts.is_empty() {
         let name = format!("{} runs that are only counted", batch.passed.runs);
-        suite.cases.push(case("together", &passed_point(&name), &[]));
+        suite.add_test_case(case("together", &passed_point(&name), &[]));
     }
     for row in batch.coverage.iter().take(SUITES_MAX) {
         let mut point = passed_point(&row.name);
@@ -180,27 +181,27 @@ fn together_suite(batch: &Batch) -> Option<TestSuite> {
             let words = [row.figure.as_str(), &row.remedy].into_iter().filter(|it| !it.is_empty());
             point.words = clean(&words.collect::<Vec<_>>().join(": "), 300);
         }
-        suite.cases.push(case("together", &point, &[]));
+        suite.add_test_case(case("together", &point, &[]));
     }
-    (!suite.cases.is_empty()).then_some(suite)
+    (!suite.test_cases.is_empty()).then_some(suite)
 }
 
 fn gap_suite(batch: &Batch, gap: &Gap) -> TestSuite {
-    let mut suite = TestSuite::new(&batch_suite_name("batch", batch));
+    let mut suite = TestSuite::new(batch_suite_name("batch", batch));
     let point = Point {
         name: "every run was made".into(),
         verdict: Verdict::Unknown,
         kind: if gap.is_failure { "harness-error" } else { "unknown" }.into(),
         words: gap.describe(),
     };
-    suite.cases.push(case("batch", &point, &[]));
+    suite.add_test_case(case("batch", &point, &[]));
     suite
 }
 
 fn line_suite(line: &RunLine) -> TestSuite {
-    let mut suite = TestSuite::new(&suite_name(&cell(line), line.seed, &line.run_id));
+    let mut suite = TestSuite::new(suite_name(&cell(line), line.seed, &line.run_id));
     let class = class_name(&line.workload, &line.nemesis);
-    (suite.started, suite.time) = (line.started.clone(), Some(line.duration.to_duration()));
+    set_times(&mut suite, &line.started, Some(line.duration));
     let seed = line.seed.to_string();
     for (name, value) in [
         ("run", line.run_id.as_str()),
@@ -216,7 +217,7 @@ fn line_suite(line: &RunLine) -> TestSuite {
     lines.push(format!("repeat: {}", line.repeat));
     let mut cases: Vec<TestCase> =
         line.points.iter().map(|point| case(&class, point, &lines)).collect();
-    if !cases.iter().any(TestCase::fails) && RunStatus::of_line(line) != RunStatus::Valid {
+    if !cases.iter().any(fails) && RunStatus::of_line(line) != RunStatus::Valid {
         cases.push(undecided(&class, &line.sentence, &lines));
     }
     let repeat = &lines[line.words.len()..];
@@ -246,10 +247,10 @@ fn batch_suite_name(what: &str, batch: &Batch) -> String {
 fn make_names_unique(suites: &mut [TestSuite]) {
     let mut seen = BTreeMap::<String, u64>::new();
     for suite in suites {
-        let count = seen.entry(suite.name.as_str().to_owned()).or_default();
+        let count = seen.entry(suite.name.replace(NOT_XML, "")).or_default();
         *count += 1;
         if *count > 1 {
-            suite.name = XmlText::new(&format!("{} ({count})", suite.name.as_str()));
+            suite.name = format!("{} ({count})", suite.name.as_str()).into();
         }
     }
 }
@@ -260,34 +261,37 @@ fn class_name(workload: &str, nemesis: &str) -> String {
     format!("{}.{nemesis}", slug(&clean(workload, 60)).replace('-', "_"))
 }
 
-fn property(suite: &mut TestSuite, name: &'static str, value: &str) {
+/// Leaves out a start that no run can have: any text but a time in UTC since 1970.
+fn set_times(suite: &mut TestSuite, started: &str, took: Option<Nanos>) {
+    suite.timestamp = humantime::parse_rfc3339(started).ok().and_then(|_| started.parse().ok());
+    suite.time = took.map(Nanos::to_duration);
+}
+
+fn property(suite: &mut TestSuite, name: &str, value: &str) {
     if !value.is_empty() {
-        suite.properties.push((name, XmlText::new(&clean(value, LINE_MAX))));
+        suite.add_property((name, clean(value, LINE_MAX).as_str()));
     }
 }
 
 fn case(class: &str, point: &Point, lines: &[String]) -> TestCase {
-    let (name, class) = (XmlText::new(&point.name), XmlText::new(class));
-    TestCase { name, class, problem: problem(point, lines), output: None }
-}
-
-fn problem(point: &Point, lines: &[String]) -> Option<Problem> {
-    let severity = match point.verdict {
-        Verdict::Valid => return None,
-        Verdict::Unknown => Severity::Error,
-        Verdict::Invalid => Severity::Failure,
-    };
+    let mut case = TestCase::new(&point.name, TestCaseStatus::success());
+    case.set_classname(class);
+    case.status = TestCaseStatus::non_success(match point.verdict {
+        Verdict::Valid => return case,
+        Verdict::Unknown => NonSuccessKind::Error,
+        Verdict::Invalid => NonSuccessKind::Failure,
+    });
     let mut text: Vec<_> =
         lines.iter().take(LINES_MAX).map(|line| clean(line, LINE_MAX * 4)).collect();
     if lines.len() > LINES_MAX {
         text.push(format!("({} more lines are left out)", lines.len() - LINES_MAX));
     }
-    Some(Problem {
-        severity,
-        kind: XmlText::new(&point.kind),
-        message: XmlText::new(&point.words),
-        description: XmlText::new(&text.join("\n")),
-    })
+    case.status.set_type(&point.kind).set_message(&point.words).set_description(text.join("\n"));
+    case
+}
+
+fn fails(case: &TestCase) -> bool {
+    matches!(case.status, TestCaseStatus::NonSuccess { .. })
 }
 
 fn passed_point(name: &str) -> Point {
@@ -311,7 +315,7 @@ fn health(class: &str, check: &Check) -> TestCase {
     let mut case = case(class, &passed_point(&format!("health: {}", clean(&check.name, 100))), &[]);
     if check.passed == Some(false) {
         let words = format!("warning: {}; {}", check.figure, check.remedy);
-        case.output = Some(XmlText::new(&clean(&words, LINE_MAX)));
+        case.set_system_out(clean(&words, LINE_MAX));
     }
     case
 }
@@ -341,13 +345,78 @@ fn add_bounded(suite: &mut TestSuite, mut cases: Vec<TestCase>) {
     let rest = cases.len().saturating_sub(CASES_MAX);
     if rest > 0 {
         // Failed cases come first, so that they are kept.
-        cases.sort_by_cached_key(|case| !case.fails());
+        cases.sort_by_cached_key(|case| !fails(case));
         cases.truncate(CASES_MAX);
-        suite.output = Some(XmlText::new(&format!("{rest} more test cases are left out")));
+        suite.set_system_out(format!("{rest} more test cases are left out"));
     }
-    suite.cases = cases;
+    suite.add_test_cases(cases);
 }
 
 fn file(name: &str, suites: Vec<TestSuite>) -> String {
-    document::render(&clean(name, 200), &suites)
+    let mut report = Report::new(clean(name, 200));
+    report.set_time(suites.iter().filter_map(|suite| suite.time).sum()).add_test_suites(suites);
+    let xml = report.to_string().expect("invariant: a report is written to memory");
+    // The schema of Jenkins' xUnit plugin refuses this attribute on the root element.
+    xml.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1).replace(NOT_XML, "")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// File with `text` in every field.
+    fn file_with(text: &str) -> String {
+        let case_of = |verdict| {
+            let point = Point { name: text.into(), verdict, kind: text.into(), words: text.into() };
+            case(text, &point, &[text.into()]).set_system_out(text).clone()
+        };
+        let mut suite = TestSuite::new(text);
+        set_times(&mut suite, text, None);
+        property(&mut suite, "run", text);
+        suite.set_system_out(text).add_test_case(case_of(Verdict::Invalid));
+        suite = accepted(suite);
+        for (verdict, count) in [(Verdict::Invalid, 2), (Verdict::Unknown, 3), (Verdict::Valid, 4)]
+        {
+            suite.add_test_cases(vec![case_of(verdict); count]);
+        }
+        file(text, vec![suite])
+    }
+
+    #[test]
+    fn markup_stays_text_in_every_field() {
+        let text = "</testsuite><a skipped=\"1\" d='e'>&amp;]]>é";
+        let report = Report::deserialize_from_str(&file_with(text)).unwrap();
+        let suite = &report.test_suites[0];
+        assert_eq!((suite.tests, suite.skipped, suite.failures, suite.errors), (10, 1, 2, 3));
+        let case = &suite.test_cases[1];
+        let TestCaseStatus::NonSuccess { message, ty, description, .. } = &case.status else {
+            panic!("{case:?}");
+        };
+        for field in [&suite.name, &suite.properties[0].value, &case.name] {
+            assert_eq!(field.as_str(), text);
+        }
+        let others = [&report.name, &case.system_out, &suite.system_out];
+        for field in [message, ty, description, &case.classname].into_iter().chain(others) {
+            assert_eq!(field.as_deref(), Some(text));
+        }
+    }
+
+    #[test]
+    fn only_characters_of_xml_are_written() {
+        let is_allowed = |it| matches!(it, '\t' | '\n' | '\r' | ' '..='\u{fffd}' | '\u{10000}'..);
+        for character in ('\0'..='\u{a0}').chain('\u{fff0}'..='\u{10000}') {
+            assert!(file_with(&format!("a{character}b")).chars().all(is_allowed), "{character:?}");
+        }
+        assert!(file_with("\x1b[31mred\x1b[0m\nline").contains(">red\nline<"));
+    }
+
+    #[test]
+    fn a_start_that_is_no_time_is_left_out() {
+        let file = file_with("2026-11-20T02:14:07Z");
+        assert!(file.contains(" timestamp=\"2026-11-20T02:14:07.000+00:00\""), "{file}");
+        for text in ["", "yesterday", "2026-13-20T02:14:07Z", "0001-01-01T00:00:00Z", "ééééééééééZ"]
+        {
+            assert!(!file_with(text).contains("timestamp"), "{text}");
+        }
+    }
 }
