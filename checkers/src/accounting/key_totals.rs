@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use foldhash::fast::FixedState;
 use tribunal_history::{
-    Call, Cost, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
+    Call, Cost, DetailKind, Finding, Record, UnsupportedOperation, ValueId, Values, Verdict,
 };
 
 use super::key_calls::{KeyCalls, is_fail, show};
@@ -284,7 +284,7 @@ impl<'a> KeyTotals<'a> {
         if result.verdict != Verdict::Invalid && self.misfit.is_none() {
             let counted = self.unjudged.iter().map(|(noun, count)| plural(*count, noun));
             let parts = counted.chain(self.rules.not_judged.iter().copied().map(str::to_owned));
-            details.extend(parts.map(|part| format!("{}{part}", Finding::NOT_JUDGED)));
+            details.extend(parts.map(|part| DetailKind::NotJudged.line(part)));
         }
         if !self.figures.is_empty() {
             let figures: Vec<String> = self

@@ -1,6 +1,6 @@
 //! Findings of a check: the verdict on the level, each anomaly, and which other levels hold.
 
-use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
+use tribunal_history::{Call, Cost, DetailKind, Finding, History, ValueId, Verdict};
 
 use super::decide::{Analysis, Meter, Obstacle};
 use super::execution::Execution;
@@ -63,7 +63,7 @@ pub(super) fn summarised(checker: &Isolation, judged: Judged) -> Vec<Finding> {
         if verdict == Verdict::Valid {
             finding.details = not_judged(checker.level);
             finding.details.extend(allows_phantoms.then(|| {
-                format!("{}phantoms: the keys that a read did not find", Finding::NOT_JUDGED)
+                DetailKind::NotJudged.line("phantoms: the keys that a read did not find")
             }));
             // Another level of the list may forbid what this one allows.
             if checker.levels.is_some_and(|levels| levels.iter().count() > 1) {
@@ -123,7 +123,7 @@ fn not_judged(level: IsolationLevel) -> Vec<String> {
         Order::Process => Some("real time between processes"),
         Order::Realtime => None,
     };
-    reads.into_iter().chain(order).map(|what| format!("{}{what}", Finding::NOT_JUDGED)).collect()
+    reads.into_iter().chain(order).map(|what| DetailKind::NotJudged.line(what)).collect()
 }
 
 /// Adds the violations of the level to `judged`, or else the number of committed transactions.
@@ -187,7 +187,8 @@ pub(super) fn judge(
     }
     if !violations.open.is_empty() {
         let open = violations.open.join(", ");
-        let line = format!("{}further anomalies within the limits: {open}", Finding::NOT_JUDGED);
+        let line =
+            DetailKind::NotJudged.line(format!("further anomalies within the limits: {open}"));
         judged.findings[0].details.push(line);
     }
     // A claim may allow the anomalies that were found before the stop.

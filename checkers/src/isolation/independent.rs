@@ -1,6 +1,6 @@
 //! Independent transactions: those with the same key of the operation are a history of their own.
 
-use tribunal_history::{Call, Cost, Finding, History, ValueId, Verdict};
+use tribunal_history::{Call, Cost, DetailKind, Finding, History, ValueId, Verdict};
 
 use super::Isolation;
 use super::finding::{Judged, judged, summarised};
@@ -55,7 +55,7 @@ pub(super) fn findings(
     let first = &mut findings[0];
     first.details.push(match first.verdict {
         Verdict::Invalid => format!("{} fails for {violated} of {keys}", checker.level),
-        _ => format!("{}the order of transactions across {keys}", Finding::NOT_JUDGED),
+        _ => DetailKind::NotJudged.line(format!("the order of transactions across {keys}")),
     });
     findings
 }

@@ -10,7 +10,7 @@ mod derive;
 mod predicate;
 mod unsure_deletes;
 
-use tribunal_history::{Call, Finding, History, Value, ValueId};
+use tribunal_history::{Call, DetailKind, Finding, History, Value, ValueId};
 
 use super::Isolation;
 use super::decide::{Analysis, Meter, Obstacle, STEP_BYTES};
@@ -73,7 +73,7 @@ pub(super) fn judge(
     }
     if let Some(first) = judged.findings.first_mut() {
         let what = "further anomalies of reads that may have missed a key for several reasons";
-        first.details.push(format!("{}{what}", Finding::NOT_JUDGED));
+        first.details.push(DetailKind::NotJudged.line(what));
         return Ok(());
     }
     if let Some(choices) = search.complete(&mut choices, 0)? {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use tribunal_history::{
-    Call, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
+    Call, DetailKind, FaultRecord, Finding, Function, Injection, Nanos, Record, ValueId, Verdict,
 };
 
 use super::argument_builder::ArgumentBuilder;
@@ -123,7 +123,7 @@ impl Begins for Convergence {
         finding.details.extend(ending.guess().map(str::to_owned));
         if finding.verdict != Verdict::Invalid {
             let unjudged = "stale reads and the answers of cas before the final reads";
-            finding.details.push(format!("{}{unjudged}", Finding::NOT_JUDGED));
+            finding.details.push(DetailKind::NotJudged.line(unjudged));
         }
         vec![finding]
     }

@@ -26,8 +26,7 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
     let needs_programs =
         trial.commands.iter().any(|it| it.0 == CHECK_AGAIN && it.1.contains(&system));
     let programs = if needs_programs { &*system } else { "" };
-    let is_shrunk =
-        trial.plan.script.is_some() || trial.settings.iter().any(|it| it.name == "shrunk from");
+    let is_shrunk = trial.plan.script.is_some() || trial.shrink_summary().is_some();
     let examine = if is_shrunk { "replay" } else { "shrink" };
     match (trial.verdict, trial.state) {
         (Verdict::Invalid, RunState::Interrupted) if is_simulated(trial) => {

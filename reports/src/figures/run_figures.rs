@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use tribunal_history::percentile::counted_percentile;
-use tribunal_history::{Call, Check, Dropped, History, Nanos, Phase, Record, RunFigures, Trial};
+use tribunal_history::{Call, Dropped, GateKind, History, Nanos, Phase, Record, RunFigures, Trial};
 
 use crate::faults::view::{Fate, fault_views};
 use crate::figures::dropped;
@@ -25,8 +25,10 @@ pub fn run_figures(trial: &Trial, record: &Record) -> RunFigures {
         return RunFigures::default();
     };
     let calls = record.history.calls();
-    let has_recovered =
-        trial.gates.iter().any(|gate| gate.name == Check::RECOVERY && gate.passed == Some(true));
+    let has_recovered = trial
+        .gates
+        .iter()
+        .any(|gate| gate.kind() == GateKind::Recovery && gate.passed == Some(true));
     let healed = span(Phase::Recovery).map(|span| span.began).filter(|_| has_recovered);
     RunFigures {
         recovery: healed.and_then(|healed| recovery(&calls, healed)),

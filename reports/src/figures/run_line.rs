@@ -60,7 +60,6 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
         kept as u64 + dropped::calls(&record.history).filter(has_kind).map(|it| it.1).sum::<u64>()
     };
     let installed = faults.iter().filter(|fault| fault.fate == Fate::Installed).count();
-    let shrunk_from = trial.settings.iter().find(|setting| setting.name == "shrunk from");
     let witness = worst(trial).and_then(|finding| finding.witness.as_ref());
     RunLine {
         tribunal_run: RunLine::VERSION,
@@ -94,7 +93,7 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
         report: ending.report,
         figures: Some(run_figures(trial, record)),
         missed_thresholds: missed_thresholds(trial),
-        shrunk_from: shrunk_from.map(|setting| clean(&setting.value, NAME_MAX)),
+        shrunk_from: trial.shrink_summary().map(|it| clean(&it.original, NAME_MAX)),
         counterexample_operations: witness.map(|it| it.core.max(it.operations.len() as u64)),
     }
 }

@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use tribunal_history::{
-    Check, ExpectedViolation, FaultFamily, Finding, Plan, Record, RunState, Trial, Verdict,
+    Check, DetailKind, ExpectedViolation, FaultFamily, Finding, GateKind, Plan, Record, RunState,
+    Trial, Verdict,
 };
 
 use crate::faults::view::{Fate, FaultView};
@@ -82,7 +83,7 @@ impl Summary {
                 trial
                     .health
                     .iter()
-                    .filter(|it| it.name != Check::EXERCISED && !is_grade(it))
+                    .filter(|it| it.kind() != GateKind::Exercised && !is_grade(it))
                     .map(health),
                 "health checks",
                 &mut cuts,
@@ -229,7 +230,7 @@ impl Summary {
 
     /// Adds what the faults exercised, unless a violation shows that they were enough.
     fn add_exercised(&mut self, trial: &Trial) {
-        let row = trial.health.iter().find(|row| row.name == Check::EXERCISED);
+        let row = trial.health_row(GateKind::Exercised);
         if let (Some(row), RunStatus::Valid | RunStatus::Unknown) = (row, self.run_status) {
             self.paragraph.push(format!("Exercised: {}.", clean(&row.figure, SENTENCE_MAX)));
         }
@@ -254,9 +255,8 @@ impl Summary {
         }
         let findings = trial.findings.iter().chain(trial.expected.iter().map(|it| &it.finding));
         let lines = findings.flat_map(|it| it.details.iter().map(move |line| (&it.checker, line)));
-        let parts: Vec<_> = lines
-            .filter_map(|(by, line)| Some((by, line.strip_prefix(Finding::NOT_JUDGED)?)))
-            .collect();
+        let parts: Vec<_> =
+            lines.filter_map(|(by, line)| Some((by, DetailKind::NotJudged.text(line)?))).collect();
         for (checker, part) in BTreeSet::from_iter(parts).into_iter().take(ROWS_MAX) {
             let (checker, part) = (clean(checker, 60), clean(part, SENTENCE_MAX));
             self.paragraph.push(format!("Not judged by {checker}: {part}."));
@@ -296,14 +296,15 @@ impl Summary {
     /// Adds facts that matter for every verdict: the result of shrinking, planted bugs, an
     /// interruption, a harness error.
     fn add_conditions(&mut self, trial: &Trial) {
-        for setting in trial.settings.iter().filter(|it| it.origin == "shrink") {
-            let start = match setting.name.as_str() {
-                "shrunk faults" => "Faults before and after shrinking:",
-                "needs" => "The violation needs:",
-                "fails" => "This plan fails",
-                _ => continue,
-            };
-            self.paragraph.push(format!("{start} {}.", clean(&setting.value, 3 * SENTENCE_MAX)));
+        if let Some(shrunk) = trial.shrink_summary() {
+            for (start, text) in [
+                ("Faults before and after shrinking:", shrunk.faults),
+                ("The violation needs:", shrunk.needs),
+                ("This plan fails", shrunk.rate),
+            ] {
+                let sentence = text.map(|it| format!("{start} {}.", clean(&it, 3 * SENTENCE_MAX)));
+                self.paragraph.extend(sentence);
+            }
         }
         let bugs: Vec<String> =
             trial.plan.bugs.names().iter().take(8).map(|name| clean(name, 60)).collect();

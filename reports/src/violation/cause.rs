@@ -1,7 +1,8 @@
 //! The first facts about a violation: the broken rule, the nodes, and the faults that matter.
 
 use tribunal_history::{
-    FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness, leaderships,
+    DetailKind, FaultId, Finding, Nanos, NodeId, Record, Removed, Trial, Verdict, Witness,
+    leaderships,
 };
 
 use crate::faults::relevance::{
@@ -15,7 +16,7 @@ use crate::violation::lost_message::LostMessage;
 use crate::violation::rules::rule;
 
 /// Beginning of the line in a finding's details that says which operation was repeated.
-pub const APPLIED_TWICE: &str = "applied twice: ";
+pub const APPLIED_TWICE: &str = DetailKind::AppliedTwice.prefix();
 
 /// Maximum number of nodes, of faults and of messages that are named.
 const NAMED_MAX: usize = 3;
@@ -72,7 +73,8 @@ impl Cause {
         }
         lines.extend(message_text(trial, record).map(|text| ("message", text)));
         lines.extend(LostMessage::of(trial, record).map(|lost| ("message", lost.text)));
-        let repetition = finding.details.iter().find_map(|line| line.strip_prefix(APPLIED_TWICE));
+        let repetition =
+            finding.details.iter().find_map(|line| DetailKind::AppliedTwice.text(line));
         lines.extend(repetition.map(|text| ("cause", clean(text, TEXT_MAX))));
         Cause {
             lines,

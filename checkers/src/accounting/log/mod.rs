@@ -14,7 +14,7 @@ mod tests;
 mod text;
 mod walk;
 
-use tribunal_history::{Finding, Record, Verdict};
+use tribunal_history::{DetailKind, Finding, Record, Verdict};
 
 use self::class::{Class, Classes, Tallies};
 use self::committed_offsets::{judge_committed, unlisted_commits};
@@ -269,6 +269,6 @@ fn details(
     ];
     let not_judged =
         not_judged.into_iter().filter(|(applies, _)| *applies && !contents.is_invalid());
-    let not_judged = not_judged.map(|(_, what)| format!("{}{what}", Finding::NOT_JUDGED));
+    let not_judged = not_judged.map(|(_, what)| DetailKind::NotJudged.line(what));
     unseen.into_iter().chain(lag).chain(not_judged).collect()
 }

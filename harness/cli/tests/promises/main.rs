@@ -10,6 +10,7 @@ mod library;
 #[path = "../prerequisites/mod.rs"]
 mod prerequisites;
 mod release;
+mod results;
 mod stored;
 mod support;
 mod surface;

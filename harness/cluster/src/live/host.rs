@@ -99,7 +99,7 @@ pub struct Loss {
 
 impl Loss {
     /// Beginning of the status of the exit that records a loss.
-    pub const STATUS: &str = "lost with its machine: ";
+    pub const STATUS: &str = tribunal_history::ExitRecord::LOST;
 }
 
 /// Result of [`Host::open`].

@@ -50,7 +50,7 @@ pub fn judge_run(
         evidence.observed.into_iter().partition(|finding| finding.checker == RIGHTS);
     if !evidence.is_cut_short {
         let mut disturbances = evidence.disturbances.unwrap_or_else(|| {
-            let has_gap = trial.health.iter().any(|row| row.kind() == GateKind::CallsFollowed);
+            let has_gap = trial.health_row(GateKind::CallsFollowed).is_some();
             Disturbances { data_gap: has_gap.then_some(Nanos::ZERO), ..Disturbances::default() }
         });
         if disturbances.stalls.is_empty() {

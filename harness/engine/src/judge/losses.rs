@@ -1,6 +1,5 @@
 //! Violations after the loss of a machine.
 
-use tribunal_cluster::launching::Loss;
 use tribunal_history::{ExitRecord, Finding, Verdict};
 
 use super::sorted::make_unknown;
@@ -8,7 +7,7 @@ use super::sorted::make_unknown;
 /// Makes each violation *unknown* that did not certainly happen before a machine was lost. The load
 /// goes on until the loss is noticed, under a fault that no record and no claim knows.
 pub fn doubt_after_loss(findings: &mut [Finding], exits: &[ExitRecord]) {
-    let lost = exits.iter().filter(|exit| exit.status.starts_with(Loss::STATUS));
+    let lost = exits.iter().filter(|exit| exit.is_loss());
     let Some(lost) = lost.min_by_key(|exit| exit.time) else { return };
     for finding in findings {
         if finding.verdict == Verdict::Invalid && finding.at.is_none_or(|at| at >= lost.time) {
@@ -19,6 +18,7 @@ pub fn doubt_after_loss(findings: &mut [Finding], exits: &[ExitRecord]) {
 
 #[cfg(test)]
 mod tests {
+    use tribunal_cluster::launching::Loss;
     use tribunal_history::{Cost, Nanos, NodeId};
 
     use super::*;

@@ -11,7 +11,7 @@ mod hidden;
 
 use tribunal_checkers::{Budget, Checker};
 use tribunal_history::{
-    Claim, EventKind, Finding, Function, History, Nanos, Promise, ValueId, Verdict,
+    Claim, DetailKind, EventKind, Finding, Function, History, Nanos, Promise, ValueId, Verdict,
 };
 
 use super::allowance::{Allowance, as_of, permits};
@@ -242,13 +242,11 @@ fn add(all: &mut Vec<Judged>, (finding, standing): Judged) {
 }
 
 fn not_judged(end: Option<Nanos>, anomalies: &[&str]) -> String {
-    let (start, anomalies) = (Finding::NOT_JUDGED, anomalies.join(", "));
-    match end {
-        Some(end) => format!("{start}whether the stronger claim held until {end}"),
-        None => format!(
-            "{start}whether there are other anomalies behind the expected one ({anomalies})"
-        ),
-    }
+    let anomalies = anomalies.join(", ");
+    DetailKind::NotJudged.line(match end {
+        Some(end) => format!("whether the stronger claim held until {end}"),
+        None => format!("whether there are other anomalies behind the expected one ({anomalies})"),
+    })
 }
 
 /// Whether the checker judges the linearizability of registers, maps or lists, in which a lost

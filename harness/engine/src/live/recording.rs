@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use tribunal_checkers::{Budget, Isolation};
 use tribunal_cluster::Entry;
-use tribunal_history::{Check, History, Nanos, NodeId, Record, with_thousands};
+use tribunal_history::{Check, GateKind, History, Nanos, NodeId, Record, with_thousands};
 
 use super::recorder::Recorder;
 use super::{OnlineMonitors, OnlineViolation};
@@ -297,28 +297,21 @@ fn record_in_parts(
 }
 
 fn rows(history: &History, full_at: Option<u64>) -> Vec<Check> {
-    let row = |name: &str, passed, figure, remedy: &str| Check {
-        name: name.into(),
-        passed,
-        figure,
-        remedy: remedy.into(),
-        shared: false,
-    };
     let dropped = history.dropped().map(|dropped| {
         let count = with_thousands(dropped.operations());
-        row(Check::DROPPED, None, format!("{count} legal operations; the file has them"), "")
+        GateKind::JudgedInParts.row(format!("{count} legal operations; the file has them"))
     });
     let full = full_at.map(|operations| {
         let figure =
             format!("the load ended early, with {} operations", with_thousands(operations));
-        row(MemoryLimits::FULL, Some(false), figure, MemoryLimits::REMEDY)
+        GateKind::FitsInMemory.check(false, figure, MemoryLimits::REMEDY)
     });
     dropped.into_iter().chain(full).collect()
 }
 
 impl MemoryLimits {
     /// Name of the row of a run whose history reached a limit.
-    pub const FULL: &str = "history fits into memory";
+    pub const FULL: &str = Check::FITS_IN_MEMORY;
     /// Remedy for a history that reaches a limit.
     pub const REMEDY: &str = "lower --rate, or make several shorter runs with --runs";
 }

@@ -134,8 +134,7 @@ impl RunSummary {
         self.unserved.clear();
         for Loss { node, time, text } in losses {
             self.exits.retain(|exit| exit.node != *node || exit.asked || exit.time < *time);
-            let status = format!("{}{text}", Loss::STATUS);
-            self.exits.push(ExitRecord { node: *node, time: *time, asked: false, status });
+            self.exits.push(ExitRecord::loss(*node, *time, text));
         }
     }
 }

@@ -4,7 +4,7 @@ use std::io;
 
 use tribunal_checkers::Budget;
 use tribunal_history::reading::{AfterPart, Part, PartJudge};
-use tribunal_history::{Check, Dropped, Event, EventKind, History, Nanos, Phase, Record, Trial};
+use tribunal_history::{Dropped, Event, EventKind, GateKind, History, Nanos, Phase, Record, Trial};
 
 use super::{RunFolder, StoreError};
 use crate::judge::Window;
@@ -20,13 +20,7 @@ impl RunFolder {
     /// killed.
     pub(crate) fn mark_as_long(&self) -> Result<(), StoreError> {
         let mut trial = self.trial()?;
-        trial.health.push(Check {
-            name: Check::DROPPED.into(),
-            passed: None,
-            figure: "legal operations; the file has them".into(),
-            remedy: String::new(),
-            shared: false,
-        });
+        trial.health.push(GateKind::JudgedInParts.row("legal operations; the file has them"));
         self.replace_json("run.json", &trial)
     }
 
@@ -36,7 +30,7 @@ impl RunFolder {
     /// # Errors
     /// As [`RunFolder::record`].
     pub fn shown_record(&self, trial: &Trial) -> Read {
-        if !trial.health.iter().any(|row| row.name == Check::DROPPED) {
+        if trial.health_row(GateKind::JudgedInParts).is_none() {
             return self.record();
         }
         let witness = trial.violations().find_map(|finding| finding.witness.as_ref());

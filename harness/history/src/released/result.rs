@@ -4,14 +4,18 @@ use std::fmt;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{Check, GateKind};
+use crate::{
+    Check, DetailKind, ExitRecord, Finding, GateKind, Nanos, NodeId, Setting, ShrinkSummary, Trial,
+};
 
 const INSTALLED: &str = " faults installed";
 const THRESHOLD: &str = "threshold: ";
+/// Names of the settings that hold a [`ShrinkSummary`], in their stored order.
+const SHRINK_SETTINGS: [&str; 5] = ["shrunk by", "shrunk from", "shrunk faults", "needs", "fails"];
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 14] = [
+    const FIXED: [GateKind; 17] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -26,6 +30,9 @@ impl GateKind {
         GateKind::TrafficCarried,
         GateKind::SendersKnown,
         GateKind::Conclusive,
+        GateKind::JudgedInParts,
+        GateKind::FitsInMemory,
+        GateKind::Exercised,
     ];
 
     /// Kind of a stored gate with this name.
@@ -61,6 +68,9 @@ impl GateKind {
             GateKind::TrafficCarried => ["links carry the nodes' traffic", ""],
             GateKind::SendersKnown => ["senders of connections known", ""],
             GateKind::Conclusive => ["conclusive runs", ""],
+            GateKind::JudgedInParts => [Check::DROPPED, ""],
+            GateKind::FitsInMemory => [Check::FITS_IN_MEMORY, ""],
+            GateKind::Exercised => [Check::EXERCISED, ""],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],
         }
@@ -87,10 +97,73 @@ impl<'de> Deserialize<'de> for GateKind {
 }
 
 impl Check {
+    /// Name of [`GateKind::FitsInMemory`], which `tribunal-engine` has released.
+    #[doc(hidden)]
+    pub const FITS_IN_MEMORY: &str = "history fits into memory";
+
     /// Kind of this gate.
     #[doc(hidden)]
     pub fn kind(&self) -> GateKind {
         GateKind::named(&self.name)
+    }
+}
+
+impl DetailKind {
+    /// Start of the lines of this kind.
+    pub const fn prefix(self) -> &'static str {
+        match self {
+            DetailKind::NotJudged => Finding::NOT_JUDGED,
+            DetailKind::AppliedTwice => "applied twice: ",
+        }
+    }
+
+    /// Line of this kind for [`Finding::details`].
+    pub fn line(self, text: impl fmt::Display) -> String {
+        format!("{}{text}", self.prefix())
+    }
+
+    /// Text of `line`; `None` unless it is of this kind.
+    pub fn text(self, line: &str) -> Option<&str> {
+        line.strip_prefix(self.prefix())
+    }
+}
+
+#[doc(hidden)]
+impl ExitRecord {
+    /// Start of the status of a loss, which `tribunal-cluster` has released.
+    pub const LOST: &str = "lost with its machine: ";
+
+    /// Exit of a node whose machine was lost.
+    pub fn loss(node: NodeId, time: Nanos, reason: &str) -> ExitRecord {
+        ExitRecord { node, time, asked: false, status: format!("{}{reason}", ExitRecord::LOST) }
+    }
+
+    /// Whether the node's machine was lost.
+    pub fn is_loss(&self) -> bool {
+        self.status.starts_with(ExitRecord::LOST)
+    }
+}
+
+#[doc(hidden)]
+impl Trial {
+    /// Origin and results of shrinking; `None` unless the run is a shrunk one.
+    pub fn shrink_summary(&self) -> Option<ShrinkSummary> {
+        let value =
+            |name: &str| Some(self.settings.iter().find(|it| it.name == name)?.value.clone());
+        let [target, original, faults, needs, rate] = SHRINK_SETTINGS.map(value);
+        Some(ShrinkSummary { original: original?, target, faults, needs, rate })
+    }
+
+    /// Marks the run as shrunk, and replaces the settings that shrinking has `changed`.
+    pub fn set_shrunk(&mut self, summary: ShrinkSummary, changed: Vec<(&'static str, String)>) {
+        let ShrinkSummary { original, target, faults, needs, rate } = summary;
+        let results =
+            SHRINK_SETTINGS.into_iter().zip([target, Some(original), faults, needs, rate]);
+        let results = results.filter_map(|(name, value)| Some((name, value?)));
+        for (name, value) in changed.into_iter().chain(results) {
+            self.settings.retain(|setting| setting.name != name);
+            self.settings.push(Setting { name: name.into(), value, origin: "shrink".into() });
+        }
     }
 }
 
@@ -105,5 +178,15 @@ mod tests {
         for kind in GateKind::FIXED.into_iter().chain(named.map(|kind| kind("kill".into()))) {
             assert_eq!(kind.check(true, "", "").kind(), kind);
         }
+    }
+
+    #[test]
+    fn details_and_losses_keep_their_released_texts() {
+        let line = DetailKind::NotJudged.line("phantoms");
+        assert_eq!(line, "not judged: phantoms");
+        assert_eq!(DetailKind::NotJudged.text(&line), Some("phantoms"));
+        assert_eq!(DetailKind::AppliedTwice.text(&line), None);
+        let exit = ExitRecord::loss(NodeId(1), Nanos(5), "gone");
+        assert_eq!((exit.is_loss(), &*exit.status), (true, "lost with its machine: gone"));
     }
 }

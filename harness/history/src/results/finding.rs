@@ -57,6 +57,15 @@ impl Finding {
     }
 }
 
+/// Meaning of a line in [`Finding::details`] that reports treat specially.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DetailKind {
+    /// Part of the history or of the promise that the checker did not judge.
+    NotJudged,
+    /// Operation whose repetition explains the violation.
+    AppliedTwice,
+}
+
 /// An operation that a checker does not support.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct UnsupportedOperation {

@@ -1,8 +1,9 @@
-//! Kinds of gates.
+//! Kinds of gates and health rows.
 
 use crate::Check;
 
-/// Requirement of a gate. Faults are named by their family, or by the name of an own fault.
+/// Requirement of a gate, or subject of a health row. Faults are named by their family, or by the
+/// name of an own fault.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 #[non_exhaustive]
 pub enum GateKind {
@@ -38,6 +39,12 @@ pub enum GateKind {
     SendersKnown,
     /// Enough runs of a batch or a hunt have a verdict.
     Conclusive,
+    /// The run dropped operations from memory, so its record is read and judged in parts.
+    JudgedInParts,
+    /// The history stayed within its limits of memory.
+    FitsInMemory,
+    /// Behaviour that the faults of a live run exercised.
+    Exercised,
     /// A batch as a whole meets the threshold with this text.
     Threshold(String),
     /// A gate of this name, which no rule treats specially.
@@ -59,6 +66,11 @@ impl GateKind {
             remedy: remedy.into(),
             shared: self.is_shared(),
         }
+    }
+
+    /// Row of this kind that only shows a figure.
+    pub fn row(&self, figure: impl Into<String>) -> Check {
+        Check { passed: None, ..self.check(true, figure, "") }
     }
 
     /// Whether one run can pass the gate for its whole batch.

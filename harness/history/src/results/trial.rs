@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Claim, Finding, Nanos, NodeId, Plan, Removal, Verdict};
+use crate::{Claim, Finding, GateKind, Nanos, NodeId, Plan, Removal, Verdict};
 
 /// Progress of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -88,6 +88,28 @@ impl Trial {
     pub fn forbidden_violations(&self) -> impl Iterator<Item = &Finding> {
         self.findings.iter().filter(|it| it.verdict == Verdict::Invalid)
     }
+
+    /// First health row of this kind.
+    #[doc(hidden)]
+    pub fn health_row(&self, kind: GateKind) -> Option<&Check> {
+        self.health.iter().find(|row| row.kind() == kind)
+    }
+}
+
+/// Origin of a shrunk run, and the results of shrinking it as texts for readers. Runs of earlier
+/// releases lack some.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShrinkSummary {
+    /// Name of the run that was shrunk.
+    pub original: String,
+    /// Kind of failure that every step had to keep.
+    pub target: Option<String>,
+    /// Numbers of faults before and after.
+    pub faults: Option<String>,
+    /// Faults and conditions that the violation needs.
+    pub needs: Option<String>,
+    /// Share of the small plan's runs that fail.
+    pub rate: Option<String>,
 }
 
 /// A violation that the claim allows.

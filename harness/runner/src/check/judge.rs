@@ -6,7 +6,7 @@ use tribunal_checkers::{Budget, Checker, Named, Settings};
 use tribunal_engine::{Circumstances, RunFolder, Sorted};
 use tribunal_history::reading::{ReadOptions, Written};
 use tribunal_history::{
-    Check, FaultProfile, Finding, History, Nanos, Plan, Record, Status, Trial, Value, Verdict,
+    FaultProfile, Finding, GateKind, History, Nanos, Plan, Record, Status, Trial, Value, Verdict,
 };
 use tribunal_workloads::{Workload, user_workload};
 
@@ -142,7 +142,7 @@ impl Judge<'_> {
 
     /// Window for a run that has dropped operations itself, unless flags choose other checkers.
     fn window_of(&self, trial: &Trial) -> Option<tribunal_engine::Window> {
-        trial.health.iter().find(|row| row.name == Check::DROPPED)?;
+        trial.health_row(GateKind::JudgedInParts)?;
         let workload = self.workload(&trial.plan).ok()?.filter(|_| !self.programs.are_given())?;
         let (plan, claim) = (&trial.plan, trial.claim.clone());
         let faults = FaultProfile::planned(&plan.schedule.faults);

@@ -2,7 +2,7 @@
 
 use tribunal_checkers::{Budget, Named, Settings};
 use tribunal_engine::{KeyEvents, counterexample_key};
-use tribunal_history::{Finding, Record, Verdict};
+use tribunal_history::{DetailKind, Finding, Record, Verdict};
 
 use super::guess::Alternative;
 use super::settings::initial_argument;
@@ -54,7 +54,7 @@ pub(super) fn accepted(found: Vec<Finding>, start: &Alternative) -> Vec<Finding>
         if finding.verdict != Verdict::Invalid {
             return finding;
         }
-        finding.details.retain(|line| line.starts_with(Finding::NOT_JUDGED));
+        finding.details.retain(|line| DetailKind::NotJudged.text(line).is_some());
         Finding {
             verdict: start.verdict,
             anomaly: String::new(),

@@ -9,9 +9,11 @@ use std::time::{Duration, Instant};
 use tribunal_checkers::Budget;
 use tribunal_cluster::{ClusterError, DISK_IS_FULL};
 use tribunal_engine::{
-    Evidence, MemoryLimits, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
+    Evidence, Obligations, RunFolder, RunOutput, Stall, judge_run, timed_log_lines,
 };
-use tribunal_history::{FaultFamily, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial};
+use tribunal_history::{
+    FaultFamily, GateKind, Nanos, NodeEvent, Phase, Record, RunState, Status, Trial,
+};
 use tribunal_reports::{Grades, junit, render_graded_html, summary_markdown};
 
 use super::FinishedRun;
@@ -55,7 +57,7 @@ pub(super) fn conclude(
         let has_exceptions = prepared.claim().rungs.iter().any(|level| !level.allows.is_empty());
         run_output.cut_short |= has_exceptions;
     }
-    if let Some(row) = run_output.health.iter().find(|row| row.name == MemoryLimits::FULL) {
+    if let Some(row) = run_output.health.iter().find(|row| row.kind() == GateKind::FitsInMemory) {
         prepared.context.say(format!("warning: memory is full: {}; {}", row.figure, row.remedy));
     }
     let mut evidence = Evidence::default();

@@ -1,6 +1,6 @@
 //! Stores and describes the small run.
 
-use tribunal_history::{Plan, RunLine, Setting, Status};
+use tribunal_history::{Plan, RunLine, ShrinkSummary, Status};
 use tribunal_reports::rate_words;
 
 use super::needs::{needs, schedule_lines};
@@ -63,13 +63,13 @@ impl Reduced {
         lines.extend([format!("  needs: {needs}"), format!("  fails: {rate}")]);
         let faults = (self.before.schedule.faults.len(), self.run.trial.plan.schedule.faults.len());
         let stopped = self.stop_remark();
-        self.restate(&[
-            ("shrunk by", self.effort.target.to_string()),
-            ("shrunk from", original),
-            ("shrunk faults", format!("{} → {}{stopped}", faults.0, faults.1)),
-            ("needs", needs.clone()),
-            ("fails", rate),
-        ]);
+        self.restate(ShrinkSummary {
+            original,
+            target: Some(self.effort.target.to_string()),
+            faults: Some(format!("{} → {}{stopped}", faults.0, faults.1)),
+            needs: Some(needs.clone()),
+            rate: Some(rate),
+        });
         let Reduced { run, effort, mut fresh, .. } = self;
         if run.trial.plan.cluster == SIM {
             fresh.add(true);
@@ -123,7 +123,7 @@ impl Reduced {
     }
 
     /// Updates the settings that shrinking may have changed, and adds its results.
-    fn restate(&mut self, results: &[(&str, String)]) {
+    fn restate(&mut self, summary: ShrinkSummary) {
         let (plan, settings) = (&self.run.trial.plan, &mut self.run.trial.settings);
         let is_gone = |name: &str| {
             name.strip_prefix("option ").is_some_and(|option| !plan.options.contains_key(option))
@@ -139,9 +139,6 @@ impl Reduced {
             changed.push(("nemesis", plan.nemesis.clone()));
             changed.extend(plan.options.get("keys").map(|keys| ("option keys", keys.clone())));
         }
-        for (name, value) in changed.iter().chain(results).cloned() {
-            settings.retain(|setting| setting.name != name);
-            settings.push(Setting { name: name.to_owned(), value, origin: "shrink".to_owned() });
-        }
+        self.run.trial.set_shrunk(summary, changed);
     }
 }

@@ -177,7 +177,7 @@ impl Run {
             ("time to fail over", pacer.failover),
             ("time to recover", pacer.recovery),
         ];
-        [health_row(Check::EXERCISED, None, figure)]
+        [GateKind::Exercised.row(figure)]
             .into_iter()
             .chain(times.into_iter().filter_map(row))
             .collect()

@@ -3,10 +3,9 @@
 use tribunal_checkers::Checker;
 use tribunal_engine::{KeyEvents, counterexample_key};
 use tribunal_history::{
-    Call, Completion, Event, EventKind, Finding, Function, History, ProcessId, Record, Trial,
-    Verdict, Witness,
+    Call, Completion, DetailKind, Event, EventKind, Finding, Function, History, ProcessId, Record,
+    Trial, Verdict, Witness,
 };
-use tribunal_reports::APPLIED_TWICE;
 
 use super::{BUDGET, checker_of};
 use crate::plan::PreparedTest;
@@ -67,9 +66,9 @@ fn explanation(finding: &Finding, history: &History, checker: &dyn Checker) -> O
             history.clock().instant(repeated.invoked_at)
         ),
     };
-    Some(format!(
-        "{APPLIED_TWICE}the first violation of key {key} goes away if {name} took effect more than once"
-    ))
+    Some(DetailKind::AppliedTwice.line(format!(
+        "the first violation of key {key} goes away if {name} took effect more than once"
+    )))
 }
 
 /// Changes that may have been repeated, the slowest first: a client that resends has waited.
