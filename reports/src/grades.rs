@@ -2,19 +2,22 @@
 //! See `docs/maelstrom-grades.md`.
 
 mod availability;
+pub(crate) mod figures;
 mod integers;
-pub(crate) mod rows;
 mod stability;
-mod traffic;
+pub(crate) mod traffic;
 pub(crate) mod value_page;
 mod value_paths;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value as Json;
-use tribunal_history::{Call, Check, Function, History, Message, Nanos, Phase, Record, Trial};
+use tribunal_history::{
+    Call, Check, Function, GateKind, History, Message, Nanos, Phase, Record, Trial,
+};
 
 use self::availability::Availability;
+use self::figures::{GradeFigures, ratio, share};
 use self::stability::Stability;
 use self::traffic::Traffic;
 use self::value_paths::ValuePaths;
@@ -100,9 +103,9 @@ impl Grades {
         let fraction = self.fraction(grade)?;
         let [part, whole] = [fraction.0, fraction.1].map(thousands);
         Some(match grade {
-            Grade::MessagesPerOperation => rows::ratio(fraction),
+            Grade::MessagesPerOperation => ratio(fraction),
             Grade::Stable(_) => format!("{part} ms"),
-            Grade::Availability => format!("{} ({part} of {whole})", rows::share(fraction)),
+            Grade::Availability => format!("{} ({part} of {whole})", share(fraction)),
         })
     }
 
@@ -129,7 +132,13 @@ impl Grades {
 
     /// Rows for [`Trial::health`], from which all reports show the grades.
     pub fn rows(&self) -> Vec<Check> {
-        rows::stored(self)
+        let mut rows = GradeFigures::of(self).to_rows();
+        if let Some(lost @ 1..) = self.traffic.as_ref().map(|it| it.overflowed) {
+            let kind = GateKind::Other("messages lost to full queues".into());
+            let remedy = "nodes got more messages than they read; send fewer, or lower --rate";
+            rows.push(kind.check(false, thousands(lost), remedy));
+        }
+        rows
     }
 }
 

@@ -6,7 +6,8 @@ use tribunal_history::{RunLine, Verdict};
 
 use crate::batches::batch::{Batch, BatchRun, cell, cell_of, operations};
 use crate::batches::rate::rate_words;
-use crate::batches::shown_status::{ShownStatus, missed};
+use crate::batches::shown_status::ShownStatus;
+use crate::released::missed;
 use crate::run::status::RunStatus;
 use crate::text::{clean, counted, thousands};
 

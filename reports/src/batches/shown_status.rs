@@ -75,8 +75,3 @@ pub(crate) fn reason(line: &RunLine) -> String {
         ShownStatus::Status(_) => line.sentence.clone(),
     }
 }
-
-/// Thresholds that a run missed, each as the threshold and the measured figure.
-pub(crate) fn missed(line: &RunLine) -> impl Iterator<Item = (&str, &str)> {
-    line.missed_thresholds.iter().map(|it| it.split_once(": ").unwrap_or((it, "")))
-}

@@ -14,10 +14,10 @@ use tribunal_history::{
 };
 
 use crate::batches::batch::{Batch, Gap, cell, cell_of};
-use crate::batches::shown_status::{ShownStatus, missed};
+use crate::batches::shown_status::ShownStatus;
 use crate::faults::view::fault_views;
 use crate::figures::run_line::{finding, gate, harness, slug};
-use crate::grades::rows::is_grade;
+use crate::released::{is_grade, missed};
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
 use crate::text::clean;

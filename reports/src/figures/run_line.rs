@@ -8,6 +8,7 @@ use tribunal_history::{
 use crate::faults::view::{Fate, fault_views};
 use crate::figures::dropped;
 use crate::figures::run_figures::run_figures;
+use crate::released::missed_entry;
 use crate::run::status::RunStatus;
 use crate::run::summary::{Summary, worst};
 use crate::text::{clean, with_clients};
@@ -101,7 +102,7 @@ pub fn run_line(trial: &Trial, record: &Record, ending: Ending) -> RunLine {
 /// Missed thresholds, each as `p99 < 200ms: 340 ms`.
 fn missed_thresholds(trial: &Trial) -> Vec<String> {
     let missed = trial.thresholds.iter().filter(|check| check.passed == Some(false));
-    let words = |it: &Check| format!("{}: {}", clean(&it.name, 60), clean(&it.figure, NAME_MAX));
+    let words = |it: &Check| missed_entry(&clean(&it.name, 60), &clean(&it.figure, NAME_MAX));
     missed.take(THRESHOLDS_MAX).map(words).collect()
 }
 

@@ -7,9 +7,17 @@ use crate::text::counted;
 
 /// Messages of one class.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Counts {
-    pub(super) sent: u64,
-    pub(super) received: u64,
+pub(crate) struct Counts {
+    pub(crate) sent: u64,
+    pub(crate) received: u64,
+}
+
+impl Counts {
+    /// Messages of both classes.
+    pub(crate) fn and(self, other: Counts) -> Counts {
+        let sent = self.sent.saturating_add(other.sent);
+        Counts { sent, received: self.received.saturating_add(other.received) }
+    }
 }
 
 /// Counts of all messages.

@@ -148,21 +148,8 @@ impl Page<'_> {
 /// network, and works without its script. It has at most 16 MiB, of which 12 are for the
 /// operations. O(events · log values).
 ///
-/// The findings are those in `trial.findings`.
-pub fn render_html(trial: &Trial, record: &Record) -> String {
-    render_html_with_logs(trial, record, &[])
-}
-
-/// As [`render_html`]. The timeline also shows these lines of the nodes' logs, each at its time.
-pub fn render_html_with_logs(
-    trial: &Trial,
-    record: &Record,
-    log_lines: &[(Nanos, NodeId, String)],
-) -> String {
-    render_graded_html(trial, record, log_lines, None)
-}
-
-/// As [`render_html_with_logs`]. The page also shows the ways of the values that `grades` followed.
+/// The findings are those in `trial.findings`. The timeline also shows `log_lines`, each at its
+/// time, and the page the ways of the values that `grades` followed.
 pub fn render_graded_html(
     trial: &Trial,
     record: &Record,

@@ -2,7 +2,7 @@
 
 use tribunal_history::{Check, Finding, Trial, Verdict};
 
-use crate::grades::rows::limits_grade;
+use crate::released::limits_grade;
 use crate::text::{clean, counted, thousands};
 
 /// Maximum number of rows in each table.

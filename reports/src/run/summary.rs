@@ -9,7 +9,8 @@ use tribunal_history::{
 
 use crate::faults::view::{Fate, FaultView};
 use crate::figures::partitions::Partitions;
-use crate::grades::rows::{self as grades, is_grade, limits_grade};
+use crate::grades::figures::GradeFigures;
+use crate::released::{is_grade, limits_grade};
 use crate::run::logs::last_lines;
 use crate::run::rows::{
     ROWS_MAX, Row, SENTENCE_MAX, bounded_rows, gate, gate_text, health, properties, threshold,
@@ -72,6 +73,7 @@ impl Summary {
         });
         let operations = record.history.operations();
         let mut cuts = Vec::new();
+        let grades = GradeFigures::from_rows(&trial.health);
         let mut summary = Summary {
             run_status,
             title: title(trial),
@@ -93,7 +95,7 @@ impl Summary {
                 "thresholds",
                 &mut cuts,
             ),
-            grades: grades::shown(trial),
+            grades: grades.shown(),
             partitions: Partitions::of(trial, record, faults),
             cause,
             last_lines: last_lines(trial, record),
@@ -105,8 +107,8 @@ impl Summary {
         match run_status {
             RunStatus::Invalid => {
                 summary.describe_invalid(worst);
-                if let Some(row) = trial.health.iter().find(|it| it.name == grades::BLAMED_VALUE) {
-                    summary.add_explanation(row, "");
+                if let Some((_, story)) = &grades.blamed {
+                    summary.add_explanation(story, "");
                 }
                 summary.add_other_violations(trial, worst);
             }
@@ -273,8 +275,8 @@ impl Summary {
     }
 
     /// Adds the lines of a grade's explanation, up to those that another one has added.
-    fn add_explanation(&mut self, check: &Check, indent: &str) {
-        for line in check.remedy.lines().take(ROWS_MAX) {
+    fn add_explanation(&mut self, text: &str, indent: &str) {
+        for line in text.lines().take(ROWS_MAX) {
             let line = format!("{indent}{}", clean(line, SENTENCE_MAX));
             if self.paragraph.contains(&line) {
                 return;
@@ -288,7 +290,7 @@ impl Summary {
             let row = threshold(check);
             self.paragraph.push(format!("The threshold {} was missed: {}.", row.name, row.figure));
             if limits_grade(check) {
-                self.add_explanation(check, "  ");
+                self.add_explanation(&check.remedy, "  ");
             }
         }
     }

@@ -15,9 +15,6 @@ use crate::violation::answer::Answer;
 use crate::violation::lost_message::LostMessage;
 use crate::violation::rules::rule;
 
-/// Beginning of the line in a finding's details that says which operation was repeated.
-pub const APPLIED_TWICE: &str = DetailKind::AppliedTwice.prefix();
-
 /// Maximum number of nodes, of faults and of messages that are named.
 const NAMED_MAX: usize = 3;
 /// Maximum length of a text from outside this crate, in characters.

@@ -1,0 +1,122 @@
+//! Released variants of functions, and the facts that released types carry as text.
+//!
+//! A [`Trial`] can get no further field, so grades are among its health rows, each with one number.
+
+use tribunal_history::{Check, DetailKind, GateKind, Nanos, NodeId, Record, RunLine, Trial};
+
+use crate::grades::figures::{GradeFigures, PERCENTILES};
+use crate::grades::traffic::Counts;
+use crate::render_graded_html;
+
+/// Beginning of the line in a finding's details that says which operation was repeated.
+pub const APPLIED_TWICE: &str = DetailKind::AppliedTwice.prefix();
+
+/// Beginning of the names of the rows with grades.
+const GRADE: &str = "grade ";
+/// Grade with the value of a violation. The remedy of its row tells the value's way.
+const BLAMED: &str = "blamed-value";
+
+/// Renders a run as one offline HTML page: [`render_graded_html`] without log lines and grades.
+pub fn render_html(trial: &Trial, record: &Record) -> String {
+    render_graded_html(trial, record, &[], None)
+}
+
+/// As [`render_html`]. The timeline also shows these lines of the nodes' logs, each at its time.
+pub fn render_html_with_logs(
+    trial: &Trial,
+    record: &Record,
+    log_lines: &[(Nanos, NodeId, String)],
+) -> String {
+    render_graded_html(trial, record, log_lines, None)
+}
+
+/// Entry of [`RunLine::missed_thresholds`].
+pub(crate) fn missed_entry(threshold: &str, figure: &str) -> String {
+    format!("{threshold}: {figure}")
+}
+
+/// Thresholds that a run missed, each as the threshold and the measured figure.
+pub(crate) fn missed(line: &RunLine) -> impl Iterator<Item = (&str, &str)> {
+    line.missed_thresholds.iter().map(|it| it.split_once(": ").unwrap_or((it, "")))
+}
+
+pub(crate) fn is_grade(row: &Check) -> bool {
+    row.name.starts_with(GRADE)
+}
+
+/// Whether a threshold limits a grade. Its remedy is then an explanation.
+pub(crate) fn limits_grade(threshold: &Check) -> bool {
+    ["msgs-per-op", "stable-", "availability"].iter().any(|name| threshold.name.starts_with(name))
+}
+
+impl GradeFigures {
+    /// Rows for [`Trial::health`]. Sums and ratios are there only for the users' scripts.
+    pub(crate) fn to_rows(&self) -> Vec<Check> {
+        let row =
+            |name: &str, figure: String| GateKind::Other(format!("{GRADE}{name}")).row(figure);
+        let mut rows = Vec::new();
+        let mut add = |name: &str, part: u64, whole: u64| {
+            rows.extend((whole > 0).then(|| row(name, (part as f64 / whole as f64).to_string())));
+        };
+        for (suffix, (ok, all)) in [("", self.available), ("-partitioned", self.partitioned)] {
+            add(&format!("operations{suffix}"), all, 1);
+            add(&format!("ok{suffix}"), ok, 1);
+            add(&format!("availability{suffix}"), ok, all);
+        }
+        for ((name, _), latency) in PERCENTILES.into_iter().zip(self.latencies) {
+            let Some(latency) = latency else { continue };
+            add(&format!("stable-{name}"), latency, 1);
+        }
+        if let Some((stale, stable)) = self.stale {
+            add("stable-count", stable, 1);
+            add("stale-count", stale, 1);
+        }
+        if let Some((servers, clients)) = self.messages {
+            let all = servers.and(clients);
+            for (class, counts) in [("all", all), ("clients", clients), ("servers", servers)] {
+                add(&format!("{class}-sent"), counts.sent, 1);
+                add(&format!("{class}-received"), counts.received, 1);
+            }
+            add("msgs-per-op", servers.sent, self.available.1);
+            add("all-msgs-per-op", all.sent, self.available.1);
+        }
+        if let Some((value, story)) = &self.blamed {
+            rows.push(Check { remedy: story.clone(), ..row(BLAMED, value.to_string()) });
+        }
+        rows
+    }
+
+    pub(crate) fn from_rows(rows: &[Check]) -> GradeFigures {
+        let row = |name: &str| rows.iter().find(|row| row.name.strip_prefix(GRADE) == Some(name));
+        let get = |name: &str| row(name)?.figure.parse::<u64>().ok();
+        let pair = |first: &str, second: &str| get(first).zip(get(second));
+        let counts = |class: &str| {
+            let (sent, received) = pair(&format!("{class}-sent"), &format!("{class}-received"))?;
+            Some(Counts { sent, received })
+        };
+        GradeFigures {
+            available: pair("ok", "operations").unwrap_or_default(),
+            partitioned: pair("ok-partitioned", "operations-partitioned").unwrap_or_default(),
+            latencies: PERCENTILES.map(|(name, _)| get(&format!("stable-{name}"))),
+            stale: pair("stale-count", "stable-count"),
+            messages: counts("servers").zip(counts("clients")),
+            blamed: get(BLAMED).zip(row(BLAMED).map(|row| row.remedy.clone())),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_grades_survive_a_round_trip() {
+        let file =
+            concat!(env!("CARGO_MANIFEST_DIR"), "/../fixtures/later-formats/graded/run.json");
+        let trial: Trial = serde_json::from_slice(&std::fs::read(file).unwrap()).unwrap();
+        let mut figures = GradeFigures::from_rows(&trial.health);
+        assert_eq!(figures.to_rows(), Vec::from_iter(trial.health.into_iter().filter(is_grade)));
+        figures.blamed = Some((7, "The value 7 was lost.".into()));
+        assert_eq!(GradeFigures::from_rows(&figures.to_rows()).blamed, figures.blamed);
+    }
+}
