@@ -77,6 +77,30 @@ pub(super) fn names_all(checker: &str) -> bool {
     checker == "isolation"
 }
 
+/// Way to look behind the first violation of a checker.
+pub(super) enum SearchMethod {
+    /// Judge the nodes that did not crash.
+    OtherNodes,
+    /// Judge each key alone.
+    EachKey,
+    /// Take answers back in the whole history.
+    AllKeys,
+}
+
+impl SearchMethod {
+    /// `None` if the checker cannot judge parts of a record.
+    pub(super) fn of(checker: &str) -> Option<SearchMethod> {
+        Some(match checker {
+            NO_CRASH => SearchMethod::OtherNodes,
+            LINEARIZABLE | "regular" | "set" | "set-full" | "total-queue" => SearchMethod::EachKey,
+            "bank" | "watch" | "bounded-staleness" | "session-guarantees" => SearchMethod::AllKeys,
+            "sequential-consistency" | "sequential-per-key" => SearchMethod::AllKeys,
+            "causal-consistency" | "causal-convergence" | "pram" => SearchMethod::AllKeys,
+            _ => return None,
+        })
+    }
+}
+
 /// Whether the checker measures spans of time. It takes the end of a prefix for the end of every
 /// open span, so its violations last only when those around them have really ended.
 pub(super) fn measures_time(checker: &str) -> bool {

@@ -11,7 +11,7 @@ use tribunal_history::{Amendment, Call, Finding, Function, NodeEvent, NodeState,
 
 use super::excerpt::{Excerpt, only_reads};
 use super::{LOST_WRITE, STALE_READ, Search, UNNAMED, judges_cells};
-use crate::judge::lasting::{LINEARIZABLE, NO_CRASH, NOTHING_INVENTED, names_all};
+use crate::judge::lasting::{LINEARIZABLE, NOTHING_INVENTED, SearchMethod, names_all};
 
 /// Largest number of events and states in the checks after answers were taken back.
 const WORK_MAX: u64 = 2_000_000;
@@ -102,21 +102,15 @@ impl<'a> HiddenSearch<'a> {
         if let Some(found) = checker.check_for(&self.wanted, self.record, budget) {
             return self.first_wanted(found);
         }
-        match checker.name() {
+        match SearchMethod::of(checker.name()) {
             _ if !self.search.is_ours() => Hidden::NotJudged,
-            NO_CRASH => self.of_other_nodes(),
-            LINEARIZABLE | "regular" | "set" | "set-full" | "total-queue" => self.in_each_key(),
-            "bank"
-            | "watch"
-            | "sequential-consistency"
-            | "sequential-per-key"
-            | "causal-consistency"
-            | "causal-convergence"
-            | "pram"
-            | "session-guarantees"
-            | "bounded-staleness" => self.take_answers_back(Excerpt::of(self.record, |_| true)),
-            _ if self.left_to_the_search().is_empty() => Hidden::Nothing,
-            _ => Hidden::NotJudged,
+            Some(SearchMethod::OtherNodes) => self.of_other_nodes(),
+            Some(SearchMethod::EachKey) => self.in_each_key(),
+            Some(SearchMethod::AllKeys) => {
+                self.take_answers_back(Excerpt::of(self.record, |_| true))
+            }
+            None if self.left_to_the_search().is_empty() => Hidden::Nothing,
+            None => Hidden::NotJudged,
         }
     }
 
