@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use tribunal_history::{FaultAim, FaultFamily, FaultNames, OwnFault, Targets};
+use tribunal_history::{Effect, FaultAim, FaultFamily, FaultNames, FaultSpec, OwnFault, Targets};
 
-use crate::fault_template::{Drawn, FaultTemplate, TargetChoice};
+use crate::fault_template::{FaultTemplate, TargetChoice};
 use crate::{NEMESES, NemesisInfo, Spec, SpecError};
 
 /// Nemesis of all own faults. They have the pace of kills, and keep their targets.
@@ -28,8 +28,8 @@ pub(crate) struct AimedNemesis {
     pub(crate) name: String,
     pub(crate) info: &'static NemesisInfo,
     pub(crate) aim: FaultAim,
-    /// Kind and targets of an own fault.
-    own: Option<Drawn>,
+    /// Effect and targets of an own fault.
+    own: Option<FaultSpec>,
     /// Number of slots in each round.
     pub(crate) slots: usize,
 }
@@ -134,13 +134,14 @@ impl AimedNemesis {
                 let groups = names.groups.iter().filter(|(name, ..)| is_aim(name));
                 item.slots = groups.map(|(_, nodes, _)| usize::from(*nodes)).sum::<usize>().max(1);
             }
-            item.own = Some(Drawn { family: OWN.family, kind: own.kind, targets });
+            let effect = Effect::Own { name: own.name.clone(), resembles: own.kind };
+            item.own = Some(FaultSpec::new(effect, targets));
         }
         Ok(item)
     }
 
     /// Own fault number `turn`; `None` for a built-in nemesis.
-    pub(crate) fn own_fault(&self, turn: u64) -> Option<Drawn> {
+    pub(crate) fn own_fault(&self, turn: u64) -> Option<FaultSpec> {
         let mut drawn = self.own.clone()?;
         if let Targets::Turn(number) = &mut drawn.targets {
             *number = turn as u32;

@@ -1,8 +1,6 @@
 //! Random disk faults.
 
-use tribunal_history::{DiskFault, FileSystem, Nanos, PlannedKind, Random, Targets};
-
-use crate::fault_template::Drawn;
+use tribunal_history::{DiskFault, FaultSpec, FileSystem, Nanos, PlannedKind, Random, Targets};
 
 /// Kind of a disk fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,12 +38,11 @@ const SURVIVABLE: &[DiskForm] = &[
 const SKIP_MAX: u64 = 60;
 
 /// Draws a fault of this kind. Without a kind, draws one of [`SURVIVABLE`].
-pub(crate) fn draw(form: Option<DiskForm>, random: &mut Random) -> Drawn {
+pub(crate) fn draw(form: Option<DiskForm>, random: &mut Random) -> FaultSpec {
     let form =
         form.unwrap_or_else(|| *random.pick(SURVIVABLE).expect("invariant: the list is not empty"));
     let fault = form.draw(random);
-    let kind = PlannedKind::Disk(fault);
-    Drawn { family: fault.family(), kind, targets: form.targets(random) }
+    FaultSpec::new(PlannedKind::Disk(fault), form.targets(random))
 }
 
 impl DiskForm {

@@ -1,7 +1,7 @@
 //! Templates from which the faults of a nemesis are drawn.
 
 use tribunal_history::{
-    ClockKind, CrashPoint, Direction, FaultFamily, LinkHeal, Nanos, PartitionShape, PlannedKind,
+    ClockKind, CrashPoint, Direction, FaultSpec, LinkHeal, Nanos, PartitionShape, PlannedKind,
     Random, Targets,
 };
 
@@ -58,18 +58,10 @@ pub(crate) enum ClockForm {
     Leap,
 }
 
-/// A randomly drawn fault without its time.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Drawn {
-    pub(crate) family: FaultFamily,
-    pub(crate) kind: PlannedKind,
-    pub(crate) targets: Targets,
-}
-
 impl FaultTemplate {
     /// Draws fault number `turn` of this template, counted from 0. If the template allows several
     /// kinds of faults, the result is one that `medium` supports, if possible.
-    pub(crate) fn draw(self, turn: u64, medium: Medium, random: &mut Random) -> Drawn {
+    pub(crate) fn draw(self, turn: u64, medium: Medium, random: &mut Random) -> FaultSpec {
         match self {
             FaultTemplate::Partition => partition(random),
             FaultTemplate::Shape(shape) => partition_of_shape(shape, random),
@@ -78,43 +70,37 @@ impl FaultTemplate {
             FaultTemplate::LeaderKillCycle if turn % 2 == 1 => {
                 cut(PartitionShape::One, Targets::Leader, random)
             }
-            FaultTemplate::LeaderKillCycle => {
-                Drawn::new(FaultFamily::Kill, PlannedKind::Kill, Targets::Leader)
-            }
-            FaultTemplate::RestartStorm => {
-                Drawn::new(FaultFamily::Kill, PlannedKind::Kill, Targets::One)
-            }
+            FaultTemplate::LeaderKillCycle => FaultSpec::new(PlannedKind::Kill, Targets::Leader),
+            FaultTemplate::RestartStorm => FaultSpec::new(PlannedKind::Kill, Targets::One),
             FaultTemplate::FollowerRestartStorm => {
-                Drawn::new(FaultFamily::Kill, PlannedKind::Kill, Targets::Follower)
+                FaultSpec::new(PlannedKind::Kill, Targets::Follower)
             }
             FaultTemplate::RollingRestart => {
                 let targets = Targets::Turn(u32::try_from(turn).unwrap_or(u32::MAX));
-                Drawn::new(FaultFamily::Kill, PlannedKind::Kill, targets)
+                FaultSpec::new(PlannedKind::Kill, targets)
             }
             FaultTemplate::CrashAt(point) => crash_at(point, random),
             FaultTemplate::Clog => clog(random),
             FaultTemplate::SwizzleClog => clogged(PartitionShape::One, Targets::Turn(0)),
             FaultTemplate::Kill(choice) => {
-                Drawn::new(FaultFamily::Kill, PlannedKind::Kill, targets_or_random(choice, random))
+                FaultSpec::new(PlannedKind::Kill, targets_or_random(choice, random))
             }
-            FaultTemplate::Pause(choice) => Drawn::new(
-                FaultFamily::Pause,
-                PlannedKind::Pause,
-                targets_or_random(choice, random),
-            ),
+            FaultTemplate::Pause(choice) => {
+                FaultSpec::new(PlannedKind::Pause, targets_or_random(choice, random))
+            }
             FaultTemplate::Power(choice) => {
                 let targets = choice.unwrap_or(TargetChoice::Minority).targets();
-                Drawn::new(FaultFamily::Power, PlannedKind::Power, targets)
+                FaultSpec::new(PlannedKind::Power, targets)
             }
             FaultTemplate::Clock(form) => clock(form, random),
             FaultTemplate::ClientCut => {
                 let kind = PlannedKind::ClientCut { at_heal: at_heal(random) };
-                Drawn::new(FaultFamily::Client, kind, minority_targets(random))
+                FaultSpec::new(kind, minority_targets(random))
             }
             FaultTemplate::LoseReply => {
                 let targets =
                     if random.chance(1, 2) { Targets::All } else { minority_targets(random) };
-                Drawn::new(FaultFamily::Client, PlannedKind::LoseReply, targets)
+                FaultSpec::new(PlannedKind::LoseReply, targets)
             }
             FaultTemplate::Packet(impairment) => packets::draw(impairment, medium, random),
             FaultTemplate::ClientPacket(impairment) => packets::draw_of_clients(impairment, random),
@@ -165,21 +151,15 @@ impl TargetChoice {
     }
 }
 
-impl Drawn {
-    const fn new(family: FaultFamily, kind: PlannedKind, targets: Targets) -> Drawn {
-        Drawn { family, kind, targets }
-    }
-}
-
 /// Draws a power cut at one of the first 127 calls of a kind. The numbers 1, 2 to 3, 4 to 7, and so
 /// on up to 64 to 127 are equally likely. Half of the faults affect a majority, because a minority
 /// can recover lost data from the other nodes.
-fn crash_at(point: CrashPoint, random: &mut Random) -> Drawn {
+fn crash_at(point: CrashPoint, random: &mut Random) -> FaultSpec {
     let low = 1_u64 << random.below(7);
     let kind = PlannedKind::CrashAt { point, count: random.between(low, 2 * low - 1) as u32 };
     let targets =
         if random.chance(1, 2) { Targets::MajorityWithLeader } else { minority_targets(random) };
-    Drawn::new(FaultFamily::Power, kind, targets)
+    FaultSpec::new(kind, targets)
 }
 
 /// Draws targets that leave a majority.
@@ -202,13 +182,13 @@ fn at_heal(random: &mut Random) -> LinkHeal {
     if random.chance(1, 2) { LinkHeal::Deliver } else { LinkHeal::Reset }
 }
 
-fn cut(shape: PartitionShape, targets: Targets, random: &mut Random) -> Drawn {
+fn cut(shape: PartitionShape, targets: Targets, random: &mut Random) -> FaultSpec {
     let kind = PlannedKind::Partition { shape, at_heal: at_heal(random) };
-    Drawn::new(FaultFamily::Partition, kind, targets)
+    FaultSpec::new(kind, targets)
 }
 
 /// Draws a fault that holds back the messages of one node and delivers them all at once.
-fn clog(random: &mut Random) -> Drawn {
+fn clog(random: &mut Random) -> FaultSpec {
     let shape = match random.below(4) {
         0 => PartitionShape::OneWay(Direction::Inbound),
         1 => PartitionShape::OneWay(Direction::Outbound),
@@ -217,14 +197,14 @@ fn clog(random: &mut Random) -> Drawn {
     clogged(shape, either(Targets::One, Targets::Leader, random))
 }
 
-fn clogged(shape: PartitionShape, targets: Targets) -> Drawn {
+fn clogged(shape: PartitionShape, targets: Targets) -> FaultSpec {
     let kind = PlannedKind::Partition { shape, at_heal: LinkHeal::Deliver };
-    Drawn::new(FaultFamily::Partition, kind, targets)
+    FaultSpec::new(kind, targets)
 }
 
 /// Draws a partition of any shape. Isolating the leader is more likely, because most bugs need a
 /// change of leader.
-fn partition(random: &mut Random) -> Drawn {
+fn partition(random: &mut Random) -> FaultSpec {
     let shape = match random.below(12) {
         0..=2 => PartitionShape::Halves,
         3..=5 => return cut(PartitionShape::One, Targets::Leader, random),
@@ -236,13 +216,13 @@ fn partition(random: &mut Random) -> Drawn {
     partition_of_shape(shape, random)
 }
 
-fn one_way(random: &mut Random) -> Drawn {
+fn one_way(random: &mut Random) -> FaultSpec {
     let inbound = random.chance(1, 2);
     let direction = if inbound { Direction::Inbound } else { Direction::Outbound };
     partition_of_shape(PartitionShape::OneWay(direction), random)
 }
 
-fn partition_of_shape(shape: PartitionShape, random: &mut Random) -> Drawn {
+fn partition_of_shape(shape: PartitionShape, random: &mut Random) -> FaultSpec {
     let targets = match shape {
         PartitionShape::One => Targets::One,
         PartitionShape::Halves => either(Targets::Minority, Targets::Leader, random),
@@ -259,7 +239,7 @@ fn either(first: Targets, second: Targets, random: &mut Random) -> Targets {
     if random.chance(1, 2) { first } else { second }
 }
 
-fn clock(form: Option<ClockForm>, random: &mut Random) -> Drawn {
+fn clock(form: Option<ClockForm>, random: &mut Random) -> FaultSpec {
     let form = form.unwrap_or(match random.below(2) {
         0 => ClockForm::Jump,
         _ => ClockForm::Drift,
@@ -286,13 +266,13 @@ fn clock(form: Option<ClockForm>, random: &mut Random) -> Drawn {
         ClockForm::Suspend => PlannedKind::Suspend,
         ClockForm::Leap => return leap(random),
     };
-    Drawn::new(FaultFamily::Clock, kind, minority_targets(random))
+    FaultSpec::new(kind, minority_targets(random))
 }
 
 /// Draws a leap second: the wall clock repeats a second, or runs slower and so loses about a second
 /// during the fault. Most of these faults affect only some machines, so that the clocks of the
 /// cluster disagree.
-fn leap(random: &mut Random) -> Drawn {
+fn leap(random: &mut Random) -> FaultSpec {
     let clock = ClockKind::Wall;
     let kind = match random.below(2) {
         0 => PlannedKind::ClockJump { clock, by_ns: -1_000_000_000 },
@@ -300,7 +280,7 @@ fn leap(random: &mut Random) -> Drawn {
         _ => PlannedKind::ClockDrift { clock, ppm: -250_000 },
     };
     let targets = if random.chance(1, 3) { Targets::All } else { minority_targets(random) };
-    Drawn::new(FaultFamily::Clock, kind, targets)
+    FaultSpec::new(kind, targets)
 }
 
 /// Draws the size of a clock jump in milliseconds: 100 to 10,000, with equal probability for each

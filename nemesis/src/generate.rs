@@ -1,12 +1,12 @@
 //! Generation of a fault schedule from a seed.
 
-use tribunal_history::{At, FaultAim, FaultId, Nanos, PlannedFault, Random, Schedule, Seed};
+use tribunal_history::{Effect, FaultId, FaultSpec, Nanos, Random, Seed};
 
 use crate::fault_template::FaultTemplate;
-use crate::members::{ChangingMembers, TimedFault, of_fixed_members};
+use crate::members::{ChangingMembers, of_fixed_members};
 use crate::pace::{CHANGES_OF_MEMBERS, Pace};
 use crate::swizzle::{MEMBERS_MAX, swizzle};
-use crate::{AimedSpec, Medium, NemesisInfo, Spec};
+use crate::{AimedSpec, Medium, NemesisInfo};
 
 /// Maximum number of slots in a schedule. A longer load gets longer slots.
 const SLOTS_MAX: u64 = 5_000;
@@ -53,65 +53,22 @@ impl GenerateOptions {
     }
 }
 
-/// Generates the schedule for a seed and a load of length `load`.
-///
-/// Time is divided into slots of one interval. Every nemesis gets one slot per round, in a random
-/// order for each round. A fault begins early in its slot and ends within the first half. Faults of
-/// different nemeses therefore overlap only on request, or while a node is absent from the cluster,
-/// and at least half a slot without new faults follows the last one. A template with a shorter
-/// period than the slot acts several times in the first half.
-///
-/// The function is pure: equal arguments give equal schedules. The n-th fault of a nemesis uses a
-/// child seed named after the nemesis and n. Adding another nemesis therefore changes the times of
-/// faults, but not their kinds and targets.
-///
-/// A schedule has at most 5,000 slots (counted for all nemeses together, if they overlap) with at
-/// most 20 faults each. A longer load gets longer slots. O(faults · log faults).
-pub fn generate(spec: &Spec, seed: Seed, load: Nanos, options: &GenerateOptions) -> Schedule {
-    generate_with(spec, seed, load, options, FaultTimes::default()).0
-}
-
-/// As [`generate`], with the user's times. Also returns the nemesis of each fault.
-pub fn generate_with(
-    spec: &Spec,
-    seed: Seed,
-    load: Nanos,
-    options: &GenerateOptions,
-    times: FaultTimes,
-) -> (Schedule, Vec<&'static NemesisInfo>) {
-    let (schedule, nemeses, _) = AimedSpec::from(spec).generate(seed, load, options, times, false);
-    (schedule, nemeses)
-}
-
-/// As [`generate_with`], for unmodified programs. They get more faults of clocks, power and disks,
-/// larger jumps, and changes of [both clocks](crate::is_of_both_clocks).
-pub fn generate_for_programs(
-    spec: &Spec,
-    seed: Seed,
-    load: Nanos,
-    options: &GenerateOptions,
-    times: FaultTimes,
-) -> (Schedule, Vec<&'static NemesisInfo>) {
-    let (schedule, nemeses, _) = AimedSpec::from(spec).generate(seed, load, options, times, true);
-    (schedule, nemeses)
-}
-
 impl AimedSpec {
-    /// As [`generate_with`] or, with `has_programs`, as [`generate_for_programs`]. Also returns the
-    /// aim of each fault.
-    pub fn generate(
+    /// Draws the faults of [`AimedSpec::generate`], each with its nemesis.
+    #[doc(hidden)]
+    pub fn draw(
         &self,
         seed: Seed,
         load: Nanos,
         options: &GenerateOptions,
         times: FaultTimes,
         has_programs: bool,
-    ) -> (Schedule, Vec<&'static NemesisInfo>, Vec<FaultAim>) {
+    ) -> Vec<(FaultSpec, &'static NemesisInfo)> {
         let options =
             &GenerateOptions { interval: times.interval.or(options.interval), ..*options };
         let interval = interval(self, load, options, has_programs);
         if self.items.is_empty() || interval == Nanos::ZERO {
-            return Default::default();
+            return Vec::new();
         }
         let mut planner = Planner {
             seed: seed.child("nemesis"),
@@ -126,13 +83,7 @@ impl AimedSpec {
         for slot in 0..load.0 / interval.0 {
             planner.plan_slot(self, slot, options.overlap);
         }
-        let (schedule, positions) = planner.into_schedule();
-        let items = positions.iter().map(|position| &self.items[*position]);
-        (
-            schedule,
-            items.clone().map(|it| it.info).collect::<Vec<_>>(),
-            items.map(|it| it.aim.clone()).collect::<Vec<_>>(),
-        )
+        planner.into_faults(self)
     }
 }
 
@@ -151,7 +102,7 @@ struct Planner {
     options: GenerateOptions,
     /// Number of faults so far, for each nemesis.
     turns: Vec<u64>,
-    planned: Vec<TimedFault>,
+    planned: Vec<FaultSpec>,
     /// Position of the nemesis of each planned fault.
     nemeses: Vec<usize>,
     times: FaultTimes,
@@ -190,8 +141,7 @@ impl Planner {
             let mut random = self.seed.child(&aimed.name).child_at("fault", turn).random();
             if item.template.is_swizzle() {
                 let drawn = item.template.draw(turn, medium, &mut random);
-                let clogs = swizzle(&drawn, begins, step, &mut random);
-                self.planned.extend(clogs.into_iter().map(|(at, lasts, it)| (at, Some(lasts), it)));
+                self.planned.extend(swizzle(&drawn, begins, step, &mut random));
                 continue;
             }
             let time = |random: &mut Random| {
@@ -208,33 +158,31 @@ impl Planner {
                 }
                 (template, _) => {
                     let drawn = match aimed.own_fault(turn) {
-                        Some(own) => vec![own],
+                        Some(own) => own,
                         None if self.has_programs => {
                             template.draw_for_programs((self.seed, turn), medium, &mut random)
                         }
-                        None => vec![template.draw(turn, medium, &mut random)],
+                        None => template.draw(turn, medium, &mut random),
                     };
                     let (at, lasts) = time(&mut random);
-                    self.planned.extend(drawn.into_iter().map(|it| (at, Some(lasts), it)));
+                    self.planned.push(drawn.timed(at, Some(lasts)));
                 }
             }
         }
         self.nemeses.resize(self.planned.len(), index);
     }
 
-    fn into_schedule(self) -> (Schedule, Vec<usize>) {
+    /// Aims the faults, and numbers them in the order of their starts.
+    fn into_faults(self, spec: &AimedSpec) -> Vec<(FaultSpec, &'static NemesisInfo)> {
         let mut all: Vec<_> = self.planned.into_iter().zip(self.nemeses).collect();
-        all.sort_by_key(|((at, ..), _)| *at);
-        let nemeses: Vec<_> = all.iter().map(|(_, nemesis)| *nemesis).collect();
-        let numbered = all.into_iter().zip(1..);
-        let faults = numbered.map(|(((at, lasts, drawn), _), number)| PlannedFault {
-            id: FaultId(number),
-            family: drawn.family,
-            kind: drawn.kind,
-            targets: drawn.targets,
-            at: At::Time(at),
-            lasts,
-        });
-        (Schedule::new(faults.collect::<Vec<_>>()), nemeses)
+        all.sort_by_key(|(fault, _)| fault.start());
+        let mut next = 1;
+        let finish = |(fault, nemesis): (FaultSpec, usize)| {
+            let (id, item) = (FaultId(next), &spec.items[nemesis]);
+            next += if let Effect::BothClocks(_) = fault.effect { 2 } else { 1 };
+            let (group, process) = (item.aim.group.clone(), item.aim.process.clone());
+            (FaultSpec { id, group, process, ..fault }, item.info)
+        };
+        all.into_iter().map(finish).collect()
     }
 }

@@ -21,8 +21,10 @@ mod nemeses;
 mod pace;
 mod packets;
 mod programs;
+mod released;
 mod resolve;
 mod ring;
+mod sequence_builder;
 mod sequences;
 mod shapes;
 mod skip;
@@ -34,17 +36,21 @@ mod validate;
 
 pub use aimed_spec::{AimError, AimedSpec};
 pub use fitting::fitted_length;
-pub use generate::{FaultTimes, GenerateOptions, generate, generate_for_programs, generate_with};
+pub use generate::{FaultTimes, GenerateOptions};
 pub use leader_tracker::{LeaderInterval, LeaderTracker};
 pub use medium::Medium;
 pub use members::ChangingMembers;
 pub use nemeses::{NEMESES, NemesisInfo};
-pub use programs::is_of_both_clocks;
-pub use resolve::{Resolved, resolve, resolve_in};
+pub use released::{
+    family_of, generate, generate_for_programs, generate_with, is_of_both_clocks, resolve,
+};
+pub use resolve::{Resolved, resolve_in};
+#[doc(hidden)]
+pub use sequence_builder::{STEPS_MAX, SequenceBuilder, SequenceStep};
 #[doc(hidden)]
 pub use sequences::draw_sequence;
 pub use skip::Skip;
 pub use spec::{Spec, SpecError, describe};
 pub use supported_on::SupportedOn;
 pub use survivable::{survivable, survivable_in};
-pub use validate::{ScheduleError, family_of, validate};
+pub use validate::{ScheduleError, validate};

@@ -1,8 +1,8 @@
 //! Faults of the family *membership*: nodes join and leave, and leaders hand over.
 
-use tribunal_history::{FaultFamily, Nanos, NodeId, PlannedKind, Random, Targets};
+use tribunal_history::{Effect, FaultSpec, Nanos, NodeId, PlannedKind, Random, Targets};
 
-use crate::fault_template::{Drawn, minority_targets};
+use crate::fault_template::minority_targets;
 
 /// Longest time from the start of a new node to the removal of the member that it replaces.
 const REPLACE_DELAY_MAX: Nanos = Nanos::from_millis(500);
@@ -30,17 +30,14 @@ pub(crate) enum MemberChange {
     HandOver,
 }
 
-/// Start, duration and kind of a planned fault.
-pub(crate) type TimedFault = (Nanos, Option<Nanos>, Drawn);
-
 /// Faults of turn number `turn` in a cluster with fixed members, where an absent node is only
 /// stopped. The first node starts late, and the second stops for good.
-pub(crate) fn of_fixed_members(turn: u64, (at, lasts): (Nanos, Nanos)) -> TimedFault {
-    let drawn = fault(PlannedKind::Kill, Targets::One);
+pub(crate) fn of_fixed_members(turn: u64, (at, lasts): (Nanos, Nanos)) -> FaultSpec {
+    let drawn = FaultSpec::new(Effect::Absence, Targets::One);
     match turn {
-        0 => (Nanos::ZERO, Some(at + lasts), drawn),
-        1 => (at, None, drawn),
-        _ => (at, Some(lasts), drawn),
+        0 => drawn.timed(Nanos::ZERO, Some(at + lasts)),
+        1 => drawn.timed(at, None),
+        _ => drawn.timed(at, Some(lasts)),
     }
 }
 
@@ -53,12 +50,13 @@ impl ChangingMembers {
         turn: u64,
         (at, lasts): (Nanos, Nanos),
         random: &mut Random,
-    ) -> Vec<TimedFault> {
+    ) -> Vec<FaultSpec> {
         let change = change.unwrap_or_else(|| self.choose(turn, random));
         let (has_joiner, may_remove) = (turn < self.joiners.into(), turn < self.removals_max());
         let add = || {
             let node = NodeId(self.first + 1 + turn as u16);
-            (Nanos::ZERO, Some(at + lasts), fault(PlannedKind::Kill, Targets::Nodes(vec![node])))
+            FaultSpec::new(Effect::Absence, Targets::Nodes(vec![node]))
+                .timed(Nanos::ZERO, Some(at + lasts))
         };
         match change {
             MemberChange::Add if has_joiner => vec![add()],
@@ -67,20 +65,21 @@ impl ChangingMembers {
                 // Each turn has its own share of the first members, so no node is drawn twice.
                 let share = (u64::from(self.first) / u64::from(self.joiners)).max(1);
                 let old = (turn * share + random.below(share)) % u64::from(self.first);
-                let remove = fault(PlannedKind::Leave, Targets::Turn(old as u32));
-                vec![add(), (at + lasts + delay, None, remove)]
+                let remove = FaultSpec::new(PlannedKind::Leave, Targets::Turn(old as u32));
+                vec![add(), remove.timed(at + lasts + delay, None)]
             }
             MemberChange::Replace if has_joiner => vec![add()],
             MemberChange::Remove if may_remove => {
                 let targets = if random.chance(1, 2) { Targets::Leader } else { Targets::One };
-                vec![(at, None, fault(PlannedKind::Leave, targets))]
+                vec![FaultSpec::new(PlannedKind::Leave, targets).timed(at, None)]
             }
             MemberChange::Add | MemberChange::Remove | MemberChange::Replace => Vec::new(),
             MemberChange::Rejoin => {
-                vec![(at, Some(lasts), fault(PlannedKind::Leave, minority_targets(random)))]
+                let targets = minority_targets(random);
+                vec![FaultSpec::new(PlannedKind::Leave, targets).timed(at, Some(lasts))]
             }
             MemberChange::HandOver => {
-                vec![(at, Some(lasts), fault(PlannedKind::HandOver, Targets::Leader))]
+                vec![FaultSpec::new(PlannedKind::HandOver, Targets::Leader).timed(at, Some(lasts))]
             }
         }
     }
@@ -98,8 +97,4 @@ impl ChangingMembers {
     fn removals_max(self) -> u64 {
         u64::from((self.first + self.joiners).saturating_sub(1) / 2)
     }
-}
-
-const fn fault(kind: PlannedKind, targets: Targets) -> Drawn {
-    Drawn { family: FaultFamily::Membership, kind, targets }
 }

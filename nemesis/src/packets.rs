@@ -1,11 +1,10 @@
 //! Random packet faults.
 
 use tribunal_history::{
-    Direction, FaultFamily, Nanos, PPM, PacketFault, PlannedKind, Random, Targets,
+    Direction, FaultSpec, Nanos, PPM, PacketFault, PlannedKind, Random, Targets,
 };
 
 use crate::Medium;
-use crate::fault_template::Drawn;
 
 /// Kind of a packet fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,26 +34,28 @@ const STREAM_IMPAIRMENTS: &[Impairment] = &[Impairment::Delay, Impairment::Bandw
 /// The strength is limited so that a majority continues to work. Elections begin after half a
 /// second without messages at the earliest, clients wait one second, and no fault counts as a cut
 /// ([`PacketFault::may_stall`]). Two kinds together have half the strength.
-pub(crate) fn draw(impairment: Option<Impairment>, medium: Medium, random: &mut Random) -> Drawn {
+pub(crate) fn draw(
+    impairment: Option<Impairment>,
+    medium: Medium,
+    random: &mut Random,
+) -> FaultSpec {
     let fault = match impairment {
         Some(impairment) => impairment.draw(Strength::Whole, random),
         None => mixed(medium, random),
     };
     let (targets, direction) = draw_targets(random);
-    let kind = PlannedKind::Packet { direction, fault };
-    Drawn { family: FaultFamily::Packet, kind, targets }
+    FaultSpec::new(PlannedKind::Packet { direction, fault }, targets)
 }
 
 /// Draws a fault as [`draw`] does, but for connections between clients and nodes, which are
 /// streams.
-pub(crate) fn draw_of_clients(impairment: Option<Impairment>, random: &mut Random) -> Drawn {
+pub(crate) fn draw_of_clients(impairment: Option<Impairment>, random: &mut Random) -> FaultSpec {
     let fault = match impairment {
         Some(impairment) => impairment.draw(Strength::Whole, random),
         None => mixed(Medium::Streams, random),
     };
     let (targets, direction) = draw_targets(random);
-    let kind = PlannedKind::ClientPacket { direction, fault };
-    Drawn { family: FaultFamily::Client, kind, targets }
+    FaultSpec::new(PlannedKind::ClientPacket { direction, fault }, targets)
 }
 
 fn mixed(medium: Medium, random: &mut Random) -> PacketFault {

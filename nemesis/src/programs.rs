@@ -1,11 +1,11 @@
 //! Faults of clocks, power and disks for unmodified programs.
 
 use tribunal_history::{
-    ClockKind, DiskFault, Nanos, PlannedFault, PlannedKind, Random, Seed, Targets,
+    ClockKind, DiskFault, Effect, FaultSpec, Nanos, PlannedKind, Random, Seed, Targets,
 };
 
 use crate::disks::DiskForm;
-use crate::fault_template::{ClockForm, Drawn, FaultTemplate};
+use crate::fault_template::{ClockForm, FaultTemplate};
 use crate::{Medium, NemesisInfo, SupportedOn};
 
 /// Largest number of a call at which the power fails. Real servers sync many writes at once.
@@ -37,22 +37,6 @@ impl NemesisInfo {
     }
 }
 
-/// Whether two faults are one of both clocks: they differ only in the clock.
-pub fn is_of_both_clocks(first: &PlannedFault, second: &PlannedFault) -> bool {
-    (first.at, &first.targets) == (second.at, &second.targets)
-        && of_wall_clock(first.kind) == Some(second.kind)
-}
-
-/// The same change of the wall clock, for a change of the monotonic one.
-const fn of_wall_clock(kind: PlannedKind) -> Option<PlannedKind> {
-    use {ClockKind::*, PlannedKind::*};
-    match kind {
-        ClockJump { clock: Monotonic, by_ns } => Some(ClockJump { clock: Wall, by_ns }),
-        ClockDrift { clock: Monotonic, ppm } => Some(ClockDrift { clock: Wall, ppm }),
-        _ => None,
-    }
-}
-
 impl FaultTemplate {
     /// Longest period. These faults find bugs by their number, not by their length.
     pub(crate) const fn period_for_programs(self) -> Nanos {
@@ -63,34 +47,38 @@ impl FaultTemplate {
         }
     }
 
-    /// As [`FaultTemplate::draw`]. Returns two faults for a change of both clocks.
+    /// As [`FaultTemplate::draw`]. May change both clocks.
     pub(crate) fn draw_for_programs(
         self,
         (seed, turn): (Seed, u64),
         medium: Medium,
         random: &mut Random,
-    ) -> Vec<Drawn> {
+    ) -> FaultSpec {
         if let FaultTemplate::Clock(form) = self {
             return clock(form, turn, random);
         }
         let mut drawn = self.draw(turn, medium, random);
-        match &mut drawn.kind {
-            PlannedKind::CrashAt { count, .. } => *count = 1 + (*count - 1) % COUNT_MAX,
+        let damaged = Targets::Turn(seed.child("damaged").random().below(1_000) as u32);
+        match &mut drawn.effect {
+            Effect::BuiltIn(PlannedKind::CrashAt { count, .. }) => {
+                *count = 1 + (*count - 1) % COUNT_MAX;
+            }
             // A node may keep its damage, so all of a run's damage goes to one node.
-            PlannedKind::Disk(fault @ DiskFault::BitRot { .. }) => {
-                drawn.targets = Targets::Turn(seed.child("damaged").random().below(1_000) as u32);
+            Effect::Truncation => drawn.targets = damaged,
+            Effect::BuiltIn(PlannedKind::Disk(DiskFault::BitRot { bits })) => {
+                drawn.targets = damaged;
                 // Of many flipped bits, one nearly always breaks the format of a file.
-                if *fault != DiskFault::TRUNCATION && random.chance(2, 3) {
-                    *fault = DiskFault::BitRot { bits: 1 };
+                if random.chance(2, 3) {
+                    *bits = 1;
                 }
             }
             _ => {}
         }
-        vec![drawn]
+        drawn
     }
 }
 
-fn clock(form: Option<ClockForm>, turn: u64, random: &mut Random) -> Vec<Drawn> {
+fn clock(form: Option<ClockForm>, turn: u64, random: &mut Random) -> FaultSpec {
     use ClockForm::*;
     let forms = [Jump, Jump, Drift, Drift, Strobe, Leap];
     // Every third fault ends the leader's leases early, which can take both clocks, as in etcd.
@@ -100,10 +88,11 @@ fn clock(form: Option<ClockForm>, turn: u64, random: &mut Random) -> Vec<Drawn> 
     if ends_leases {
         let low = 4_000_000_000_u64 << random.below(6);
         let by_ns = random.between(low, 2 * low) as i64;
-        drawn.kind = PlannedKind::ClockJump { clock: ClockKind::Monotonic, by_ns };
+        drawn.effect = PlannedKind::ClockJump { clock: ClockKind::Monotonic, by_ns }.into();
         drawn.targets = Targets::Leader;
     }
-    let other = of_wall_clock(drawn.kind).filter(|_| ends_leases || random.chance(1, 2));
-    let other = other.map(|kind| Drawn { kind, ..drawn.clone() });
-    [drawn].into_iter().chain(other).collect()
+    if drawn.kind().of_wall_clock().is_some() && (ends_leases || random.chance(1, 2)) {
+        drawn.effect = Effect::BothClocks(drawn.kind());
+    }
+    drawn
 }

@@ -27,37 +27,12 @@ pub struct Resolved {
     pub survivable: bool,
 }
 
-/// Resolves the targets of a planned fault to nodes and links.
-///
-/// `roles` are the known roles, `nodes` is the size of the cluster, `down` are the nodes that other
-/// faults have stopped (killed or paused), and `seed` is the seed of the run. Random choices use a
-/// child seed named after the fault's id. Removing a fault from a schedule therefore does not
-/// change the targets of others.
-///
-/// The targets *leader*, *one*, *follower* and *minority* are meant to leave a majority. They are
-/// chosen among nodes that are not down, and together with the nodes that are down they form at
-/// most a minority. A cluster of one or two nodes has no minority, so one node is chosen.
-/// *Majority*, *all* and named nodes are used without this restriction.
+/// As [`resolve`](crate::resolve()), for groups. Leader, minority and majority are those of
+/// `group`, or else of a group that is drawn among those which may be harmed. A cut separates its
+/// targets from the nodes of all groups.
 ///
 /// # Errors
-/// Returns the reason if the fault cannot be installed, or must not be installed because too few
-/// nodes would remain up.
-pub fn resolve(
-    planned: &PlannedFault,
-    roles: &Roles,
-    nodes: u16,
-    down: &BTreeSet<NodeId>,
-    seed: Seed,
-) -> Result<Resolved, Skip> {
-    resolve_in(planned, roles, &Topology::uniform(nodes), None, down, seed)
-}
-
-/// As [`resolve`], for groups. Leader, minority and majority are those of `group`, or else of a
-/// group that is drawn among those which may be harmed. A cut separates its targets from the nodes
-/// of all groups.
-///
-/// # Errors
-/// As [`resolve`], and if the fault would act on a node that must not be harmed.
+/// As `resolve`, and if the fault would act on a node that must not be harmed.
 pub fn resolve_in(
     planned: &PlannedFault,
     roles: &Roles,

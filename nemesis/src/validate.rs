@@ -106,27 +106,6 @@ pub enum ScheduleError {
     },
 }
 
-/// Returns the family of a kind of fault.
-pub const fn family_of(kind: &PlannedKind) -> FaultFamily {
-    match kind {
-        PlannedKind::Partition { .. } => FaultFamily::Partition,
-        PlannedKind::ClientCut { .. }
-        | PlannedKind::LoseReply
-        | PlannedKind::ClientPacket { .. } => FaultFamily::Client,
-        PlannedKind::Kill => FaultFamily::Kill,
-        PlannedKind::Pause => FaultFamily::Pause,
-        PlannedKind::Leave | PlannedKind::HandOver => FaultFamily::Membership,
-        PlannedKind::Power | PlannedKind::CrashAt { .. } => FaultFamily::Power,
-        PlannedKind::ClockJump { .. }
-        | PlannedKind::ClockDrift { .. }
-        | PlannedKind::ClockStrobe { .. }
-        | PlannedKind::ClockFreeze { .. }
-        | PlannedKind::Suspend => FaultFamily::Clock,
-        PlannedKind::Packet { .. } => FaultFamily::Packet,
-        PlannedKind::Disk(fault) => fault.family(),
-    }
-}
-
 /// Checks a schedule for a cluster of `nodes` nodes. Schedules from [`crate::generate`] are always
 /// valid. O(faults · log faults).
 ///
@@ -170,7 +149,7 @@ fn check_begin(
 }
 
 fn check_kind(fault: &PlannedFault) -> Result<(), ScheduleError> {
-    let expected = family_of(&fault.kind);
+    let expected = fault.kind.family();
     if expected != fault.family && !fault.is_absence() {
         let kind = fault.kind.describe();
         return Err(ScheduleError::Family {

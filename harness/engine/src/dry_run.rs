@@ -31,15 +31,7 @@ pub struct DryRun {
     pub steps: u64,
 }
 
-/// Executes a plan on a perfect system until the run finishes or its history has `events` events.
-///
-/// Deterministic: equal options give equal records. O(n log m) for n events and at most m pending
-/// ones.
-pub fn dry_run(options: RunOptions, events: usize) -> DryRun {
-    dry_run_with(options, &TestFile::default(), events)
-}
-
-/// As [`dry_run`], with the inputs that a plan has no place for.
+/// As [`dry_run`](crate::dry_run()), with the inputs that a plan has no place for.
 pub fn dry_run_with(options: RunOptions, test: &TestFile, events: usize) -> DryRun {
     let nodes = options.plan.nodes;
     let system = MemoryAdapter::new(options.object);

@@ -6,6 +6,7 @@ pub(crate) mod fault_aim;
 pub(crate) mod fault_family;
 pub(crate) mod fault_profile;
 pub(crate) mod fault_record;
+pub(crate) mod fault_spec;
 pub(crate) mod packet;
 pub(crate) mod schedule;
 pub(crate) mod trigger;

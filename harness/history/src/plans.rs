@@ -4,6 +4,7 @@ pub(crate) mod bugs;
 pub(crate) mod claim;
 pub(crate) mod plan;
 pub(crate) mod promise;
+pub(crate) mod run_plan;
 pub(crate) mod script;
 pub(crate) mod test_file;
 pub(crate) mod topology;

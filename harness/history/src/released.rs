@@ -3,4 +3,7 @@
 //! Released types cannot grow, so later facts travel in their names, texts and numbers. Only this
 //! module knows these encodings.
 
+pub(crate) mod fault;
+mod plan;
+pub(crate) mod plan_file;
 mod result;

@@ -147,7 +147,7 @@ fn prepare(context: &Context, given: &Settings) -> Result<(PreparedTest, Setting
     let timetable = Timetable::of(&plain);
     let clients = plain.test().topology(plain.plan.nodes).serving().len().max(CLIENTS_MIN);
     let settings = Settings {
-        faults: Some(timetable.schedule()),
+        faults: Some(timetable.schedule().into()),
         time_limit: Some(format!("{}ms", timetable.length.as_millis())),
         operation_timeout: Some(format!("{}ms", timetable.patience().as_millis())),
         concurrency: Some(clients.to_string()),

@@ -43,6 +43,7 @@ mod mutator;
 mod observer;
 mod plan;
 mod regression;
+mod released;
 mod replay;
 mod run;
 mod settings;

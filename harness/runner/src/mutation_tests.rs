@@ -3,12 +3,12 @@
 use std::path::Path;
 use std::sync::atomic::AtomicU32;
 
-use tribunal_history::{Bundle, Nanos, Plan, Promise, Status};
+use tribunal_history::{Bundle, Nanos, Plan, Promise, RunPlan, Status, TestFile};
 
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::mutator::{mutate, mutate_text};
-use crate::plan::{Aims, PreparedTest, prepare_aimed, spec};
+use crate::plan::{PreparedTest, prepare_from, spec};
 use crate::run::sim_summary;
 use crate::run::threshold::Threshold;
 use crate::settings::Settings;
@@ -37,7 +37,8 @@ fn small() -> Settings {
 }
 
 fn prepared(settings: &Settings, base: Option<Plan>) -> Result<PreparedTest, Failure> {
-    prepare_aimed(settings, base, Aims::new(), &Context::new("store".as_ref()))
+    let base = base.map(|plan| RunPlan::from_released(plan, TestFile::default()));
+    prepare_from(settings, base, &Context::new("store".as_ref()))
 }
 
 fn is_usage_with_help(failure: &Failure) -> bool {

@@ -10,27 +10,26 @@ mod options;
 mod prepared_test;
 pub(crate) mod recorded;
 mod recovery;
+pub(crate) mod regression_file;
 mod schedule;
 mod sites;
 mod swarm;
 mod system;
 mod triggers;
-mod written_schedule;
 
 pub use consistency_model::isolation_levels;
 pub(crate) use files::{read_plan_text, with_absolute_paths};
 pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
-pub(crate) use schedule::{aimed_spec, nemesis_of_given};
+pub(crate) use schedule::{aimed_spec, fix_faults};
 pub use schedule::{spec, spec_for_any_folder};
 pub(crate) use swarm::DrawnSettings;
 pub(crate) use system::is_jepsens_workload;
 pub use system::served_by;
 pub(crate) use system::{load, workload_names};
-pub(crate) use written_schedule::{Aims, WrittenSchedule};
 
 use tribunal_engine::Fitting;
-use tribunal_history::{BugSet, Plan, Seed, Setting};
+use tribunal_history::{BugSet, Plan, RunPlan, Seed, Setting};
 use tribunal_systems::Foreign;
 use tribunal_workloads::GeneratorOptions;
 
@@ -48,9 +47,7 @@ use crate::{environment, suggest};
 struct SettingSources<'a> {
     settings: &'a Settings,
     /// Stored plan that the run repeats.
-    base: Option<Plan>,
-    /// Aims of its faults.
-    base_aims: Aims,
+    base: Option<RunPlan>,
     /// Values drawn by `--swarm`.
     drawn: Option<DrawnSettings>,
     decided: Vec<Setting>,
@@ -58,6 +55,11 @@ struct SettingSources<'a> {
 }
 
 impl SettingSources<'_> {
+    /// Settings of the stored plan.
+    fn stored(&self) -> Option<&Plan> {
+        self.base.as_ref().map(|base| &base.settings)
+    }
+
     /// Value from the flag, the stored plan, the swarm or the default, in this order.
     fn value(
         &mut self,
@@ -68,7 +70,7 @@ impl SettingSources<'_> {
     ) -> String {
         let (value, origin) = match (flag, &self.base) {
             (Some(value), _) => (value, "flag"),
-            (None, Some(plan)) => (base(plan), "plan"),
+            (None, Some(plan)) => (base(&plan.settings), "plan"),
             (None, None) => match self.drawn.as_ref().and_then(|drawn| drawn.setting(name)) {
                 Some(drawn) => (drawn.to_owned(), "seed"),
                 None => (default(), "default"),
@@ -87,26 +89,22 @@ impl SettingSources<'_> {
 /// support the workload.
 pub fn prepare(settings: &Settings, context: &Context) -> Result<PreparedTest, Failure> {
     let read = |name| files::read_plan(&context.store, name, settings);
-    let (base, aims) = settings.plan.as_deref().map(read).transpose()?.unzip();
-    prepare_aimed(settings, base, aims.unwrap_or_default(), context)
+    prepare_from(settings, settings.plan.as_deref().map(read).transpose()?, context)
 }
 
-/// Determines the plan of a run that repeats `base`, whose faults have these aims; flags take
-/// precedence.
+/// Determines the plan of a run that repeats `base`; flags take precedence.
 ///
 /// # Errors
 /// As [`prepare`].
-pub(crate) fn prepare_aimed(
+pub(crate) fn prepare_from(
     settings: &Settings,
-    base: Option<Plan>,
-    base_aims: Aims,
+    base: Option<RunPlan>,
     context: &Context,
 ) -> Result<PreparedTest, Failure> {
     if settings.swarm && base.is_some() {
         return Err(usage("--swarm and --plan exclude each other", "leave one of them out"));
     }
-    let mut sources =
-        SettingSources { settings, base, base_aims, drawn: None, decided: Vec::new(), context };
+    let mut sources = SettingSources { settings, base, drawn: None, decided: Vec::new(), context };
     let (shared, workload) = system::system_and_workload(&mut sources)?;
     let cluster = cluster(&mut sources, &*shared)?;
     let sites = sites::sites(&mut sources, cluster.name)?;
@@ -128,7 +126,7 @@ pub(crate) fn prepare_aimed(
     plan.bugs = bugs(&mut sources, system)?;
     recovery::raise_limit(&mut sources, &mut plan, system);
     plan.strict_claim = strict_claim(&mut sources);
-    plan.script = sources.base.as_ref().and_then(|base| base.script.clone());
+    plan.script = sources.stored().and_then(|base| base.script.clone());
     require_nodes(&plan)?;
     GeneratorOptions::read(plan.seed, plan.concurrency, &plan.options)
         .map_err(|error| usage(error.to_string(), "see `tribunal list workloads`"))?;
@@ -208,7 +206,7 @@ fn cluster(
 
 fn seed(sources: &mut SettingSources<'_>) -> Result<Seed, Failure> {
     let flag = sources.settings.seed.map(|seed| seed.to_string());
-    if let Some(plan) = sources.base.as_ref().filter(|_| flag.is_none()) {
+    if let Some(plan) = sources.stored().filter(|_| flag.is_none()) {
         let seed = plan.seed;
         sources.value("seed", None, |_| seed.to_string(), String::new);
         return Ok(seed);
@@ -226,7 +224,7 @@ fn bugs(sources: &mut SettingSources<'_>, system: &dyn SystemUnderTest) -> Resul
         sources.value("bug", Some("none".into()), |_| String::new(), String::new);
         return Ok(BugSet::default());
     }
-    let stored = sources.base.as_ref().map(|plan| plan.bugs.names().to_vec());
+    let stored = sources.stored().map(|plan| plan.bugs.names().to_vec());
     let names = if flags.is_empty() { stored.unwrap_or_default() } else { flags.clone() };
     let known: Vec<_> = system.bugs().iter().map(|bug| bug.name).collect();
     let set = BugSet::new(names.iter().map(String::as_str), system.bugs())
@@ -240,7 +238,7 @@ fn bugs(sources: &mut SettingSources<'_>, system: &dyn SystemUnderTest) -> Resul
 }
 
 fn strict_claim(sources: &mut SettingSources<'_>) -> bool {
-    let is_stored = sources.base.as_ref().is_some_and(|base| base.strict_claim);
+    let is_stored = sources.stored().is_some_and(|base| base.strict_claim);
     let is_flag = sources.settings.strict_claim;
     if is_flag || is_stored {
         let origin = if is_flag { "flag" } else { "plan" }.into();

@@ -1,11 +1,10 @@
 //! Regression tests: a failing plan in one file, which is repeated until its failure would have
 //! returned.
 
-mod file;
-mod layout;
 mod runs;
+mod writing;
 
-pub(crate) use file::{Regression, write_regression};
+pub(crate) use writing::write_regression;
 
 use std::path::Path;
 
@@ -17,6 +16,7 @@ use crate::clusters::SIM;
 use crate::context::Context;
 use crate::evidence::{Policy, REPETITIONS_MAX};
 use crate::failure::{Failure, usage};
+use crate::plan::regression_file::Regression;
 use crate::plan::{read_plan_text, whole_number};
 use crate::run::{FinishedRun, prepare_run};
 use crate::settings::{BatchSettings, FullStatus, Settings};
@@ -82,7 +82,7 @@ pub(crate) fn continue_regression(
             "a regression test takes no --verify, no threshold and no flag of batches but --runs";
         return Err(usage(message, "leave them out"));
     }
-    let stop_on_violation = settings.stop_on_violation || file.plan.cluster != SIM;
+    let stop_on_violation = settings.stop_on_violation || file.plan.settings.cluster != SIM;
     let single =
         Settings { batch: BatchSettings::default(), stop_on_violation, ..settings.clone() };
     let (prepared, settings) = prepare_run(context, &single)?;

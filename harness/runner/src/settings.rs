@@ -16,13 +16,13 @@ pub use layers::Entry;
 pub use origins::Origins;
 pub use sites::SiteSettings;
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use tribunal_history::{FaultAim, FaultId, Nanos, Schedule};
+use tribunal_history::Nanos;
 
 use crate::input::Pipes;
+use crate::released::schedule_file::WrittenSchedule;
 
 /// Settings as they were given. Their ranges are checked when the test is prepared.
 #[derive(Clone, Debug, Default)]
@@ -90,9 +90,7 @@ pub struct Settings {
     /// Whether the caller opens the report.
     pub open: bool,
     /// Fault schedule as a value, instead of a file.
-    pub faults: Option<Schedule>,
-    /// Aims of these faults.
-    pub aims: BTreeMap<FaultId, FaultAim>,
+    pub faults: Option<WrittenSchedule>,
     /// Settings that name other machines.
     pub sites: SiteSettings,
     /// Settings of batches.

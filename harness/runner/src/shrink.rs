@@ -28,7 +28,7 @@ use crate::commands::store_flag;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::observer::Activity;
-use crate::plan::{PreparedTest, prepare_aimed};
+use crate::plan::{PreparedTest, prepare_from};
 use crate::run::{
     FailureKind, attempt, examine, expected_failure_kinds, failure_kinds, timed_failures,
 };
@@ -37,7 +37,7 @@ use crate::store::bundle::BUNDLE_FILE;
 use crate::store::find_run;
 use crate::store::stored::StoredRun;
 use budget::Budget;
-use oracle::{Candidate, Effort, FailedRun, LiveRuns, Simulations, failure_in};
+use oracle::{Effort, FailedRun, LiveRuns, Simulations, failure_in};
 use result::Reduced;
 use script::ScriptPasses;
 
@@ -105,7 +105,7 @@ fn simulated(
     if let Some(words) = changed_failure(target, stored) {
         context.say(format!("warning: {words}"));
     }
-    let original = Candidate::of(&prepared);
+    let original = prepared.run_plan();
     let mut oracle =
         Simulations::new(prepared, Effort::new(budget, target.clone()), examined.events);
     let passes = ScriptPasses::new(&mut oracle, &examined);
@@ -113,15 +113,15 @@ fn simulated(
     let before = if let Some(mut passes) = passes {
         let before = passes.plan.clone();
         passes.shrink();
-        oracle.prepared.plan = passes.plan;
+        let smallest = passes.plan;
+        oracle.prepared.set_run_plan(&smallest);
         before
     } else {
         let at = examined.fails_as(target).flatten();
         let failed = FailedRun::new(at, &examined.record, &examined.phases);
         let smallest = schedule::shrink(&mut oracle, &original, &failed);
-        let Candidate { plan, test } = smallest.map_or_else(|| original.clone(), |it| it.candidate);
-        (oracle.prepared.plan, oracle.prepared.fitting.test) = (plan, test);
-        original.plan
+        oracle.prepared.set_run_plan(smallest.as_ref().map_or(&original, |it| &it.candidate));
+        original
     };
     context.observer.activity(Activity::Ended);
     let stopped = oracle.is_over().then(|| oracle.effort.budget.why_over());
@@ -136,7 +136,7 @@ fn simulated(
             false => context.not_repeated("the small run no longer fails when it is repeated"),
         });
     }
-    Ok(Reduced { run, before, effort: oracle.effort, fresh, stopped })
+    Ok(Reduced { run, before: before.to_released().0, effort: oracle.effort, fresh, stopped })
 }
 
 fn live(
@@ -147,7 +147,7 @@ fn live(
     budget: Budget,
 ) -> Result<Reduced, Failure> {
     nothing_to_shrink(stored, context).map_or(Ok(()), Err)?;
-    let original = Candidate::of(&original_test(context, settings.clone(), stored)?);
+    let original = original_test(context, settings.clone(), stored)?.run_plan();
     let (record, id) = (stored.record(context)?, stored.folder.id());
     let (failed, target) = timed_failures(&stored.trial)
         .into_iter()
@@ -170,7 +170,7 @@ fn live(
         "the harness failed"
     });
     let stopped = (!smallest.is_complete).then_some(why);
-    Ok(Reduced { run, before: original.plan, effort, fresh: smallest.fresh, stopped })
+    Ok(Reduced { run, before: original.to_released().0, effort, fresh: smallest.fresh, stopped })
 }
 
 fn interrupted() -> Failure {
@@ -207,10 +207,11 @@ fn original_test(
         let message = format!("{}: it was changed since the run", place.display());
         return Err(Failure::new(Status::History, message, "restore the file that the run wrote"));
     }
-    let (mut plan, aims) = (stored.plan(bundle.as_ref())?, stored.aims(bundle.as_ref())?);
+    let plan = stored.run_plan(bundle.as_ref())?;
     let stop_on_violation = bundle.is_some_and(|bundle| bundle.stop_on_violation);
     let settings = Settings { stop_on_violation, ..settings };
-    let prepared = prepare_aimed(&settings, Some(plan.clone()), aims, context)?;
+    let prepared = prepare_from(&settings, Some(plan.clone()), context)?;
+    let (mut plan, _) = plan.to_released();
     // One warning of a changed folder is enough.
     plan.system_digest = prepared.plan.system_digest;
     Ok(PreparedTest { plan, ..prepared })

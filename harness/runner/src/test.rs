@@ -219,7 +219,8 @@ impl Test {
 
     fn settings(&self) -> Result<Settings, Failure> {
         choice::require_own_names(&self.context.own)?;
-        let mut settings = Settings { faults: self.schedule.clone(), ..Settings::default() };
+        let faults = self.schedule.clone().map(Into::into);
+        let mut settings = Settings { faults, ..Settings::default() };
         for (key, value) in &self.given {
             if ["runs", "open"].contains(&key.as_str()) {
                 let help = "use `Test::runs` for many runs, and `Run::report` for the report";

@@ -20,21 +20,8 @@ use tribunal_history::{Check, Fault, FaultAim, FaultId, Nanos, NodeId};
 use super::{ClusterWithSpec, LiveOptions, MemoryLimits, RunOutput, drive_with};
 use crate::{Fitting, Stall};
 
-/// As [`drive`](super::drive), but blocks: driver and clients run on this thread, and the tasks of
-/// the cluster on `background`, which must have threads of its own.
-///
-/// # Errors
-/// As `drive`, and if this thread gets no runtime.
-pub fn drive_on_this_thread(
-    options: LiveOptions,
-    background: &Handle,
-) -> Result<RunOutput, ClusterError> {
-    drive_fitted(options, Fitting::default(), MemoryLimits::default(), background)
-        .map(|(output, _)| output)
-}
-
-/// As [`drive_on_this_thread`], for a run that fits its faults and its length to the system, and
-/// limits its memory. Also returns the stalls of the machine.
+/// As [`crate::drive_on_this_thread`], for a run that fits its faults and its length to the system,
+/// and limits its memory. Also returns the stalls of the machine.
 ///
 /// # Errors
 /// The same.

@@ -108,10 +108,6 @@ pub enum DiskFault {
 }
 
 impl DiskFault {
-    /// A file loses its end while the node is down. It is a special [`DiskFault::BitRot`], because
-    /// users match the variants.
-    pub const TRUNCATION: DiskFault = DiskFault::BitRot { bits: u32::MAX };
-
     /// Family of the fault: [`FaultFamily::Disk`] if all durable data is present after the fault,
     /// [`FaultFamily::DiskLoss`] if a node may continue without some of the data and not notice.
     pub const fn family(self) -> FaultFamily {

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{FaultFamily, Place, PlannedFault, PlannedKind, Targets, Trigger};
+use crate::{Place, PlannedFault, PlannedKind, Targets, Trigger};
 
 /// Parts of a planned fault that a plan has no place for: names of its system, and its ties to
 /// events and to other faults.
@@ -46,9 +46,6 @@ impl FaultAim {
         place: None,
         overlaps: false,
     };
-
-    /// Family of all own faults. Their systems get no built-in fault of this family.
-    pub const OWN_FAMILY: FaultFamily = FaultFamily::Membership;
 
     /// Name by which claims and gates know the fault.
     pub fn name(&self, fault: &PlannedFault) -> &str {

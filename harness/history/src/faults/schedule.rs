@@ -65,13 +65,6 @@ pub struct PlannedFault {
 }
 
 impl PlannedFault {
-    /// Returns true if the targets are not members of the cluster during the fault. Such a fault is
-    /// a kill in the family *membership*. If it starts with the load, its nodes join later; if it
-    /// has no duration, its nodes leave for good.
-    pub fn is_absence(&self) -> bool {
-        self.family == FaultFamily::Membership && self.kind == PlannedKind::Kill
-    }
-
     /// Returns true if the targets are not started with the other nodes.
     pub fn is_absence_from_start(&self) -> bool {
         self.is_absence() && self.at == At::Time(Nanos::ZERO)
@@ -283,6 +276,39 @@ pub enum PlannedKind {
 }
 
 impl PlannedKind {
+    /// Family of the faults of this kind.
+    #[doc(hidden)]
+    pub const fn family(self) -> FaultFamily {
+        match self {
+            PlannedKind::Partition { .. } => FaultFamily::Partition,
+            PlannedKind::ClientCut { .. }
+            | PlannedKind::LoseReply
+            | PlannedKind::ClientPacket { .. } => FaultFamily::Client,
+            PlannedKind::Kill => FaultFamily::Kill,
+            PlannedKind::Pause => FaultFamily::Pause,
+            PlannedKind::Leave | PlannedKind::HandOver => FaultFamily::Membership,
+            PlannedKind::Power | PlannedKind::CrashAt { .. } => FaultFamily::Power,
+            PlannedKind::ClockJump { .. }
+            | PlannedKind::ClockDrift { .. }
+            | PlannedKind::ClockStrobe { .. }
+            | PlannedKind::ClockFreeze { .. }
+            | PlannedKind::Suspend => FaultFamily::Clock,
+            PlannedKind::Packet { .. } => FaultFamily::Packet,
+            PlannedKind::Disk(fault) => fault.family(),
+        }
+    }
+
+    /// The same change of the wall clock, for a change of the monotonic one.
+    #[doc(hidden)]
+    pub const fn of_wall_clock(self) -> Option<PlannedKind> {
+        use {ClockKind::*, PlannedKind::*};
+        match self {
+            ClockJump { clock: Monotonic, by_ns } => Some(ClockJump { clock: Wall, by_ns }),
+            ClockDrift { clock: Monotonic, ppm } => Some(ClockDrift { clock: Wall, ppm }),
+            _ => None,
+        }
+    }
+
     /// Short name for tables.
     pub fn describe(&self) -> String {
         match self {

@@ -1,9 +1,5 @@
 //! Complete input of a run.
 
-mod file;
-
-pub use file::PlanFile;
-
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
@@ -15,7 +11,7 @@ pub const RATE_MAX: u64 = 0;
 
 /// All inputs that determine a run; `run --plan` repeats the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(from = "file::Fields")]
+#[serde(from = "crate::released::plan_file::Fields")]
 pub struct Plan {
     /// Version of this format.
     pub tribunal_plan: u32,

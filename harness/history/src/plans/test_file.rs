@@ -60,8 +60,7 @@ impl TestFile {
 
     /// Groups of a cluster with this number of nodes; one group if the file does not describe it.
     pub fn topology(&self, nodes: u16) -> Topology {
-        let stated = Topology::new(self.groups.clone()).filter(|it| it.nodes() == nodes);
-        stated.unwrap_or_else(|| Topology::uniform(nodes))
+        Topology::stated(&self.groups, nodes)
     }
 
     /// Name of a node's group.

@@ -62,6 +62,12 @@ pub struct Topology {
 }
 
 impl Topology {
+    /// These groups if they describe a cluster of this size, or else one group.
+    pub(crate) fn stated(groups: &[Group], nodes: u16) -> Topology {
+        let stated = Topology::new(groups.to_vec()).filter(|it| it.nodes() == nodes);
+        stated.unwrap_or_else(|| Topology::uniform(nodes))
+    }
+
     fn of(groups: Vec<Group>) -> Topology {
         Topology { replica_sets: groups.clone(), quorums: groups.clone(), groups }
     }

@@ -4,8 +4,9 @@
 //! its start and at its end. Every test names its operations itself, so this module searches for
 //! the words that Jepsen's own nemeses use. An operation without such a word is an unknown fault.
 
-use super::nemesis_action::{NemesisAction, UNKNOWN, family, kind, nodes};
+use super::nemesis_action::{NemesisAction, family, kind, nodes};
 use super::times::{TimeField, Times};
+use crate::released::fault::UNKNOWN;
 use crate::{
     At, Fault, FaultFamily, FaultId, FaultRecord, Injection, Nanos, PlannedFault, Targets,
 };

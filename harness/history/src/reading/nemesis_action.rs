@@ -3,9 +3,10 @@
 use std::fmt;
 
 use super::times::TimeField;
+use crate::released::fault::UNKNOWN_KIND;
 use crate::{
     ClockKind, DiskFault, FaultFamily, LinkHeal, Nanos, NodeId, PacketFault, PartitionShape,
-    PlannedFault, PlannedKind,
+    PlannedKind,
 };
 
 /// An operation of the nemesis.
@@ -60,27 +61,6 @@ const FAMILY_WORDS: [(&str, FaultFamily); 29] = [
     ("latency", FaultFamily::Packet),
     ("jitter", FaultFamily::Packet),
 ];
-
-/// Family that stands for faults whose kind is not known. [`FaultFamily`] cannot grow, and no fault
-/// of another tool is read as one of clients.
-pub(super) const UNKNOWN: FaultFamily = FaultFamily::Client;
-
-/// Kind of those faults. Tribunal's own faults of clients never have it.
-const UNKNOWN_KIND: PlannedKind =
-    PlannedKind::Packet { direction: None, fault: PacketFault::CLEAR };
-
-impl PlannedFault {
-    /// Returns true for a fault in another tool's history whose words name no family. Its fields
-    /// `family` and `kind` then mean nothing.
-    pub fn is_unknown(&self) -> bool {
-        self.family == UNKNOWN && self.kind == UNKNOWN_KIND
-    }
-
-    /// Name of the family in reports; `unknown` if [`PlannedFault::is_unknown`].
-    pub fn family_name(&self) -> &'static str {
-        if self.is_unknown() { "unknown" } else { self.family.as_str() }
-    }
-}
 
 /// Returns the fault family that a lower-case text names; `None` if it names no family.
 pub(super) fn family(words: &str) -> Option<FaultFamily> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tribunal_cluster::{ClusterError, MachineOptions, program_command};
 use tribunal_disk::DiskOptions;
-use tribunal_history::{Action, DiskFault, FaultFamily, FaultId, FaultKind, PlannedFault};
+use tribunal_history::{Action, Effect, FaultFamily, FaultId, FaultKind, PlannedFault};
 use tribunal_systems::Foreign;
 
 use super::{Driver, KUBERNETES, SSH};
@@ -21,9 +21,8 @@ impl PreparedTest {
     pub(crate) fn refused(&self) -> BTreeMap<FaultId, String> {
         use FaultFamily::{Clock, Disk, DiskLoss, Power};
         let mut reasons = self.system.refused(&self.plan);
-        for fault in &self.plan.schedule.faults {
-            let kind = fault.kind.installed();
-            let own = self.test().aim(fault.id).own.as_deref();
+        for fault in self.faults() {
+            let (kind, own) = (fault.kind().installed(), fault.own_name());
             let reason = match self.system.programs() {
                 Some(programs) if own.is_some() => {
                     reasons.remove(&fault.id);
@@ -32,11 +31,11 @@ impl PreparedTest {
                         .zip(own)
                         .and_then(|(it, name)| it.refuses_own(name, &self.plan))
                 }
-                Some(programs) if matches!(fault.family, Clock | Power | Disk | DiskLoss) => {
+                Some(programs) if matches!(fault.family(), Clock | Power | Disk | DiskLoss) => {
                     reasons.remove(&fault.id);
                     self.lack(programs, kind)
                 }
-                None if kind == FaultKind::Disk(DiskFault::TRUNCATION) => {
+                None if fault.effect == Effect::Truncation => {
                     Some("only the files of unmodified programs can be truncated")
                 }
                 _ => None,

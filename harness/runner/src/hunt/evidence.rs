@@ -24,8 +24,7 @@ pub(super) fn policy(
 ) -> Result<HuntPolicy, Failure> {
     let faults = if planned.fixed.nemesis.is_some() {
         let sample = prepare(&Settings { seed: Some(0), ..planned.fixed.clone() }, context)?;
-        let faults = sample.plan.schedule.faults.iter();
-        RequiredFaults::Each(faults.map(|it| sample.test().aim(it.id).name(it).into()).collect())
+        RequiredFaults::Each(sample.faults().map(|it| it.name().into()).collect())
     } else if first.claim().rungs.iter().any(|level| !level.faults.is_empty()) {
         RequiredFaults::Any
     } else {

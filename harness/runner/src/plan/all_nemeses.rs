@@ -1,10 +1,10 @@
 //! `--nemesis all`: one nemesis of each family that a test can take, and the system's own faults.
 
-use tribunal_history::{ClaimLevel, FaultFamily, Nanos, PlannedFault, Seed};
+use tribunal_history::{ClaimLevel, FaultFamily, FaultSpec, Nanos, Seed};
 use tribunal_nemesis::NEMESES;
 use tribunal_systems::FolderSystem;
 
-use super::{Aims, PreparedTest, SettingSources, add_faults, fault_times};
+use super::{PreparedTest, SettingSources, add_faults, fault_times};
 use crate::settings::Settings;
 
 /// Value of `--nemesis`.
@@ -72,7 +72,6 @@ fn add<'a>(
     let mut sources = SettingSources {
         settings: &Settings { nemesis: Some(text), ..Settings::default() },
         base: None,
-        base_aims: Aims::new(),
         drawn: None,
         decided: Vec::new(),
         context: &sample.context.clone(),
@@ -83,11 +82,9 @@ fn add<'a>(
     if add_faults(&mut sources, sample).is_err() {
         return;
     }
-    let (faults, skipped) = (&sample.plan.schedule.faults, sample.skipped_faults());
-    let is_new = |fault: &&PlannedFault| {
-        Some(fault.family) == family || sample.test().aim(fault.id).own.as_deref() == Some(name)
-    };
-    let covers = |level: &ClaimLevel| faults.iter().all(|it| level.faults.contains(&it.family));
+    let (faults, skipped) = (sample.run_plan().faults, sample.skipped_faults());
+    let is_new = |it: &&FaultSpec| Some(it.family()) == family || it.own_name() == Some(name);
+    let covers = |level: &ClaimLevel| faults.iter().all(|it| level.faults.contains(&it.family()));
     if faults.iter().filter(is_new).any(|fault| !skipped.contains_key(&fault.id))
         && sample.claim().rungs.iter().any(covers)
     {

@@ -3,12 +3,12 @@
 use std::path::{Path, PathBuf};
 
 use tribunal_engine::RunFolder;
-use tribunal_history::{Plan, PlanFile, TestFile};
+use tribunal_history::{DiskFault, PlanFile, RunPlan, TestFile};
 
-use super::{Aims, WrittenSchedule};
+use super::regression_file::Regression;
 use crate::failure::{Failure, usage};
 use crate::input::Pipes;
-use crate::regression::Regression;
+use crate::released::schedule_file::WrittenSchedule;
 use crate::settings::{Settings, parse_time_with_unit};
 use crate::store::stored::plan_of;
 
@@ -43,17 +43,13 @@ fn plan_path(store: &Path, name: &str) -> Result<PathBuf, Failure> {
     Ok(folder.path().join("plan.json"))
 }
 
-/// Plan and aims of a run, a `plan.json` or a regression test, for a run with these settings.
-pub(super) fn read_plan(
-    store: &Path,
-    name: &str,
-    settings: &Settings,
-) -> Result<(Plan, Aims), Failure> {
+/// Plan of a run, a `plan.json` or a regression test, for a run with these settings.
+pub(super) fn read_plan(store: &Path, name: &str, settings: &Settings) -> Result<RunPlan, Failure> {
     let path = plan_path(store, name)?;
     let text = read_plan_text(&path, &settings.pipes)?;
     if let Some(regression) = Regression::read(&path, &text)? {
         regression.require_options(&settings.options)?;
-        return Ok((regression.plan, regression.aims));
+        return Ok(regression.plan);
     }
     let plan = plan_of(text.as_bytes()).map_err(|invalid_plan| {
         let message = format!("--plan {}: {}", path.display(), invalid_plan.reason);
@@ -62,29 +58,29 @@ pub(super) fn read_plan(
     let test = PlanFile::test_in(text.as_bytes()).map_err(|error| {
         usage(format!("--plan {}: test: {error}", path.display()), "give a run or its plan.json")
     })?;
-    let aims = test.map_or_else(|| aims_beside(&path, &settings.pipes), |test| Ok(test.faults))?;
-    Ok((plan, aims))
+    let test = test.map_or_else(|| test_beside(&path, &settings.pipes), Ok)?;
+    Ok(RunPlan::from_released(plan, test))
 }
 
 pub(crate) fn read_plan_text(path: &Path, pipes: &Pipes) -> Result<String, Failure> {
     read_flag("--plan", path, pipes)
 }
 
-/// Aims from the `test.json` beside a `plan.json`. Earlier releases stored them only there.
-fn aims_beside(plan: &Path, pipes: &Pipes) -> Result<Aims, Failure> {
+/// The `test.json` beside a `plan.json`. Earlier releases stored its content only there.
+fn test_beside(plan: &Path, pipes: &Pipes) -> Result<TestFile, Failure> {
     let path = plan.with_file_name(TestFile::NAME);
     if !plan.ends_with("plan.json") || !path.is_file() {
-        return Ok(Aims::new());
+        return Ok(TestFile::default());
     }
     let test = serde_json::from_slice::<TestFile>(read_flag("--plan", &path, pipes)?.as_bytes());
-    test.map(|test| test.faults).map_err(|error| {
+    test.map_err(|error| {
         usage(format!("--plan {}: {error}", path.display()), "restore the file that the run wrote")
     })
 }
 
 pub(super) fn read_schedule(path: &Path, pipes: &Pipes) -> Result<WrittenSchedule, Failure> {
     let text = read_flag("--schedule", path, pipes)?;
-    let text = with_nanoseconds(&text).map_err(|reason| {
+    let text = with_numbers(&text).map_err(|reason| {
         usage(
             format!("--schedule {}: {reason}", path.display()),
             "write it as \"500ms\" or \"20s\"",
@@ -98,9 +94,9 @@ pub(super) fn read_schedule(path: &Path, pipes: &Pipes) -> Result<WrittenSchedul
     })
 }
 
-/// Replaces times such as `"20s"` in a schedule by nanoseconds. It works on the text, so that later
-/// errors name the right line.
-fn with_nanoseconds(schedule: &str) -> Result<String, String> {
+/// Replaces times such as `"20s"` in a schedule by nanoseconds, and the disk fault `"truncate"` by
+/// its stored form. It works on the text, so that later errors name the right line.
+fn with_numbers(schedule: &str) -> Result<String, String> {
     const KEYS: [&str; 7] = ["at", "time", "lasts", "delay", "jitter", "period", "by"];
     // After this, every quote begins or ends a text.
     let schedule = schedule.replace(r"\\", r"\u005c").replace(r#"\""#, r"\u0022");
@@ -114,6 +110,8 @@ fn with_nanoseconds(schedule: &str) -> Result<String, String> {
                 .map_err(|why| format!("line {}: {why}", out.lines().count()))?
                 .0;
             out += &if key == "at" { format!("{{\"time\":{time}}}") } else { time.to_string() };
+        } else if (key, between.trim(), text) == ("disk", ":", "truncate") {
+            out += &serde_json::json!(DiskFault::TRUNCATION).to_string();
         } else {
             out += &format!("\"{text}\"");
         }
@@ -131,9 +129,18 @@ fn read_flag(flag: &str, path: &Path, pipes: &Pipes) -> Result<String, Failure> 
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::Status;
+    use tribunal_history::{Effect, PlannedKind, Status};
 
     use super::*;
+
+    #[test]
+    fn a_schedule_may_name_a_truncation() {
+        let text = with_numbers(r#"{"disk": "truncate"}"#).unwrap();
+        let kind: PlannedKind = serde_json::from_str(&text).unwrap();
+        assert_eq!(Effect::from(kind), Effect::Truncation);
+        let own = r#"{"group": "disk", "own": "truncate"}"#;
+        assert_eq!(with_numbers(own).unwrap(), own);
+    }
 
     #[test]
     fn latest_is_replaced_by_the_path_of_the_run() {

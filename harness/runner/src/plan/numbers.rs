@@ -78,7 +78,7 @@ fn nodes(
 ) -> Result<i64, Failure> {
     let (min, max) = (i64::from(system.nodes().min), i64::from(system.nodes().max));
     let hosts = hosts.map(|count| count as i64);
-    let nodes = match (hosts, sources.settings.nodes, &sources.base) {
+    let nodes = match (hosts, sources.settings.nodes, sources.stored()) {
         (Some(hosts), None, None) => {
             let value = hosts.clamp(min, max).to_string();
             let origin = "hosts".into();

@@ -24,7 +24,7 @@ pub(super) fn options(
     system: &dyn SystemUnderTest,
     cluster: &str,
 ) -> Result<Options, Failure> {
-    let mut options = sources.base.as_ref().map(|plan| plan.options.clone()).unwrap_or_default();
+    let mut options = sources.stored().map(|plan| plan.options.clone()).unwrap_or_default();
     let mut origins = BTreeMap::new();
     for (name, value) in sources.drawn.iter().flat_map(|drawn| drawn.options()) {
         origins.insert(name.to_owned(), "seed");

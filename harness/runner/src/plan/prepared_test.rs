@@ -5,7 +5,8 @@ use std::sync::Arc;
 use tribunal_checkers::Monitor;
 use tribunal_engine::Obligations;
 use tribunal_history::{
-    Claim, FaultProfile, Function, History, Nanos, NodeId, Plan, Setting, Status, TestFile, UserMix,
+    Claim, FaultProfile, FaultSpec, Function, History, Nanos, NodeId, Plan, RunPlan, Setting,
+    Status, TestFile, UserMix,
 };
 use tribunal_nodes::Config;
 use tribunal_workloads::Workload;
@@ -70,6 +71,21 @@ impl PreparedTest {
     /// Inputs besides the plan.
     pub const fn test(&self) -> &TestFile {
         &self.fitting.test
+    }
+
+    /// The planned faults.
+    pub(crate) fn faults(&self) -> impl Iterator<Item = FaultSpec> {
+        self.plan.schedule.faults.iter().map(|fault| self.test().spec(fault))
+    }
+
+    /// All inputs. The test keeps them in the released types, which systems and clusters take.
+    pub(crate) fn run_plan(&self) -> RunPlan {
+        RunPlan::from_released(self.plan.clone(), self.test().clone())
+    }
+
+    /// Replaces the inputs by a variation that needs the same system, workload and cluster.
+    pub(crate) fn set_run_plan(&mut self, plan: &RunPlan) {
+        (self.plan, self.fitting.test) = plan.to_released();
     }
 
     /// Configuration of the system's nodes; `None` unless they run a protocol of `tribunal-nodes`.

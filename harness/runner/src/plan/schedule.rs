@@ -1,7 +1,9 @@
 //! Fault schedule of a plan: from a file, from a stored plan, or drawn for `--nemesis`.
 
 use tribunal_engine::Fitting;
-use tribunal_history::{At, FaultAim, FaultFamily, FaultNames, Plan, Schedule, Targets, Topology};
+use tribunal_history::{
+    At, FaultFamily, FaultNames, Plan, RunPlan, Schedule, Targets, TestFile, Topology,
+};
 use tribunal_nemesis::{
     AimError, AimedSpec, ChangingMembers, GenerateOptions, NEMESES, Spec, SpecError, validate,
 };
@@ -9,9 +11,10 @@ use tribunal_systems::{has_maelstrom_rules, usual_nemesis};
 
 use super::all_nemeses::ALL;
 use super::files::read_schedule;
-use super::{Aims, SettingSources, WrittenSchedule, fault_times};
+use super::{SettingSources, fault_times};
 use crate::clusters::ClusterKind;
 use crate::failure::{Failure, usage};
+use crate::released::schedule_file::WrittenSchedule;
 use crate::suggest;
 use crate::system::SystemUnderTest;
 
@@ -41,11 +44,7 @@ pub(super) fn schedule(
     };
     let given = match &sources.settings.schedule {
         Some(path) => Some(read_schedule(path, &sources.settings.pipes)?),
-        None => sources
-            .settings
-            .faults
-            .as_ref()
-            .map(|it| WrittenSchedule::new(it, &sources.settings.aims)),
+        None => sources.settings.faults.clone(),
     };
     let from_file = given.is_some().then(|| NEMESIS_FROM_FILE.to_owned());
     let flag = from_file.or(nemesis);
@@ -65,7 +64,7 @@ pub(super) fn schedule(
             return Err(usage(message, "leave them out, or draw faults with --nemesis"));
         }
         (plan.schedule, fitting.is_open_ended) = (schedule.read(&names, &mut fitting.test)?, false);
-        plan.nemesis = kept_nemesis(text, &names, &fitting.test.faults)?;
+        plan.nemesis = kept_nemesis(text, &names, &fitting.test)?;
     } else {
         let spec = aimed_spec(&text, &names)?;
         plan.nemesis = spec.to_string();
@@ -76,18 +75,17 @@ pub(super) fn schedule(
             interval: sources.drawn.as_ref().and_then(|drawn| drawn.interval),
             members: changing_members(plan, system, &spec)?,
         };
-        let mut aims;
-        (plan.schedule, fitting.nemeses, aims) =
-            spec.generate(plan.seed, plan.time_limit, &options, times, !fitting.is_own_system);
-        for (fault, aim) in plan.schedule.faults.iter().zip(&mut aims) {
-            aim.overlaps = sources.settings.overlap && may_overlap(fault.family);
+        let drawn = spec.draw(plan.seed, plan.time_limit, &options, times, !fitting.is_own_system);
+        plan.schedule = Schedule::default();
+        for (mut fault, nemesis) in drawn {
+            fault.overlaps = sources.settings.overlap && may_overlap(fault.family());
+            fitting.test.add_fault(plan, &fault);
+            fitting.nemeses.resize(plan.schedule.faults.len(), nemesis);
         }
         // A cluster that runs already may have other users, who need its majority.
         fitting.draws_sequences = system.programs().is_some_and(|it| it.existing().is_none())
             && sources.settings.sites.selector.is_none()
             && !(fitting.overlap || fault_times::are_given(sources));
-        let aims = plan.schedule.faults.iter().map(|fault| fault.id).zip(aims);
-        fitting.test.faults.extend(aims.filter(|(_, aim)| aim != FaultAim::NONE));
     }
     if has_maelstrom_rules(plan) {
         fault_times::follow_maelstrom(&mut fitting, plan, &sources.settings.threshold);
@@ -109,9 +107,9 @@ pub(super) fn schedule(
     Ok(fitting)
 }
 
-/// Value of a plan's `nemesis` with which its faults are never drawn again.
-pub(crate) const fn nemesis_of_given(schedule: &Schedule) -> &'static str {
-    if schedule.faults.is_empty() { "none" } else { NEMESIS_FROM_FILE }
+/// Keeps another seed or time limit from drawing the plan's faults again.
+pub(crate) fn fix_faults(plan: &mut RunPlan) {
+    plan.settings.nemesis = if plan.faults.is_empty() { "none" } else { NEMESIS_FROM_FILE }.into();
 }
 
 /// Whether `--overlap` lets such a fault take the majority. The others might do so for good.
@@ -141,12 +139,12 @@ fn require_free_names(names: &FaultNames) -> Result<(), Failure> {
 }
 
 /// Nemesis of a plan whose faults are not drawn.
-fn kept_nemesis(text: String, names: &FaultNames, aims: &Aims) -> Result<String, Failure> {
+fn kept_nemesis(text: String, names: &FaultNames, test: &TestFile) -> Result<String, Failure> {
     if text == NEMESIS_FROM_FILE {
         return Ok(text);
     }
     let spec = aimed_spec(&text, names)?;
-    if spec.has_aims() && aims.is_empty() {
+    if spec.has_aims() && test.faults.is_empty() {
         let message = format!("the plan alone does not say which of its faults are '{spec}'");
         return Err(usage(message, "keep plan.json and test.json of the run in one folder"));
     }
@@ -241,13 +239,13 @@ fn refusal(error: AimError, names: &FaultNames) -> Failure {
 /// Schedule of the stored plan, if that plan was recorded from a run, or if the settings from which
 /// the schedule was drawn are unchanged.
 fn stored(sources: &SettingSources<'_>, plan: &Plan) -> Option<WrittenSchedule> {
-    let base = sources.base.as_ref()?;
+    let stored @ RunPlan { settings: base, .. } = sources.base.as_ref()?;
     let is_unchanged = !sources.settings.overlap
         && !fault_times::are_given(sources)
         && base.seed == plan.seed
         && base.time_limit == plan.time_limit;
     let is_kept = is_unchanged || base.script.is_some() || base.nemesis == NEMESIS_FROM_FILE;
-    is_kept.then(|| WrittenSchedule::new(&base.schedule, &sources.base_aims))
+    is_kept.then(|| WrittenSchedule::of(stored))
 }
 
 /// Members of the plan's cluster, if it can change them.

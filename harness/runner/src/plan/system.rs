@@ -112,8 +112,8 @@ pub(crate) fn workload_names(system: &dyn SystemUnderTest) -> Result<Vec<&'stati
 fn system(sources: &mut SettingSources<'_>) -> Result<Arc<dyn SystemUnderTest>, Failure> {
     let program = sources.settings.maelstrom.as_deref().map(maelstrom_name);
     let flag = program.or_else(|| sources.settings.system.clone());
-    let stored = sources.base.as_ref().and_then(|plan| plan.system_digest);
-    if let (None, Some(_), Some(plan)) = (&flag, stored, &sources.base) {
+    let stored = sources.stored().and_then(|plan| plan.system_digest);
+    if let (None, Some(_), Some(plan)) = (&flag, stored, sources.stored()) {
         if plan.system == MAELSTROM {
             let message = "the plan is for a program that speaks Maelstrom's protocol";
             return Err(usage(message, "give the program again with --maelstrom PROGRAM"));
@@ -166,7 +166,7 @@ fn maelstrom(
 ) -> Result<&'static System, Failure> {
     let names = maelstrom_workloads();
     let workload = sources.settings.workload.as_deref().map(|name| meant(name, &names));
-    let workload = workload.or_else(|| sources.base.as_ref().map(|plan| plan.workload.clone()));
+    let workload = workload.or_else(|| sources.stored().map(|plan| plan.workload.clone()));
     let Some(workload) = workload else {
         let message = "--maelstrom needs a workload, which says what the program does";
         return Err(usage(message, format!("add --workload with one of: {}", names.join(", "))));

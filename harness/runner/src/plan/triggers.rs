@@ -2,7 +2,7 @@
 
 use tribunal_cluster::observations::{CONNECTION, DATA};
 use tribunal_history::{
-    Action, FaultAim, Nanos, PartitionShape, Place, PlannedFault, PlannedKind, Targets, Trigger,
+    Action, Effect, FaultSpec, Nanos, PartitionShape, Place, PlannedKind, Targets, Trigger,
     stable_words,
 };
 
@@ -18,10 +18,9 @@ const DELAY_MAX: Nanos = Nanos::from_secs(24 * 3_600);
 
 impl PreparedTest {
     pub(super) fn check_triggers(&self) -> Result<(), Failure> {
-        let faults = &self.plan.schedule.faults;
+        let faults: Vec<_> = self.faults().collect();
         for (index, fault) in faults.iter().enumerate() {
-            let aim = self.test().aim(fault.id);
-            if aim.place.is_none() && aim.triggers().next().is_none() {
+            if fault.place.is_none() && fault.on.is_none() && fault.until.is_none() {
                 continue;
             }
             let of = |key, trigger: &Option<Trigger>| {
@@ -31,9 +30,9 @@ impl PreparedTest {
                 .then(|| {
                     format!("events and places need a schedule of at most {FAULTS_MAX} faults")
                 })
-                .or_else(|| place_flaw(fault, aim, &faults[..index]).map(str::to_owned))
-                .or_else(|| of("on", &aim.on))
-                .or_else(|| of("until", &aim.until));
+                .or_else(|| place_flaw(fault, &faults[..index]).map(str::to_owned))
+                .or_else(|| of("on", &fault.on))
+                .or_else(|| of("until", &fault.until));
             if let Some(flaw) = flaw {
                 let message = format!("the schedule cannot be run: fault {}: {flaw}", fault.id);
                 return Err(usage(message, "see docs/sequences.md"));
@@ -83,18 +82,14 @@ impl PreparedTest {
     }
 }
 
-fn place_flaw(
-    fault: &PlannedFault,
-    aim: &FaultAim,
-    before: &[PlannedFault],
-) -> Option<&'static str> {
+fn place_flaw(fault: &FaultSpec, before: &[FaultSpec]) -> Option<&'static str> {
     use PlannedKind::{Packet, Partition};
-    if fault.is_absence() {
+    if fault.effect == Effect::Absence {
         return Some("a kill of the family membership takes no `on`, `until` or `place`");
     }
-    let place = aim.place?;
-    Some(match (place.earlier(), fault.kind) {
-        (None, _) if aim.on.is_none() => "this `place` needs an event; give one with `on`",
+    let place = fault.place?;
+    Some(match (place.earlier(), fault.kind()) {
+        (None, _) if fault.on.is_none() => "this `place` needs an event; give one with `on`",
         (Some(id), _) if before.iter().rev().all(|it| it.id != id) => {
             "`place` must name a fault that is listed before this one"
         }

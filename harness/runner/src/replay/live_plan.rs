@@ -1,16 +1,15 @@
 //! Plan for repeating a recorded run on a live cluster.
 
 use tribunal_history::{
-    At, FaultRecord, Injection, Nanos, NodeEvent, NodeId, Note, Phase, Plan, PlannedFault, Setting,
-    Status,
+    FaultRecord, FaultSpec, Injection, Nanos, NodeEvent, NodeId, Note, Phase, Plan, RunPlan,
+    Setting, Status, TestFile,
 };
 use tribunal_nemesis::LeaderTracker;
 
 use crate::clusters::CLUSTERS;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::recorded::record_aims;
-use crate::plan::{PreparedTest, prepare_aimed};
+use crate::plan::{PreparedTest, prepare_from};
 use crate::replay::ReplaySettings;
 use crate::settings::Settings;
 use crate::store::stored::StoredRun;
@@ -28,22 +27,20 @@ pub(super) fn plan_for_cluster(
 ) -> Result<(PreparedTest, Vec<String>), Failure> {
     // Live runs of older versions have no bundle, but can still be repeated.
     let bundle = stored.bundle()?;
-    let mut plan = stored.plan(bundle.as_ref())?;
-    let mut aims = stored.aims(bundle.as_ref())?;
+    let mut plan = stored.run_plan(bundle.as_ref())?;
     let mut left_out = Vec::new();
-    cluster.clone_into(&mut plan.cluster);
-    left_out.extend(without_foreign_options(&mut plan, cluster));
+    cluster.clone_into(&mut plan.settings.cluster);
+    left_out.extend(without_foreign_options(&mut plan.settings, cluster));
     if settings.keeps_targets == Some(true) {
         left_out.extend(use_recorded_faults(&mut plan, stored, context)?);
-        record_aims(&mut aims);
     }
-    let names_leaders = plan.script.is_some() && settings.keeps_targets != Some(true);
+    let names_leaders = plan.settings.script.is_some() && settings.keeps_targets != Some(true);
     let leaders = if names_leaders { leaders(stored, context)? } else { Vec::new() };
     let stop_on_violation = bundle.is_some_and(|bundle| bundle.stop_on_violation);
     let (system, maelstrom) = (settings.system.clone(), settings.maelstrom.clone());
     let sites = settings.sites.clone();
     let settings = Settings { sites, system, maelstrom, stop_on_violation, ..Settings::default() };
-    let mut prepared = prepare_aimed(&settings, Some(plan), aims, context)?;
+    let mut prepared = prepare_from(&settings, Some(plan), context)?;
     prepared.leaders = leaders;
     prepared.settings.push(Setting {
         name: "replayed from".into(),
@@ -68,15 +65,18 @@ fn without_foreign_options(plan: &mut Plan, cluster: &str) -> Option<String> {
 
 /// Replaces the planned faults by the recorded ones, with their actual start times and targets.
 fn use_recorded_faults(
-    plan: &mut Plan,
+    plan: &mut RunPlan,
     stored: &StoredRun,
     context: &Context,
 ) -> Result<Option<String>, Failure> {
     let (load, record) = (load_began(stored)?, stored.record(context)?);
-    let planned = plan.schedule.faults.len();
-    plan.schedule.faults =
-        record.faults.iter().filter_map(|fault| recorded_fault(fault, load)).collect();
-    let missing = planned.saturating_sub(plan.schedule.faults.len());
+    let planned = plan.faults.len();
+    plan.faults = record
+        .faults
+        .iter()
+        .filter_map(|fault| recorded_fault(fault, record.test(), load))
+        .collect();
+    let missing = planned.saturating_sub(plan.faults.len());
     let words = format!("{missing} of {planned} faults: they were not installed in the run");
     Ok((missing > 0).then_some(words))
 }
@@ -109,16 +109,18 @@ fn load_began(stored: &StoredRun) -> Result<Nanos, Failure> {
 
 /// The fault as it was installed, with explicit targets and its start time. `None` if it was not
 /// installed.
-fn recorded_fault(record: &FaultRecord, load: Nanos) -> Option<PlannedFault> {
+fn recorded_fault(record: &FaultRecord, test: &TestFile, load: Nanos) -> Option<FaultSpec> {
     let fault = record.resolved.as_ref()?;
     matches!(record.injection, Some(Injection::Installed(_))).then_some(())?;
-    let at = At::Time(record.begun.or(record.installed)?.since(load));
-    Some(PlannedFault { targets: fault.targets(), at, ..record.planned.clone() })
+    let at = record.begun.or(record.installed)?.since(load);
+    Some(test.spec(&record.planned).pinned(at, fault.targets()))
 }
 
 #[cfg(test)]
 mod tests {
-    use tribunal_history::{Fault, FaultFamily, FaultId, FaultKind, NodeId, PlannedKind, Targets};
+    use tribunal_history::{
+        At, Fault, FaultFamily, FaultId, FaultKind, NodeId, PlannedFault, PlannedKind, Targets,
+    };
 
     use super::*;
 
@@ -144,7 +146,8 @@ mod tests {
 
     #[test]
     fn an_installed_fault_has_a_time_and_explicit_targets() {
-        let recorded_fault = |record: &FaultRecord| super::recorded_fault(record, Nanos(100));
+        let recorded_fault =
+            |record: &FaultRecord| super::recorded_fault(record, &TestFile::default(), Nanos(100));
         let installed = recorded_fault(&fault(Some(Injection::Installed("x".into())))).unwrap();
         assert_eq!(installed.targets, Targets::Nodes(vec![NodeId(2)]));
         assert_eq!((installed.at, installed.lasts), (At::Time(Nanos(50)), Some(Nanos(7))));

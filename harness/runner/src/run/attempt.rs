@@ -20,7 +20,8 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition, Observer};
-use crate::plan::{PreparedTest, WrittenSchedule};
+use crate::plan::PreparedTest;
+use crate::released::schedule_file::WrittenSchedule;
 use crate::run::sim;
 use crate::run::watchdog::Watchdog;
 use crate::settings::{FullStatus, Settings};
@@ -291,7 +292,7 @@ fn write_inputs(folder: &RunFolder, trial: &Trial, test: &TestFile) -> Result<()
         .and_then(|()| {
             folder.replace_json(
                 "schedule.json",
-                &WrittenSchedule::new(&trial.plan.schedule, &test.faults),
+                &WrittenSchedule::of_released(&trial.plan.schedule, test),
             )
         })
         .and_then(|()| folder.write_test_file(test))

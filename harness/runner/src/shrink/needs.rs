@@ -1,7 +1,7 @@
 //! The faults of a failed run in words.
 
 use tribunal_history::{
-    Action, Direction, FaultAim, FaultRecord, Link, Nanos, PartitionShape, Place, PlannedFault,
+    Action, Direction, Effect, FaultRecord, FaultSpec, Link, Nanos, PartitionShape, Place,
     PlannedKind, Targets,
 };
 
@@ -47,27 +47,27 @@ pub(super) fn schedule_lines(run: &FinishedRun) -> Vec<String> {
 }
 
 fn phrase(fault: &FaultRecord, run: &FinishedRun) -> String {
-    let aim = run.record.test().aim(fault.planned.id);
-    let start = match &aim.on {
+    let spec = &run.record.test().spec(&fault.planned);
+    let start = match &spec.on {
         // Each sequence of a live hunt begins so. It says only that the system serves.
         Some(on) if on.event == Action::Answers && on.what == "ok" => String::new(),
         Some(on) if on.delay == Nanos::ZERO => format!("when {on}, "),
         Some(on) => format!("{on}, "),
         None => String::new(),
     };
-    let end = match (&aim.until, fault.planned.lasts) {
+    let end = match (&spec.until, fault.planned.lasts) {
         (Some(until), _) => format!(" until {until}"),
         (None, Some(lasts)) => format!(" for {}", brief(lasts)),
         (None, None) => String::new(),
     };
-    format!("{start}{} {}{end}", action(&fault.planned, aim), targets(fault, aim, run))
+    format!("{start}{} {}{end}", action(spec), targets(fault, spec, run))
 }
 
 /// Words for a kind of fault, which its targets follow.
-fn action(fault: &PlannedFault, aim: &FaultAim) -> String {
-    let words = match fault.kind {
-        _ if aim.own.is_some() => return format!("'{}' on", aim.describe(fault)),
-        _ if fault.is_absence() => "an absence of",
+fn action(fault: &FaultSpec) -> String {
+    let words = match fault.kind() {
+        _ if fault.own_name().is_some() => return format!("'{}' on", fault.name()),
+        _ if fault.effect == Effect::Absence => "an absence of",
         PlannedKind::Partition { shape, .. } if !fault.targets.are_named() => match shape {
             PartitionShape::OneWay(Direction::Inbound) => "an inbound cut of",
             PartitionShape::OneWay(Direction::Outbound) => "an outbound cut of",
@@ -84,13 +84,13 @@ fn action(fault: &PlannedFault, aim: &FaultAim) -> String {
         PlannedKind::Suspend => "a suspension of",
         PlannedKind::Leave => "a removal of",
         PlannedKind::HandOver => "a hand-over by",
-        _ => return format!("a {} fault ({}) of", fault.family, fault.describe()),
+        kind => return format!("a {} fault ({}) of", fault.family(), kind.describe()),
     };
-    aim.process.as_ref().map_or_else(|| words.to_owned(), |process| format!("{words} {process} on"))
+    fault.process.as_ref().map_or_else(|| words.to_owned(), |name| format!("{words} {name} on"))
 }
 
-fn targets(fault: &FaultRecord, aim: &FaultAim, run: &FinishedRun) -> String {
-    let Hit { nodes, role } = Hit::of(fault, run.record.test(), run.trial.plan.nodes);
+fn targets(fault: &FaultRecord, spec: &FaultSpec, run: &FinishedRun) -> String {
+    let Hit { nodes, role } = Hit::of(fault, &run.record.test().topology(run.trial.plan.nodes));
     let links = fault.resolved.as_ref().map_or(&[][..], |it| &it.links);
     let has_reverse = |link: &Link| links.contains(&Link { from: link.to, to: link.from });
     let planned = &fault.planned.targets;
@@ -98,8 +98,8 @@ fn targets(fault: &FaultRecord, aim: &FaultAim, run: &FinishedRun) -> String {
     let is_one_way = is_cut && planned.are_named() && !links.iter().all(has_reverse);
     let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
     let names = names.join(" and ");
-    let group = aim.group.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
-    match (aim.place, role) {
+    let group = spec.group.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
+    match (spec.place, role) {
         (Some(Place::Node), _) => "that node".to_owned(),
         (Some(Place::Peer), _) => "its peer".to_owned(),
         (Some(Place::Link), _) => "the link to its peer".to_owned(),

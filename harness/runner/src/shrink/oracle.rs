@@ -8,10 +8,9 @@ pub(super) use simulations::Simulations;
 
 use std::collections::BTreeMap;
 
-use tribunal_history::{FaultId, FaultRecord, Nanos, Phase, PhaseSpan, Plan, Record, TestFile};
+use tribunal_history::{FaultId, FaultRecord, Nanos, Phase, PhaseSpan, Record, RunPlan};
 
 use super::budget::Budget;
-use crate::plan::PreparedTest;
 use crate::run::FailureKind;
 
 /// Performs candidates.
@@ -20,10 +19,10 @@ pub(super) trait Oracle {
     ///
     /// # Errors
     /// If no further run can be made.
-    fn run(&mut self, candidate: &Candidate) -> Result<Option<FailedRun>, Stopped>;
+    fn run(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Stopped>;
 
     /// Learns that a candidate will not be the result.
-    fn forget(&mut self, _: &Candidate) {}
+    fn forget(&mut self, _: &RunPlan) {}
 
     /// Whether a candidate has the same result in every run.
     fn is_exact(&self) -> bool;
@@ -34,19 +33,6 @@ pub(super) trait Oracle {
 
 /// The time is up, the user has interrupted, or the machine fails.
 pub(super) struct Stopped;
-
-/// Inputs of a run.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Candidate {
-    pub(super) plan: Plan,
-    pub(super) test: TestFile,
-}
-
-impl Candidate {
-    pub(super) fn of(prepared: &PreparedTest) -> Candidate {
-        Candidate { plan: prepared.plan.clone(), test: prepared.test().clone() }
-    }
-}
 
 /// Times and targets of a run that failed.
 #[derive(Clone, Debug)]

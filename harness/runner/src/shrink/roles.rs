@@ -2,7 +2,7 @@
 
 use tribunal_engine::hit_nodes;
 use tribunal_history::{
-    Fault, FaultRecord, Link, LinkEnd, NodeId, PartitionShape, PlannedKind, Targets, TestFile,
+    Fault, FaultRecord, Link, LinkEnd, NodeId, PartitionShape, PlannedKind, Targets, Topology,
 };
 
 #[derive(Default)]
@@ -14,13 +14,13 @@ pub(super) struct Hit {
 }
 
 impl Hit {
-    pub(super) fn of(record: &FaultRecord, test: &TestFile, count: u16) -> Hit {
+    pub(super) fn of(record: &FaultRecord, topology: &Topology) -> Hit {
+        let count = topology.nodes();
         let Some(fault) = &record.resolved else { return Hit::default() };
         let nodes = hit_nodes(fault, count);
         if !surrounds(fault, &nodes, count) {
             return Hit::default();
         }
-        let topology = test.topology(count);
         let group = nodes.first().and_then(|node| topology.group_of(*node));
         let group =
             group.filter(|it| it.harmed && nodes.iter().all(|node| it.nodes.contains(node)));

@@ -5,27 +5,29 @@
 
 mod edits;
 mod evidence;
-mod openings;
+mod first_candidates;
 mod steps;
 #[cfg(test)]
 mod tests;
 
-use super::oracle::{Candidate, Count, FailedRun, Oracle, Stopped};
+use tribunal_history::RunPlan;
+
+use super::oracle::{Count, FailedRun, Oracle, Stopped};
 use evidence::ExpectedRate;
-use steps::Step;
+use steps::ScheduleStep;
 
 /// Share of the budget after which no further step begins. The rest measures the result.
 const SEARCH_SHARE: f64 = 0.7;
 /// Largest number of runs that measure a result.
 const MEASURED_MAX: u64 = 10;
 /// Largest number of rounds over the first candidates.
-const OPENING_ROUNDS_MAX: u64 = 100;
+const FIRST_ROUNDS_MAX: u64 = 100;
 /// Number of seeds for a candidate of an exact oracle, in the second round.
 const SEEDS: u64 = 12;
 
 /// Result of the passes.
 pub(super) struct Smallest {
-    pub(super) candidate: Candidate,
+    pub(super) candidate: RunPlan,
     /// Runs of the candidate after it was chosen. Those that chose it would overstate its rate.
     pub(super) fresh: Count,
     /// Whether every step was tried.
@@ -35,14 +37,15 @@ pub(super) struct Smallest {
 /// Shrinks a candidate whose run has `failed`. `None` if no run failed again.
 pub(super) fn shrink(
     oracle: &mut dyn Oracle,
-    original: &Candidate,
+    original: &RunPlan,
     failed: &FailedRun,
 ) -> Option<Smallest> {
     let mut passes = SchedulePasses { oracle, accepted: Vec::new(), rate: ExpectedRate::default() };
     if passes.oracle.is_exact() {
         passes.accepted.push((original.clone(), failed.clone()));
     }
-    let is_complete = passes.open(original, failed).and_then(|()| passes.reduce()).is_ok();
+    let is_complete =
+        passes.try_first_candidates(original, failed).and_then(|()| passes.reduce()).is_ok();
     let fresh = passes.measure();
     let (candidate, _) = passes.accepted.pop()?;
     Some(Smallest { candidate, fresh, is_complete })
@@ -51,18 +54,22 @@ pub(super) fn shrink(
 struct SchedulePasses<'a> {
     oracle: &'a mut dyn Oracle,
     /// Candidates that have failed, each with such a run; the smallest is the last.
-    accepted: Vec<(Candidate, FailedRun)>,
+    accepted: Vec<(RunPlan, FailedRun)>,
     rate: ExpectedRate,
 }
 
 impl SchedulePasses<'_> {
     /// Gives the first candidates one run each, in rounds, until one fails. No rate is known yet,
     /// so none of them can be rejected.
-    fn open(&mut self, original: &Candidate, failed: &FailedRun) -> Result<(), Stopped> {
-        let rounds = if self.oracle.is_exact() { 1 } else { OPENING_ROUNDS_MAX };
+    fn try_first_candidates(
+        &mut self,
+        original: &RunPlan,
+        failed: &FailedRun,
+    ) -> Result<(), Stopped> {
+        let rounds = if self.oracle.is_exact() { 1 } else { FIRST_ROUNDS_MAX };
         let mut tried = Vec::new();
         for round in 0..rounds {
-            for candidate in openings::of_round(original, failed, round) {
+            for candidate in first_candidates::of_round(original, failed, round) {
                 tried.push(candidate.clone());
                 if let Some(failed) = self.oracle.run(&candidate)? {
                     let tried = tried.iter().filter(|it| **it == candidate).count() as u64;
@@ -77,7 +84,7 @@ impl SchedulePasses<'_> {
 
     /// Takes steps until each is rejected. It ends, because every step makes the candidate smaller.
     fn reduce(&mut self) -> Result<(), Stopped> {
-        let mut rejected: Vec<Step> = Vec::new();
+        let mut rejected: Vec<ScheduleStep> = Vec::new();
         let (is_exact, mut is_second_round) = (self.oracle.is_exact(), false);
         while let Some((best, failed)) = self.accepted.last() {
             let mut untried = steps::by_gain(best, failed)
@@ -90,7 +97,7 @@ impl SchedulePasses<'_> {
                 }
                 // Bad luck may have kept a needless fault.
                 rejected.retain(|step| {
-                    !is_exact && !matches!(step, Step::Without(ids) if ids.len() == 1)
+                    !is_exact && !matches!(step, ScheduleStep::Without(ids) if ids.len() == 1)
                 });
                 is_second_round = true;
                 continue;
@@ -99,9 +106,11 @@ impl SchedulePasses<'_> {
                 true => self.try_seeds(candidate, if is_second_round { SEEDS } else { 1 })?,
                 false => self.try_runs(candidate, &step)?,
             };
-            if accepted.is_some() && matches!(step, Step::Without(_)) {
+            if accepted.is_some() && matches!(step, ScheduleStep::Without(_)) {
                 // The removed faults leave new idle time.
-                rejected.retain(|step| ![Step::EarlierEnd, Step::ClosedGaps].contains(step));
+                rejected.retain(|step| {
+                    ![ScheduleStep::EarlierEnd, ScheduleStep::ClosedGaps].contains(step)
+                });
             }
             match accepted {
                 Some(accepted) => self.accepted.push(accepted),
@@ -113,14 +122,14 @@ impl SchedulePasses<'_> {
 
     fn try_seeds(
         &mut self,
-        mut candidate: Candidate,
+        mut candidate: RunPlan,
         seeds: u64,
-    ) -> Result<Option<(Candidate, FailedRun)>, Stopped> {
+    ) -> Result<Option<(RunPlan, FailedRun)>, Stopped> {
         for _ in 0..seeds {
             if let Some(failed) = self.oracle.run(&candidate)? {
                 return Ok(Some((candidate, failed)));
             }
-            candidate.plan.seed = candidate.plan.seed.child("shrink");
+            candidate.settings.seed = candidate.settings.seed.child("shrink");
         }
         Ok(None)
     }
@@ -128,15 +137,15 @@ impl SchedulePasses<'_> {
     /// Runs a candidate until the sequential test decides.
     fn try_runs(
         &mut self,
-        candidate: Candidate,
-        step: &Step,
-    ) -> Result<Option<(Candidate, FailedRun)>, Stopped> {
+        candidate: RunPlan,
+        step: &ScheduleStep,
+    ) -> Result<Option<(RunPlan, FailedRun)>, Stopped> {
         let (mut count, mut last) = (Count::default(), None);
         while self.oracle.spent() < SEARCH_SHARE {
             let failed = self.oracle.run(&candidate)?;
             count.add(failed.is_some());
             last = failed.or(last);
-            match self.rate.accepts(count, matches!(step, Step::Without(_))) {
+            match self.rate.accepts(count, matches!(step, ScheduleStep::Without(_))) {
                 Some(true) => {
                     self.rate.learn(count);
                     return Ok(last.map(|failed| (candidate, failed)));

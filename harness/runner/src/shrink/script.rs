@@ -5,19 +5,19 @@ mod passes;
 mod plan_parts;
 mod step;
 
-use tribunal_history::{Nanos, Plan, Schedule, Span};
+use tribunal_history::{FaultSpec, Nanos, RunPlan, Span};
 
 use super::oracle::Simulations;
-use crate::plan::recorded::{for_recorded_plans, record_plan};
+use crate::plan::recorded::record_plan;
 use crate::run::Examined;
 
 /// Shrinking of a script in progress.
 pub(super) struct ScriptPasses<'a> {
     oracle: &'a mut Simulations,
     /// Smallest failing plan so far, with explicit operations and faults.
-    pub(super) plan: Plan,
+    pub(super) plan: RunPlan,
     /// Faults of the original plan, whose targets are not yet resolved to nodes.
-    original_schedule: Schedule,
+    original_faults: Vec<FaultSpec>,
 }
 
 impl<'a> ScriptPasses<'a> {
@@ -31,18 +31,19 @@ impl<'a> ScriptPasses<'a> {
             return None;
         }
         let original = oracle.prepared.clone();
-        let plan = record_plan(&original.plan, &examined.record, &examined.phases)?;
-        oracle.prepared = for_recorded_plans(&original);
+        let plan = record_plan(&original.run_plan(), &examined.record, &examined.phases)?;
+        // A recorded plan already ends where the run ended.
+        oracle.prepared.stop_on_violation = false;
         if oracle.simulate(&plan).is_none() {
             oracle.prepared = original;
             return None;
         }
-        Some(ScriptPasses { oracle, plan, original_schedule: original.plan.schedule })
+        Some(ScriptPasses { oracle, plan, original_faults: original.faults().collect() })
     }
 
     /// Accepts the candidate if it fails in the same way. Returns false without a test when the
     /// time is up.
-    fn try_plan(&mut self, plan: Plan) -> bool {
+    fn try_plan(&mut self, plan: RunPlan) -> bool {
         let is_accepted = !self.oracle.is_over() && self.oracle.simulate(&plan).is_some();
         if is_accepted {
             self.plan = plan;
@@ -52,21 +53,22 @@ impl<'a> ScriptPasses<'a> {
     }
 
     /// As [`Self::try_plan`], but `None` when the time is up.
-    fn try_in_time(&mut self, plan: Plan) -> Option<bool> {
+    fn try_in_time(&mut self, plan: RunPlan) -> Option<bool> {
         (!self.oracle.is_over()).then(|| self.try_plan(plan))
     }
 
     fn show_progress(&self) {
-        let operations = self.plan.script.as_ref().map_or(0, |script| script.operations.len());
+        let operations =
+            self.plan.settings.script.as_ref().map_or(0, |script| script.operations.len());
         self.oracle.show_progress(operations, &self.plan);
     }
 
     fn random_spans(&self) -> Option<&[Span]> {
-        self.plan.script.as_ref().and_then(|script| script.weather.as_deref())
+        self.plan.settings.script.as_ref().and_then(|script| script.weather.as_deref())
     }
 }
 
 /// Longest duration of a run with this plan, including recovery.
-fn longest_duration(plan: &Plan) -> Nanos {
-    plan.time_limit + Nanos::from_secs(30)
+fn longest_duration(plan: &RunPlan) -> Nanos {
+    plan.settings.time_limit + Nanos::from_secs(30)
 }

@@ -49,9 +49,9 @@ fn run(prepared: &PreparedTest) -> RunEvents {
 fn difference(settings: &Settings) -> Option<String> {
     let prepared = prepare(settings, &Context::new("store".as_ref())).expect("valid settings");
     let one = run(&prepared);
-    let plan = record_plan(&prepared.plan, &one.record, &one.phases)?;
+    let plan = record_plan(&prepared.run_plan(), &one.record, &one.phases)?;
     // Store and parse the plan, as `tribunal shrink` does.
-    let stored = serde_json::to_string(&plan).expect("a plan is JSON");
+    let stored = serde_json::to_string(&plan.to_released().0).expect("a plan is JSON");
     let plan: Plan = serde_json::from_str(&stored).expect("it was written just now");
     let other = run(&PreparedTest { plan, ..prepared });
     let (one, other) = (one.lines, other.lines);
@@ -151,7 +151,8 @@ fn a_node_that_left_stays_away_in_the_recorded_plan() {
         };
         let prepared = prepare(&settings, &Context::new("store".as_ref())).expect("valid settings");
         let one = run(&prepared);
-        let plan = record_plan(&prepared.plan, &one.record, &one.phases).expect("a load");
+        let plan = record_plan(&prepared.run_plan(), &one.record, &one.phases).expect("a load");
+        let (plan, _) = plan.to_released();
         assert!(plan.schedule.faults.iter().any(|fault| fault.is_departure()), "seed {seed}");
         assert_eq!(difference(&settings), None);
     }

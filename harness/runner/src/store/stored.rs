@@ -2,11 +2,10 @@
 
 use serde::Deserialize;
 use tribunal_engine::RunFolder;
-use tribunal_history::{Bundle, Digest, Plan, Record, Status, TestFile, Trial};
+use tribunal_history::{Bundle, Digest, Plan, Record, RunPlan, Status, TestFile, Trial};
 
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::Aims;
 use crate::store::bundle;
 use crate::store::bundle::BUNDLE_FILE;
 
@@ -92,11 +91,12 @@ impl StoredRun {
         })
     }
 
-    /// Aims of the plan's faults. With a bundle, also checks that they are unchanged.
+    /// All inputs of the run. With a bundle, also checks that they are unchanged.
     ///
     /// # Errors
-    /// If `test.json` is damaged or changed.
-    pub(crate) fn aims(&self, bundle: Option<&Bundle>) -> Result<Aims, Failure> {
+    /// As [`StoredRun::plan`], and if `test.json` is damaged or changed.
+    pub(crate) fn run_plan(&self, bundle: Option<&Bundle>) -> Result<RunPlan, Failure> {
+        let plan = self.plan(bundle)?;
         let test = self.folder.test_file().map_err(|error| damaged(error.to_string()))?;
         let bundled = bundle.and_then(|it| it.files.iter().find(|it| it.name == TestFile::NAME));
         let digest = self.folder.read_bytes(TestFile::NAME).ok().map(|text| Digest::of(&text));
@@ -104,7 +104,7 @@ impl StoredRun {
             let place = self.folder.path().join(TestFile::NAME);
             return Err(damaged(format!("{}: it was changed since the run", place.display())));
         }
-        Ok(test.faults)
+        Ok(RunPlan::from_released(plan, test))
     }
 
     /// History, faults and node events.

@@ -89,7 +89,7 @@ pub(super) async fn drive_with(
     let (_interrupt, interrupts) = mpsc::unbounded_channel();
     #[expect(clippy::disallowed_methods, reason = "the live driver runs by the host's clock")]
     let origin = Instant::now();
-    let output = drive(LiveOptions {
+    let output = crate::drive(LiveOptions {
         run,
         cluster: Some(ClusterWithSpec { cluster: Box::new(cluster), spec }),
         access,

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-use tribunal_history::{At, FaultAim, FaultId, Nanos, Place, PlannedFault, Random, Schedule};
+use tribunal_history::{Nanos, Random, Schedule};
+use tribunal_nemesis::SequenceBuilder;
 
+use crate::released::schedule_file::WrittenSchedule;
 use crate::settings::Settings;
-
-/// Largest number of faults of a run.
-pub(super) const STEPS_MAX: usize = 120;
 
 /// Everything that the search chooses for a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,17 +26,8 @@ pub(crate) struct Candidate {
     pub(super) variant: u32,
     /// Whether the run varies another.
     pub(super) is_varied: bool,
-    /// Faults in order of their ids.
-    pub(super) steps: Vec<Step>,
-}
-
-/// Fault of a candidate.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Step {
-    pub(super) fault: PlannedFault,
-    pub(super) aim: FaultAim,
-    /// In a kept run, the time of the load at which the fault began.
-    pub(super) began: Nanos,
+    #[serde(with = "crate::released::hunt_steps")]
+    pub(super) steps: SequenceBuilder,
 }
 
 impl Candidate {
@@ -61,34 +51,13 @@ impl Candidate {
         self.options.insert(name.to_owned(), value.to_string());
     }
 
-    /// Appends a fault and returns its new id; `None` if the run is full.
-    pub(super) fn push(&mut self, mut step: Step) -> Option<FaultId> {
-        let id = FaultId(self.steps.last().map_or(0, |last| last.fault.id.0).checked_add(1)?);
-        step.fault.id = id;
-        (self.steps.len() < STEPS_MAX).then(|| self.steps.push(step)).map(|()| id)
-    }
-
-    /// Keeps some faults of a kept run. Those that followed a removed one keep their times.
-    pub(super) fn retain(&mut self, is_kept: &mut dyn FnMut(&mut Step) -> bool) {
-        self.steps.retain_mut(is_kept);
-        let ids: Vec<FaultId> = self.steps.iter().map(|step| step.fault.id).collect();
-        for Step { fault, aim, began } in &mut self.steps {
-            if matches!(fault.at, At::After { fault, .. } if !ids.contains(&fault)) {
-                let delay = aim.on.as_ref().map(|on| on.delay + Nanos::from_millis(1));
-                fault.at = At::Time(began.since(delay.unwrap_or_default()));
-            }
-            aim.place.take_if(|place| Place::earlier(*place).is_some_and(|id| !ids.contains(&id)));
-        }
-    }
-
     /// Settings of the run. Those that the user gave take precedence.
     pub(super) fn settings(&self, given: &Settings) -> Settings {
         let mut settings = self.settings_without_faults(given);
         if !self.steps.is_empty() {
-            let faults = self.steps.iter().map(|step| step.fault.clone());
-            (settings.nemesis, settings.faults) =
-                (None, Some(Schedule::new(faults.collect::<Vec<_>>())));
-            settings.aims.extend(self.steps.iter().map(|step| (step.fault.id, step.aim.clone())));
+            let faults = self.steps.iter().map(|step| &step.fault);
+            settings.nemesis = None;
+            settings.faults = Some(WrittenSchedule::new(Schedule::VERSION, faults));
         } else if let Some(names) = self.flags.get("nemesis") {
             settings.nemesis = Some(names.clone());
         }

@@ -160,7 +160,7 @@ impl Memory {
         }
         let new = points.len();
         if new > 0 {
-            candidate.retain(&mut |step| {
+            candidate.steps.retain(|step| {
                 let time = began.iter().find(|(id, _)| *id == step.fault.id);
                 time.map(|(_, time)| step.began = *time).is_some()
             });

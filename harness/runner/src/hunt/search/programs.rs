@@ -3,8 +3,8 @@
 //! An hour holds about a hundred runs, too few to find good settings by feedback alone. So a round
 //! has one run of each [style](styles::STYLES), and then one variation of a kept run.
 
+mod fault_pool;
 mod shapes;
-mod stock;
 mod styles;
 #[cfg(test)]
 mod tests;
@@ -20,7 +20,7 @@ use super::sequences::Sequences;
 use super::{Candidate, Search, Target};
 use crate::failure::Failure;
 use crate::plan::PreparedTest;
-use stock::Stock;
+use fault_pool::FaultPool;
 use styles::{Faults, STYLES, Style};
 
 /// Duration of a load without faults, unless the system takes longer to start.
@@ -54,17 +54,17 @@ pub(super) fn draw(
     let test = choose_workload(search, &mut candidate, round + row)?;
     (candidate.pace, candidate.level) = (times.failover, level(search, &test, random));
     let mut source = Sequences::new(search, &test, &candidate, random);
-    let stock = Stock::new(&mut source, given.nemesis.as_ref().is_some_and(|it| it != "all"));
+    let pool = FaultPool::new(&mut source, given.nemesis.as_ref().is_some_and(|it| it != "all"));
     let load = |drawn| if given.time_limit.is_some() { test.plan.time_limit } else { drawn };
     match style.faults {
         Faults::None if given.nemesis.is_none() => {
             candidate.load = load(CALM_LOAD.max(times.set_up));
         }
-        Faults::Sequences(_) if !stock.is_empty() => {
+        Faults::Sequences(_) if !pool.is_empty() => {
             candidate.load = load(times.load(round));
-            shapes::fill(&mut candidate, style, &stock, times, source);
+            shapes::fill(&mut candidate, style, &pool, times, source);
         }
-        _ => candidate.set("nemesis", &nemeses_in_turn(&source, stock.is_given, round + row)),
+        _ => candidate.set("nemesis", &nemeses_in_turn(&source, pool.is_given, round + row)),
     }
     Ok(candidate)
 }
@@ -138,8 +138,9 @@ fn level(search: &Search, test: &PreparedTest, random: &mut Random) -> usize {
 
 /// Value of `--nemesis`. Consecutive turns go through all families and the system's own faults.
 fn nemeses_in_turn(source: &Sequences<'_>, is_given: bool, turn: usize) -> String {
-    let suits =
-        |item: &&&Item| is_given || item.is_own || stock::stands_for_family(item, &source.items);
+    let suits = |item: &&&Item| {
+        is_given || item.is_own || fault_pool::stands_for_family(item, &source.items)
+    };
     let mut names: Vec<&str> = source.items.iter().filter(suits).map(|it| &*it.name).collect();
     let Some(first) = (turn * NEMESES_PER_RUN).checked_rem(names.len()) else {
         return "none".into();

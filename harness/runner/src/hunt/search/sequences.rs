@@ -1,13 +1,12 @@
 //! Draws faults, and ties them to events and to each other.
 
 use tribunal_history::{
-    Action, At, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultLimit, Nanos, PacketFault,
+    Action, ClaimLevel, Effect, FaultFamily, FaultLimit, FaultSpec, Nanos, PacketFault,
     PartitionShape, Place, PlannedKind, Random, Seed, Targets, Trigger,
 };
-use tribunal_nemesis::{FaultTimes, GenerateOptions};
+use tribunal_nemesis::{FaultTimes, GenerateOptions, SequenceBuilder};
 use tribunal_sim::{Conditions, Delay};
 
-use super::candidate::Step;
 use super::menu::{Item, has_nodes_for, members, weighted};
 use super::{Candidate, Memory, Search, Target, one_of};
 use crate::clusters::SIM;
@@ -37,32 +36,26 @@ pub(super) struct Sequences<'a> {
     hop: Option<Nanos>,
 }
 
-impl Step {
-    /// Whether any time and any nodes are fair for this fault. Nemeses limit how many nodes leave
-    /// for good or get damaged disks.
-    pub(super) fn is_movable(&self) -> bool {
-        let is_damage = matches!(self.fault.kind, PlannedKind::Disk(_));
-        !self.fault.is_absence()
-            && self.fault.lasts.is_some()
-            && !is_damage
-            && self.aim.own.is_none()
+/// Whether any time and any nodes are fair for this fault. Nemeses limit how many nodes leave for
+/// good or get damaged disks.
+pub(super) const fn is_movable(fault: &FaultSpec) -> bool {
+    match fault.effect {
+        Effect::Absence | Effect::Own { .. } => false,
+        Effect::Truncation | Effect::BuiltIn(PlannedKind::Disk(_)) => false,
+        _ => fault.lasts.is_some(),
     }
+}
 
-    /// Whether the fault can act on the links between two nodes alone.
-    pub(super) const fn is_of_links(&self) -> bool {
-        use PartitionShape::{One, OneWay};
-        matches!(
-            self.fault.kind,
-            PlannedKind::Partition { shape: One | OneWay(_), .. } | PlannedKind::Packet { .. }
-        )
-    }
+/// Whether the fault can act on the links between two nodes alone.
+pub(super) const fn is_of_links(fault: &FaultSpec) -> bool {
+    use {PartitionShape::*, PlannedKind::*};
+    matches!(fault.kind(), Partition { shape: One | OneWay(_), .. } | Packet { .. })
+}
 
-    /// Whether the fault can be aimed at a node.
-    pub(super) fn has_centre(&self) -> bool {
-        let ring = PartitionShape::MajoritiesRing;
-        self.is_movable()
-            && !matches!(self.fault.kind, PlannedKind::Partition { shape, .. } if shape == ring)
-    }
+/// Whether the fault can be aimed at a node.
+pub(super) const fn has_centre(fault: &FaultSpec) -> bool {
+    use {PartitionShape::*, PlannedKind::*};
+    is_movable(fault) && !matches!(fault.kind(), Partition { shape: MajoritiesRing, .. })
 }
 
 impl<'a> Sequences<'a> {
@@ -133,22 +126,15 @@ impl<'a> Sequences<'a> {
         }
         fault.jitter = fault.delay;
         self.hop = self.hop.map(|hop| if fault.reorder_ppm == 0 { hop + fault.delay } else { hop });
-        let fault = tribunal_history::PlannedFault {
-            id: FaultId(0),
-            family: FaultFamily::Packet,
-            kind: PlannedKind::Packet { direction: None, fault },
-            targets: Targets::All,
-            at: At::Time(Nanos::ZERO),
-            lasts: None,
-        };
-        candidate.push(Step { fault, aim: FaultAim::default(), began: Nanos::ZERO });
+        let kind = PlannedKind::Packet { direction: None, fault };
+        candidate.steps.push(FaultSpec::new(kind, Targets::All));
     }
 
     /// Adds the faults that `--nemesis` would draw, at a random interval.
     pub(super) fn add_nemesis(&mut self, candidate: &mut Candidate, item: &Item) {
         let interval = self.pace.times(one_of(self.random, &[1, 3, 5, 8, 12])).min(candidate.load);
         for step in self.generate(item, interval, candidate.load).into_iter().take(REPEATED_MAX) {
-            candidate.push(step);
+            candidate.steps.push(step);
         }
     }
 
@@ -158,83 +144,81 @@ impl<'a> Sequences<'a> {
         let length = one_of(self.random, &[1, 1, 1, 2, 2, 3]);
         let sequence: Vec<_> = (0..length).filter_map(|at| self.tied_fault(at > 0)).collect();
         let Some((first, _)) = sequence.first() else { return };
-        let rest = match first.aim.on {
+        let rest = match first.on {
             Some(_) if self.random.chance(1, 2) => self.time(-6, 0),
             _ if self.random.chance(1, 3) => self.time(0, 3),
             // The system gets about as much time without the fault as with it.
-            _ => first.fault.lasts.unwrap_or_default() + self.time(-2, 2),
+            _ => first.lasts.unwrap_or_default() + self.time(-2, 2),
         };
         let mut last = None;
         for (number, (step, delay)) in sequence.iter().cycle().take(REPEATED_MAX).enumerate() {
             let mut step = step.clone();
-            step.fault.lasts = step.fault.lasts.map(|lasts| self.around(lasts));
-            if let Some(on) = &mut step.aim.on {
+            step.lasts = step.lasts.map(|lasts| self.around(lasts));
+            if let Some(on) = &mut step.on {
                 on.delay = self.around(on.delay);
             }
             let delay = self.around(if number % sequence.len() == 0 { rest } else { *delay });
-            step.follow(last, if last.is_some() { delay } else { from });
-            last = candidate.push(step).or(last);
+            last = candidate.steps.follow(last, if last.is_some() { delay } else { from }, step);
         }
     }
 
     /// Draws a fault with its events and its place, and its delay after the fault before it.
-    pub(super) fn tied_fault(&mut self, follows: bool) -> Option<(Step, Nanos)> {
+    pub(super) fn tied_fault(&mut self, follows: bool) -> Option<(FaultSpec, Nanos)> {
         let mut step = self.fault()?;
         if self.random.chance(if follows { 1 } else { 2 }, 3) {
-            step.aim.on = self.trigger();
+            step.on = self.trigger();
         }
         if self.random.chance(1, 5) {
-            step.aim.until = self.trigger();
-            step.fault.lasts = Some(self.time(1, 3));
+            step.until = self.trigger();
+            step.lasts = Some(self.time(1, 3));
         }
         let mut places = vec![None];
-        if let Some(on) = &step.aim.on {
+        if let Some(on) = &step.on {
             places.extend([Some(Place::Node); 3]);
             if matches!(on.event, Action::Sends | Action::Receives) {
                 places.extend([Some(Place::Peer); 2]);
             }
-            places.extend(step.is_of_links().then_some(Some(Place::Link)));
+            places.extend(is_of_links(&step).then_some(Some(Place::Link)));
         }
         if follows {
-            // `follow` sets the id.
-            places.extend([Place::SameAs(FaultId(0)), Place::OtherThan(FaultId(0))].map(Some));
+            places.extend([SequenceBuilder::SAME_NODES, SequenceBuilder::OTHER_NODES].map(Some));
         }
-        step.aim.place = one_of(self.random, &places).filter(|_| step.has_centre());
-        let delay = if step.aim.on.is_some() { Nanos::ZERO } else { self.time(-4, 2) };
+        step.place = one_of(self.random, &places).filter(|_| has_centre(&step));
+        let delay = if step.on.is_some() { Nanos::ZERO } else { self.time(-4, 2) };
         Some((step, delay))
     }
 
     /// Draws a fault with its length; `None` if the run can have none.
-    pub(super) fn fault(&mut self) -> Option<Step> {
+    pub(super) fn fault(&mut self) -> Option<FaultSpec> {
         // Some nemeses have no fault that suits any time.
         (0..3).find_map(|_| self.item().and_then(|item| self.fault_of(item)))
     }
 
     /// As [`Sequences::fault`], from some of the nemeses.
-    pub(super) fn fault_among(&mut self, is_wanted: &dyn Fn(&Item) -> bool) -> Option<Step> {
+    pub(super) fn fault_among(&mut self, is_wanted: &dyn Fn(&Item) -> bool) -> Option<FaultSpec> {
         let items: Vec<&Item> = self.items.iter().copied().filter(|it| is_wanted(it)).collect();
         let item = *self.random.pick(&items)?;
         self.fault_of(item)
     }
 
-    fn fault_of(&mut self, item: &Item) -> Option<Step> {
+    fn fault_of(&mut self, item: &Item) -> Option<FaultSpec> {
         // Some nemeses draw other kinds in later turns.
         let mut steps = self.generate(item, Nanos::from_secs(1), Nanos::from_secs(3));
         let is_live = self.test.system.programs().is_some();
         steps.retain(|it| {
-            it.is_movable()
-                || !is_live && matches!(it.fault.kind, PlannedKind::Disk(_))
-                || it.aim.own.is_some()
+            is_movable(it)
+                || !is_live && matches!(it.kind(), PlannedKind::Disk(_))
+                || it.own_name().is_some()
         });
         let mut step = self.random.pick(&steps)?.clone();
-        step.fault.lasts = Some(self.length(&step));
-        if let PlannedKind::CrashAt { count, .. } = &mut step.fault.kind {
+        step.lasts = Some(self.length(&step));
+        if let Effect::BuiltIn(PlannedKind::CrashAt { count, .. }) = &mut step.effect {
             // The crash should come near the fault's start, which has been chosen with care.
             *count = 1 + (*count - 1) % 6;
         }
-        step.aim.overlaps = step.is_movable();
-        if let Targets::Turn(_) = step.fault.targets {
-            step.fault.targets = Targets::One;
+        step.overlaps = is_movable(&step);
+        if let Targets::Turn(_) = step.targets {
+            step.targets = Targets::One;
         }
         Some(step)
     }
@@ -250,8 +234,8 @@ impl<'a> Sequences<'a> {
     }
 
     /// Most lengths are around a failover. A restart also matters if nobody notices it.
-    pub(super) fn length(&mut self, step: &Step) -> Nanos {
-        let restarts = matches!(step.fault.kind, PlannedKind::Kill | PlannedKind::Power);
+    pub(super) fn length(&mut self, step: &FaultSpec) -> Nanos {
+        let restarts = matches!(step.kind(), PlannedKind::Kill | PlannedKind::Power);
         match self.random.below(6) {
             0..=2 if restarts => self.time(-9, -4),
             3 if restarts && self.has_cuts => self.time(-9, -4),
@@ -345,17 +329,22 @@ impl<'a> Sequences<'a> {
         Some(self.items[weighted(self.random, &weights)?])
     }
 
-    pub(super) fn generate(&mut self, item: &Item, interval: Nanos, load: Nanos) -> Vec<Step> {
+    /// As [`Sequences::draw`], with each clock as a fault of its own.
+    fn generate(&mut self, item: &Item, interval: Nanos, load: Nanos) -> Vec<FaultSpec> {
+        self.draw(item, interval, load).into_iter().flat_map(FaultSpec::into_parts).collect()
+    }
+
+    /// Faults of a nemesis, as far as the run's level of the claim covers them.
+    pub(super) fn draw(&mut self, item: &Item, interval: Nanos, load: Nanos) -> Vec<FaultSpec> {
         let options = GenerateOptions { interval: Some(interval), ..self.options };
         let (seed, has_programs) =
             (Seed(self.random.bits()), self.test.system.programs().is_some());
-        let (schedule, _, aims) =
-            item.spec.generate(seed, load, &options, FaultTimes::default(), has_programs);
-        let step = |(fault, aim): (_, FaultAim)| {
-            let mut step = Step { fault, aim, began: Nanos::ZERO };
+        let drawn = item.spec.draw(seed, load, &options, FaultTimes::default(), has_programs);
+        let limited = |(mut step, _): (FaultSpec, _)| {
             for limit in self.level.iter().flat_map(|level| &level.limits) {
-                if let (FaultLimit::ClockPpm(most), PlannedKind::ClockDrift { ppm, .. }) =
-                    (limit, &mut step.fault.kind)
+                if let FaultLimit::ClockPpm(most) = limit
+                    && let Effect::BuiltIn(kind) | Effect::BothClocks(kind) = &mut step.effect
+                    && let PlannedKind::ClockDrift { ppm, .. } = kind
                 {
                     *ppm = ppm.signum() * ppm.unsigned_abs().min(*most) as i32;
                 }
@@ -363,16 +352,16 @@ impl<'a> Sequences<'a> {
             step
         };
         // A nemesis may also draw faults of other families than its own.
-        let fits = |step: &Step| {
-            let family = step.fault.family;
+        let fits = |step: &FaultSpec| {
+            let family = step.family();
             let is_claimed = self.level.as_ref().is_some_and(|it| it.faults.contains(&family));
             let is_limited = self.level.as_ref().is_some_and(|it| !covers_all_of(it, family));
             if is_claimed && is_limited {
-                return matches!(step.fault.kind, PlannedKind::ClockDrift { .. });
+                return matches!(step.kind(), PlannedKind::ClockDrift { .. });
             }
             family == item.info.family || is_claimed && has_nodes_for(self.test, family)
         };
-        schedule.faults.into_iter().zip(aims).map(step).filter(fits).collect()
+        drawn.into_iter().map(limited).filter(fits).collect()
     }
 }
 
@@ -391,16 +380,4 @@ fn hop(test: &PreparedTest) -> Option<Nanos> {
 fn covers_all_of(level: &ClaimLevel, family: FaultFamily) -> bool {
     let limits_clocks = level.limits.iter().any(|it| matches!(it, FaultLimit::ClockPpm(_)));
     level.faults.contains(&family) && !(family == FaultFamily::Clock && limits_clocks)
-}
-
-impl Step {
-    /// Plans the fault after another one, or after the start of the load.
-    pub(super) fn follow(&mut self, earlier: Option<FaultId>, delay: Nanos) {
-        self.fault.at = earlier.map_or(At::Time(delay), |fault| At::After { fault, delay });
-        self.aim.place = match self.aim.place {
-            Some(Place::SameAs(_)) => earlier.map(Place::SameAs),
-            Some(Place::OtherThan(_)) => earlier.map(Place::OtherThan),
-            other => other,
-        };
-    }
 }

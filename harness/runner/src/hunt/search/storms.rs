@@ -4,21 +4,17 @@
 mod cuts;
 
 use tribunal_history::{
-    FaultFamily, FaultId, LinkHeal, Nanos, NodeId, Place, PlannedKind, Targets,
+    FaultFamily, FaultId, FaultSpec, LinkHeal, Nanos, NodeId, Place, PlannedKind, Targets,
 };
+use tribunal_nemesis::{STEPS_MAX, SequenceBuilder};
 
-use super::candidate::{STEPS_MAX, Step};
 use super::menu::{Item, weighted};
-use super::sequences::Sequences;
+use super::sequences::{Sequences, has_centre};
 use super::{Candidate, one_of};
 use cuts::Cuts;
 
 /// Shortest storm of a run that has several, in paces.
 const PACES_MIN: u64 = 12;
-
-/// Places beside an earlier fault, whose id `Step::follow` sets.
-const SAME_NODES: Place = Place::SameAs(FaultId(0));
-const OTHER_NODES: Place = Place::OtherThan(FaultId(0));
 
 /// Main faults of a storm.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -89,7 +85,7 @@ impl Storm<'_, '_> {
             Kind::Waves => self.add_waves(),
         }
         let added = self.candidate.steps[first..].iter().map(|step| &step.fault);
-        let outages = added.filter(|it| !is_partial && it.family != FaultFamily::Client);
+        let outages = added.filter(|it| !is_partial && it.family() != FaultFamily::Client);
         let outages: Vec<_> = outages.map(|it| it.id).collect();
         // Timers end most wrong states early. A claim that covers clocks must not rely on them.
         let are_timed = matches!(kind, Kind::Cuts(Cuts::OfLeader) | Kind::Waves);
@@ -98,16 +94,17 @@ impl Storm<'_, '_> {
             && self.source.random.chance(if are_timed { 4 } else { 1 }, 6)
             && let Some(mut step) = self.source.fault_among(&is_of_clock)
         {
-            step.fault.lasts = Some(self.source.time(1, 2));
+            step.lasts = Some(self.source.time(1, 2));
             self.room = end.saturating_sub(self.candidate.steps.len()) / 2;
-            self.add_to_each(&step, &outages, SAME_NODES);
+            self.add_to_each(&step, &outages, SequenceBuilder::SAME_NODES);
         }
         self.add_other_kinds(&outages, is_partial, end);
     }
 
     /// Adds up to three further kinds of faults, until the run has `end` faults.
     fn add_other_kinds(&mut self, outages: &[FaultId], is_partial: bool, end: usize) {
-        let place = one_of(self.source.random, &[SAME_NODES, SAME_NODES, OTHER_NODES]);
+        let (same, other) = (SequenceBuilder::SAME_NODES, SequenceBuilder::OTHER_NODES);
+        let place = one_of(self.source.random, &[same, same, other]);
         // Variants with changing members differ from the others only during such changes.
         let is_rejoin = |item: &Item| item.name == "membership:rejoin";
         let changes_members =
@@ -133,10 +130,9 @@ impl Storm<'_, '_> {
 
     fn hold_clients(&mut self, from: Nanos, lasts: Nanos) {
         let Some(mut step) = self.source.fault_among(&|it| it.name == "client-cut") else { return };
-        (step.fault.targets, step.fault.lasts) = (Targets::All, Some(lasts));
-        step.fault.kind = PlannedKind::ClientCut { at_heal: LinkHeal::Deliver };
-        step.follow(None, from);
-        self.candidate.push(step);
+        (step.targets, step.lasts) = (Targets::All, Some(lasts));
+        step.effect = PlannedKind::ClientCut { at_heal: LinkHeal::Deliver }.into();
+        self.candidate.steps.follow(None, from, step);
     }
 
     fn add_waves(&mut self) {
@@ -145,41 +141,39 @@ impl Storm<'_, '_> {
         let held = pace.times(3).min(Nanos(self.source.test.plan.operation_timeout.0 / 2));
         for _ in 0..self.room / 2 {
             let mut step = self.similar(&like);
-            let lasts = step.fault.lasts.unwrap_or_default().min(pace.times(4));
+            let lasts = step.lasts.unwrap_or_default().min(pace.times(4));
             if at + held >= self.to {
                 break;
             }
             self.hold_clients(at, held);
-            step.fault.lasts = Some(lasts);
-            step.aim.until = self.source.trigger().filter(|_| self.source.random.chance(1, 3));
-            step.follow(None, at + held + self.source.hops(8));
-            self.candidate.push(step);
+            step.lasts = Some(lasts);
+            step.until = self.source.trigger().filter(|_| self.source.random.chance(1, 3));
+            self.candidate.steps.follow(None, at + held + self.source.hops(8), step);
             at = at + (held + pace).max(lasts + pace.times(2));
         }
     }
 
     /// Adds this fault to each outage, on the same nodes or on others.
-    fn add_to_each(&mut self, like: &Step, outages: &[FaultId], place: Place) {
+    fn add_to_each(&mut self, like: &FaultSpec, outages: &[FaultId], place: Place) {
         for outage in outages.iter().take(self.room) {
             let mut step = self.similar(like);
-            step.aim.place = step.has_centre().then_some(place);
-            step.follow(Some(*outage), self.source.delay());
-            self.candidate.push(step);
+            step.place = has_centre(&step).then_some(place);
+            self.candidate.steps.follow(Some(*outage), self.source.delay(), step);
         }
     }
 
     /// Adds this fault at many events of one kind.
-    fn add_at_event(&mut self, like: &Step) {
+    fn add_at_event(&mut self, like: &FaultSpec) {
         let Some(event) = self.source.trigger() else { return self.add_at_intervals(like) };
         let place = one_of(self.source.random, &[Place::Node, Place::Node, Place::Peer]);
         let (mut last, mut rest, mut least) = (None, self.from, self.from);
         for _ in 0..self.room {
             let (mut step, mut event) = (self.similar(like), event.clone());
             event.delay = self.source.delay();
-            (step.aim.on, step.aim.place) = (Some(event), step.has_centre().then_some(place));
-            step.follow(last, rest);
-            rest = step.fault.lasts.unwrap_or_default() + self.source.time(-4, 1);
-            last = self.candidate.push(step).or(last);
+            (step.on, step.place) = (Some(event), has_centre(&step).then_some(place));
+            let lasts = step.lasts.unwrap_or_default();
+            last = self.candidate.steps.follow(last, rest, step);
+            rest = lasts + self.source.time(-4, 1);
             least = least + rest + self.candidate.pace;
             if least > self.to {
                 break;
@@ -187,29 +181,28 @@ impl Storm<'_, '_> {
         }
     }
 
-    fn add_at_intervals(&mut self, like: &Step) {
+    fn add_at_intervals(&mut self, like: &FaultSpec) {
         let even = Nanos(self.to.since(self.from).0 / self.room.max(1) as u64);
         let halves = one_of(self.source.random, &[1, 2, 4]);
-        let interval = even.max(Nanos(like.fault.lasts.unwrap_or_default().times(halves).0 / 2));
+        let interval = even.max(Nanos(like.lasts.unwrap_or_default().times(halves).0 / 2));
         let mut at = self.from;
         for _ in 0..self.room {
             at = at + self.source.around(interval);
             if at < self.to {
                 let mut step = self.similar(like);
-                if let Some(bridge) = self.bridge.filter(|_| step.has_centre()) {
-                    step.fault.targets = Targets::Nodes(vec![bridge]);
+                if let Some(bridge) = self.bridge.filter(|_| has_centre(&step)) {
+                    step.targets = Targets::Nodes(vec![bridge]);
                 }
-                step.follow(None, at);
-                self.candidate.push(step);
+                self.candidate.steps.follow(None, at, step);
             }
         }
     }
 
-    fn similar(&mut self, like: &Step) -> Step {
+    fn similar(&mut self, like: &FaultSpec) -> FaultSpec {
         let mut step = like.clone();
-        step.fault.lasts = match self.source.random.chance(1, 4) {
+        step.lasts = match self.source.random.chance(1, 4) {
             true => Some(self.source.length(like)),
-            false => like.fault.lasts.map(|lasts| self.source.around(lasts)),
+            false => like.lasts.map(|lasts| self.source.around(lasts)),
         };
         step
     }

@@ -72,8 +72,8 @@ fn all_faults_of_a_run_belong_to_one_level_of_the_claim() {
 #[test]
 fn faults_wait_only_for_events_that_earlier_runs_had() {
     let triggers = |search: &Search| -> Vec<String> {
-        let steps = (100..140).flat_map(|number| search.propose(number).unwrap().0.steps);
-        steps.filter_map(|step| Some(step.aim.on?.what)).collect()
+        let steps = (100..140).flat_map(|number| search.propose(number).unwrap().0.steps.0);
+        steps.filter_map(|step| Some(step.fault.on?.what)).collect()
     };
     assert_eq!(triggers(&search("--system paxos", Memory::default())), [""; 0]);
     assert!(triggers(&experienced("--system paxos")).iter().any(|it| it.starts_with("promise")));
@@ -86,7 +86,7 @@ fn faults_wait_for_no_event_of_another_variant() {
     let known = candidate.variant;
     search.learn(candidate, simulate(&test));
     let runs = (100..160).map(|number| search.propose(number).unwrap().0);
-    let waiting = runs.filter(|run| run.steps.iter().any(|step| step.aim.on.is_some()));
+    let waiting = runs.filter(|run| run.steps.iter().any(|step| step.fault.on.is_some()));
     let variants: Vec<u32> = waiting.map(|run| run.variant).collect();
     assert!(!variants.is_empty() && variants.iter().all(|it| *it == known), "{variants:?}");
 }

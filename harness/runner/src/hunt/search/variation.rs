@@ -3,7 +3,7 @@
 use tribunal_history::{Link, Nanos, Targets};
 
 use super::reach::Point;
-use super::sequences::Sequences;
+use super::sequences::{Sequences, has_centre, is_movable, is_of_links};
 use super::{Candidate, one_of, storms};
 use crate::clusters::SIM;
 
@@ -34,10 +34,10 @@ fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
         true => point.time.since(delay + Nanos::from_micros(2)),
         false => point.time + delay + Nanos::from_micros(1),
     };
-    candidate.retain(&mut |step| {
+    candidate.steps.retain(|step| {
         let is_in_force =
             step.began < at && step.fault.lasts.is_some_and(|it| step.began + it > at);
-        if is_in_force && step.is_movable() && source.random.chance(1, 2) {
+        if is_in_force && is_movable(&step.fault) && source.random.chance(1, 2) {
             let more = if source.random.chance(2, 3) { source.delay() } else { source.time(0, 3) };
             step.fault.lasts = Some(at.since(step.began) + more);
         }
@@ -47,24 +47,22 @@ fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
     candidate.load = (at + more).min(candidate.pace.times(LOAD_PACES_MAX));
     let mut last = None;
     if let Some(mut step) = source.fault() {
-        if step.has_centre() {
-            step.fault.targets = match (source.random.below(6), point.peer) {
-                (0, _) => step.fault.targets,
+        if has_centre(&step) {
+            step.targets = match (source.random.below(6), point.peer) {
+                (0, _) => step.targets,
                 (1 | 2, Some(peer)) => Targets::Nodes(vec![peer]),
-                (3, Some(peer)) if step.is_of_links() => {
+                (3, Some(peer)) if is_of_links(&step) => {
                     let both = [Link::between(peer, point.node), Link::between(point.node, peer)];
                     Targets::Links(vec![one_of(source.random, &both)])
                 }
                 _ => Targets::Nodes(vec![point.node]),
             };
         }
-        step.follow(None, at);
-        last = candidate.push(step);
+        last = candidate.steps.follow(None, at, step);
     }
     for _ in 0..one_of(source.random, &[0, 0, 1, 1, 2, 3]) {
-        let Some((mut step, delay)) = source.tied_fault(true) else { continue };
-        step.follow(last, if last.is_some() { delay } else { at });
-        last = candidate.push(step).or(last);
+        let Some((step, delay)) = source.tied_fault(true) else { continue };
+        last = candidate.steps.follow(last, if last.is_some() { delay } else { at }, step);
     }
     match source.random.below(6) {
         0 => source.add_repeated(candidate, at),
@@ -77,9 +75,9 @@ fn branch(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
 fn alter(candidate: &mut Candidate, source: &mut Sequences<'_>) {
     candidate.reseed(source.random);
     if source.random.chance(1, 2)
-        && let Some(kind) = source.random.pick(&candidate.steps).map(|step| step.fault.kind)
+        && let Some(kind) = source.random.pick(&candidate.steps).map(|step| step.fault.kind())
     {
-        candidate.retain(&mut |step| step.fault.kind != kind);
+        candidate.steps.retain(|step| step.fault.kind() != kind);
     }
     if source.random.chance(2, 3) {
         source.add_repeated(candidate, Nanos::ZERO);

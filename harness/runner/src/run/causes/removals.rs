@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use tribunal_checkers::Checker;
 use tribunal_engine::{KeyEvents, counterexample_key};
 use tribunal_history::{
-    Finding, Message, MessageFate, Nanos, Phase, Plan, Record, Removal, Removed, RunState, Trial,
-    Value, Verdict,
+    Finding, Message, MessageFate, Nanos, Phase, Record, Removal, Removed, RunPlan, RunState,
+    Trial, Value, Verdict,
 };
 use tribunal_reports::first_violation;
 
 use super::{BUDGET, checker_of};
 use crate::plan::PreparedTest;
-use crate::plan::recorded::{for_recorded_plans, record_plan, until};
+use crate::plan::recorded::{record_plan, until};
 use crate::run::sim;
 
 /// Number of simulated events after which no further experiment starts.
@@ -59,18 +59,22 @@ impl<'a> Experiments<'a> {
         trial: &'a Trial,
         record: &Record,
         interrupts: &'a AtomicU32,
-    ) -> Option<(Experiments<'a>, Plan)> {
+    ) -> Option<(Experiments<'a>, RunPlan)> {
         let is_suited =
             trial.state == RunState::Finished && record.history.len() / 2 <= OPERATIONS_MAX;
         let finding = first_violation(trial)
             .filter(|it| is_suited && it.anomaly != tribunal_engine::PROGRESS)?;
         let load = trial.phases.iter().find(|span| span.phase == Phase::Load)?.began;
-        let mut plan = record_plan(&prepared.plan, record, &trial.phases)?;
+        let mut plan = record_plan(&prepared.run_plan(), record, &trial.phases)?;
         if let Some(at) = finding.at {
-            plan = until(&plan, (at.since(load) + plan.operation_timeout).min(plan.time_limit));
+            plan = until(
+                &plan,
+                (at.since(load) + plan.settings.operation_timeout).min(plan.settings.time_limit),
+            );
         }
         let experiments = Experiments {
-            prepared: for_recorded_plans(prepared),
+            // A recorded plan already ends where the run ended.
+            prepared: PreparedTest { stop_on_violation: false, ..prepared.clone() },
             finding,
             checker: checker_of(finding, prepared),
             key: counterexample_key(finding, &record.history),
@@ -83,16 +87,16 @@ impl<'a> Experiments<'a> {
 
     /// Leaves out all faults, then one after the other, the latest first. A fault that is not
     /// needed stays out: otherwise two faults of which one suffices would both seem unnecessary.
-    fn without_faults(&mut self, mut plan: Plan) -> Vec<Removal> {
+    fn without_faults(&mut self, mut plan: RunPlan) -> Vec<Removal> {
         let mut calm = plan.clone();
-        let faults = std::mem::take(&mut calm.schedule.faults);
+        let faults = std::mem::take(&mut calm.faults);
         let Some((stays, _)) = faults.first().and_then(|_| self.simulate(&calm, None)) else {
             return Vec::new();
         };
         let mut removals = vec![Removal { removed: Removed::AllFaults, violation_stays: stays }];
         for fault in faults.iter().rev().take(if stays { 0 } else { PARTS_MAX }) {
             let mut candidate = plan.clone();
-            candidate.schedule.faults.retain(|it| it.id != fault.id);
+            candidate.faults.retain(|it| it.id != fault.id);
             let Some((violation_stays, _)) = self.simulate(&candidate, None) else { break };
             removals.push(Removal { removed: Removed::Fault(fault.id), violation_stays });
             if violation_stays {
@@ -103,7 +107,7 @@ impl<'a> Experiments<'a> {
     }
 
     /// Withholds each of the last messages that arrived at nodes from other nodes, one at a time.
-    fn without_messages(&mut self, plan: &Plan, trace: u64, record: &Record) -> Vec<Removal> {
+    fn without_messages(&mut self, plan: &RunPlan, trace: u64, record: &Record) -> Vec<Removal> {
         let messages = record.messages.iter().flat_map(|it| it.messages.iter().enumerate());
         let counts = |(_, it): &(usize, &Message)| {
             it.from.is_some() && it.to.is_some() && it.fate == MessageFate::Came
@@ -122,12 +126,12 @@ impl<'a> Experiments<'a> {
 
     /// Whether the plan has the violation, and the digest of its events. `None` if the budget is
     /// used up, after an interrupt, or if the checker cannot decide.
-    fn simulate(&mut self, plan: &Plan, withheld: Option<&Message>) -> Option<(bool, u64)> {
+    fn simulate(&mut self, plan: &RunPlan, withheld: Option<&Message>) -> Option<(bool, u64)> {
         let is_interrupted = || self.interrupts.load(Ordering::Relaxed) > self.interrupts_before;
         if self.events >= EVENTS_MAX || is_interrupted() {
             return None;
         }
-        self.prepared.plan = plan.clone();
+        self.prepared.set_run_plan(plan);
         let (output, details) =
             sim::simulate_without(&self.prepared, withheld.cloned(), self.interrupts);
         if is_interrupted() {
@@ -143,7 +147,7 @@ impl<'a> Experiments<'a> {
                 checker.check(&record, &BUDGET)
             }
         };
-        let stays = findings.iter().any(|it| self.is_same(it, plan.operation_timeout));
+        let stays = findings.iter().any(|it| self.is_same(it, plan.settings.operation_timeout));
         let ran_out =
             |it: &Finding| it.verdict == Verdict::Unknown && it.cost.states >= BUDGET.states;
         (stays || !findings.iter().any(ran_out)).then(|| (stays, details.trace.hash()))

@@ -1,14 +1,14 @@
 //! Oracle that runs candidates on a live cluster.
 
 use tribunal_engine::RunFolder;
-use tribunal_history::{Record, Status, Trial, Verdict};
+use tribunal_history::{Record, RunPlan, Status, Trial, Verdict};
 
-use super::{Candidate, Effort, FailedRun, Oracle, Stopped};
+use super::{Effort, FailedRun, Oracle, Stopped};
 use crate::batch::kept_folders::discard;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
-use crate::plan::prepare_aimed;
+use crate::plan::prepare_from;
 use crate::run::{FailureKind, FinishedRun, reproduce, timed_failures};
 use crate::settings::Settings;
 
@@ -23,7 +23,7 @@ pub(in crate::shrink) struct LiveRuns<'a> {
     /// Error that ended the runs.
     pub fatal: Option<Failure>,
     /// The last failed run of each candidate. One of them becomes the result.
-    examples: Vec<(Candidate, FinishedRun)>,
+    examples: Vec<(RunPlan, FinishedRun)>,
     failed: u64,
     /// The store's `latest` before the first run.
     latest: Option<RunFolder>,
@@ -60,7 +60,7 @@ impl<'a> LiveRuns<'a> {
     }
 
     /// Returns a failed run of the `best` candidate, and removes the folders of all others.
-    pub(in crate::shrink) fn finish(&mut self, best: Option<&Candidate>) -> Option<FinishedRun> {
+    pub(in crate::shrink) fn finish(&mut self, best: Option<&RunPlan>) -> Option<FinishedRun> {
         let run = best.and_then(|best| self.take_example(best));
         for (_, other) in self.examples.drain(..) {
             discard(self.context, &other.trial.run_id);
@@ -71,17 +71,16 @@ impl<'a> LiveRuns<'a> {
         run
     }
 
-    fn take_example(&mut self, candidate: &Candidate) -> Option<FinishedRun> {
+    fn take_example(&mut self, candidate: &RunPlan) -> Option<FinishedRun> {
         let position = self.examples.iter().position(|(it, _)| it == candidate)?;
         Some(self.examples.swap_remove(position).1)
     }
 
     /// # Errors
     /// If the run says nothing about the system.
-    fn attempt(&mut self, candidate: &Candidate) -> Result<Option<FailedRun>, Failure> {
+    fn attempt(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Failure> {
         // Claim, proxies and disks depend on the faults, so each candidate is prepared by itself.
-        let Candidate { plan, test } = candidate.clone();
-        let prepared = match prepare_aimed(&self.settings, Some(plan), test.faults, self.context) {
+        let prepared = match prepare_from(&self.settings, Some(candidate.clone()), self.context) {
             Err(refusal) if refusal.status == Status::Usage && self.failed > 0 => return Ok(None),
             other => other?,
         };
@@ -114,19 +113,19 @@ impl<'a> LiveRuns<'a> {
         Ok(None)
     }
 
-    fn announce(&self, Candidate { plan, .. }: &Candidate, result: &str) {
+    fn announce(&self, plan: &RunPlan, result: &str) {
         self.context.say(format!(
             "[{:>3}]  faults {}   clients {}   load {}   {result}",
             self.effort.runs,
-            plan.schedule.faults.len(),
-            plan.concurrency,
-            plan.time_limit
+            plan.faults.len(),
+            plan.settings.concurrency,
+            plan.settings.time_limit
         ));
     }
 }
 
 impl Oracle for LiveRuns<'_> {
-    fn run(&mut self, candidate: &Candidate) -> Result<Option<FailedRun>, Stopped> {
+    fn run(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Stopped> {
         let mut errors = 0;
         while self.fatal.is_none() && !self.effort.budget.is_over() {
             match self.attempt(candidate) {
@@ -142,7 +141,7 @@ impl Oracle for LiveRuns<'_> {
         Err(Stopped)
     }
 
-    fn forget(&mut self, candidate: &Candidate) {
+    fn forget(&mut self, candidate: &RunPlan) {
         if let Some(example) = self.take_example(candidate) {
             discard(self.context, &example.trial.run_id);
         }

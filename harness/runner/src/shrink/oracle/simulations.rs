@@ -1,8 +1,8 @@
 //! Oracle that simulates candidates in memory.
 
-use tribunal_history::{Nanos, Plan};
+use tribunal_history::{Nanos, RunPlan};
 
-use super::{Candidate, Count, Effort, FailedRun, Oracle, Stopped};
+use super::{Count, Effort, FailedRun, Oracle, Stopped};
 use crate::observer::Activity;
 use crate::plan::PreparedTest;
 use crate::regression::seed_of_run;
@@ -42,9 +42,9 @@ impl Simulations {
 
     /// Simulates a candidate, regardless of the time limit. Returns its record if it fails in the
     /// same way. `None` after an interrupt, which may have cut the simulation short.
-    pub(in crate::shrink) fn simulate(&mut self, plan: &Plan) -> Option<Examined> {
+    pub(in crate::shrink) fn simulate(&mut self, plan: &RunPlan) -> Option<Examined> {
         self.effort.runs += 1;
-        self.prepared.plan = plan.clone();
+        self.prepared.set_run_plan(plan);
         let examined = examine(&self.prepared, self.effort.budget.interrupts());
         self.simulated_events += examined.events;
         if self.effort.budget.is_interrupted() {
@@ -61,8 +61,8 @@ impl Simulations {
         None
     }
 
-    pub(in crate::shrink) fn show_progress(&self, operations: usize, plan: &Plan) {
-        let (faults, candidates) = (plan.schedule.faults.len(), self.effort.runs);
+    pub(in crate::shrink) fn show_progress(&self, operations: usize, plan: &RunPlan) {
+        let (faults, candidates) = (plan.faults.len(), self.effort.runs);
         let observer = &self.prepared.context.observer;
         observer.activity(Activity::Shrinking { operations, faults, candidates });
     }
@@ -86,13 +86,12 @@ impl Simulations {
 }
 
 impl Oracle for Simulations {
-    fn run(&mut self, candidate: &Candidate) -> Result<Option<FailedRun>, Stopped> {
+    fn run(&mut self, candidate: &RunPlan) -> Result<Option<FailedRun>, Stopped> {
         if self.is_over() {
             return Err(Stopped);
         }
-        self.prepared.fitting.test = candidate.test.clone();
-        let Some(examined) = self.simulate(&candidate.plan) else { return Ok(None) };
-        self.show_progress(examined.record.history.len() / 2, &candidate.plan);
+        let Some(examined) = self.simulate(candidate) else { return Ok(None) };
+        self.show_progress(examined.record.history.len() / 2, candidate);
         Ok(Some(FailedRun::new(self.failed_at, &examined.record, &examined.phases)))
     }
 

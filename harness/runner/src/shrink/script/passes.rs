@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{Nanos, Plan, PlannedFault, ScriptedOperation, Span};
+use tribunal_history::{FaultSpec, Nanos, RunPlan, ScriptedOperation, Seed, Span};
 
 use super::ddmin::ddmin;
 use super::plan_parts::{distinct_keys, length, spans, window};
-use super::step::Step;
+use super::step::ScriptStep;
 use super::{ScriptPasses, longest_duration, step};
 use crate::plan::recorded::{record_plan, until};
 
@@ -55,7 +55,7 @@ impl ScriptPasses<'_> {
     /// first window that fails.
     fn search_windows(&mut self) {
         let Some(failed) = self.oracle.failed_at else { return };
-        if self.plan.schedule.faults.len() <= WINDOW_SEARCH_FAULTS {
+        if self.plan.faults.len() <= WINDOW_SEARCH_FAULTS {
             return;
         }
         let (base, events_before) = (self.plan.clone(), self.oracle.simulated_events);
@@ -65,13 +65,13 @@ impl ScriptPasses<'_> {
             {
                 break;
             }
-            let seed = base.seed.child_at("afresh", number);
+            let seed = base.settings.seed.child_at("afresh", number);
             let lasts = WINDOW_LENGTHS[number as usize % WINDOW_LENGTHS.len()];
             let latest = failed.since(lasts);
             // Every second window ends at the failure; the others are random.
             let from =
                 if number % 2 == 0 { latest } else { Nanos(seed.random().below(latest.0 + 1)) };
-            let part = window(&Plan { seed, ..base.clone() }, &self.original_schedule, from, lasts);
+            let part = window(&with_seed(&base, seed), &self.original_faults, from, lasts);
             let examined = self.oracle.simulate(&part);
             self.show_progress();
             if let Some(it) = examined
@@ -107,7 +107,7 @@ impl ScriptPasses<'_> {
     }
 
     /// Applies all possible steps of one kind.
-    fn apply_steps(&mut self, steps: fn(&Plan) -> Vec<Step>) {
+    fn apply_steps(&mut self, steps: fn(&RunPlan) -> Vec<ScriptStep>) {
         let mut number = 0;
         // Skip a refused step in this round. An accepted step changes the list, so continue at the
         // same position.
@@ -122,13 +122,13 @@ impl ScriptPasses<'_> {
 
     /// Accepts the candidate if it fails in the same way with its own seed or with another one.
     /// Tests more seeds if the simulation has fewer events.
-    fn try_with_other_seeds(&mut self, plan: &Plan) -> bool {
-        let first = plan.seed;
+    fn try_with_other_seeds(&mut self, plan: &RunPlan) -> bool {
+        let first = plan.settings.seed;
         let seeds = (EVENTS_PER_CANDIDATE_MAX / self.oracle.events.max(1))
             .clamp(SEEDS_PER_CANDIDATE.0, SEEDS_PER_CANDIDATE.1);
         (0..seeds).any(|number| {
             let seed = if number == 0 { first } else { first.child_at("shrink", number) };
-            !self.oracle.is_over() && self.try_plan(Plan { seed, ..plan.clone() })
+            !self.oracle.is_over() && self.try_plan(with_seed(plan, seed))
         })
     }
 
@@ -137,7 +137,7 @@ impl ScriptPasses<'_> {
     fn shorten_load(&mut self) {
         let failed = self.oracle.failed_at.map(|at| at + LOAD_AFTER_FAILURE);
         for end in failed.into_iter().chain([length(&self.plan)]) {
-            if end < self.plan.time_limit && self.try_plan(until(&self.plan, end)) {
+            if end < self.plan.settings.time_limit && self.try_plan(until(&self.plan, end)) {
                 return;
             }
         }
@@ -154,7 +154,7 @@ impl ScriptPasses<'_> {
         let base = self.plan.clone();
         let with = |some: &[Span]| {
             let mut plan = base.clone();
-            if let Some(script) = &mut plan.script {
+            if let Some(script) = &mut plan.settings.script {
                 script.weather = Some(some.to_vec());
             }
             plan
@@ -164,14 +164,10 @@ impl ScriptPasses<'_> {
 
     fn remove_faults(&mut self) {
         let base = self.plan.clone();
-        let with = |some: &[PlannedFault]| {
-            let mut plan = base.clone();
-            plan.schedule.faults = some.to_vec();
-            plan
-        };
+        let with = |some: &[FaultSpec]| RunPlan { faults: some.to_vec(), ..base.clone() };
         // `try_plan` stores each accepted plan at once, so the progress is kept when the time is
         // up.
-        ddmin(&base.schedule.faults, |some| self.try_in_time(with(some)));
+        ddmin(&base.faults, |some| self.try_in_time(with(some)));
     }
 
     /// Removes as many groups of operations as possible. Operations with an equal `key` form a
@@ -181,7 +177,7 @@ impl ScriptPasses<'_> {
         let with = |some: &[K]| {
             let some: BTreeSet<&K> = some.iter().collect();
             let mut plan = base.clone();
-            if let Some(script) = &mut plan.script {
+            if let Some(script) = &mut plan.settings.script {
                 script.operations.retain(|operation| some.contains(&key(operation)));
             }
             plan
@@ -191,14 +187,20 @@ impl ScriptPasses<'_> {
 
     fn remove_single_operations(&mut self) {
         let base = self.plan.clone();
-        let Some(script) = &base.script else { return };
+        let Some(script) = &base.settings.script else { return };
         let with = |some: &[ScriptedOperation]| {
             let mut plan = base.clone();
-            if let Some(script) = &mut plan.script {
+            if let Some(script) = &mut plan.settings.script {
                 script.operations = some.to_vec();
             }
             plan
         };
         ddmin(&script.operations, |some| self.try_in_time(with(some)));
     }
+}
+
+fn with_seed(plan: &RunPlan, seed: Seed) -> RunPlan {
+    let mut plan = plan.clone();
+    plan.settings.seed = seed;
+    plan
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_history::{At, Nanos, Plan, Schedule, ScriptedOperation, Span};
+use tribunal_history::{At, FaultSpec, Nanos, RunPlan, ScriptedOperation, Span};
 
 use crate::plan::recorded::{LOAD_MIN, until};
 
@@ -15,36 +15,33 @@ const WINDOW_TAIL: Nanos = Nanos::from_millis(300);
 
 /// Duration of the load of a recorded plan: until the last operation must have ended and the last
 /// fault is healed.
-pub(super) fn length(plan: &Plan) -> Nanos {
-    let operations = plan.script.iter().flat_map(|script| &script.operations);
-    let operations = operations.map(|operation| operation.at + plan.operation_timeout);
-    let faults = plan.schedule.faults.iter().map(|fault| match fault.at {
-        At::Time(at) => at + fault.lasts.unwrap_or_default(),
-        At::After { .. } | At::Mark { .. } => Nanos::ZERO,
-    });
+pub(super) fn length(plan: &RunPlan) -> Nanos {
+    let operations = plan.settings.script.iter().flat_map(|script| &script.operations);
+    let operations = operations.map(|operation| operation.at + plan.settings.operation_timeout);
+    let faults = plan.faults.iter().filter_map(FaultSpec::end);
     let last = operations.chain(faults).max().unwrap_or_default();
     last.max(LOAD_MIN) + LOAD_MIN
 }
 
 /// The operations and faults that start within `lasts` after `from`, moved to the start of the
 /// load. Faults get the targets of the original schedule.
-pub(super) fn window(plan: &Plan, original: &Schedule, from: Nanos, lasts: Nanos) -> Plan {
+pub(super) fn window(plan: &RunPlan, original: &[FaultSpec], from: Nanos, lasts: Nanos) -> RunPlan {
     let mut part = plan.clone();
     let first = from.since(ELECTION_TIME);
     let is_in = |at: Nanos| at >= from && at.since(from) <= lasts;
-    if let Some(script) = &mut part.script {
+    if let Some(script) = &mut part.settings.script {
         script.operations.retain(|operation| is_in(operation.at));
         script.operations.iter_mut().for_each(|it| it.at = it.at.since(first));
     }
-    part.schedule.faults.retain_mut(|fault| {
+    part.faults.retain_mut(|fault| {
         let At::Time(at) = fault.at else { return false };
-        if let Some(original) = original.faults.iter().find(|original| original.id == fault.id) {
+        if let Some(original) = original.iter().find(|original| original.id == fault.id) {
             fault.targets = original.targets.clone();
         }
         fault.at = At::Time(at.since(first));
         is_in(at)
     });
-    until(&part, from.since(first) + lasts + WINDOW_TAIL.min(plan.operation_timeout))
+    until(&part, from.since(first) + lasts + WINDOW_TAIL.min(plan.settings.operation_timeout))
 }
 
 /// Spans that divide a run of this duration.
@@ -55,8 +52,11 @@ pub(super) fn spans(lasts: Nanos) -> Vec<Span> {
 }
 
 /// Distinct keys of a plan's operations, in ascending order.
-pub(super) fn distinct_keys<K: Ord>(plan: &Plan, key: impl Fn(&ScriptedOperation) -> K) -> Vec<K> {
-    let operations = plan.script.iter().flat_map(|script| &script.operations);
+pub(super) fn distinct_keys<K: Ord>(
+    plan: &RunPlan,
+    key: impl Fn(&ScriptedOperation) -> K,
+) -> Vec<K> {
+    let operations = plan.settings.script.iter().flat_map(|script| &script.operations);
     let keys: BTreeSet<K> = operations.map(key).collect();
     keys.into_iter().collect()
 }

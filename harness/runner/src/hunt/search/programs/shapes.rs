@@ -2,15 +2,15 @@
 
 use tribunal_history::FaultFamily::{self, Client, Clock, Kill, Packet, Partition, Pause, Power};
 use tribunal_history::{
-    Action, At, ClockKind, FaultId, LinkHeal, Nanos, PacketFault, PartitionShape, Place,
-    PlannedFault, PlannedKind, Targets, Trigger,
+    Action, ClockKind, Effect, FaultId, FaultSpec, LinkHeal, Nanos, PacketFault, PartitionShape,
+    Place, PlannedKind, Targets, Trigger,
 };
+use tribunal_nemesis::STEPS_MAX;
 
-use super::stock::{Sample, Stock};
+use super::fault_pool::FaultPool;
 use super::styles::{Faults, Style};
 use super::times::Times;
 use crate::hunt::search::Candidate;
-use crate::hunt::search::candidate::{STEPS_MAX, Step};
 use crate::hunt::search::sequences::Sequences;
 
 /// Number of sequences that wait for each other. If one is skipped, so are those that wait for it.
@@ -44,19 +44,19 @@ pub(super) enum Shape {
     AtEvent,
 }
 
-/// Gives a run the sequences of its style, from a stock that is not empty.
+/// Gives a run the sequences of its style, from a pool that is not empty.
 pub(super) fn fill<'a>(
     candidate: &'a mut Candidate,
     style: &Style,
-    stock: &'a Stock,
+    pool: &'a FaultPool,
     times: Times,
     source: Sequences<'a>,
 ) {
     let (Faults::Sequences(shapes), load) = (style.faults, candidate.load) else { return };
     let is_slow = source.random.chance(style.slow_of_four, 4);
     let (mut elapsed, offset) = (Nanos::ZERO, source.random.below(shapes.len() as u64) as usize);
-    let mut writer = Writer { candidate, stock, times, source, first: None, span: Nanos::ZERO };
-    if is_slow && stock.has(Packet) && !stock.is_given {
+    let mut writer = Writer { candidate, pool, times, source, first: None, span: Nanos::ZERO };
+    if is_slow && pool.has(Packet) && !pool.is_given {
         writer.slow_network(load);
     }
     for (number, shape) in shapes.iter().cycle().skip(offset).take(STEPS_MAX).enumerate() {
@@ -74,7 +74,7 @@ pub(super) fn fill<'a>(
 
 struct Writer<'a> {
     candidate: &'a mut Candidate,
-    stock: &'a Stock,
+    pool: &'a FaultPool,
     times: Times,
     source: Sequences<'a>,
     /// First fault of the latest sequence.
@@ -98,7 +98,7 @@ impl Writer<'_> {
         match shape {
             Shape::Successor if self.source.test.observable(Action::Becomes) => {
                 let (mut next, lasts) = self.placed(OUTAGES, &[Place::Node]);
-                next.aim.on = Some(Trigger::new(Action::Becomes, "leader"));
+                next.on = Some(Trigger::new(Action::Becomes, "leader"));
                 self.follow(next, Nanos::ZERO, lasts);
             }
             Shape::Nested => {
@@ -118,7 +118,7 @@ impl Writer<'_> {
                 let places = [Place::Node, Place::Node, Place::Peer];
                 let (mut next, lasts) =
                     self.placed(&[Partition, Kill, Pause, Power, Clock], &places);
-                next.aim.on = self.source.trigger().or(Some(Trigger::new(Action::Answers, "")));
+                next.on = self.source.trigger().or(Some(Trigger::new(Action::Answers, "")));
                 self.follow(next, Nanos::ZERO, lasts);
             }
             _ => {}
@@ -128,11 +128,11 @@ impl Writer<'_> {
     fn unseen(&mut self) {
         let (inner, lasts) =
             if self.source.random.chance(1, 2) { self.failover() } else { self.crash() };
-        let mut cut = self.stock.pick(&[Client], self.source.random);
-        if cut.fault.family == Client && !self.stock.is_given {
+        let mut cut = self.pool.pick(&[Client], self.source.random);
+        if cut.family() == Client && !self.pool.is_given {
             // A broken connection makes a driver ask again.
-            cut.fault.kind = PlannedKind::ClientCut { at_heal: LinkHeal::Reset };
-            cut.fault.targets = Targets::All;
+            cut.effect = PlannedKind::ClientCut { at_heal: LinkHeal::Reset }.into();
+            cut.targets = Targets::All;
         }
         let delay = self.tenths(0, 5);
         self.open(cut, delay + lasts + REST);
@@ -140,12 +140,12 @@ impl Writer<'_> {
     }
 
     fn slow_network(&mut self, load: Nanos) {
-        let mut sample = self.stock.pick(&[Packet], self.source.random);
+        let mut sample = self.pool.pick(&[Packet], self.source.random);
         let delay = Nanos::from_millis(self.source.random.between(10, 50));
         let fault = PacketFault { delay, ..PacketFault::default() };
-        sample.fault.kind = PlannedKind::Packet { direction: None, fault };
-        sample.fault.targets = Targets::All;
-        self.push(sample, At::Time(Nanos::ZERO), load);
+        sample.effect = PlannedKind::Packet { direction: None, fault }.into();
+        sample.targets = Targets::All;
+        self.push(sample, Nanos::ZERO, load);
     }
 
     /// A time between these tenths of a failover.
@@ -155,11 +155,11 @@ impl Writer<'_> {
     }
 
     /// A fault that ends unnoticed, about at the failover, or long after it.
-    fn any(&mut self, families: &[FaultFamily]) -> (Sample, Nanos) {
-        let mut sample = self.stock.pick(families, self.source.random);
-        if !self.stock.is_given && matches!(sample.fault.family, Kill | Pause) {
+    fn any(&mut self, families: &[FaultFamily]) -> (FaultSpec, Nanos) {
+        let mut sample = self.pool.pick(families, self.source.random);
+        if !self.pool.is_given && matches!(sample.family(), Kill | Pause) {
             if self.source.random.chance(1, 4) {
-                sample.fault.targets = Targets::All;
+                sample.targets = Targets::All;
             }
             self.narrow(&mut sample);
         }
@@ -168,118 +168,103 @@ impl Writer<'_> {
         (sample, self.tenths(low, high))
     }
 
-    fn placed(&mut self, families: &[FaultFamily], places: &[Place]) -> (Sample, Nanos) {
+    fn placed(&mut self, families: &[FaultFamily], places: &[Place]) -> (FaultSpec, Nanos) {
         let (mut sample, lasts) = self.any(families);
         // Only some nodes have clients.
-        if !self.stock.is_given && sample.fault.family != Client {
-            (sample.aim.group, sample.aim.process) = (None, None);
-            sample.aim.place = self.source.random.pick(places).copied();
+        if !self.pool.is_given && sample.family() != Client {
+            (sample.group, sample.process) = (None, None);
+            sample.place = self.source.random.pick(places).copied();
         }
         (sample, lasts)
     }
 
-    fn failover(&mut self) -> (Sample, Nanos) {
-        let mut sample = self.stock.pick(OUTAGES, self.source.random);
-        if !self.stock.is_given && OUTAGES.contains(&sample.fault.family) {
-            sample.fault.targets = Targets::Leader;
-            if let PlannedKind::Partition { shape, .. } = &mut sample.fault.kind {
+    fn failover(&mut self) -> (FaultSpec, Nanos) {
+        let mut sample = self.pool.pick(OUTAGES, self.source.random);
+        if !self.pool.is_given && OUTAGES.contains(&sample.family()) {
+            sample.targets = Targets::Leader;
+            if let Effect::BuiltIn(PlannedKind::Partition { shape, .. }) = &mut sample.effect {
                 *shape = PartitionShape::Halves;
             }
         }
         (sample, self.tenths(12, 25))
     }
 
-    fn stall(&mut self) -> (Sample, Nanos) {
+    fn stall(&mut self) -> (FaultSpec, Nanos) {
         // A wrong clock ends leases without a wait, so there is time for more of these faults.
         let families = [Pause, Client, Client, Clock, Clock, Clock];
-        let mut sample = self.stock.pick(&families, self.source.random);
+        let mut sample = self.pool.pick(&families, self.source.random);
         let most = self.times.stall();
-        match sample.fault.family {
-            _ if self.stock.is_given => {}
+        match sample.family() {
+            _ if self.pool.is_given => {}
             Client => {
-                sample.fault.kind = PlannedKind::ClientCut { at_heal: LinkHeal::Deliver };
+                sample.effect = PlannedKind::ClientCut { at_heal: LinkHeal::Deliver }.into();
                 // Many requests must be late, and some clients must go on meanwhile.
                 let has_spare =
                     self.source.test.test().topology(self.source.test.plan.nodes).serving().len()
                         > 2;
-                sample.fault.targets = if has_spare { Targets::Majority } else { Targets::One };
+                sample.targets = if has_spare { Targets::Majority } else { Targets::One };
             }
-            Clock if self.stock.has_clock_jumps() => {
-                let jump = |clock| PlannedKind::ClockJump { clock, by_ns: most.0 as i64 };
-                sample.fault.kind = jump(ClockKind::Monotonic);
-                (sample.twin, sample.fault.targets) =
-                    (Some(jump(ClockKind::Wall)), Targets::Leader);
+            Clock if self.pool.has_clock_jumps() => {
+                let (clock, by_ns) = (ClockKind::Monotonic, most.0 as i64);
+                sample.effect = Effect::BothClocks(PlannedKind::ClockJump { clock, by_ns });
+                sample.targets = Targets::Leader;
             }
-            Pause | Clock => sample.fault.targets = Targets::Leader,
+            Pause | Clock => sample.targets = Targets::Leader,
             _ => {}
         }
         let lasts =
             Nanos::from_millis(self.source.random.between(most.as_millis() / 2, most.as_millis()));
-        let lasts = if sample.fault.family == Clock { self.times.failover } else { lasts };
+        let lasts = if sample.family() == Clock { self.times.failover } else { lasts };
         (sample, lasts)
     }
 
-    fn crash(&mut self) -> (Sample, Nanos) {
-        let mut sample = self.stock.pick(&[Power, Power, Power, Kill], self.source.random);
-        if !self.stock.is_given && matches!(sample.fault.family, Power | Kill) {
+    fn crash(&mut self) -> (FaultSpec, Nanos) {
+        let mut sample = self.pool.pick(&[Power, Power, Power, Kill], self.source.random);
+        if !self.pool.is_given && matches!(sample.family(), Power | Kill) {
             let targets =
                 [Targets::All, Targets::All, Targets::MajorityWithLeader, Targets::Leader];
-            sample.fault.targets =
-                self.source.random.pick(&targets).cloned().unwrap_or(Targets::All);
+            sample.targets = self.source.random.pick(&targets).cloned().unwrap_or(Targets::All);
             self.narrow(&mut sample);
         }
         (sample, self.tenths(1, 4))
     }
 
     /// Restricts most faults to one group, and some to one of its processes.
-    fn narrow(&mut self, sample: &mut Sample) {
+    fn narrow(&mut self, sample: &mut FaultSpec) {
         let group =
-            self.source.random.pick(&self.stock.groups).filter(|_| self.source.random.chance(5, 6));
+            self.source.random.pick(&self.pool.groups).filter(|_| self.source.random.chance(5, 6));
         let Some((name, _, processes)) = group else { return };
-        sample.aim.group = (!name.is_empty()).then(|| name.clone());
-        if sample.fault.family != Power && processes.len() > 1 && self.source.random.chance(1, 2) {
-            sample.aim.process = self.source.random.pick(processes).cloned();
+        sample.group = (!name.is_empty()).then(|| name.clone());
+        if sample.family() != Power && processes.len() > 1 && self.source.random.chance(1, 2) {
+            sample.process = self.source.random.pick(processes).cloned();
         }
     }
 
     /// Begins a sequence after the last one, when some operations have succeeded again.
-    fn open(&mut self, mut sample: Sample, lasts: Nanos) -> Option<FaultId> {
+    fn open(&mut self, mut sample: FaultSpec, lasts: Nanos) -> Option<FaultId> {
         let mut served = Trigger::new(Action::Answers, "ok");
         served.skip = self.source.random.between(20, 60) as u32;
-        sample.aim.on = Some(served);
-        let at = self.after(self.span + REST);
+        sample.on = Some(served);
+        let delay = self.span + REST;
         self.span = self.absence(&sample, lasts);
-        self.first = self.push(sample, at, lasts);
+        self.first = self.push(sample, delay, lasts);
         self.first
     }
 
-    fn follow(&mut self, sample: Sample, delay: Nanos, lasts: Nanos) {
-        let wait = if sample.aim.on.is_some() { self.times.failover } else { delay };
+    fn follow(&mut self, sample: FaultSpec, delay: Nanos, lasts: Nanos) {
+        let wait = if sample.on.is_some() { self.times.failover } else { delay };
         self.span = self.span.max(wait + self.absence(&sample, lasts));
-        self.push(sample, self.after(delay), lasts);
+        self.push(sample, delay, lasts);
     }
 
-    fn after(&self, delay: Nanos) -> At {
-        self.first.map_or(At::Time(delay), |fault| At::After { fault, delay })
-    }
-
-    fn absence(&self, sample: &Sample, lasts: Nanos) -> Nanos {
-        let restarts = matches!(sample.fault.family, Kill | Power);
+    fn absence(&self, sample: &FaultSpec, lasts: Nanos) -> Nanos {
+        let restarts = matches!(sample.family(), Kill | Power);
         if restarts { lasts + self.times.restart } else { lasts }
     }
 
-    /// Returns `None` if the run is full.
-    fn push(&mut self, sample: Sample, at: At, lasts: Nanos) -> Option<FaultId> {
-        let Sample { fault, mut aim, twin } = sample;
-        aim.overlaps = true;
-        let mut push = |kind| {
-            let fault = PlannedFault { kind, at, lasts: Some(lasts), ..fault.clone() };
-            self.candidate.push(Step { fault, aim: aim.clone(), began: Nanos::ZERO })
-        };
-        let first = push(fault.kind);
-        if let Some(kind) = twin {
-            push(kind);
-        }
-        first
+    /// Plans a fault after the first of the latest sequence. Returns `None` if the run is full.
+    fn push(&mut self, sample: FaultSpec, delay: Nanos, lasts: Nanos) -> Option<FaultId> {
+        let fault = FaultSpec { lasts: Some(lasts), overlaps: true, ..sample };
+        self.candidate.steps.follow(self.first, delay, fault)
     }
 }

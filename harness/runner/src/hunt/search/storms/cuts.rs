@@ -1,11 +1,11 @@
 //! Cuts of the links between nodes in a storm.
 
 use tribunal_history::{
-    Action, Direction, Link, LinkHeal, Nanos, NodeId, PartitionShape, Place, PlannedKind, Targets,
-    Trigger,
+    Action, Direction, Effect, FaultSpec, Link, LinkHeal, Nanos, NodeId, PartitionShape, Place,
+    PlannedKind, Targets, Trigger,
 };
 
-use super::{Step, Storm, one_of};
+use super::{Storm, one_of};
 
 /// Way in which the cuts follow each other.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -44,13 +44,12 @@ impl Storm<'_, '_> {
             };
             match cuts {
                 Cuts::AtElections | Cuts::OfLeader => self.aim_at_leader(&mut step),
-                Cuts::Flapping => step.fault.targets = self.some_links(),
-                Cuts::Partial => step.fault.targets = self.links_around_bridge(),
+                Cuts::Flapping => step.targets = self.some_links(),
+                Cuts::Partial => step.targets = self.links_around_bridge(),
             }
-            step.fault.lasts = Some(lasts);
-            step.aim.until = is_reactive.then(|| self.election()).flatten();
-            step.follow(None, at);
-            self.candidate.push(step);
+            step.lasts = Some(lasts);
+            step.until = is_reactive.then(|| self.election()).flatten();
+            self.candidate.steps.follow(None, at, step);
             at = at + interval;
         }
         if is_reactive {
@@ -60,20 +59,20 @@ impl Storm<'_, '_> {
         }
     }
 
-    fn add_cuts_at_elections(&mut self, cut: &Step, count: usize) {
+    fn add_cuts_at_elections(&mut self, cut: &FaultSpec, count: usize) {
         let mut last = None;
         for _ in 0..count {
             let mut step = self.with_any_heal(cut);
-            (step.aim.on, step.aim.until) = (self.election(), self.election());
+            (step.on, step.until) = (self.election(), self.election());
             if self.source.random.chance(1, 2) {
                 self.aim_at_leader(&mut step);
-                step.aim.place = step.aim.on.as_ref().map(|_| Place::Node);
+                step.place = step.on.as_ref().map(|_| Place::Node);
             } else {
-                step.fault.targets = self.links_between_sides();
+                step.targets = self.links_between_sides();
             }
-            step.fault.lasts = Some(self.source.time(1, 2));
-            step.follow(last, if last.is_some() { Nanos::ZERO } else { self.from });
-            last = self.candidate.push(step).or(last);
+            step.lasts = Some(self.source.time(1, 2));
+            let delay = if last.is_some() { Nanos::ZERO } else { self.from };
+            last = self.candidate.steps.follow(last, delay, step);
         }
     }
 
@@ -84,21 +83,21 @@ impl Storm<'_, '_> {
         self.source.has_seen(&trigger).then_some(trigger)
     }
 
-    fn with_any_heal(&mut self, cut: &Step) -> Step {
+    fn with_any_heal(&mut self, cut: &FaultSpec) -> FaultSpec {
         let at_heal = one_of(self.source.random, &[LinkHeal::Deliver, LinkHeal::Reset]);
         let mut step = cut.clone();
-        step.fault.kind = PlannedKind::Partition { shape: PartitionShape::One, at_heal };
+        step.effect = PlannedKind::Partition { shape: PartitionShape::One, at_heal }.into();
         step
     }
 
-    fn aim_at_leader(&mut self, step: &mut Step) {
+    fn aim_at_leader(&mut self, step: &mut FaultSpec) {
         use PartitionShape::{Halves, One, OneWay};
         let shapes = [One, Halves, Halves, OneWay(Direction::Inbound), OneWay(Direction::Outbound)];
-        if let PlannedKind::Partition { shape, .. } = &mut step.fault.kind {
+        if let Effect::BuiltIn(PlannedKind::Partition { shape, .. }) = &mut step.effect {
             let has_halves = self.source.test.plan.nodes > 2;
             *shape = if has_halves { one_of(self.source.random, &shapes) } else { One };
         }
-        step.fault.targets = Targets::Leader;
+        step.targets = Targets::Leader;
     }
 
     fn shuffled_nodes(&mut self) -> Vec<NodeId> {

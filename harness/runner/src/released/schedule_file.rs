@@ -1,28 +1,23 @@
 //! Schedule as a file has it: each fault together with its aim.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 use tribunal_history::{
-    At, FaultAim, FaultFamily, FaultId, FaultNames, Nanos, Place, PlannedFault, PlannedKind,
-    Schedule, Targets, TestFile, Trigger,
+    At, FaultAim, FaultFamily, FaultId, FaultNames, FaultSpec, Nanos, Place, PlannedFault,
+    PlannedKind, RunPlan, Schedule, Targets, TestFile, Trigger,
 };
 use tribunal_nemesis::is_of_both_clocks;
 
 use crate::failure::{Failure, usage};
 
-/// Aims of the faults that have one.
-pub(crate) type Aims = BTreeMap<FaultId, FaultAim>;
-
 /// Content of `schedule.json`, and of a file for `--schedule`.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(crate) struct WrittenSchedule {
+pub struct WrittenSchedule {
     tribunal_schedule: u32,
     faults: Vec<WrittenFault>,
 }
 
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct WrittenFault {
     id: FaultId,
@@ -48,12 +43,29 @@ struct WrittenFault {
     overlaps: bool,
 }
 
+impl From<Schedule> for WrittenSchedule {
+    fn from(schedule: Schedule) -> WrittenSchedule {
+        WrittenSchedule::of_released(&schedule, &TestFile::default())
+    }
+}
+
 impl WrittenSchedule {
-    pub(crate) fn new(schedule: &Schedule, aims: &Aims) -> WrittenSchedule {
-        let write = |fault: &PlannedFault| {
-            let PlannedFault { id, family, kind, targets, at, lasts } = fault.clone();
-            let FaultAim { own, group, process, on, until, place, overlaps, .. } =
-                aims.get(&id).cloned().unwrap_or_default();
+    pub(crate) fn of_released(schedule: &Schedule, test: &TestFile) -> WrittenSchedule {
+        let faults: Vec<_> = schedule.faults.iter().map(|fault| test.spec(fault)).collect();
+        WrittenSchedule::new(schedule.tribunal_schedule, &faults)
+    }
+
+    pub(crate) fn of(plan: &RunPlan) -> WrittenSchedule {
+        WrittenSchedule::new(plan.settings.schedule.tribunal_schedule, &plan.faults)
+    }
+
+    pub(crate) fn new<'a>(
+        tribunal_schedule: u32,
+        faults: impl IntoIterator<Item = &'a FaultSpec>,
+    ) -> WrittenSchedule {
+        let write = |(fault, aim)| {
+            let PlannedFault { id, family, kind, targets, at, lasts } = fault;
+            let FaultAim { own, group, process, on, until, place, overlaps, .. } = aim;
             let (family, kind, targets) = (Some(family), Some(kind), Some(targets));
             WrittenFault {
                 id,
@@ -71,15 +83,21 @@ impl WrittenSchedule {
                 overlaps,
             }
         };
-        let faults: Vec<_> = schedule.faults.iter().map(write).collect();
-        WrittenSchedule { tribunal_schedule: schedule.tribunal_schedule, faults }
+        let faults = faults.into_iter().flat_map(FaultSpec::to_released).map(write).collect();
+        WrittenSchedule { tribunal_schedule, faults }
+    }
+
+    /// The faults, if none leaves a field to its system.
+    pub(crate) fn faults(&self) -> Result<Vec<FaultSpec>, String> {
+        let read = |it: &WrittenFault| Ok(FaultSpec::from_released(&it.planned()?, &it.aim()));
+        self.faults.iter().map(read).collect()
     }
 
     /// Returns the schedule for a system with these names, and stores the aims in `test`.
     ///
     /// # Errors
     /// If a fault lacks a field, or its names do not fit the system.
-    pub(super) fn read(self, names: &FaultNames, test: &mut TestFile) -> Result<Schedule, Failure> {
+    pub(crate) fn read(self, names: &FaultNames, test: &mut TestFile) -> Result<Schedule, Failure> {
         let mut faults: Vec<PlannedFault> = Vec::new();
         for written in self.faults {
             let id = written.id;
@@ -101,29 +119,33 @@ impl WrittenSchedule {
 }
 
 impl WrittenFault {
-    fn read(self, names: &FaultNames, test: &mut TestFile) -> Result<PlannedFault, String> {
+    fn planned(&self) -> Result<PlannedFault, String> {
+        let family = self.family.ok_or("missing field `family`")?;
+        let kind = self.kind.ok_or("missing field `kind`")?;
+        let targets = self.targets.clone().ok_or("missing field `targets`")?;
+        Ok(PlannedFault { id: self.id, family, kind, targets, at: self.at, lasts: self.lasts })
+    }
+
+    fn aim(&self) -> FaultAim {
+        let WrittenFault { own, group, process, on, until, place, overlaps, .. } = self.clone();
         let mut aim = FaultAim::default();
-        (aim.own, aim.group, aim.process) = (self.own, self.group, self.process);
-        (aim.on, aim.until) = (self.on, self.until);
-        (aim.place, aim.overlaps) = (self.place, self.overlaps);
+        (aim.own, aim.group, aim.process) = (own, group, process);
+        (aim.on, aim.until, aim.place, aim.overlaps) = (on, until, place, overlaps);
+        aim
+    }
+
+    fn read(mut self, names: &FaultNames, test: &mut TestFile) -> Result<PlannedFault, String> {
+        let mut aim = self.aim();
         names.complete(&mut aim)?;
-        let own = aim.own.as_deref().and_then(|name| names.own(name));
-        if own.is_some() && self.family.is_some_and(|it| it != FaultAim::OWN_FAMILY) {
-            return Err("an own fault needs no `family` and no `kind`".into());
+        if let Some(own) = aim.own.as_deref().and_then(|name| names.own(name)) {
+            if *self.family.get_or_insert(FaultAim::OWN_FAMILY) != FaultAim::OWN_FAMILY {
+                return Err("an own fault needs no `family` and no `kind`".into());
+            }
+            let usual = Some(own.targets.clone()).filter(|it| !matches!(it, Targets::Turn(_)));
+            (self.kind, self.targets) = (Some(own.kind), self.targets.or(usual));
         }
-        let usual = own.map(|it| it.targets.clone()).filter(|it| !matches!(it, Targets::Turn(_)));
-        let usual = usual.or(aim.place.map(|_| Targets::One));
-        let fault = PlannedFault {
-            id: self.id,
-            family: own
-                .map(|_| FaultAim::OWN_FAMILY)
-                .or(self.family)
-                .ok_or("missing field `family`")?,
-            kind: own.map(|own| own.kind).or(self.kind).ok_or("missing field `kind`")?,
-            targets: self.targets.or(usual).ok_or("missing field `targets`")?,
-            at: self.at,
-            lasts: self.lasts,
-        };
+        self.targets = self.targets.or(aim.place.map(|_| Targets::One));
+        let fault = self.planned()?;
         if aim.process.is_some() && !matches!(fault.family, FaultFamily::Kill | FaultFamily::Pause)
         {
             return Err("only kills and pauses can aim at a process".into());

@@ -37,7 +37,7 @@ impl PlanFile<'_> {
 /// and must still refuse misspelled keys.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, expecting = "a plan")]
-pub(super) struct Fields {
+pub(crate) struct Fields {
     tribunal_plan: u32,
     system: String,
     system_digest: Option<Digest>,

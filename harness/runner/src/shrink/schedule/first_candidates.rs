@@ -1,26 +1,31 @@
 //! First candidates: guesses from the time of the failure, the smallest first.
 
-use tribunal_history::{At, FaultId, Nanos, Place};
+use tribunal_history::{At, FaultId, Nanos, Place, RunPlan};
 
-use super::edits::{GAP, end_of};
-use crate::shrink::oracle::{Candidate, FailedRun};
+use super::edits::{self, GAP, end_of};
+use crate::plan::fix_faults;
+use crate::shrink::oracle::FailedRun;
 
 /// Candidates of a round, counted from 0. One on which several guesses agree gets several runs.
-pub(super) fn of_round(original: &Candidate, failed: &FailedRun, round: u64) -> Vec<Candidate> {
-    let mut aimed = original.with_fixed_faults();
-    aimed.aim_at_roles(failed);
-    aimed.round_times();
+pub(super) fn of_round(original: &RunPlan, failed: &FailedRun, round: u64) -> Vec<RunPlan> {
+    let mut aimed = original.clone();
+    fix_faults(&mut aimed);
+    edits::aim_at_roles(&mut aimed, failed);
+    edits::round_times(&mut aimed);
     let all = failed.faults.len();
     let begun = failed.faults.partition_point(|(start, _)| failed.at.is_none_or(|at| *start <= at));
     let part = |from: usize, to: usize, is_moved: bool| {
         let mut part = aimed.clone();
         let kept = with_their_causes(original, failed, from, to.min(all));
-        part.keep_faults(&|id| kept.contains(&id), failed);
+        edits::keep_faults(&mut part, &|id| kept.contains(&id), failed);
         if let Some(at) = failed.at {
-            part.end_after(at.max(part.last_heal(failed)));
+            let end = at.max(edits::last_heal(&part, failed));
+            edits::end_after(&mut part, end);
         }
         if is_moved {
-            part.shorten_gaps(failed, &|gap, is_first| if is_first { GAP } else { gap });
+            edits::shorten_gaps(&mut part, failed, &|gap, is_first| {
+                if is_first { GAP } else { gap }
+            });
         }
         part
     };
@@ -44,7 +49,7 @@ pub(super) fn of_round(original: &Candidate, failed: &FailedRun, round: u64) -> 
 /// Installed faults at these positions, with those that were in force when the first began, and
 /// those that any of them refers to.
 fn with_their_causes(
-    original: &Candidate,
+    original: &RunPlan,
     failed: &FailedRun,
     from: usize,
     to: usize,
@@ -52,9 +57,9 @@ fn with_their_causes(
     let first = failed.faults.get(from).map_or(Nanos::MAX, |(start, _)| *start);
     let in_force = failed.faults[..to].iter().filter(|it| end_of(it) >= first);
     let mut kept: Vec<FaultId> = in_force.map(|(_, fault)| fault.planned.id).collect();
-    for fault in original.plan.schedule.faults.iter().rev() {
+    for fault in original.faults.iter().rev() {
         if kept.contains(&fault.id) {
-            kept.extend(original.test.aim(fault.id).place.and_then(Place::earlier));
+            kept.extend(fault.place.and_then(Place::earlier));
             if let At::After { fault: earlier, .. } = fault.at {
                 kept.push(earlier);
             }

@@ -1,0 +1,96 @@
+//! Writes the regression test of a failed run.
+
+use std::path::Path;
+
+use tribunal_history::{RunPlan, Status};
+
+use crate::clusters::SIM;
+use crate::commands::{site_flags, system_flag};
+use crate::context::Context;
+use crate::evidence::repetitions;
+use crate::failure::Failure;
+use crate::plan::fix_faults;
+use crate::plan::regression_file::{Head, VERSION, text_of};
+use crate::run::{FinishedRun, timed_failures};
+use crate::shrink::needs;
+use crate::text::quoted;
+
+/// Smallest number of runs in a new file.
+const LIVE_RUNS_MIN: u64 = 3;
+const SIMULATED_RUNS_MIN: u64 = 10;
+/// Parts of the names of options whose values may be secret.
+const SECRET_WORDS: [&str; 5] = ["passw", "secret", "token", "credential", "api-key"];
+
+/// Writes the regression test of a run whose plan failed in `failed` of `tried` runs. Returns the
+/// command that performs it.
+///
+/// # Errors
+/// If the file cannot be written.
+pub(crate) fn write_regression(
+    context: &Context,
+    run: &FinishedRun,
+    (failed, tried): (u64, u64),
+    path: &Path,
+) -> Result<String, Failure> {
+    let FinishedRun { trial, record, .. } = run;
+    let mut plan = RunPlan::from_released(trial.plan.clone(), record.test().clone());
+    fix_faults(&mut plan);
+    // Otherwise a violation that the claim allows would not fail the test.
+    plan.settings.strict_claim |= trial.forbidden_violations().next().is_none();
+    // Only programs of others have such texts, and only their options are free text.
+    let is_foreign = trial.fatal_texts.is_some();
+    let private =
+        trial.plan.options.iter().filter(|(name, value)| is_foreign && is_private(name, value));
+    let options_to_give: Vec<String> = private.map(|(name, _)| name.clone()).collect();
+    plan.settings.options.retain(|name, _| !options_to_give.contains(name));
+    let options: String =
+        options_to_give.iter().map(|it| format!(" --option {}=VALUE", quoted(it))).collect();
+    let least = if trial.plan.cluster == SIM { SIMULATED_RUNS_MIN } else { LIVE_RUNS_MIN };
+    let head = Head {
+        tribunal_regression: VERSION,
+        failure: timed_failures(trial).first().map(|it| it.0.to_string()).unwrap_or_default(),
+        needs: needs(run),
+        failed: format!("{failed} of {tried} runs"),
+        runs: repetitions((failed, tried)).max(least) as i64,
+        effective_faults: record.faults.iter().filter(|fault| fault.is_effective()).count(),
+        options_to_give,
+    };
+    let written = text_of(&head, &plan).map_err(std::io::Error::from).and_then(|text| {
+        path.parent().map_or(Ok(()), std::fs::create_dir_all)?;
+        std::fs::write(path, text)
+    });
+    let path = path.display().to_string();
+    written.map_err(|error| {
+        Failure::new(Status::Harness, format!("cannot write {path}: {error}"), "")
+    })?;
+    if !context.own.is_empty() {
+        return Ok(format!("test.regression({path:?})"));
+    }
+    let (system, sites) = (system_flag(&trial.settings), site_flags(&trial.settings));
+    Ok(format!("{} run --plan {}{system}{sites}{options}", context.command, quoted(&path)))
+}
+
+/// Whether an option has a path or an address of this machine, or perhaps a secret.
+fn is_private(name: &str, value: &str) -> bool {
+    let name = name.to_lowercase().replace('_', "-");
+    value.split([' ', '=', ':', ',']).any(|word| word.starts_with(['/', '~']))
+        || SECRET_WORDS.iter().any(|word| name.contains(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_and_secrets_are_private() {
+        for (name, value) in [
+            ("bin", "/opt/db"),
+            ("flags", "-v --dir=~/x"),
+            ("DB_PASSWORD", "x"),
+            ("url", "pg://u:p@h"),
+        ] {
+            assert!(is_private(name, value), "{name}");
+        }
+        assert!(!is_private("keys", "3") && !is_private("config", "conf/weak.conf"));
+    }
+}
