@@ -46,10 +46,10 @@ const EXIT_CODES: &str = "\x1b[1mExit codes:\x1b[0m
 #[derive(Debug, Parser)]
 #[command(name = "tribunal", version, before_help = EXAMPLES, after_help = EXIT_CODES)]
 #[command(arg_required_else_help = true, disable_help_subcommand = true)]
-pub(crate) struct Cli<C: Subcommand = Command> {
+pub(crate) struct Cli {
     /// Subcommand to run.
     #[command(subcommand)]
-    pub command: C,
+    pub command: Command,
     /// Folder of recorded runs.
     #[arg(long, global = true, value_name = "DIR", default_value = "store", display_order = 900)]
     pub store: PathBuf,
@@ -74,28 +74,10 @@ impl Cli {
     /// # Errors
     /// If it is not valid, or asks for help or the version.
     pub(crate) fn of_process() -> Result<Cli, clap::Error> {
-        // Describing all commands to the parser takes longer than checking a small history.
-        if std::env::args_os().nth(1).is_some_and(|first| first == "check" || first == "bench")
-            && let Ok(cli) = Cli::<CheckCommand>::try_parse()
-        {
-            let Cli { command, store, format, verbose } = cli;
-            let command = match command {
-                CheckCommand::Check(args) => Command::Check(args),
-                CheckCommand::Bench(args) => Command::Bench(args),
-            };
-            return Ok(Cli { command, store, format, verbose });
-        }
         let words = with_maelstrom_words(std::env::args_os().collect::<Vec<_>>())?;
-        let matches = groups::with_groups(<Cli>::command()).try_get_matches_from(words);
+        let matches = groups::with_groups(Cli::command()).try_get_matches_from(words);
         Cli::from_arg_matches_mut(&mut matches.map_err(tips::with_tip)?)
     }
-}
-
-/// Subcommands that run in a new process for each history.
-#[derive(Debug, Subcommand)]
-enum CheckCommand {
-    Check(CheckArgs),
-    Bench(BenchArgs),
 }
 
 /// Format of a result.

@@ -59,7 +59,7 @@ pub(crate) fn command(args: &CompletionsArgs) -> Result<Exit, Failure> {
 }
 
 fn script(shell: Shell) -> String {
-    let mut command = with_names(<Cli>::command());
+    let mut command = with_names(Cli::command());
     let mut script = Vec::new();
     clap_complete::generate(shell, &mut command, "tribunal", &mut script);
     let script = String::from_utf8_lossy(&script).into_owned();
@@ -251,7 +251,7 @@ mod tests {
 
     #[test]
     fn names_do_not_change_how_flags_are_parsed() {
-        let command = <Cli>::command();
+        let command = Cli::command();
         let parsed = command.try_get_matches_from(["tribunal", "run", "--system", "rafd"]);
         assert!(parsed.is_ok(), "the parser accepts unknown names, so that suggestions can follow");
     }

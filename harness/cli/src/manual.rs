@@ -57,7 +57,7 @@ pub(crate) fn help(args: &HelpArgs) -> Result<Exit, Failure> {
 /// Names that `help` accepts, each with a description: the pages, then the other commands.
 pub(crate) fn topics() -> Vec<(String, String)> {
     let mut topics: Vec<_> = pages().collect();
-    let commands = command_groups(&<Cli>::command()).into_iter().flat_map(|(_, group)| group);
+    let commands = command_groups(&Cli::command()).into_iter().flat_map(|(_, group)| group);
     topics.extend(commands.filter(|(name, _)| Page::find(name).is_none()));
     topics
 }
@@ -75,7 +75,7 @@ fn contents(width: usize) -> String {
     let (of_checkers, general): (Vec<_>, Vec<_>) = pages().partition(|page| page.0.contains('/'));
     let usage = "`tribunal help TOPIC` shows a page of the manual, and `tribunal help COMMAND` \
                  the flags of a command. Begin with `tribunal help first-steps`.";
-    let groups = command_groups(&<Cli>::command());
+    let groups = command_groups(&Cli::command());
     let mut blocks = Vec::from(groups.map(|(title, commands)| table(title, "Effect", commands)));
     blocks.extend([
         table("Topic", "Page", [general, of_checkers].concat()),
@@ -100,7 +100,7 @@ fn explain(topic: &str, section: Option<&str>, width: usize) -> Result<String, F
 
 /// Text that `--help` prints after these names; `None` if they are no command.
 fn flags(names: &[&str], width: usize) -> Option<String> {
-    let program = <Cli>::command().term_width(width);
+    let program = Cli::command().term_width(width);
     names.iter().try_fold(&program, |command, name| command.find_subcommand(name))?;
     let help = program.try_get_matches_from([&["tribunal"], names, &["--help"]].concat()).err()?;
     Some(help.render().ansi().to_string())

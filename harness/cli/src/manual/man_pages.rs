@@ -28,7 +28,7 @@ pub(crate) struct ManArgs {
 /// If the folder cannot be written.
 pub(crate) fn man(args: &ManArgs) -> Result<Exit, Failure> {
     let folder = args.folder.display();
-    let mut program = <Cli>::command();
+    let mut program = Cli::command();
     // Building adds the global flags and the full name to each command.
     program.build();
     let written = fs::create_dir_all(&args.folder).and_then(|()| write(&program, &args.folder));
