@@ -5,6 +5,7 @@
 //! [`Settings::over`] adds the profiles. `plan` adds the rest, which depend on system and seed.
 
 mod fail_on;
+pub(crate) mod file;
 pub(crate) mod keys;
 mod layers;
 mod origins;

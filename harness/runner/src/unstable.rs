@@ -69,6 +69,11 @@ pub mod keys {
     pub use crate::settings::keys::{Key, Kind, named, names};
 }
 
+/// Files with settings.
+pub mod settings_file {
+    pub use crate::settings::file::{Format, Source, Value};
+}
+
 /// Suggestions for unknown names.
 pub mod suggest {
     pub use crate::suggest::unknown;

@@ -1,20 +1,19 @@
 //! Campaign file: TOML with a matrix of combinations. Errors name the file and the line.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use toml::Spanned;
-use toml::de::{DeTable, DeValue};
-use tribunal_history::Status;
+use toml::de::DeTable;
 use tribunal_nemesis::NEMESES;
 use tribunal_nodes::CoreInfo;
 use tribunal_systems::{SYSTEMS, System, is_folder, maelstrom_command};
 use tribunal_workloads::WORKLOADS;
 
-use crate::failure::Failure;
+use crate::failure::{Failure, at_line, usage};
 use crate::plan::{is_jepsens_workload, spec, spec_for_any_folder};
 use crate::run::threshold::Threshold;
+use crate::settings::file::{Format, Source, Value};
 use crate::settings::keys;
 use crate::settings::keys::Kind;
 use crate::{clusters, input, suggest};
@@ -27,6 +26,7 @@ const NAME_MAX: usize = 60;
 /// Flags of `run` that a file can set by their names, in the order of the printed command. The
 /// table `options` sets `--option`. Flags that refer to other files are left out, because the
 /// result of a combination must not depend on them; those that only name machines are included.
+/// The order must stay, because the digest of the command names the folder of its results.
 const SETTINGS: &[&str] = &[
     "runs",
     "options",
@@ -111,23 +111,12 @@ pub(super) struct Entry {
 #[derive(Debug)]
 pub(super) struct CampaignFile {
     /// Path, for errors.
-    pub(super) path: String,
+    pub(super) path: PathBuf,
     /// Name of the campaign, which is also the name of its folder.
     pub(super) name: String,
     pub(super) defaults: Entry,
     pub(super) matrix: Vec<Entry>,
 }
-
-/// Path and text of the file, from which errors get their position.
-struct Source<'a> {
-    path: &'a str,
-    text: &'a str,
-    /// Whether the file names the folder of a system or pods, which may have further nemeses.
-    has_folders: bool,
-}
-
-type Table<'a> = DeTable<'a>;
-type Value<'a> = Spanned<DeValue<'a>>;
 
 impl CampaignFile {
     /// Reads a file.
@@ -137,22 +126,15 @@ impl CampaignFile {
     pub(super) fn read(path: &Path) -> Result<CampaignFile, Failure> {
         let text = input::read_text(path, BYTES_MAX)?;
         let stem = path.file_stem().map(|stem| stem.to_string_lossy().into_owned());
-        CampaignFile::parse(&path.display().to_string(), &text, &stem.unwrap_or_default())
+        CampaignFile::parse(path, &text, &stem.unwrap_or_default())
     }
 
-    fn parse(path: &str, text: &str, stem: &str) -> Result<CampaignFile, Failure> {
-        let mut source = Source { path, text, has_folders: false };
-        let table = DeTable::parse(text).map_err(|error| {
-            let span = error.span().unwrap_or(0..0);
-            source.failure(&span, error.message(), "write the file in TOML; see docs/campaigns.md")
+    fn parse(path: &Path, text: &str, stem: &str) -> Result<CampaignFile, Failure> {
+        let (source, table) = Source::parse(path, text, Format::Campaign)?;
+        require_known(&source, &table, &["name", "defaults", "matrix"])?;
+        let name = table.get("name").map_or(Ok(stem), |it| {
+            it.get_ref().as_str().ok_or_else(|| source.wrong_kind(it, "name", "name = \"TEXT\""))
         })?;
-        let table = table.get_ref();
-        source.has_folders = table.values().any(has_folders);
-        source.require_known(table, &["name", "defaults", "matrix"])?;
-        let name = match table.get("name") {
-            Some(value) => source.text(value, "name")?,
-            None => stem.to_owned(),
-        };
         let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
         if name.is_empty()
             || name.len() > NAME_MAX
@@ -164,10 +146,10 @@ impl CampaignFile {
             let help = format!(
                 "set name to at most {NAME_MAX} letters, digits, dashes, dots or underscores"
             );
-            return Err(source.failure(&span, &message, &help));
+            return Err(source.at(&span, usage(message, help)));
         }
         let defaults = match table.get("defaults") {
-            Some(value) => source.entry(value, "defaults", false)?,
+            Some(value) => entry(&source, value, "defaults", false)?,
             None => Entry::default(),
         };
         let help = "add a table [[matrix]] with systems, workloads, nemeses and clusters";
@@ -175,194 +157,125 @@ impl CampaignFile {
         let span = matrix.map_or(0..0, Spanned::span);
         let entries = matrix.and_then(|matrix| matrix.get_ref().as_array());
         let entries =
-            entries.ok_or_else(|| source.failure(&span, "the matrix is missing", help))?;
-        let entries = entries.iter().map(|value| source.entry(value, "matrix", true));
+            entries.ok_or_else(|| source.at(&span, usage("the matrix is missing", help)))?;
+        let entries = entries.iter().map(|value| entry(&source, value, "matrix", true));
         let matrix = entries.collect::<Result<Vec<_>, _>>()?;
         if matrix.is_empty() {
-            return Err(source.failure(&span, "the matrix is empty", help));
+            return Err(source.at(&span, usage("the matrix is empty", help)));
         }
-        Ok(CampaignFile { path: path.to_owned(), name, defaults, matrix })
+        Ok(CampaignFile { path: path.to_owned(), name: name.to_owned(), defaults, matrix })
     }
 
     /// Adds the path and the line to an error.
     pub(super) fn failure(&self, line: usize, failure: Failure) -> Failure {
-        let message = format!("{}:{line}: {}", self.path, failure.message);
-        Failure { message, ..failure }
+        at_line(&self.path, line, failure)
     }
 }
 
-impl Source<'_> {
-    /// Line of a position, counted from 1.
-    fn line(&self, span: &Range<usize>) -> usize {
-        let before = self.text.as_bytes().iter().take(span.start);
-        before.filter(|byte| **byte == b'\n').count() + 1
-    }
+/// Refuses keys that are not in `known`.
+fn require_known(source: &Source<'_>, table: &DeTable<'_>, known: &[&str]) -> Result<(), Failure> {
+    let unknown = table.iter().find(|(key, _)| !known.contains(&key.get_ref().as_ref()));
+    let Some((key, _)) = unknown else { return Ok(()) };
+    Err(source.at(&key.span(), suggest::unknown("key", key.get_ref(), known)))
+}
 
-    fn failure(&self, span: &Range<usize>, message: &str, help: &str) -> Failure {
-        let message = format!("{}:{}: {message}", self.path, self.line(span));
-        Failure::new(Status::Usage, message, help)
+/// Reads the table of the defaults or of one matrix.
+fn entry(
+    source: &Source<'_>,
+    value: &Value<'_>,
+    name: &str,
+    is_matrix: bool,
+) -> Result<Entry, Failure> {
+    let expected = if is_matrix { "[[matrix]]" } else { "[defaults]" };
+    let table = value.get_ref().as_table();
+    let table = table.ok_or_else(|| source.wrong_kind(value, name, expected))?;
+    let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect();
+    known.extend(is_matrix.then_some(BUGS));
+    known.extend(SETTINGS.iter().copied());
+    known.push(THRESHOLDS);
+    known.extend(keys::OF_JEPSEN.map(|(theirs, _)| theirs));
+    require_known(source, table, &known)?;
+    let mut entry = Entry { line: source.line(&value.span()), ..Entry::default() };
+    for (key, _) in DIMENSIONS {
+        if let Some(value) = table.get(key) {
+            entry.dimensions.insert(key, names(source, value, key)?);
+        }
     }
-
-    /// Adds the position to an error about a name.
-    fn with_position(&self, span: &Range<usize>, failure: &Failure) -> Failure {
-        self.failure(span, &failure.message, &failure.help)
-    }
-
-    /// Refuses keys that are not in `known`.
-    fn require_known(&self, table: &Table<'_>, known: &[&str]) -> Result<(), Failure> {
-        let unknown = table.iter().find(|(key, _)| !known.contains(&key.get_ref().as_ref()));
-        let Some((key, _)) = unknown else { return Ok(()) };
-        Err(self.with_position(&key.span(), &suggest::unknown("key", key.get_ref(), known)))
-    }
-
-    fn wrong_kind(&self, value: &Value<'_>, key: &str, expected: &str) -> Failure {
-        let message = format!("{key} is {}", with_article(value.get_ref().type_str()));
-        self.failure(&value.span(), &message, &format!("write {expected}"))
-    }
-
-    fn text(&self, value: &Value<'_>, key: &str) -> Result<String, Failure> {
-        let text = value.get_ref().as_str().map(str::to_owned);
-        text.ok_or_else(|| self.wrong_kind(value, key, &format!("{key} = \"TEXT\"")))
-    }
-
-    /// Reads the table of the defaults or of one matrix.
-    fn entry(&self, value: &Value<'_>, name: &str, is_matrix: bool) -> Result<Entry, Failure> {
-        let expected = if is_matrix { "[[matrix]]" } else { "[defaults]" };
-        let table = value.get_ref().as_table();
-        let table = table.ok_or_else(|| self.wrong_kind(value, name, expected))?;
-        let mut known: Vec<&str> = DIMENSIONS.iter().map(|(key, _)| *key).collect();
-        known.extend(is_matrix.then_some(BUGS));
-        known.extend(SETTINGS.iter().copied());
-        known.push(THRESHOLDS);
-        known.extend(keys::OF_JEPSEN.map(|(theirs, _)| theirs));
-        self.require_known(table, &known)?;
-        let mut entry = Entry { line: self.line(&value.span()), ..Entry::default() };
-        for (key, _) in DIMENSIONS {
-            if let Some(value) = table.get(key) {
-                entry.dimensions.insert(key, self.names(value, key)?);
+    entry.bugs = table.get(BUGS).map(|value| names(source, value, BUGS)).transpose()?;
+    entry.thresholds = table.get(THRESHOLDS).map(|it| thresholds(source, it)).transpose()?;
+    for (written, key) in SETTINGS.iter().map(|key| (*key, *key)).chain(keys::OF_JEPSEN) {
+        if let Some(value) = table.get(written) {
+            if entry.settings.contains_key(&key) {
+                let message = format!("{key} and {written} exclude each other");
+                return Err(source.at(&value.span(), usage(message, "remove one of them")));
             }
+            let words = words(source, value, key)?;
+            entry.settings.insert(key, Flags { words, line: source.line(&value.span()) });
         }
-        entry.bugs = table.get(BUGS).map(|value| self.names(value, BUGS)).transpose()?;
-        entry.thresholds = table.get(THRESHOLDS).map(|it| self.thresholds(it)).transpose()?;
-        for (written, key) in SETTINGS.iter().map(|key| (*key, *key)).chain(keys::OF_JEPSEN) {
-            if let Some(value) = table.get(written) {
-                if entry.settings.contains_key(&key) {
-                    let message = format!("{key} and {written} exclude each other");
-                    return Err(self.failure(&value.span(), &message, "remove one of them"));
-                }
-                let words = self.words(value, key, keys::named(key)?.kind)?;
-                entry.settings.insert(key, Flags { words, line: self.line(&value.span()) });
+    }
+    Ok(entry)
+}
+
+fn thresholds(source: &Source<'_>, value: &Value<'_>) -> Result<Vec<Threshold>, Failure> {
+    let expected = || source.wrong_kind(value, THRESHOLDS, "a list such as [\"p99 < 200ms\"]");
+    let threshold = |it: &Value<'_>| {
+        let parsed = Threshold::parse(it.get_ref().as_str().ok_or_else(expected)?);
+        parsed.map_err(|failure| source.at(&it.span(), failure))
+    };
+    value.get_ref().as_array().ok_or_else(expected)?.iter().map(threshold).collect()
+}
+
+/// Names that a key lists. An error gives the line of the unknown name.
+fn names(source: &Source<'_>, value: &Value<'_>, key: &str) -> Result<Vec<String>, Failure> {
+    if value.get_ref().as_str() == Some(ALL) {
+        return Ok(all(key).into_iter().map(str::to_owned).collect::<Vec<_>>());
+    }
+    let expected = || source.wrong_kind(value, key, &format!("{key} = [\"NAME\", …], or \"all\""));
+    let list = value.get_ref().as_array().ok_or_else(expected)?;
+    if list.is_empty() {
+        let message = format!("{key} is empty");
+        return Err(source.at(&value.span(), usage(message, "name at least one, or leave it out")));
+    }
+    let mut names = Vec::new();
+    for value in list.iter() {
+        let name = value.get_ref().as_str().ok_or_else(expected)?;
+        let checked = match key {
+            "nemeses" if source.has_folders => spec_for_any_folder(name),
+            "nemeses" => spec(name),
+            "workloads" if is_jepsens_workload(name) => Ok(name.to_owned()),
+            _ if known(key).contains(&name) => Ok(name.to_owned()),
+            "systems" if is_folder(name) || maelstrom_command(name).is_some() => {
+                Ok(name.to_owned())
             }
-        }
-        Ok(entry)
-    }
-
-    fn thresholds(&self, value: &Value<'_>) -> Result<Vec<Threshold>, Failure> {
-        let expected = || self.wrong_kind(value, THRESHOLDS, "a list such as [\"p99 < 200ms\"]");
-        let threshold = |it: &Value<'_>| {
-            let parsed = Threshold::parse(it.get_ref().as_str().ok_or_else(expected)?);
-            parsed.map_err(|failure| self.with_position(&it.span(), &failure))
+            _ => Err(suggest::unknown(singular(key), name, &known(key))),
         };
-        value.get_ref().as_array().ok_or_else(expected)?.iter().map(threshold).collect()
+        names.push(checked.map_err(|failure| source.at(&value.span(), failure))?);
     }
-
-    /// Names that a key lists. An error gives the line of the unknown name.
-    fn names(&self, value: &Value<'_>, key: &str) -> Result<Vec<String>, Failure> {
-        if value.get_ref().as_str() == Some(ALL) {
-            return Ok(all(key).into_iter().map(str::to_owned).collect::<Vec<_>>());
-        }
-        let expected =
-            || self.wrong_kind(value, key, &format!("{key} = [\"NAME\", …], or \"all\""));
-        let list = value.get_ref().as_array().ok_or_else(expected)?;
-        if list.is_empty() {
-            let message = format!("{key} is empty");
-            return Err(self.failure(
-                &value.span(),
-                &message,
-                "name at least one, or leave it out",
-            ));
-        }
-        let mut names = Vec::new();
-        for value in list.iter() {
-            let name = value.get_ref().as_str().ok_or_else(expected)?;
-            let checked = match key {
-                "nemeses" if self.has_folders => spec_for_any_folder(name),
-                "nemeses" => spec(name),
-                "workloads" if is_jepsens_workload(name) => Ok(name.to_owned()),
-                _ if known(key).contains(&name) => Ok(name.to_owned()),
-                "systems" if is_folder(name) || maelstrom_command(name).is_some() => {
-                    Ok(name.to_owned())
-                }
-                _ => Err(suggest::unknown(singular(key), name, &known(key))),
-            };
-            names.push(checked.map_err(|failure| self.with_position(&value.span(), &failure))?);
-        }
-        Ok(names)
-    }
-
-    /// Words that pass a setting to `tribunal run`, such as `--runs 200`. Empty for a switch that
-    /// is off.
-    fn words(&self, value: &Value<'_>, key: &str, kind: Kind) -> Result<Vec<String>, Failure> {
-        let flag = format!("--{key}");
-        let it = value.get_ref();
-        let words = match kind {
-            Kind::Switch => it.as_bool().map(|is_on| if is_on { vec![flag] } else { Vec::new() }),
-            Kind::Number => number(it).map(|number| vec![flag, number.to_string()]),
-            Kind::Time if it.is_float() => it.as_float().map(|it| vec![flag, it.as_str().into()]),
-            Kind::Options => it.as_table().and_then(|table| {
-                let option = |(name, value): (&Spanned<_>, &Value<'_>)| {
-                    let name: &std::borrow::Cow<'_, str> = name.get_ref();
-                    Some([
-                        "--option".to_owned(),
-                        format!("{name}={}", text_or_number(value.get_ref())?),
-                    ])
-                };
-                let options: Option<Vec<_>> = table.iter().map(option).collect();
-                options.map(|options| options.concat())
-            }),
-            Kind::Names if !it.is_str() => it.as_array().and_then(|list| {
-                let names: Option<Vec<_>> =
-                    list.iter().map(|name| name.get_ref().as_str()).collect();
-                names.map(|names| vec![flag, names.join(",")])
-            }),
-            _ => text_or_number(it).map(|text| vec![flag, text]),
-        };
-        let expected = match kind {
-            Kind::Switch => "true or false",
-            Kind::Number => "a whole number from 0 on",
-            Kind::Options => "options = { NAME = VALUE }",
-            Kind::Names => "a list such as [\"invalid\", \"harness\"]",
-            _ => "a text such as \"10s\"",
-        };
-        words.ok_or_else(|| self.wrong_kind(value, key, expected))
-    }
+    Ok(names)
 }
 
-/// Whether a table, or one in a list of tables, has a folder among its systems, or a selector.
-fn has_folders(value: &Value<'_>) -> bool {
-    match value.get_ref() {
-        DeValue::Array(list) => list.iter().any(has_folders),
-        DeValue::Table(table) => {
-            table.contains_key("selector") || table.get("systems").is_some_and(has_folders)
+/// Words that pass a setting to `tribunal run`, such as `--runs 200`. Empty for a switch that
+/// is off.
+fn words(source: &Source<'_>, value: &Value<'_>, name: &str) -> Result<Vec<String>, Failure> {
+    let key = keys::named(name)?;
+    let expected = match key.kind {
+        Kind::Switch => "true or false",
+        Kind::Number => "a whole number from 0 on",
+        Kind::Options => "options = { NAME = VALUE }",
+        Kind::Names => "a list such as [\"invalid\", \"harness\"]",
+        _ => "a text such as \"10s\"",
+    };
+    let wrong = |_| source.wrong_kind(value, name, expected);
+    let mut words = Vec::new();
+    for entry in source.entries(key, value, Ok).map_err(wrong)? {
+        let flag = format!("--{}", key.name);
+        match (key.kind, entry.value.as_str()) {
+            (Kind::Switch, "false") | (Kind::Options, "") => {}
+            (Kind::Switch, _) => words.push(flag),
+            _ => words.extend([flag, entry.value]),
         }
-        other => other.as_str().is_some_and(is_folder),
     }
-}
-
-fn with_article(kind: &str) -> String {
-    let article = if kind.starts_with(['a', 'e', 'i', 'o', 'u']) { "an" } else { "a" };
-    format!("{article} {kind}")
-}
-
-/// Whole number that is not negative.
-fn number(value: &DeValue<'_>) -> Option<u64> {
-    let integer = value.as_integer()?;
-    u64::from_str_radix(integer.as_str(), integer.radix()).ok()
-}
-
-fn text_or_number(value: &DeValue<'_>) -> Option<String> {
-    let text = value.as_str().map(str::to_owned);
-    text.or_else(|| number(value).map(|number| number.to_string()))
+    Ok(words)
 }
 
 fn singular(key: &str) -> &str {
@@ -405,11 +318,13 @@ pub(super) fn rank(flag: &str) -> usize {
 
 #[cfg(test)]
 pub(super) fn parsed(text: &str) -> Result<CampaignFile, Failure> {
-    CampaignFile::parse("a.toml", text, "a")
+    CampaignFile::parse(Path::new("a.toml"), text, "a")
 }
 
 #[cfg(test)]
 mod tests {
+    use tribunal_history::Status;
+
     use super::*;
 
     #[track_caller]

@@ -17,7 +17,8 @@ impl Outline {
         for seed in file.matrix.iter().filter_map(|entry| entry.settings.get("seed")) {
             context.say(format!(
                 "warning: {}:{}: this matrix has a seed of its own, which every night repeats",
-                file.path, seed.line
+                file.path.display(),
+                seed.line
             ));
         }
         Ok(Outline(file))
