@@ -23,11 +23,12 @@ use crate::failure::Failure;
 use crate::interrupts::InterruptCounter;
 use crate::run::threshold::Threshold;
 use crate::settings::{FailOn, Origins, Settings};
+use crate::store::shards::Shard;
 use crate::{batch, environment};
 use combination::{Combination, Combinations};
 use file::CampaignFile;
 use outcome::{Outcome, output_folder};
-use record::{Record, Shard, StoredResult, lock};
+use record::{Record, StoredResult, lock};
 
 /// Settings of a campaign that are not in its file.
 #[derive(Debug, Default)]

@@ -5,6 +5,7 @@ pub(crate) mod index;
 pub(crate) mod node_data;
 pub(crate) mod prune;
 pub(crate) mod run_log;
+pub(crate) mod shards;
 pub(crate) mod stored;
 
 use std::path::Path;

@@ -8,12 +8,10 @@ use tribunal_history::{Status, Verdict};
 use tribunal_reports::Gap;
 
 use super::outcome::{EndedCampaign, Outcome};
-use super::record::{Record, Shard, StoredResult, is_campaign_folder};
+use super::record::{Record, StoredResult, is_campaign_folder};
 use crate::context::Context;
 use crate::failure::Failure;
-
-/// Largest number of shards or folders that a message names.
-const NAMED_MAX: usize = 20;
+use crate::store::shards::{self, NAMED_MAX, Shard};
 
 /// Joins the shards in these stores or folders, and writes the result into `output`.
 ///
@@ -108,13 +106,7 @@ fn rank(result: &StoredResult) -> impl Ord + use<> {
 /// Folder of the only campaign in a store, or `folder` itself if it is the folder of a campaign.
 /// `None` if there is no campaign.
 fn campaign_folder_in(folder: &Path) -> Result<Option<PathBuf>, Failure> {
-    if is_campaign_folder(folder) {
-        return Ok(Some(folder.to_path_buf()));
-    }
-    let entries = std::fs::read_dir(folder.join("campaigns")).into_iter().flatten().flatten();
-    let mut campaign_folders: Vec<PathBuf> =
-        entries.map(|it| it.path()).filter(|path| is_campaign_folder(path)).collect();
-    campaign_folders.sort();
+    let mut campaign_folders = shards::find(folder, "campaigns", is_campaign_folder);
     if campaign_folders.len() > 1 {
         let names: Vec<String> = campaign_folders
             .iter()
@@ -134,23 +126,16 @@ fn campaign_folder_in(folder: &Path) -> Result<Option<PathBuf>, Failure> {
 /// Reason for missing results, with the shards that still have to run. `None` if all results are
 /// complete.
 fn gap(shards: &BTreeSet<Shard>, is_complete: &[bool], empty: &[String]) -> Option<Gap> {
-    let of = shards.iter().map(|shard| shard.of).max().unwrap_or(1);
     let lacks = |shard: &Shard| {
         is_complete.iter().enumerate().any(|(position, complete)| shard.has(position) && !complete)
     };
-    let lacking: Vec<Shard> = (1..=of).map(|number| Shard { number, of }).filter(lacks).collect();
-    let (begun, absent): (Vec<Shard>, Vec<Shard>) =
-        lacking.iter().partition(|shard| shards.contains(shard));
-    let named = |shards: &[Shard], state: &str| {
-        let names: Vec<String> = shards.iter().take(NAMED_MAX).map(Shard::to_string).collect();
-        let more = shards.len().saturating_sub(NAMED_MAX);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        let noun = if shards.len() == 1 { "shard" } else { "shards" };
-        (!shards.is_empty()).then(|| format!("{noun} {}{more} {state}", names.join(", ")))
-    };
+    let (begun, absent): (Vec<Shard>, Vec<Shard>) = shards::expected(shards)
+        .into_iter()
+        .filter(lacks)
+        .partition(|shard| shards.contains(shard));
     let parts = [
-        named(&absent, if absent.len() == 1 { "is missing" } else { "are missing" }),
-        named(&begun, if begun.len() == 1 { "is not complete" } else { "are not complete" }),
+        shards::describe(&absent, "missing"),
+        shards::describe(&begun, "not complete"),
         match empty.len() {
             0 => None,
             1 => Some("1 folder has no campaign".to_owned()),

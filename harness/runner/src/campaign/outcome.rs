@@ -14,6 +14,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::settings::counts;
 use crate::store::index::relative_path;
+use crate::store::shards::Shard;
 
 /// Content of `campaign.json`, which `--format json` also prints.
 #[derive(Debug, Serialize)]
@@ -246,7 +247,7 @@ impl Outcome<'_> {
 }
 
 /// Folder of the outputs of one shard, or of the whole campaign.
-pub(super) fn output_folder(campaign_folder: &Path, shard: super::record::Shard) -> PathBuf {
+pub(super) fn output_folder(campaign_folder: &Path, shard: Shard) -> PathBuf {
     match shard.of {
         1 => campaign_folder.join("result"),
         of => campaign_folder.join(format!("result-{}-of-{of}", shard.number)),

@@ -3,7 +3,6 @@
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
-use std::str::FromStr;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -16,71 +15,12 @@ use crate::batch::EndedBatch;
 use crate::batch::folder::replace;
 use crate::failure::Failure;
 use crate::store::index::{is_within, relative_path};
+use crate::store::shards::{Shard, sorted_paths};
 
 /// Name of the folder with the records of all shards. Only the folder of a campaign contains one.
 const SHARDS_FOLDER: &str = "shards";
 /// Name of the file with the result of a combination, in the folder of the combination.
 const RESULT_FILE: &str = "result.json";
-/// Largest number of shards.
-const SHARDS_MAX: usize = 10_000;
-
-/// Part of a campaign: every `of`-th combination, from the `number`-th on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(try_from = "StoredShard")]
-pub(crate) struct Shard {
-    /// Counted from 1.
-    pub(crate) number: usize,
-    pub(crate) of: usize,
-}
-
-/// Numbers of a shard in a file, before their check.
-#[derive(Deserialize)]
-struct StoredShard {
-    number: usize,
-    of: usize,
-}
-
-impl TryFrom<StoredShard> for Shard {
-    type Error = String;
-
-    fn try_from(StoredShard { number, of }: StoredShard) -> Result<Shard, String> {
-        let shard = Shard { number, of };
-        shard.is_valid().then_some(shard).ok_or_else(|| format!("there is no shard {shard}"))
-    }
-}
-
-impl Shard {
-    pub(super) const WHOLE: Shard = Shard { number: 1, of: 1 };
-
-    fn is_valid(&self) -> bool {
-        (1..=SHARDS_MAX).contains(&self.of) && (1..=self.of).contains(&self.number)
-    }
-
-    /// Whether the combination at this position belongs to the shard.
-    pub(super) const fn has(self, position: usize) -> bool {
-        position % self.of == self.number - 1
-    }
-}
-
-impl std::fmt::Display for Shard {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}/{}", self.number, self.of)
-    }
-}
-
-impl FromStr for Shard {
-    type Err = Failure;
-
-    fn from_str(text: &str) -> Result<Shard, Failure> {
-        let numbers = text.split_once('/').and_then(|(number, of)| {
-            Some(Shard { number: number.parse().ok()?, of: of.parse().ok()? })
-        });
-        numbers.filter(Shard::is_valid).ok_or_else(|| {
-            let help = format!("write it as I/N, from 1/N to N/N, with N at most {SHARDS_MAX}");
-            Failure::new(Status::Usage, format!("--shard {text} is not a part of a campaign"), help)
-        })
-    }
-}
 
 /// Record that a shard writes when it starts, with the combinations of the whole campaign.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,12 +66,8 @@ impl Record {
     /// # Errors
     /// If a record is damaged.
     pub(super) fn read_all(campaign_folder: &Path) -> Result<Vec<Record>, Failure> {
-        let files =
-            std::fs::read_dir(campaign_folder.join(SHARDS_FOLDER)).into_iter().flatten().flatten();
-        let paths = files
-            .map(|file| file.path())
-            .filter(|it| it.extension().is_some_and(|it| it == "json"));
-        let mut paths: Vec<PathBuf> = paths.collect();
+        let mut paths = Vec::from_iter(sorted_paths(&campaign_folder.join(SHARDS_FOLDER)));
+        paths.retain(|it| it.extension().is_some_and(|it| it == "json"));
         paths.sort_by_cached_key(|path| path.metadata().and_then(|it| it.modified()).ok());
         let records = paths.iter().filter_map(|path| read(path).transpose());
         let mut records: Vec<Record> = records.collect::<Result<Vec<_>, _>>()?;
@@ -351,36 +287,5 @@ fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Failure> {
         Ok(text) => serde_json::from_slice(&text).map(Some).map_err(|it| damaged(it.to_string())),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(damaged(error.to_string())),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn shards_divide_the_combinations() {
-        for of in 1..6 {
-            let shards: Vec<Shard> = (1..=of).map(|number| Shard { number, of }).collect();
-            for position in 0..20 {
-                assert_eq!(shards.iter().filter(|shard| shard.has(position)).count(), 1);
-            }
-        }
-        assert_eq!("2/8".parse::<Shard>().unwrap(), Shard { number: 2, of: 8 });
-        for text in ["0/8", "9/8", "1/0", "2", "a/b", "1/10001", "-1/2"] {
-            let failure = text.parse::<Shard>().unwrap_err();
-            assert!(failure.message.contains(text) && failure.status == Status::Usage);
-        }
-    }
-
-    #[test]
-    fn a_stored_shard_is_checked_like_the_flag() {
-        let stored = |number: u64, of: u64| {
-            serde_json::from_value::<Shard>(serde_json::json!({ "number": number, "of": of }))
-        };
-        assert_eq!(stored(2, 8).unwrap(), Shard { number: 2, of: 8 });
-        for (number, of) in [(1, 0), (0, 2), (1, 1 << 62)] {
-            assert!(stored(number, of).unwrap_err().to_string().contains("there is no shard"));
-        }
     }
 }

@@ -1,5 +1,6 @@
 //! One result and one state for all shards of a hunt.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
 
@@ -10,16 +11,14 @@ use super::results::{self, EndedHunt, PAGE, VERSION, unsaved};
 use super::search::Memory;
 use super::state::{FILE_BYTES_MAX, State, StateFolder, test_name};
 use crate::batch::folder::replace;
-use crate::campaign::record::Shard;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::input::read_text;
 use crate::store::index::{is_within, relative_path};
+use crate::store::shards::{self, NAMED_MAX, Shard};
 
 /// Folder with the last result of each shard.
 const RESULTS: &str = "results";
-/// Largest number of shards or folders that a message names.
-const NAMED_MAX: usize = 20;
 
 /// Leaves the result of a shard for `merge`.
 pub(super) fn write_shard(
@@ -68,14 +67,14 @@ pub fn merge_hunts(
     if ids.iter().any(|id| !state.merged.contains(id)) {
         parts.retain(|(_, part)| !state.merged.contains(&part.id));
     }
-    let shards: Vec<Shard> = parts.iter().map(|(shard, _)| *shard).collect();
+    let present: BTreeSet<Shard> = parts.iter().map(|(shard, _)| *shard).collect();
     for (shard, part) in parts {
         missing.extend(part.missing.as_ref().map(|why| format!("shard {shard}: {why}")));
         report.absorb(part);
     }
-    let of = shards.iter().map(|shard| shard.of).max().unwrap_or(1);
-    let absent = (1..=of).map(|number| Shard { number, of }).filter(|it| !shards.contains(it));
-    missing.extend(absent.map(|shard| format!("shard {shard} is missing")));
+    let expected = shards::expected(&present);
+    let absent = expected.iter().filter(|shard| !present.contains(shard));
+    missing.extend(absent.filter_map(|shard| shards::describe(&[*shard], "missing")));
     if !missing.is_empty() {
         report.missing = Some(missing[..missing.len().min(NAMED_MAX)].join("; "));
         for code in [&mut report.status, &mut report.exit] {
@@ -85,7 +84,7 @@ pub fn merge_hunts(
     let page = output.join(PAGE);
     (report.tribunal_hunt, report.id) = (VERSION, first.name());
     (report.nights, report.page) = (state.nights.clone(), page.display().to_string());
-    report.title += &format!(", {of} shards");
+    report.title += &format!(", {} shards", expected.len());
     results::add_memory(&mut report, &memory);
     results::write(&output, &report, "").map_err(|error| unsaved(&output, &error))?;
     // A missing shard may still run, and be merged with these.
@@ -98,13 +97,11 @@ pub fn merge_hunts(
 fn hunts_in(folders: &[PathBuf]) -> Result<(Vec<StateFolder>, Vec<String>), Failure> {
     let (mut found, mut empty) = (Vec::new(), Vec::new());
     for folder in folders {
-        let before = found.len();
+        let mut hunts = shards::find(folder, "hunts", |it| !shard_files(it).is_empty());
         // A store with a campaign stands for the campaign.
-        let has_campaign = folder.join("campaigns").is_dir();
-        let inside = entries(&folder.join("hunts")).into_iter().filter(|_| !has_campaign);
-        let hunts = inside.chain([folder.clone()]).filter(|it| !shard_files(it).is_empty());
-        found.extend(hunts.map(StateFolder::at));
-        empty.extend((found.len() == before).then(|| format!("{} has no shard", folder.display())));
+        hunts.retain(|it| it == folder || !folder.join("campaigns").is_dir());
+        empty.extend(hunts.is_empty().then(|| format!("{} has no shard", folder.display())));
+        found.extend(hunts.into_iter().map(StateFolder::at));
     }
     if let Some(other) = found.iter().find(|it| it.name() != found[0].name()) {
         let (one, other) = (found[0].path.display(), other.path.display());
@@ -114,15 +111,8 @@ fn hunts_in(folders: &[PathBuf]) -> Result<(Vec<StateFolder>, Vec<String>), Fail
     Ok((found, empty))
 }
 
-fn entries(folder: &Path) -> Vec<PathBuf> {
-    let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let mut paths: Vec<PathBuf> = entries.map(|entry| entry.path()).collect();
-    paths.sort();
-    paths
-}
-
-fn shard_files(folder: &Path) -> Vec<PathBuf> {
-    let mut paths = entries(&folder.join(RESULTS));
+fn shard_files(folder: &Path) -> BTreeSet<PathBuf> {
+    let mut paths = shards::sorted_paths(&folder.join(RESULTS));
     paths.retain(|it| it.file_name().is_some_and(|it| it.to_string_lossy().starts_with("shard-")));
     paths
 }

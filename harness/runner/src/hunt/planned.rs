@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use tribunal_history::{Nanos, Seed};
 
-use crate::campaign::record::Shard;
 use crate::clusters::{ClusterKind, NAMESPACE, SIM};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::plan::{prepare, whole_number};
 use crate::settings::{BatchSettings, Settings, SiteSettings, keys, parse_time};
 use crate::store::node_data::DataLimits;
+use crate::store::shards::Shard;
 use crate::{batch, environment};
 
 const DEFAULT_BUDGET: Duration = Duration::from_secs(600);
