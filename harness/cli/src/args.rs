@@ -1,15 +1,16 @@
 //! The command line.
 
 mod groups;
+pub(crate) mod settings;
 mod sites;
 mod tips;
 
 pub(crate) use groups::command_groups;
-pub(crate) use sites::SiteArgs;
+pub(crate) use sites::{SiteArgs, Sites};
 
 use std::path::PathBuf;
 
-use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{ArgGroup, Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 
 use crate::bench::BenchArgs;
 use crate::campaign::{CampaignArgs, MergeArgs};
@@ -245,25 +246,26 @@ pub(crate) struct ShowArgs {
 
 /// Flags of `clean`.
 #[derive(Debug, Args)]
+#[command(group = ArgGroup::new("on_hosts").multiple(true).args(sites::HOSTS))]
 pub(crate) struct CleanArgs {
     /// Also remove the folders of runs and batches older than this, as 30d or 12h
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true, conflicts_with = "HostArgs")]
+    #[arg(long, value_name = "TIME", allow_hyphen_values = true, conflicts_with = "on_hosts")]
     pub runs_older_than: Option<String>,
     /// Only print the runs that would be removed
     #[arg(long, requires = "runs_older_than")]
     pub dry_run: bool,
     /// Remove the node images that no container uses; they are rebuilt when needed
-    #[arg(long, conflicts_with_all = ["runs_older_than", "HostArgs"])]
+    #[arg(long, conflicts_with_all = ["runs_older_than", "on_hosts"])]
     pub images: bool,
     /// Remove the pods of killed runs in this context of `kubectl` instead
-    #[arg(long, value_name = "NAME", conflicts_with_all = ["runs_older_than", "images", "HostArgs"])]
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["runs_older_than", "images", "on_hosts"])]
     pub context: Option<String>,
     /// Kubernetes namespace of these pods
     #[arg(long, value_name = "NAME", requires = "context")]
     pub namespace: Option<String>,
     /// Hosts to clean.
     #[command(flatten, next_help_heading = "Remove Tribunal's folder from hosts instead")]
-    pub hosts: sites::HostArgs,
+    pub hosts: settings::SettingArgs<sites::Hosts>,
 }
 
 /// Flags of `index`.

@@ -21,7 +21,7 @@ pub(crate) fn command(cli: &Cli, args: &CampaignArgs) -> Result<Exit, Failure> {
     let settings = CampaignSettings {
         seed: args.seed,
         shard: args.shard.clone(),
-        fail_on: args.fail_on.clone(),
+        fail_on: args.shared.settings().fail_on,
         thresholds: Threshold::parse_all(&args.threshold)?,
         of_project,
         origins,

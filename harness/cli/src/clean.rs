@@ -17,7 +17,7 @@ pub(crate) fn command(cli: &Cli, args: &CleanArgs) -> Result<Exit, Failure> {
     if let Some(age) = &args.runs_older_than {
         return prune::command(cli, age, args.dry_run);
     }
-    let mut sites = args.hosts.settings();
+    let mut sites = args.hosts.settings().sites;
     (sites.context, sites.namespace) = (args.context.clone(), args.namespace.clone());
     let cleaned = match sites.has_any("ssh") {
         true => runtime()?.block_on(sites.ssh_hosts(&Vec::new())?.clean()),

@@ -103,7 +103,7 @@ fn names(arg: &Arg) -> Option<Vec<PossibleValue>> {
             let bugs: BTreeMap<_, _> = bugs.map(|bug| (bug.name, bug.about)).collect();
             bugs.into_iter().map(|(name, about)| value(name, about)).collect::<Vec<_>>()
         }
-        "consistency_model" => IsolationLevel::with_names()
+        "consistency_model" | "consistency-model" => IsolationLevel::with_names()
             .map(|level| PossibleValue::new(level.name()))
             .collect::<Vec<_>>(),
         // The parser's names must be static. The process ends after one script.

@@ -44,7 +44,7 @@ pub(crate) fn command(cli: &Cli, args: &DoctorArgs) -> Result<Exit, Failure> {
     if args.system.is_some() {
         return system::command(cli, args);
     }
-    let sites = args.sites.settings();
+    let sites = args.sites.settings().sites;
     if args.cluster.as_deref().map_or(sites.has_any("kubernetes"), |it| it == "kubernetes") {
         let findings = crate::clean::runtime()?.block_on(pods::findings(&sites))?;
         return Ok(hosts::print(cli, &findings));

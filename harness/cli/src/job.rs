@@ -82,7 +82,7 @@ fn run_in_job(cli: &Cli, args: &RunArgs, job: &RunJob<'_>) -> Result<Exit, Failu
             return Err(usage(format!("a run in a Job cannot have {what}"), help));
         }
     }
-    if args.dry_run {
+    if args.is_dry() {
         return run::perform(cli, &settings, true, &|_| {});
     }
     let (exit, text) = job::run_job(&cli.context(), settings, job)?;

@@ -43,6 +43,7 @@ mod shrink;
 mod terminal;
 mod watchdog;
 
+use std::panic::AssertUnwindSafe;
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -75,7 +76,7 @@ fn main() -> ExitCode {
         out_of_memory::install_handler();
     }
     let panics = count_panics();
-    let result = std::panic::catch_unwind(|| dispatch(&cli));
+    let result = std::panic::catch_unwind(AssertUnwindSafe(|| dispatch(&cli)));
     let exit = match result {
         Ok(Ok(exit)) => exit,
         Ok(Err(failure)) => {

@@ -22,7 +22,7 @@ pub(crate) fn command(cli: &Cli, args: &ReplayArgs) -> Result<Exit, Failure> {
         system: args.system.clone(),
         maelstrom: args.maelstrom.clone(),
         times: args.times,
-        sites: args.sites.settings(),
+        sites: args.sites.settings().sites,
         keeps_targets: args.targets.map(|targets| targets == TargetsOf::Resolved),
     };
     // Refuse wrong flags once, and not for each run.

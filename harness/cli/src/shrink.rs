@@ -17,7 +17,7 @@ pub(crate) fn command(cli: &Cli, args: &ShrinkArgs) -> Result<Exit, Failure> {
         .map_err(|reason| usage(format!("--time-limit: {reason}"), "write it as 60s or 2m"))?;
     let (system, maelstrom) = (args.system.clone(), args.maelstrom.clone());
     let settings =
-        Settings { system, maelstrom, sites: args.sites.settings(), ..Settings::default() };
+        Settings { system, maelstrom, sites: args.sites.settings().sites, ..Settings::default() };
     let shrunk = shrink(&cli.context(), &settings, &args.run, budget.map(|it| it.to_duration()))?;
     let exit = finish(cli, shrunk.run, args.open)?;
     output::progress(format!("\n{}", shrunk.lines.join("\n")));

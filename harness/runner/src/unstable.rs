@@ -66,7 +66,7 @@ pub mod job {
 
 /// Keys of the settings.
 pub mod keys {
-    pub use crate::settings::keys::{Key, Kind, named, names};
+    pub use crate::settings::keys::{Field, Key, Kind, OF_JEPSEN, named, names};
 }
 
 /// Files with settings.

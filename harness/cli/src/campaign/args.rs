@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use clap::Args;
-use tribunal_runner::unstable::FailOn;
+use clap::{Arg, Args};
 
+use crate::args::settings::{FlagList, SettingArgs, flag};
 use crate::project::ProjectArgs;
 
 /// Flags of `campaign`.
@@ -41,15 +41,8 @@ pub(crate) struct CampaignArgs {
     /// Print the combinations and their commands without running them
     #[arg(long)]
     pub dry_run: bool,
-    /// Results that give a nonzero exit code: invalid, unknown, harness [default: all]
-    #[arg(
-        long,
-        value_name = "LIST",
-        value_delimiter = ',',
-        value_parser = crate::run::fail_on_parser(),
-        hide_possible_values = true
-    )]
-    pub fail_on: Vec<FailOn>,
+    #[command(flatten)]
+    pub shared: SettingArgs<CampaignArgs>,
     /// Exit with 5 unless every run meets this limit, as 'p99 < 200ms', or every combination, as
     /// 'unknown < 20%'; can be repeated
     #[arg(long, value_name = "LIMIT")]
@@ -60,6 +53,12 @@ pub(crate) struct CampaignArgs {
     /// Flags for the project file, from which a campaign takes only thresholds.
     #[command(flatten)]
     pub project: ProjectArgs,
+}
+
+impl FlagList for CampaignArgs {
+    fn flags() -> Vec<Arg> {
+        vec![flag("fail-on")]
+    }
 }
 
 /// Flags of `merge`.

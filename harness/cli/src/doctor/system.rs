@@ -42,7 +42,7 @@ pub(super) fn command(cli: &Cli, args: &DoctorArgs) -> Result<Exit, Failure> {
         options: args.option.clone(),
         operation_timeout: args.operation_timeout.clone(),
         seed: args.seed,
-        sites: args.sites.settings(),
+        sites: args.sites.settings().sites,
         ..Settings::default()
     };
     let diagnosis = diagnose(&cli.context(), &settings)?;

@@ -1,20 +1,14 @@
 //! Flags of `tribunal hunt`.
 
-use clap::Args;
-use tribunal_runner::unstable::{BatchSettings, FailOn, HuntSettings, Settings};
+use clap::{Arg, Args, arg};
+use tribunal_runner::unstable::{HuntSettings, Settings};
 
-use crate::args::SiteArgs;
+use crate::args::Sites;
+use crate::args::settings::{FlagList, SettingArgs, flag, under, without_default};
 use crate::project::ProjectArgs;
-use crate::run::fail_on_parser;
-
-// Headings of the help.
-const SYSTEM: &str = "System";
-const SEARCH: &str = "Search";
-const FIXED: &str = "Settings that the hunt chooses unless you give them";
-const VERDICT: &str = "Verdict and results";
 
 /// Flags of `hunt`.
-#[derive(Clone, Debug, Args)]
+#[derive(Debug, Args)]
 #[command(before_help = "\x1b[1mExamples:\x1b[0m
   tribunal hunt --bug vote.no_persist           find a planted bug in the simulator
   tribunal hunt --system ./mine --budget 8h     one night; the next one continues from the store
@@ -23,130 +17,86 @@ const VERDICT: &str = "Verdict and results";
   tribunal hunt --shard 2/8                     one of eight machines; `tribunal merge` joins them")]
 #[command(after_help = "A TIME is a number of seconds, or has units, as 90s or 1h30m.")]
 pub(crate) struct HuntArgs {
-    /// System to test: a name (see `tribunal list`), or a folder such as ./mine [default: raft]
-    #[arg(long, help_heading = SYSTEM)]
-    system: Option<String>,
-    /// Program that speaks Maelstrom's protocol, to test it instead of a system
-    #[arg(long, value_name = "PROGRAM", conflicts_with = "system", help_heading = SYSTEM)]
-    maelstrom: Option<String>,
-    /// Cluster of the nodes [default: the first that works of sim, the system's own, namespace,
-    /// process]
-    #[arg(long, help_heading = SYSTEM)]
-    cluster: Option<String>,
-    /// Plant a bug in the nodes; can be repeated
-    #[arg(long, value_name = "NAME", help_heading = SYSTEM)]
-    bug: Vec<String>,
-    /// Time for the search; shrinking follows it [default: 10m, or no limit with --runs]
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true, help_heading = SEARCH)]
-    budget: Option<String>,
-    /// Further time for shrinking all findings; 0 for none [default: half of --budget, from 30s to
-    /// 30m]
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true, help_heading = SEARCH)]
-    shrink_budget: Option<String>,
-    /// End the search after this number of runs
-    #[arg(long, value_name = "N", allow_negative_numbers = true, help_heading = SEARCH)]
-    runs: Option<i64>,
-    /// Seed of the search; implies --fresh, so that the result can be repeated [default: random]
-    #[arg(long, value_name = "N", help_heading = SEARCH)]
-    seed: Option<u64>,
-    /// Use nothing that earlier hunts left in the store
-    #[arg(long, help_heading = SEARCH)]
-    fresh: bool,
-    /// Continue from the store, also with --seed
-    #[arg(long = "continue", conflicts_with = "fresh", help_heading = SEARCH)]
-    continues: bool,
-    /// Go on after a finding, to look for other kinds of failure
-    #[arg(long, help_heading = SEARCH)]
-    keep_going: bool,
-    /// Simulations to run in parallel [default: number of cores]
-    #[arg(long, value_name = "N", allow_negative_numbers = true, help_heading = SEARCH)]
-    jobs: Option<i64>,
-    /// Search as part I of N, counted from 1; each part has the whole budget
-    #[arg(long, value_name = "I/N", help_heading = SEARCH)]
-    shard: Option<String>,
-    /// Operations of the clients (see `tribunal list`)
-    #[arg(short, long, help_heading = FIXED)]
-    workload: Option<String>,
-    /// Faults to choose from, comma-separated
-    #[arg(long, help_heading = FIXED)]
-    nemesis: Option<String>,
-    /// Number of nodes
-    #[arg(long, value_name = "N", allow_negative_numbers = true, help_heading = FIXED)]
-    nodes: Option<i64>,
-    /// Option of the system, workload or cluster; can be repeated
-    #[arg(long = "option", value_name = "NAME=VALUE", help_heading = FIXED)]
-    options: Vec<String>,
-    /// Number of clients, or 2n for two for each node
-    #[arg(long, value_name = "N", allow_negative_numbers = true, help_heading = FIXED)]
-    concurrency: Option<String>,
-    /// Operations per second of all clients together, or `max`
-    #[arg(long, value_name = "N|max", allow_hyphen_values = true, help_heading = FIXED)]
-    rate: Option<String>,
-    /// Duration of the load of each run
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true, help_heading = FIXED)]
-    time_limit: Option<String>,
-    /// Time after which an unanswered operation ends as `info`
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true, help_heading = FIXED)]
-    operation_timeout: Option<String>,
-    /// Isolation levels of transactions, comma-separated [default: the one that the system claims]
-    #[arg(long, value_name = "LEVELS", alias = "consistency-models", help_heading = VERDICT)]
-    consistency_model: Option<String>,
-    /// Require every promise of the claim, whatever the faults
-    #[arg(long, help_heading = VERDICT)]
-    strict_claim: bool,
-    /// Time after the last heal within which every node must answer again [default: 30s]
-    #[arg(long, value_name = "TIME", allow_hyphen_values = true, help_heading = VERDICT)]
-    recovery_limit: Option<String>,
-    /// Results that give a nonzero exit code: invalid, unknown, harness [default: all]
-    #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = fail_on_parser())]
-    #[arg(hide_possible_values = true, help_heading = VERDICT)]
-    fail_on: Vec<FailOn>,
-    /// Remove the nodes' data from a failed run if it is larger than this [default: 1GiB]
-    #[arg(long, value_name = "SIZE|all", allow_hyphen_values = true, help_heading = VERDICT)]
-    keep_failed_data: Option<String>,
-    /// Open the page in the browser
-    #[arg(long, help_heading = VERDICT)]
-    open: bool,
-    /// Flags that name other machines.
-    #[command(flatten, next_help_heading = "Other machines")]
-    sites: SiteArgs,
+    #[command(flatten)]
+    flags: SettingArgs<HuntArgs>,
     /// Flags for the project file.
     #[command(flatten, next_help_heading = "Project file")]
     pub project: ProjectArgs,
 }
 
+impl FlagList for HuntArgs {
+    fn flags() -> Vec<Arg> {
+        let system = [
+            flag("system"),
+            flag("maelstrom"),
+            flag("cluster").help(
+                "Cluster of the nodes [default: the first that works of sim, the system's own, \
+                 namespace, process]",
+            ),
+            flag("bug").help("Plant a bug in the nodes; can be repeated"),
+        ];
+        let search = [
+            arg!(--budget <TIME>).allow_hyphen_values(true).help(
+                "Time for the search; shrinking follows it [default: 10m, or no limit with --runs]",
+            ),
+            arg!(--"shrink-budget" <TIME>).allow_hyphen_values(true).help(
+                "Further time for shrinking all findings; 0 for none [default: half of --budget, \
+                 from 30s to 30m]",
+            ),
+            flag("runs").alias(None).help("End the search after this number of runs"),
+            flag("seed").help(
+                "Seed of the search; implies --fresh, so that the result can be repeated \
+                 [default: random]",
+            ),
+            arg!(--fresh).help("Use nothing that earlier hunts left in the store"),
+            arg!(--"continue")
+                .conflicts_with("fresh")
+                .help("Continue from the store, also with --seed"),
+            flag("keep-going").help("Go on after a finding, to look for other kinds of failure"),
+            flag("jobs"),
+            arg!(--shard <"I/N">)
+                .help("Search as part I of N, counted from 1; each part has the whole budget"),
+        ];
+        let fixed = [
+            without_default("workload"),
+            flag("nemesis").help("Faults to choose from, comma-separated"),
+            without_default("nodes"),
+            flag("option").help("Option of the system, workload or cluster; can be repeated"),
+            without_default("concurrency"),
+            without_default("rate"),
+            flag("time-limit").help("Duration of the load of each run"),
+            without_default("operation-timeout"),
+        ];
+        let verdict = [
+            flag("consistency-model"),
+            flag("strict-claim"),
+            flag("recovery-limit"),
+            flag("fail-on"),
+            flag("keep-failed-data").help(
+                "Remove the nodes' data from a failed run if it is larger than this [default: 1GiB]",
+            ),
+            flag("open").help("Open the page in the browser"),
+        ];
+        let sections = [
+            under("System", system),
+            under("Search", search),
+            under("Settings that the hunt chooses unless you give them", fixed),
+            under("Verdict and results", verdict),
+            under("Other machines", Sites::flags()),
+        ];
+        sections.into_iter().flatten().collect()
+    }
+}
+
 impl HuntArgs {
     /// The settings that the flags give.
     pub(super) fn settings(&self) -> (Settings, HuntSettings) {
-        let flags = self.clone();
-        let HuntArgs { runs, jobs, keep_going, .. } = flags;
-        let HuntArgs { budget, shrink_budget, shard, fresh, continues, .. } = flags;
-        let settings = Settings {
-            system: flags.system,
-            maelstrom: flags.maelstrom,
-            workload: flags.workload,
-            nemesis: flags.nemesis,
-            cluster: flags.cluster,
-            nodes: flags.nodes,
-            concurrency: flags.concurrency,
-            rate: flags.rate,
-            time_limit: flags.time_limit,
-            operation_timeout: flags.operation_timeout,
-            recovery_limit: flags.recovery_limit,
-            seed: flags.seed,
-            bug: flags.bug,
-            options: flags.options,
-            consistency_model: flags.consistency_model,
-            strict_claim: flags.strict_claim,
-            fail_on: flags.fail_on,
-            keep_failed_data: flags.keep_failed_data,
-            open: flags.open,
-            sites: flags.sites.settings(),
-            batch: BatchSettings { runs, jobs, keep_going, ..BatchSettings::default() },
-            ..Settings::default()
-        };
+        let given = &self.flags.matches;
+        let [budget, shrink_budget, shard] =
+            ["budget", "shrink-budget", "shard"].map(|id| given.get_one::<String>(id).cloned());
+        let [fresh, continues] = ["fresh", "continue"].map(|id| given.get_flag(id));
         let continues = (fresh || continues).then_some(continues);
-        (settings, HuntSettings { budget, shrink_budget, shard, continues })
+        (self.flags.settings(), HuntSettings { budget, shrink_budget, shard, continues })
     }
 }
 

@@ -78,7 +78,7 @@ pub(crate) enum JobKind {
 
 /// Hides the flags of `run` that a Job sets or refuses.
 fn without_refused(arg: Arg) -> Arg {
-    let refused = "cluster plan maelstrom open jobs shrink hosts hosts_file ssh_config agent";
+    let refused = "cluster plan maelstrom open jobs shrink hosts hosts-file ssh-config agent";
     if refused.split(' ').any(|name| arg.get_id() == name) { arg.hide(true) } else { arg }
 }
 

@@ -7,10 +7,10 @@ use tribunal_history::{RunLine, Status};
 
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::plan::whole_number;
+use crate::settings::keys::default_of;
 use crate::settings::{BatchSettings, FullStatus};
 
-/// Default of `--keep-failures`.
-const KEEP_FAILURES_DEFAULT: i64 = 20;
 /// Largest value of `--keep-failures`.
 const KEEP_FAILURES_MAX: i64 = 10_000;
 
@@ -41,12 +41,9 @@ impl KeptFolders {
     /// # Errors
     /// If `--keep-failures` is out of range.
     pub(crate) fn new(settings: &BatchSettings) -> Result<KeptFolders, Failure> {
-        let limit = settings.keep_failures.unwrap_or(KEEP_FAILURES_DEFAULT);
-        if !(0..=KEEP_FAILURES_MAX).contains(&limit) {
-            let message = format!("--keep-failures {limit} is out of range");
-            let help = format!("give a whole number from 0 to {KEEP_FAILURES_MAX}");
-            return Err(Failure::new(Status::Usage, message, help));
-        }
+        let limit =
+            settings.keep_failures.map_or_else(|| default_of("keep-failures"), |it| it.to_string());
+        let limit = whole_number("--keep-failures", &limit, 0, KEEP_FAILURES_MAX)?;
         Ok(KeptFolders {
             all: settings.keep_all,
             limit: limit as usize,

@@ -32,7 +32,7 @@ pub(super) fn read(
     let settings = sources.settings;
     let mut time = |name, flag: &Option<String>| {
         flag.is_some()
-            .then(|| numbers::time(sources, name, flag.clone(), "", |_| Nanos::ZERO))
+            .then(|| numbers::time(sources, name, flag.clone(), |_| Nanos::ZERO))
             .transpose()
     };
     let mut times = FaultTimes::default();

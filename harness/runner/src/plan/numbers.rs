@@ -6,6 +6,7 @@ use tribunal_history::{BugSet, Nanos, Plan, RATE_MAX, Schedule, Seed, Setting};
 
 use super::SettingSources;
 use crate::failure::{Failure, usage};
+use crate::settings::keys::default_of;
 use crate::settings::parse_time;
 use crate::system::SystemUnderTest;
 
@@ -28,23 +29,23 @@ pub(super) fn numbers(
         "concurrency",
         settings.concurrency.clone(),
         |plan| plan.concurrency.to_string(),
-        || "10".into(),
+        || default_of("concurrency"),
     );
     let concurrency = parse_concurrency(&concurrency, nodes)?;
     let show_rate = |plan: &Plan| match plan.rate {
         RATE_MAX => "max".into(),
         rate => rate.to_string(),
     };
-    let rate = sources.value("rate", settings.rate.clone(), show_rate, || "200".into());
+    let rate = sources.value("rate", settings.rate.clone(), show_rate, || default_of("rate"));
     let rate = parse_rate(&rate)?;
     let time_limit =
-        time(sources, "time-limit", settings.time_limit.clone(), "20s", |plan| plan.time_limit)?;
+        time(sources, "time-limit", settings.time_limit.clone(), |plan| plan.time_limit)?;
     let operation_timeout =
-        time(sources, "operation-timeout", settings.operation_timeout.clone(), "1s", |plan| {
+        time(sources, "operation-timeout", settings.operation_timeout.clone(), |plan| {
             plan.operation_timeout
         })?;
     let recovery_limit =
-        time(sources, "recovery-limit", settings.recovery_limit.clone(), "30s", |plan| {
+        time(sources, "recovery-limit", settings.recovery_limit.clone(), |plan| {
             plan.recovery_limit
         })?;
     Ok(Plan {
@@ -140,11 +141,10 @@ pub(super) fn time(
     sources: &mut SettingSources<'_>,
     name: &str,
     flag: Option<String>,
-    default: &str,
     base: impl Fn(&Plan) -> Nanos,
 ) -> Result<Nanos, Failure> {
     let show = |plan: &Plan| humantime::format_duration(base(plan).to_duration()).to_string();
-    let text = sources.value(name, flag, show, || default.into());
+    let text = sources.value(name, flag, show, || default_of(name));
     let nanos = parse_time(&text)
         .map_err(|reason| usage(format!("--{name}: {reason}"), "write it as 500ms, 20s or 2m"))?;
     let least = Nanos::from_millis(10);

@@ -14,6 +14,7 @@ use super::SettingSources;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::run::failure_detectors::has_detectors;
+use crate::settings::keys::default_of;
 use crate::suggest;
 use crate::system::SystemUnderTest;
 use crate::workload::of_generator;
@@ -121,7 +122,7 @@ fn system(sources: &mut SettingSources<'_>) -> Result<Arc<dyn SystemUnderTest>, 
         let message = format!("the plan is for system '{}', which a folder describes", plan.system);
         return Err(usage(message, "give its folder again with --system FOLDER"));
     }
-    let name = sources.value("system", flag, |plan| plan.system.clone(), || "raft".into());
+    let name = sources.value("system", flag, |plan| plan.system.clone(), || default_of("system"));
     match sources.context.own.system.clone().filter(|own| own.name() == name) {
         Some(own) if own.registered().is_none() && own.claim_about("").rungs.is_empty() => Err(
             usage(format!("system '{name}' claims nothing"), "give its claim at least one level"),

@@ -36,7 +36,8 @@ pub enum Kind {
 }
 
 /// Place of a flag's value.
-enum Field<'a> {
+#[expect(missing_docs, reason = "the variants only name the types of the fields")]
+pub enum Field<'a> {
     Text(&'a mut Option<String>),
     Path(&'a mut Option<PathBuf>),
     Count(&'a mut Option<i64>),
@@ -55,65 +56,167 @@ pub struct Key {
     pub kind: Kind,
     /// Whether the key affects what happens in a run, and not only what is done with the result.
     pub changes_run: bool,
-    field: fn(&mut Settings) -> Field<'_>,
+    /// Field of its value.
+    pub field: fn(&mut Settings) -> Field<'_>,
+    /// Placeholder for the value in the help, unless it is the usual one of the kind.
+    pub value_name: Option<&'static str>,
+    /// Help of the flag, without the default.
+    pub help: &'static str,
+    /// Value that applies if no layer gives one; see [`default_of`].
+    default: Option<&'static str>,
+    /// Description of a default that is decided elsewhere, for example by the system.
+    default_note: Option<&'static str>,
 }
 
 const fn of_run(name: &'static str, kind: Kind, field: fn(&mut Settings) -> Field<'_>) -> Key {
-    Key { name, kind, changes_run: true, field }
+    let (value_name, default, default_note) = (None, None, None);
+    Key { name, kind, changes_run: true, field, value_name, help: "", default, default_note }
 }
 
 const fn of_result(name: &'static str, kind: Kind, field: fn(&mut Settings) -> Field<'_>) -> Key {
-    Key { name, kind, changes_run: false, field }
+    Key { changes_run: false, ..of_run(name, kind, field) }
 }
 
-/// All keys.
+/// All keys. Their order is that of printed commands.
 pub(super) static KEYS: [Key; 46] = [
-    of_run("system", Kind::System, |it| Field::Text(&mut it.system)),
-    of_run("maelstrom", Kind::Program, |it| Field::Text(&mut it.maelstrom)),
-    of_run("workload", Kind::Name, |it| Field::Text(&mut it.workload)),
-    of_run("nemesis", Kind::Names, |it| Field::Text(&mut it.nemesis)),
-    of_run("schedule", Kind::File, |it| Field::Path(&mut it.schedule)),
-    of_run("cluster", Kind::Name, |it| Field::Text(&mut it.cluster)),
-    of_run("nodes", Kind::Number, |it| Field::Count(&mut it.nodes)),
-    of_run("concurrency", Kind::Clients, |it| Field::Text(&mut it.concurrency)),
-    of_run("rate", Kind::Rate, |it| Field::Text(&mut it.rate)),
-    of_run("time-limit", Kind::Time, |it| Field::Text(&mut it.time_limit)),
-    of_run("operation-timeout", Kind::Time, |it| Field::Text(&mut it.operation_timeout)),
-    of_run("recovery-limit", Kind::Time, |it| Field::Text(&mut it.recovery_limit)),
-    of_run("fault-interval", Kind::Time, |it| Field::Text(&mut it.fault_interval)),
-    of_run("fault-length", Kind::Time, |it| Field::Text(&mut it.fault_length)),
-    of_run("seed", Kind::Number, |it| Field::Seed(&mut it.seed)),
-    of_run("bug", Kind::Names, |it| Field::Texts(&mut it.bug)),
-    of_run("option", Kind::Options, |it| Field::Texts(&mut it.options)),
-    of_run("consistency-model", Kind::Names, |it| Field::Text(&mut it.consistency_model)),
-    of_run("strict-claim", Kind::Switch, |it| Field::Switch(&mut it.strict_claim)),
-    of_run("overlap", Kind::Switch, |it| Field::Switch(&mut it.overlap)),
-    of_run("swarm", Kind::Switch, |it| Field::Switch(&mut it.swarm)),
-    of_run("stop-on-violation", Kind::Switch, |it| Field::Switch(&mut it.stop_on_violation)),
-    of_run("verify", Kind::Switch, |it| Field::Switch(&mut it.verify)),
-    of_run("hosts", Kind::Names, |it| Field::Text(&mut it.sites.hosts)),
-    of_run("hosts-file", Kind::File, |it| Field::Text(&mut it.sites.hosts_file)),
-    of_run("ssh-config", Kind::File, |it| Field::Text(&mut it.sites.ssh_config)),
-    of_run("agent", Kind::File, |it| Field::Text(&mut it.sites.agent)),
-    of_run("context", Kind::Name, |it| Field::Text(&mut it.sites.context)),
-    of_run("namespace", Kind::Name, |it| Field::Text(&mut it.sites.namespace)),
-    of_run("selector", Kind::Name, |it| Field::Text(&mut it.sites.selector)),
-    of_run("container", Kind::Name, |it| Field::Text(&mut it.sites.container)),
-    of_run("agent-image", Kind::Name, |it| Field::Text(&mut it.sites.agent_image)),
-    of_run("image", Kind::Name, |it| Field::Text(&mut it.sites.image)),
-    of_result("threshold", Kind::Thresholds, |it| Field::Texts(&mut it.threshold)),
-    of_result("fail-on", Kind::Names, |it| Field::FailOn(&mut it.fail_on)),
-    of_result("keep-data", Kind::Name, |it| Field::Text(&mut it.keep_data)),
-    of_result("keep-failed-data", Kind::Name, |it| Field::Text(&mut it.keep_failed_data)),
-    of_result("window", Kind::Number, |it| Field::Count(&mut it.window)),
-    of_result("compress", Kind::Switch, |it| Field::Switch(&mut it.compress)),
-    of_result("open", Kind::Switch, |it| Field::Switch(&mut it.open)),
-    of_result("runs", Kind::Number, |it| Field::Count(&mut it.batch.runs)),
-    of_result("jobs", Kind::Number, |it| Field::Count(&mut it.batch.jobs)),
-    of_result("keep-going", Kind::Switch, |it| Field::Switch(&mut it.batch.keep_going)),
-    of_result("keep-all", Kind::Switch, |it| Field::Switch(&mut it.batch.keep_all)),
-    of_result("keep-failures", Kind::Number, |it| Field::Count(&mut it.batch.keep_failures)),
-    of_result("shrink", Kind::Switch, |it| Field::Switch(&mut it.batch.shrink)),
+    of_run("system", Kind::System, |it| Field::Text(&mut it.system))
+        .help("System to test: a name (see `tribunal list`), or a folder such as ./mine")
+        .default("raft"),
+    of_run("maelstrom", Kind::Program, |it| Field::Text(&mut it.maelstrom))
+        .help("Program that speaks Maelstrom's protocol, to test it instead of a system"),
+    of_run("workload", Kind::Name, |it| Field::Text(&mut it.workload))
+        .value_name("WORKLOAD")
+        .help("Operations of the clients (see `tribunal list`)")
+        .default_note("register"),
+    of_run("nemesis", Kind::Names, |it| Field::Text(&mut it.nemesis))
+        .value_name("NEMESIS")
+        .help("Faults, comma-separated, or `all` or `none`")
+        .default_note("partition,kill"),
+    of_run("schedule", Kind::File, |it| Field::Path(&mut it.schedule))
+        .help("Read the fault schedule from a file instead of drawing it from the seed"),
+    of_run("cluster", Kind::Name, |it| Field::Text(&mut it.cluster))
+        .value_name("CLUSTER")
+        .help("Cluster of the nodes: process, namespace, docker, ssh, kubernetes or sim")
+        .default_note("process"),
+    of_run("nodes", Kind::Number, |it| Field::Count(&mut it.nodes))
+        .help("Number of nodes")
+        .default_note("5"),
+    of_run("concurrency", Kind::Clients, |it| Field::Text(&mut it.concurrency))
+        .help("Number of clients, or 2n for two for each node")
+        .default("10"),
+    of_run("rate", Kind::Rate, |it| Field::Text(&mut it.rate))
+        .help("Operations per second of all clients together, or `max`")
+        .default("200"),
+    of_run("time-limit", Kind::Time, |it| Field::Text(&mut it.time_limit))
+        .help("Duration of the load")
+        .default("20s")
+        .default_note("and longer while a live run lacks evidence"),
+    of_run("operation-timeout", Kind::Time, |it| Field::Text(&mut it.operation_timeout))
+        .help("Time after which an unanswered operation ends as `info`")
+        .default("1s"),
+    of_run("recovery-limit", Kind::Time, |it| Field::Text(&mut it.recovery_limit))
+        .help("Time after the last heal within which every node must answer again")
+        .default("30s"),
+    of_run("fault-interval", Kind::Time, |it| Field::Text(&mut it.fault_interval))
+        .help("Time from one fault to the next")
+        .default_note("up to 10s, and until the system has recovered"),
+    of_run("fault-length", Kind::Time, |it| Field::Text(&mut it.fault_length))
+        .help("Duration of each fault")
+        .default_note("fitted to the system's failover"),
+    of_run("seed", Kind::Number, |it| Field::Seed(&mut it.seed))
+        .help("Seed of the fault schedule and the operations")
+        .default_note("random, printed"),
+    of_run("bug", Kind::Names, |it| Field::Texts(&mut it.bug))
+        .value_name("NAME")
+        .help("Plant a bug in the nodes; can be repeated. `none` removes those of --plan"),
+    of_run("option", Kind::Options, |it| Field::Texts(&mut it.options))
+        .help("Set an option of the system, workload or cluster; can be repeated"),
+    of_run("consistency-model", Kind::Names, |it| Field::Text(&mut it.consistency_model))
+        .value_name("LEVELS")
+        .help("Isolation levels of transactions, comma-separated")
+        .default_note("the one that the system claims"),
+    of_run("strict-claim", Kind::Switch, |it| Field::Switch(&mut it.strict_claim))
+        .help("Require every promise of the claim, whatever the faults"),
+    of_run("overlap", Kind::Switch, |it| Field::Switch(&mut it.overlap))
+        .help("Let faults overlap in time, even if no majority remains"),
+    of_run("swarm", Kind::Switch, |it| Field::Switch(&mut it.swarm)).help(
+        "Draw settings without a flag from the seed: nodes, clients, rate, timeouts, \
+         thresholds, faults",
+    ),
+    of_run("stop-on-violation", Kind::Switch, |it| Field::Switch(&mut it.stop_on_violation))
+        .help("End the load at the first violation; heal, final reads and report follow as usual"),
+    of_run("verify", Kind::Switch, |it| Field::Switch(&mut it.verify))
+        .help("Simulate the run twice more in separate processes, and compare all events"),
+    of_run("hosts", Kind::Names, |it| Field::Text(&mut it.sites.hosts)).help(
+        "Hosts of --cluster ssh, one for each node, as a,user@b,c=10.0.0.5 (its address for peers)",
+    ),
+    of_run("hosts-file", Kind::File, |it| Field::Text(&mut it.sites.hosts_file))
+        .help("File with one such host on each line"),
+    of_run("ssh-config", Kind::File, |it| Field::Text(&mut it.sites.ssh_config))
+        .help("Configuration of `ssh`")
+        .default_note("~/.ssh/config"),
+    of_run("agent", Kind::File, |it| Field::Text(&mut it.sites.agent))
+        .help("Build of tribunal for hosts with another processor")
+        .default_note("this program"),
+    of_run("context", Kind::Name, |it| Field::Text(&mut it.sites.context))
+        .help("Context of `kubectl` for --cluster kubernetes; the current one is never used"),
+    of_run("namespace", Kind::Name, |it| Field::Text(&mut it.sites.namespace))
+        .help("Kubernetes namespace, which must have the label that allows faults"),
+    of_run("selector", Kind::Name, |it| Field::Text(&mut it.sites.selector))
+        .value_name("LABELS")
+        .help("Labels of pods that run already, as app=etcd")
+        .default_note("the run creates pods"),
+    of_run("container", Kind::Name, |it| Field::Text(&mut it.sites.container))
+        .help("Container of the system in these pods"),
+    of_run("agent-image", Kind::Name, |it| Field::Text(&mut it.sites.agent_image))
+        .value_name("IMAGE")
+        .help("Image with this version of tribunal"),
+    of_run("image", Kind::Name, |it| Field::Text(&mut it.sites.image))
+        .value_name("IMAGE")
+        .help("Image with the system's programs, for pods that the run creates"),
+    of_result("threshold", Kind::Thresholds, |it| Field::Texts(&mut it.threshold)).help(
+        "Exit with 5 unless the run meets this limit, as 'p99 < 200ms'; can be repeated. \
+         Figures: recovery, p50, p99, ok, availability, throughput; for a whole batch, \
+         unknown; more in `tribunal help maelstrom-grades`",
+    ),
+    of_result("fail-on", Kind::Names, |it| Field::FailOn(&mut it.fail_on))
+        .help("Results that give a nonzero exit code: invalid, unknown, harness")
+        .default_note("all"),
+    of_result("keep-data", Kind::Name, |it| Field::Text(&mut it.keep_data))
+        .value_name("SIZE|all")
+        .help("Remove the nodes' data from a passed run if it is larger than this")
+        .default("16MiB"),
+    of_result("keep-failed-data", Kind::Name, |it| Field::Text(&mut it.keep_failed_data))
+        .value_name("SIZE|all")
+        .help("The same for every other run")
+        .default("1GiB")
+        .default_note("or --keep-data if that is larger"),
+    of_result("window", Kind::Number, |it| Field::Count(&mut it.window))
+        .value_name("OPERATIONS")
+        .help(
+            "From this many operations on, judge a run on registers in parts, and drop from \
+             memory what no longer matters; 0 keeps all",
+        )
+        .default_note("1000000"),
+    of_result("compress", Kind::Switch, |it| Field::Switch(&mut it.compress))
+        .help("Store the history as history.jsonl.gz"),
+    of_result("open", Kind::Switch, |it| Field::Switch(&mut it.open))
+        .help("Open the report in the browser"),
+    of_result("runs", Kind::Number, |it| Field::Count(&mut it.batch.runs)).help(
+        "Number of runs: seeds N, N+1, …; with --plan and without --seed, repeat the same plan",
+    ),
+    of_result("jobs", Kind::Number, |it| Field::Count(&mut it.batch.jobs))
+        .help("Simulations to run in parallel")
+        .default_note("number of cores"),
+    of_result("keep-going", Kind::Switch, |it| Field::Switch(&mut it.batch.keep_going))
+        .help("Continue after a failed run"),
+    of_result("keep-all", Kind::Switch, |it| Field::Switch(&mut it.batch.keep_all))
+        .help("Also keep the folders of runs that passed"),
+    of_result("keep-failures", Kind::Number, |it| Field::Count(&mut it.batch.keep_failures))
+        .help("Number of folders of failed runs to keep, the most severe first")
+        .default("20"),
+    of_result("shrink", Kind::Switch, |it| Field::Switch(&mut it.batch.shrink))
+        .help("Shrink one simulation for each kind of violation, and show it on the page"),
 ];
 
 /// Other names of keys, which are those of campaign files.
@@ -121,7 +224,7 @@ const PLURALS: [(&str, &str); 3] =
     [("bugs", "bug"), ("options", "option"), ("thresholds", "threshold")];
 
 /// Jepsen's names of keys, each with ours.
-pub(crate) const OF_JEPSEN: [(&str, &str); 3] = [
+pub const OF_JEPSEN: [(&str, &str); 3] = [
     ("test-count", "runs"),
     ("nemesis-interval", "fault-interval"),
     ("consistency-models", "consistency-model"),
@@ -138,6 +241,12 @@ pub fn named(name: &str) -> Result<&'static Key, Failure> {
     key.ok_or_else(|| suggest::unknown("key", name, &names()))
 }
 
+/// Default of a key that has one, as its flag would give it.
+pub(crate) fn default_of(name: &str) -> String {
+    let default = named(name).ok().and_then(|key| key.default);
+    default.expect("invariant: callers name a key with a default").to_owned()
+}
+
 /// Names of all keys.
 pub fn names() -> Vec<&'static str> {
     KEYS.iter().map(|key| key.name).collect()
@@ -150,6 +259,31 @@ pub(crate) fn is_repeated(setting: &str) -> bool {
 }
 
 impl Key {
+    const fn value_name(self, text: &'static str) -> Key {
+        Key { value_name: Some(text), ..self }
+    }
+
+    const fn help(self, text: &'static str) -> Key {
+        Key { help: text, ..self }
+    }
+
+    const fn default(self, text: &'static str) -> Key {
+        Key { default: Some(text), ..self }
+    }
+
+    const fn default_note(self, text: &'static str) -> Key {
+        Key { default_note: Some(text), ..self }
+    }
+
+    /// Help of the flag, with the default.
+    pub fn full_help(&self) -> String {
+        match (self.default, self.default_note) {
+            (Some(value), Some(note)) => format!("{} [default: {value}, {note}]", self.help),
+            (Some(it), None) | (None, Some(it)) => format!("{} [default: {it}]", self.help),
+            (None, None) => self.help.to_owned(),
+        }
+    }
+
     /// Name of the setting that a value decides. Values with the same slot replace each other: the
     /// keys that exclude each other, options of one name, and thresholds of one figure. An empty
     /// list has the slot of the whole key.

@@ -10,11 +10,8 @@ use tribunal_reports::clean;
 
 use crate::failure::{Failure, usage};
 use crate::settings::Settings;
+use crate::settings::keys::default_of;
 
-/// Default of `--keep-data`, in bytes.
-const PASSED_DEFAULT: u64 = 16 << 20;
-/// Default of `--keep-failed-data`, in bytes, unless `--keep-data` is larger.
-const FAILED_DEFAULT: u64 = 1 << 30;
 /// File that stands beside the logs of a node instead of its data.
 const NOTE_FILE: &str = "data-removed.txt";
 /// Units of sizes with their bytes, the largest first.
@@ -41,16 +38,16 @@ impl DataLimits {
     /// # Errors
     /// If one is not a size.
     pub(crate) fn of(settings: &Settings) -> Result<DataLimits, Failure> {
-        let limit = |flag: &str, given: &Option<String>, default| {
-            let Some(text) = given else { return Ok(default) };
+        let limit = |flag: &str, given: &Option<String>| {
+            let text = &given.clone().unwrap_or_else(|| default_of(flag));
             parse_size(text).ok_or_else(|| {
                 let help = "give a whole number with a unit, as 500MiB or 2GiB, or 0, or all";
                 usage(format!("--{flag} '{}' is not a size", clean(text, 60)), help)
             })
         };
-        let passed = limit("keep-data", &settings.keep_data, PASSED_DEFAULT)?;
-        let failed =
-            limit("keep-failed-data", &settings.keep_failed_data, FAILED_DEFAULT.max(passed))?;
+        let passed = limit("keep-data", &settings.keep_data)?;
+        let failed = limit("keep-failed-data", &settings.keep_failed_data)?;
+        let failed = if settings.keep_failed_data.is_some() { failed } else { failed.max(passed) };
         Ok(DataLimits { passed, failed })
     }
 
