@@ -4,8 +4,6 @@
 mod awaiting_evidence;
 pub(crate) mod checkpoint;
 mod coverage;
-mod flags;
-pub(crate) mod folder;
 pub(crate) mod kept_folders;
 mod planned;
 mod results;
@@ -15,7 +13,6 @@ mod shrinking;
 mod simulated;
 pub(crate) mod tallies;
 
-pub(crate) use flags::refuse_flags;
 pub use results::EndedBatch;
 pub(crate) use simulated::jobs;
 
@@ -27,17 +24,17 @@ use std::time::Instant;
 use tribunal_history::{Check, CoverageMark, Nanos, RunLine, Status, Verdict};
 use tribunal_reports::{Batch, BatchRun, run_words};
 
-use crate::commands::next_step;
 use crate::context::Context;
 use crate::environment;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 use crate::plan::PreparedTest;
-use crate::run::FinishedRun;
 use crate::run::claims::warn_of_unknown_anomalies;
-use crate::run::threshold::Threshold;
+use crate::run::{FinishedRun, run_log};
+use crate::settings::threshold::Threshold;
 use crate::settings::{FullStatus, Settings};
-use crate::store::run_log;
+use crate::store::discard;
+use crate::suggestions::next_step;
 use awaiting_evidence::AwaitingEvidence;
 use kept_folders::KeptFolders;
 use planned::PlannedBatch;
@@ -258,7 +255,7 @@ impl RunningBatch<'_> {
         }
         self.keep_next_step(Status::of_code(line.exit), step, is_kept);
         if let Some(removed_id) = removed_id {
-            let is_gone = is_stored && kept_folders::discard(context, &removed_id);
+            let is_gone = is_stored && discard(context, &removed_id);
             if !is_gone && !is_kept {
                 line.report = own_report;
             }

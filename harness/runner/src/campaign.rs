@@ -20,8 +20,8 @@ use tribunal_reports::Gap;
 
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
-use crate::run::threshold::Threshold;
+use crate::observer::interrupts::InterruptCounter;
+use crate::settings::threshold::Threshold;
 use crate::settings::{FailOn, Origins, Settings};
 use crate::store::shards::Shard;
 use crate::{batch, environment};

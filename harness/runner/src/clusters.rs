@@ -2,15 +2,10 @@
 
 pub(crate) mod kubernetes;
 mod live;
-mod machines;
-mod observable;
 mod remote;
-mod skipped_faults;
 mod ssh;
 
 pub use live::LiveParts;
-pub(crate) use live::{cluster_and_access, require_program};
-pub(crate) use machines::DISK_OPTIONS;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,6 +19,7 @@ use tribunal_sim::{Conditions, SIM_OPTIONS, Transport};
 use tribunal_systems::Foreign;
 
 use crate::failure::{Failure, usage};
+pub(crate) use crate::settings::{KUBERNETES, SSH};
 use crate::suggest;
 use crate::system::SystemUnderTest;
 
@@ -31,10 +27,6 @@ use crate::system::SystemUnderTest;
 pub(crate) const PROCESS: &str = "process";
 /// Name of the cluster whose nodes have Linux namespaces of their own.
 pub(crate) const NAMESPACE: &str = "namespace";
-/// Name of the cluster whose nodes are on hosts that `ssh` reaches.
-pub(crate) const SSH: &str = "ssh";
-/// Name of the cluster whose nodes are pods.
-pub(crate) const KUBERNETES: &str = "kubernetes";
 /// Name of the simulated cluster.
 pub(crate) const SIM: &str = "sim";
 
@@ -57,11 +49,11 @@ pub struct ClusterKind {
     /// Whether the nodes are child processes of tribunal. They then count against the limits that
     /// apply to tribunal.
     pub(crate) starts_processes: bool,
-    driver: Driver,
+    pub(crate) driver: Driver,
 }
 
 #[derive(Clone)]
-enum Driver {
+pub(crate) enum Driver {
     Processes,
     Namespaces,
     Containers,

@@ -7,8 +7,8 @@ use tribunal_history::Status;
 
 use crate::clusters::ClusterKind;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
 use crate::observer::Observer;
+use crate::observer::interrupts::InterruptCounter;
 use crate::system::SystemUnderTest;
 use crate::workload::OwnWorkload;
 

@@ -3,13 +3,8 @@
 //! The run is an ordinary one with fixed faults (`timetable`), whose load sends each function into
 //! each fault (`aimed_load`). Its record then shows the mistakes (`symptoms`, `failed_effects`).
 
-mod aimed_load;
 mod failed_effects;
 mod symptoms;
-mod timetable;
-
-pub(crate) use aimed_load::AimedLoad;
-pub(crate) use timetable::Timetable;
 
 use std::path::PathBuf;
 
@@ -19,6 +14,7 @@ use tribunal_history::{RunState, Status};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::plan::PreparedTest;
+use crate::plan::timetable::Timetable;
 use crate::run::{Patience, attempt_once, prepare_run};
 use crate::settings::Settings;
 use symptoms::Symptoms;

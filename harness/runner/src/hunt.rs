@@ -26,15 +26,15 @@ use std::time::{Duration, Instant};
 use tribunal_history::Status;
 use tribunal_reports::hunt::{HuntReport, Night};
 
-use crate::batch::folder;
 use crate::context::Context;
 use crate::environment;
 use crate::evidence::HuntPolicy;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 use crate::run::FailureKind;
 use crate::run::claims::warn_of_unknown_anomalies;
 use crate::settings::Settings;
+use crate::store::batch_folder;
 use clock::Clock;
 use counting::Counts;
 use planned::PlannedHunt;
@@ -75,7 +75,7 @@ pub fn hunt(
     night.started = environment::wall_clock();
     let shard = planned.shard.map(|it| format!("-{}-of-{}", it.number, it.of)).unwrap_or_default();
     let name = format!("{}-{}-hunt{shard}", night.started.replace(':', "-"), planned.seed);
-    let (id, folder, _lock) = folder::create(&context.store, &name)?;
+    let (id, folder, _lock) = batch_folder::create(&context.store, &name)?;
     night.id.clone_from(&id);
     let mut hunt = RunningHunt {
         context,

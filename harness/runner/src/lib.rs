@@ -19,11 +19,18 @@
 
 #![deny(clippy::print_stdout, clippy::print_stderr, clippy::exit)]
 
+// A module imports only modules that come before it here. A test of the repository checks that.
+//
+// - basics: failure, text, suggest, input, observer, released, export
+// - inputs: system, workload, settings, clusters, context, suggestions, environment
+// - one run: store, plan, check, run, doctor, evidence
+// - many runs: regression, shrink, batch, campaign, job, hunt, replay
+// - callers: test, unstable
+
 mod batch;
 mod campaign;
 mod check;
 mod clusters;
-mod commands;
 mod context;
 mod doctor;
 mod environment;
@@ -32,7 +39,6 @@ mod export;
 mod failure;
 mod hunt;
 mod input;
-mod interrupts;
 mod job;
 #[cfg(test)]
 mod mutation_tests;
@@ -50,6 +56,7 @@ mod settings;
 mod shrink;
 mod store;
 mod suggest;
+mod suggestions;
 mod system;
 mod test;
 mod text;
@@ -59,7 +66,7 @@ mod workload;
 
 pub use clusters::{ClusterKind, LiveParts};
 pub use failure::Failure;
-pub use interrupts::Interrupt;
+pub use observer::interrupts::Interrupt;
 pub use observer::{Activity, BatchPosition, Observer};
 pub use system::{Client, ClientError, Io, Node, Servers, SimulatedNodes};
 pub use test::{ClusterChoice, Hunt, Run, Runs, SystemChoice, Test, WorkloadChoice};

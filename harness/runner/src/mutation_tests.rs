@@ -10,8 +10,8 @@ use crate::failure::Failure;
 use crate::mutator::{mutate, mutate_text};
 use crate::plan::{PreparedTest, prepare_from, spec};
 use crate::run::sim_summary;
-use crate::run::threshold::Threshold;
 use crate::settings::Settings;
+use crate::settings::threshold::Threshold;
 use crate::store::stored::plan_of;
 
 /// Shrunk simulation of the first release, whose plan has recorded operations.

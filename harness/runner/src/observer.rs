@@ -1,9 +1,11 @@
 //! Progress of a test, for whoever shows it.
 
+pub(crate) mod interrupts;
+
 use tribunal_history::{Nanos, Plan};
 
 use crate::failure::Failure;
-use crate::interrupts::Interrupt;
+use crate::observer::interrupts::Interrupt;
 
 /// Receives the progress of a test, and can interrupt it. Any thread may call it. The runner itself
 /// prints nothing and handles no signals.

@@ -1,26 +1,38 @@
 //! Makes a plan of settings, a stored plan, the swarm and defaults, and records the origin of each
 //! value.
 
+mod aimed_load;
 mod all_nemeses;
+pub(crate) mod batch_flags;
 pub(crate) mod consistency_model;
+mod failure_detectors;
 mod fault_times;
 mod files;
+mod machines;
 mod numbers;
+mod obligations;
+mod observable;
 mod options;
+mod pods;
 mod prepared_test;
 pub(crate) mod recorded;
 mod recovery;
 pub(crate) mod regression_file;
+mod run_options;
 mod schedule;
 mod sites;
+mod skipped_faults;
 mod swarm;
 mod system;
+pub(crate) mod timetable;
 mod triggers;
 
 pub use consistency_model::isolation_levels;
 pub(crate) use files::{read_plan_text, with_absolute_paths};
 pub(crate) use numbers::whole_number;
 pub use prepared_test::PreparedTest;
+pub(crate) use recovery::progress_bound;
+pub(crate) use run_options::run_options;
 pub(crate) use schedule::{aimed_spec, fix_faults};
 pub use schedule::{spec, spec_for_any_folder};
 pub(crate) use swarm::DrawnSettings;
@@ -37,8 +49,7 @@ use crate::clusters::kubernetes::system_in_pods;
 use crate::clusters::{ClusterKind, PROCESS, SIM};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
-use crate::run::memory;
-use crate::run::threshold::Threshold;
+use crate::settings::threshold::Threshold;
 use crate::settings::{Settings, SiteSettings};
 use crate::system::SystemUnderTest;
 use crate::{environment, suggest};
@@ -150,7 +161,7 @@ pub(crate) fn prepare_from(
         context: context.clone(),
         stop_on_violation,
         judges_prefixes: true,
-        window: memory::window(settings)?,
+        window: numbers::window(settings)?,
         compresses: settings.compress,
         timetable: None,
         verify,

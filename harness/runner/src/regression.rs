@@ -2,9 +2,6 @@
 //! returned.
 
 mod runs;
-mod writing;
-
-pub(crate) use writing::write_regression;
 
 use std::path::Path;
 
@@ -17,7 +14,7 @@ use crate::context::Context;
 use crate::evidence::{Policy, REPETITIONS_MAX};
 use crate::failure::{Failure, usage};
 use crate::plan::regression_file::Regression;
-use crate::plan::{read_plan_text, whole_number};
+use crate::plan::{batch_flags, read_plan_text, whole_number};
 use crate::run::{FinishedRun, prepare_run};
 use crate::settings::{BatchSettings, FullStatus, Settings};
 use runs::Runs;
@@ -74,7 +71,7 @@ pub(crate) fn continue_regression(
     };
     let asked = settings.batch.runs.unwrap_or(file.head.runs);
     let asked = whole_number("--runs", &asked.to_string(), 1, REPETITIONS_MAX as i64)? as u64;
-    if crate::batch::refuse_flags(settings).is_err()
+    if batch_flags::refuse_flags(settings).is_err()
         || settings.verify
         || !settings.threshold.is_empty()
     {

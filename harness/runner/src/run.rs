@@ -3,23 +3,21 @@
 mod attempt;
 mod causes;
 pub(crate) mod claims;
-pub(crate) mod failure_detectors;
 mod grades;
+mod live_cluster;
 pub(crate) mod memory;
 mod message_diagram;
-mod options;
 mod post_run;
 mod recovery;
 mod repetition;
+pub(crate) mod run_log;
 pub(crate) mod sim;
 pub(crate) mod sim_summary;
-pub(crate) mod threshold;
 mod trial;
 mod watchdog;
 
 pub(crate) use attempt::attempt_once;
-pub(crate) use options::run_options;
-pub use post_run::{report_name, report_page};
+pub use post_run::report_page;
 pub(crate) use recovery::Patience;
 pub(crate) use repetition::{attempt, attempt_with, reproduce};
 pub(crate) use sim_summary::{
@@ -33,14 +31,14 @@ use tribunal_engine::{RunFolder, StoreError, leave_gates_to_batch};
 use tribunal_history::{Nanos, Plan, RunLine, Status, Trial};
 use tribunal_reports::{junit, summary_markdown};
 
-use crate::batch;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::{PreparedTest, prepare, with_absolute_paths};
+use crate::plan::{PreparedTest, batch_flags, prepare, with_absolute_paths};
 use crate::run::claims::warn_of_unknown_anomalies;
-use crate::settings::Settings;
+use crate::settings::threshold::is_missed;
+use crate::settings::{FullStatus, Settings};
 use crate::store::node_data::DataLimits;
-use crate::store::run_log;
+use crate::store::report_name;
 
 /// Checks the settings of a single run. Also returns them with absolute paths.
 ///
@@ -50,7 +48,7 @@ pub fn prepare_run(
     context: &Context,
     settings: &Settings,
 ) -> Result<(PreparedTest, Settings), Failure> {
-    batch::refuse_flags(settings)?;
+    batch_flags::refuse_flags(settings)?;
     DataLimits::of(settings)?;
     let settings = with_absolute_paths(settings, &context.store)?;
     let prepared = prepare(&settings, context)?;
@@ -129,6 +127,24 @@ impl FinishedRun {
 pub fn workload_and_nemesis(plan: &Plan) -> String {
     let nemesis = if plan.nemesis == "none" { "no faults" } else { plan.nemesis.as_str() };
     format!("{} × {nemesis}", plan.workload)
+}
+
+impl FullStatus {
+    pub(crate) fn of_run(done: &FinishedRun) -> FullStatus {
+        FullStatus {
+            status: done.status(),
+            is_missed: is_missed(&done.trial),
+            has_violation: done.trial.forbidden_violations().next().is_some(),
+        }
+    }
+
+    pub(crate) const fn of_summary(run: &SimSummary) -> FullStatus {
+        FullStatus {
+            status: run.status,
+            is_missed: run.is_missed,
+            has_violation: run.has_violation,
+        }
+    }
 }
 
 /// Description of a run at its start, for tests.

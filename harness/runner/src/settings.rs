@@ -10,12 +10,14 @@ pub(crate) mod keys;
 mod layers;
 mod origins;
 mod sites;
+pub(crate) mod threshold;
 mod words;
 
 pub use fail_on::{FailOn, FullStatus, counts};
 pub use layers::Entry;
 pub use origins::Origins;
 pub use sites::SiteSettings;
+pub(crate) use sites::{KUBERNETES, SSH};
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -7,6 +7,7 @@
 mod budget;
 mod needs;
 mod oracle;
+mod regression_file;
 mod result;
 mod roles;
 mod schedule;
@@ -15,8 +16,8 @@ mod size;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use crate::regression::write_regression;
 pub(crate) use needs::needs;
+pub(crate) use regression_file::write_regression;
 pub use result::Shrunk;
 
 use std::time::Duration;
@@ -24,7 +25,6 @@ use std::time::Duration;
 use tribunal_history::{Status, Verdict};
 
 use crate::clusters::SIM;
-use crate::commands::store_flag;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::observer::Activity;
@@ -36,6 +36,7 @@ use crate::settings::Settings;
 use crate::store::bundle::BUNDLE_FILE;
 use crate::store::find_run;
 use crate::store::stored::StoredRun;
+use crate::suggestions::store_flag;
 use budget::Budget;
 use oracle::{Effort, FailedRun, LiveRuns, Simulations, failure_in};
 use result::Reduced;

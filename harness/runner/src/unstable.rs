@@ -1,38 +1,36 @@
 //! Items that the program `tribunal` uses. They may change in any release.
 
-pub use crate::batch::folder::replace;
 pub use crate::batch::{EndedBatch, prepare_first, run_batch};
 pub use crate::campaign::{Campaign, CampaignSettings, EndedCampaign, merge};
 pub use crate::clusters::CLUSTERS;
 pub use crate::clusters::kubernetes::kubernetes_failure;
-pub use crate::commands::{bug_flags, next_step};
 pub use crate::context::Context;
 pub use crate::export::Export;
 pub use crate::failure::{at_line, usage};
 pub use crate::hunt::{EndedHunt, HuntSettings, hunt, merge_hunts};
 pub use crate::input::{Pipes, read_text};
-pub use crate::interrupts::InterruptCounter;
+pub use crate::observer::interrupts::InterruptCounter;
 pub use crate::plan::{
     PreparedTest, isolation_levels, prepare, served_by, spec, spec_for_any_folder,
 };
 pub use crate::regression::{Retested, run_regression};
 pub use crate::replay::{ReplaySettings, replay};
 pub use crate::run::sim::trace;
-pub use crate::run::threshold::Threshold;
-pub use crate::run::{
-    FinishedRun, prepare_run, report_name, report_page, run, workload_and_nemesis,
-};
+pub use crate::run::{FinishedRun, prepare_run, report_page, run, workload_and_nemesis};
+pub use crate::settings::threshold::Threshold;
 pub use crate::settings::{
     BatchSettings, Entry, FailOn, FullStatus, Origins, Settings, SiteSettings, counts, parse_time,
     parse_time_with_unit,
 };
 pub use crate::shrink::{Shrunk, shrink};
+pub use crate::store::batch_folder::replace;
 pub use crate::store::bundle::change_since_run;
 pub use crate::store::index::{
     FILE_BYTES_MAX, Links, OpenFolder, StoreReader, is_campaign_result, parse_trial, write_index,
 };
 pub use crate::store::prune::{FailedRemoval, Pruned, RemovedItem, prune};
-pub use crate::store::{find_run, lossy_path};
+pub use crate::store::{find_run, lossy_path, report_name};
+pub use crate::suggestions::{bug_flags, next_step};
 pub use crate::text::{quoted, without_controls};
 
 /// Checks of recorded histories.

@@ -2,6 +2,7 @@
 
 mod crate_dependencies;
 mod plain_words;
+mod runner_layers;
 mod sources;
 mod tidy;
 mod workflows;

@@ -9,8 +9,9 @@ use tribunal_history::{GateKind, RunLine};
 
 use super::RunningBatch;
 use super::tallies::Tallies;
-use crate::run::{FinishedRun, report_name};
+use crate::run::FinishedRun;
 use crate::settings::FullStatus;
+use crate::store::report_name;
 
 /// Largest number of runs that wait. Beyond it the oldest is *unknown*, so that a long batch that
 /// tests nothing fails early and does not fill the disk.

@@ -7,10 +7,11 @@ use serde::{Deserialize, Serialize};
 use tribunal_engine::{RunLog, remove_run};
 use tribunal_history::{Check, Nanos, RunLine, Status};
 
+use super::RunningBatch;
 use super::awaiting_evidence::AwaitingEvidence;
 use super::tallies::Tallies;
-use super::{RunningBatch, folder, kept_folders};
 use crate::failure::Failure;
+use crate::store::{batch_folder, discard};
 
 /// Name of the checkpoint in the folder of the batch.
 const CHECKPOINT_FILE: &str = "checkpoint.json";
@@ -79,7 +80,7 @@ impl RunningBatch<'_> {
             last_gates: self.last_gates.clone(),
         };
         let json = serde_json::to_vec(&checkpoint).expect("invariant: progress is plain data");
-        let _ = folder::replace(&self.folder, CHECKPOINT_FILE, &json);
+        let _ = batch_folder::replace(&self.folder, CHECKPOINT_FILE, &json);
     }
 
     /// Restores the state of a killed or interrupted batch. `recorded` gets the log lines of runs
@@ -146,7 +147,7 @@ impl RunningBatch<'_> {
         let (store, status) = (&self.context.store, Status::of_code(line.exit));
         if line.report.is_none() && store.join("runs").join(&line.run_id).exists() {
             // The earlier process was killed before it removed the run's folder.
-            kept_folders::discard(self.context, &line.run_id);
+            discard(self.context, &line.run_id);
         }
         line.report = line.report.filter(|report| store.join(report).is_file());
         if let Some(removed_id) = self.kept_folders.restore(&line) {

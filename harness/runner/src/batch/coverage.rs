@@ -5,8 +5,8 @@ use tribunal_history::{Check, GateKind, Status};
 use tribunal_reports::Passed;
 
 use super::{RunningBatch, Unsaved};
+use crate::run::run_log;
 use crate::settings::FullStatus;
-use crate::store::run_log;
 
 impl RunningBatch<'_> {
     /// Adds the coverage of all runs and the thresholds to the batch and to its status.

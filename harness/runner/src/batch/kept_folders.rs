@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use tribunal_engine::remove_run;
 use tribunal_history::{RunLine, Status};
 
-use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::whole_number;
 use crate::settings::keys::default_of;
@@ -98,17 +96,6 @@ impl KeptFolders {
         }
         self.removed += u64::from(!self.all && line.exit != Status::Valid.code());
         None
-    }
-}
-
-/// Removes a run's folder. Warns and returns false if that fails.
-pub(crate) fn discard(context: &Context, run_id: &str) -> bool {
-    match remove_run(&context.store, run_id) {
-        Ok(()) => true,
-        Err(error) => {
-            context.say(format!("warning: the folder of {run_id} is kept: {error}"));
-            false
-        }
     }
 }
 

@@ -8,15 +8,16 @@ use std::time::Instant;
 use tribunal_history::{Nanos, Status};
 use tribunal_reports::Batch;
 
+use super::RunningBatch;
 use super::kept_folders::KeptFolders;
 use super::series::Series;
 use super::simulated::{jobs, runs_in_parallel};
 use super::tallies::Tallies;
-use super::{RunningBatch, flags, folder};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::PreparedTest;
+use crate::plan::{PreparedTest, batch_flags};
 use crate::settings::Settings;
+use crate::store::batch_folder;
 use crate::{environment, run};
 
 /// Batch that has not begun. Its settings are valid.
@@ -42,7 +43,7 @@ impl<'a> PlannedBatch<'a> {
         let series = Series::new(settings, &context.store)?;
         let kept_folders = KeptFolders::new(&settings.batch)?;
         let first = series.prepare(0, context)?;
-        flags::require_simulations(settings, &first)?;
+        batch_flags::require_simulations(settings, &first)?;
         let runs_in_parallel = runs_in_parallel(settings, &first);
         if !runs_in_parallel {
             series.require_sequential()?;
@@ -74,7 +75,7 @@ impl<'a> PlannedBatch<'a> {
     pub(super) fn begin(self) -> Result<RunningBatch<'a>, Failure> {
         let started = environment::wall_clock().replace(':', "-");
         let name = format!("{started}-{}-x{}", self.first.plan.seed, self.series.count);
-        let (id, folder, lock) = folder::create(&self.context.store, &name)?;
+        let (id, folder, lock) = batch_folder::create(&self.context.store, &name)?;
         let mut batch = self.running(id, folder, lock);
         // Write `batch.json` now, so that `tribunal clean` recognizes the folder of a batch even if
         // this process is killed.
@@ -88,7 +89,7 @@ impl<'a> PlannedBatch<'a> {
     /// If the batch's checkpoint or the store's log is damaged.
     pub(super) fn resume(self, id: String) -> Result<RunningBatch<'a>, Failure> {
         let folder = self.context.store.join("batches").join(&id);
-        let lock = folder::lock(&folder);
+        let lock = batch_folder::lock(&folder);
         let mut batch = self.running(id, folder, lock);
         batch.is_continuable = true;
         batch.restore()?;
@@ -116,7 +117,7 @@ impl<'a> PlannedBatch<'a> {
             id,
             folder,
             _lock: lock,
-            batch: Batch { title, notes: flags::thresholds_note(&first), ..Batch::default() },
+            batch: Batch { title, notes: batch_flags::thresholds_note(&first), ..Batch::default() },
             status: None,
             failed: 0,
             next: None,

@@ -5,11 +5,12 @@ use std::path::PathBuf;
 use tribunal_history::{RunLine, Status};
 use tribunal_reports::{Batch, BatchRun, Gap, batch_junit_for_exit};
 
-use super::folder::Document;
-use super::{RunningBatch, Unsaved, folder};
+use super::{RunningBatch, Unsaved};
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 use crate::settings::{FullStatus, counts};
+use crate::store::batch_folder;
+use crate::store::batch_folder::Document;
 
 /// Result of a batch.
 pub struct EndedBatch {
@@ -69,8 +70,8 @@ impl RunningBatch<'_> {
         let document = self.document(status);
         let json = serde_json::to_string_pretty(&document)
             .expect("invariant: what is stored is plain data");
-        let written = folder::write(&self.folder, &self.batch, &junit)
-            .and_then(|()| folder::replace(&self.folder, "batch.json", json.as_bytes()));
+        let written = batch_folder::write(&self.folder, &self.batch, &junit)
+            .and_then(|()| batch_folder::replace(&self.folder, "batch.json", json.as_bytes()));
         match (written, &self.unsaved) {
             (Err(error), None | Some(Unsaved::Page(_))) => {
                 self.unsaved = Some(Unsaved::Page(error.to_string()));

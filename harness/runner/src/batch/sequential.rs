@@ -6,8 +6,8 @@ use tribunal_reports::partition_totals;
 use super::RunningBatch;
 use crate::evidence::counted_gates;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
 use crate::observer::BatchPosition;
+use crate::observer::interrupts::InterruptCounter;
 use crate::run::attempt_with;
 use crate::settings::FullStatus;
 

@@ -8,8 +8,8 @@ use crate::context::Context;
 use crate::environment;
 use crate::failure::Failure;
 use crate::plan::{PreparedTest, prepare, with_absolute_paths};
-use crate::run::threshold::Threshold;
 use crate::settings::Settings;
+use crate::settings::threshold::Threshold;
 use crate::store::node_data::DataLimits;
 
 /// Largest number of simulations in a batch.

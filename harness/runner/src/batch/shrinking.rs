@@ -14,10 +14,10 @@ use tribunal_engine::RunLog;
 use tribunal_history::{RunLine, Status};
 
 use super::RunningBatch;
-use crate::commands::replay_step;
 use crate::context::Context;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 use crate::settings::Settings;
+use crate::suggestions::replay_step;
 
 /// Largest number of examples that a batch shrinks.
 const EXAMPLES_MAX: usize = 8;

@@ -15,7 +15,7 @@ use super::series::Series;
 use super::tallies::Tallies;
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition};
 use crate::plan::PreparedTest;
 use crate::run::{SimSummary, attempt_with, sim_summary};

@@ -10,12 +10,12 @@ use tribunal_systems::{SYSTEMS, System};
 
 use super::CampaignSettings;
 use super::file::{CampaignFile, DIMENSIONS, Entry, THRESHOLDS, rank};
-use crate::commands::bug_flags;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::{PreparedTest, aimed_spec};
-use crate::run::threshold::overlaid;
+use crate::settings::threshold::overlaid;
 use crate::settings::{Settings, SiteSettings};
+use crate::suggestions::bug_flags;
 use crate::text::quoted;
 use crate::{batch, clusters};
 

@@ -12,10 +12,10 @@ use tribunal_workloads::WORKLOADS;
 
 use crate::failure::{Failure, at_line, usage};
 use crate::plan::{is_jepsens_workload, spec, spec_for_any_folder};
-use crate::run::threshold::Threshold;
 use crate::settings::file::{Format, Source, Value};
 use crate::settings::keys;
 use crate::settings::keys::Kind;
+use crate::settings::threshold::Threshold;
 use crate::{clusters, input, suggest};
 
 /// Largest size of a campaign file in bytes.

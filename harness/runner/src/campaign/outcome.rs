@@ -9,10 +9,11 @@ use tribunal_reports::{Batch, Gap, Part, batch_junit_for_exit};
 
 use super::combination::Combination;
 use super::record::{StoredResult, write};
-use crate::batch::{checkpoint, folder};
+use crate::batch::checkpoint;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::settings::counts;
+use crate::store::batch_folder;
 use crate::store::index::relative_path;
 use crate::store::shards::Shard;
 
@@ -114,7 +115,7 @@ impl Outcome<'_> {
         };
         let accepted = self.accepted();
         let junit = batch_junit_for_exit(&batch, status, &|run| !accepted.contains(&identity(run)));
-        folder::write(&self.output, &batch, &junit).map_err(unwritable)?;
+        batch_folder::write(&self.output, &batch, &junit).map_err(unwritable)?;
         let page = self.output.join("index.html");
         let row = |(combination, campaign_folder, result): &'_ (
             &'_ Combination,

@@ -12,8 +12,8 @@ use tribunal_reports::{Batch, BatchRun, Gap, Passed};
 
 use super::combination::Combination;
 use crate::batch::EndedBatch;
-use crate::batch::folder::replace;
 use crate::failure::Failure;
+use crate::store::batch_folder::replace;
 use crate::store::index::{is_within, relative_path};
 use crate::store::shards::{Shard, sorted_paths};
 

@@ -1,6 +1,6 @@
 //! Cluster on the machines of a provider.
 
-use tribunal_cluster::{Cluster, ClusterError, ProxiedLinks};
+use tribunal_cluster::{Cluster, ProxiedLinks};
 use tribunal_remote::{Provider, RemoteOptions, remote_cluster};
 
 use super::live::LiveParts;
@@ -21,9 +21,4 @@ pub(super) fn remote(parts: LiveParts<'_>, provider: Box<dyn Provider>) -> Box<d
         uploads: parts.uploads,
     };
     Box::new(remote_cluster(options, provider))
-}
-
-pub(super) fn too_many_files(what: String) -> ClusterError {
-    let remedy = "each machine gets a copy, so move the files that the nodes do not need".into();
-    ClusterError::Environment { what, remedy }
 }

@@ -7,9 +7,9 @@ use tribunal_history::{
     Nanos, Phase, Record, Targets, Trial, Value,
 };
 
-use super::timetable::LATE;
 use super::{Judged, Row, Tried};
 use crate::clusters::PROCESS;
+use crate::plan::timetable::LATE;
 
 /// Time in which a client sends its request, even on a busy machine.
 const SEND: Nanos = Nanos::from_millis(300);

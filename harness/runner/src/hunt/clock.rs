@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::interrupts::Interrupt;
+use crate::observer::interrupts::Interrupt;
 use crate::observer::{Activity, Observer};
 
 const TICK: Duration = Duration::from_millis(50);

@@ -7,12 +7,11 @@ use tribunal_reports::run_words;
 
 use super::RunningHunt;
 use super::round::{QUIET, Source, Tried};
-use crate::batch::kept_folders::discard;
 use crate::batch::tallies::Tallies;
 use crate::evidence::Topic;
 use crate::failure::Failure;
-use crate::run::{FinishedRun, SimSummary, attempt_with};
-use crate::store::run_log;
+use crate::run::{FinishedRun, SimSummary, attempt_with, run_log};
+use crate::store::discard;
 
 /// Number of harness errors in a row that end the hunt.
 const ERRORS_IN_A_ROW_MAX: u64 = 3;

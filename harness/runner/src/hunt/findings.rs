@@ -11,9 +11,8 @@ use super::round::Source;
 use super::state::{file_name, now};
 use crate::evidence::pooled_rate;
 use crate::failure::Failure;
-use crate::regression::write_regression;
 use crate::run::{FailureKind, SimSummary};
-use crate::shrink::{needs, shrink_run};
+use crate::shrink::{needs, shrink_run, write_regression};
 
 /// Largest number of new findings of one hunt. Further violations are only counted.
 const FINDINGS_MAX: usize = 20;

@@ -10,10 +10,10 @@ use tribunal_reports::hunt::HuntReport;
 use super::results::{self, EndedHunt, PAGE, VERSION, unsaved};
 use super::search::Memory;
 use super::state::{FILE_BYTES_MAX, State, StateFolder, test_name};
-use crate::batch::folder::replace;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::input::read_text;
+use crate::store::batch_folder::replace;
 use crate::store::index::{is_within, relative_path};
 use crate::store::shards::{self, NAMED_MAX, Shard};
 

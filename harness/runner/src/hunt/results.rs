@@ -12,11 +12,11 @@ use super::planned::PlannedHunt;
 use super::search::Memory;
 use super::state::State;
 use super::{RunningHunt, evidence, merge};
-use crate::batch::folder::{Document, replace};
 use crate::evidence::Policy;
 use crate::failure::Failure;
+use crate::run::run_log;
 use crate::settings::FullStatus;
-use crate::store::run_log;
+use crate::store::batch_folder::{Document, replace};
 
 pub(super) const VERSION: u32 = 1;
 pub(super) const PAGE: &str = "index.html";

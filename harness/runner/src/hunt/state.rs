@@ -14,12 +14,12 @@ use tribunal_reports::hunt::{FindingState, HuntFinding, Night};
 
 use super::planned::PlannedHunt;
 use super::search::Memory;
-use crate::batch::folder::replace;
 use crate::context::Context;
 use crate::environment;
 use crate::evidence::{Evidence, Topic};
 use crate::failure::Failure;
 use crate::input::read_text;
+use crate::store::batch_folder::replace;
 use crate::text::quoted;
 
 const VERSION: u32 = 1;

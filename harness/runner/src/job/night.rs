@@ -12,8 +12,8 @@ use super::{archive, failed, sleep};
 use crate::campaign::{Campaign, CampaignSettings, EndedCampaign, merge};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
-use crate::interrupts::InterruptCounter;
-use crate::run::threshold::Threshold;
+use crate::observer::interrupts::InterruptCounter;
+use crate::settings::threshold::Threshold;
 
 /// Number of pods of a shard that may be killed. The next one only merges.
 pub(super) const ATTEMPTS_MAX: u64 = 3;

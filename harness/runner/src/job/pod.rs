@@ -16,7 +16,7 @@ use super::template::{filled, yaml};
 use super::{archive, failed, sleep};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 
 /// Archive of the user's files, and the folder for them.
 pub(super) const INPUT: &str = "input";

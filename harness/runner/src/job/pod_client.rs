@@ -15,7 +15,7 @@ use super::sleep;
 use crate::context::Context;
 use crate::environment;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 
 /// Longest wait for a machine and the image.
 const START_TIMEOUT: Duration = Duration::from_secs(300);

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use tribunal_engine::Window;
 use tribunal_history::{BugSet, Nanos, Plan, RATE_MAX, Schedule, Seed, Setting};
 
 use super::SettingSources;
 use crate::failure::{Failure, usage};
 use crate::settings::keys::default_of;
-use crate::settings::parse_time;
+use crate::settings::{Settings, parse_time};
 use crate::system::SystemUnderTest;
 
 /// Largest number of clients of a run.
@@ -155,4 +156,18 @@ pub(super) fn time(
         ));
     }
     Ok(nanos)
+}
+
+/// Value of `--window`.
+///
+/// # Errors
+/// If it is negative.
+pub(super) fn window(settings: &Settings) -> Result<u64, Failure> {
+    let Some(given) = settings.window else { return Ok(Window::OPERATIONS) };
+    u64::try_from(given).map_err(|_| {
+        usage(
+            format!("--window {given} is negative"),
+            "give a number of operations, or 0 to keep all",
+        )
+    })
 }

@@ -9,8 +9,9 @@ use tribunal_workloads::GeneratorOptions;
 
 use super::SettingSources;
 use super::consistency_model::OPTION as LEVEL;
+use super::machines::DISK_OPTIONS;
 use super::numbers::whole_number;
-use crate::clusters::{CLUSTERS, DISK_OPTIONS, Options, SIM};
+use crate::clusters::{CLUSTERS, Options, SIM};
 use crate::failure::{Failure, usage};
 use crate::suggest;
 use crate::system::SystemUnderTest;

@@ -14,9 +14,9 @@ use tribunal_workloads::Workload;
 use crate::clusters::{ClusterKind, SIM};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::run::run_options;
-use crate::run::threshold::Threshold;
+use crate::plan::run_options;
 use crate::settings::SiteSettings;
+use crate::settings::threshold::Threshold;
 use crate::system::SystemUnderTest;
 use crate::workload::OwnWorkload;
 use crate::workload::judges::Judges;
@@ -49,7 +49,7 @@ pub struct PreparedTest {
     /// Whether the history is stored with gzip.
     pub(crate) compresses: bool,
     /// Times that the load follows, if the run examines the client.
-    pub(crate) timetable: Option<crate::doctor::Timetable>,
+    pub(crate) timetable: Option<super::timetable::Timetable>,
     /// Whether to simulate the plan again and compare the runs.
     pub verify: bool,
     /// Leaders of the recorded run, each with the start of its leadership since the load began.

@@ -1,10 +1,10 @@
 //! Recovery limit of a simulation with `--swarm`.
 
 use tribunal_history::{Nanos, Object, Plan};
+use tribunal_nodes::Config;
 
 use super::SettingSources;
 use crate::clusters::SIM;
-use crate::run::sim::progress_bound;
 use crate::system::SystemUnderTest;
 
 /// Raises the recovery limit of a simulation with `--swarm` to the bound of the *progress* check,
@@ -33,11 +33,17 @@ fn describe(time: Nanos) -> String {
     humantime::format_duration(time.to_duration()).to_string()
 }
 
+/// Time within which a cluster without faults must serve requests: twenty election timeouts, and
+/// five seconds for transferring missing data.
+pub(crate) fn progress_bound(config: &Config) -> Nanos {
+    config.election_max.times(20) + Nanos::from_secs(5)
+}
+
 #[cfg(test)]
 mod tests {
     use crate::context::Context;
+    use crate::plan::progress_bound;
     use crate::plan::{PreparedTest, prepare};
-    use crate::run::sim::progress_bound;
     use crate::settings::Settings;
 
     fn swarm(seed: u64, limit: Option<&str>) -> PreparedTest {

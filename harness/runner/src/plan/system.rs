@@ -13,7 +13,7 @@ use tribunal_workloads::{WORKLOADS, Workload, user_workload};
 use super::SettingSources;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
-use crate::run::failure_detectors::has_detectors;
+use crate::plan::failure_detectors::has_detectors;
 use crate::settings::keys::default_of;
 use crate::suggest;
 use crate::system::SystemUnderTest;

@@ -5,17 +5,16 @@ use tribunal_history::{
 };
 
 use super::seed_of_run;
-use crate::batch::kept_folders::discard;
 use crate::clusters::SIM;
 use crate::evidence::{Evidence, Policy};
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
 use crate::observer::BatchPosition;
+use crate::observer::interrupts::InterruptCounter;
 use crate::plan::PreparedTest;
 use crate::run::sim_summary::summarize;
-use crate::run::{FinishedRun, attempt_with, repeat_simulation};
+use crate::run::{FinishedRun, attempt_with, repeat_simulation, run_log};
 use crate::settings::Settings;
-use crate::store::run_log;
+use crate::store::discard;
 
 /// Runs so far.
 #[derive(Default)]

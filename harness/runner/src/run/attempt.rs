@@ -15,12 +15,12 @@ use tribunal_history::{Plan, PlanFile, RunState, Status, StoredTrace, TestFile, 
 use tribunal_reports::accepted_junit;
 
 use super::recovery::{Patience, no_recovery};
-use super::{FinishedRun, memory, post_run, run_options, trial};
+use super::{FinishedRun, live_cluster, memory, post_run, trial};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 use crate::observer::{Activity, BatchPosition, Observer};
-use crate::plan::PreparedTest;
+use crate::plan::{PreparedTest, run_options};
 use crate::released::schedule_file::WrittenSchedule;
 use crate::run::sim;
 use crate::run::watchdog::Watchdog;
@@ -56,7 +56,7 @@ pub(crate) fn attempt_once(
     environment::require_room(store, ROOM_BYTES)?;
     environment::require_files(&prepared.plan)?;
     require_programs(&prepared)?;
-    clusters::require_program(&prepared)?;
+    live_cluster::require_program(&prepared)?;
     let started = environment::wall_clock();
     let folder = new_folder(store, &started, &prepared.plan)?;
     if prepared.compresses {
@@ -321,7 +321,7 @@ fn live(
     (progress, interrupts): (watch::Sender<Progress>, mpsc::UnboundedReceiver<()>),
 ) -> Result<(RunOutput, Option<Stall>), ClusterError> {
     let _inside = runtime.enter();
-    let (cluster, access) = clusters::cluster_and_access(folder, token, origin, prepared)?;
+    let (cluster, access) = live_cluster::cluster_and_access(folder, token, origin, prepared)?;
     let mut run = run_options(prepared, cluster.is_some());
     run.plan.recovery_limit = patience.limit(&prepared.plan);
     let options = LiveOptions {

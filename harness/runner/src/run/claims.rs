@@ -1,36 +1,20 @@
-//! Claims as a run uses them: the obligations of a plan, and warnings about a claim's names.
+//! Warnings about the names of anomalies in a claim.
 
 use std::collections::BTreeSet;
 
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
 use tribunal_cluster::commands::FAILED_CHECK;
-use tribunal_engine::{Obligations, PROGRESS};
-use tribunal_history::{Claim, FaultProfile, Object, Plan, Promise};
+use tribunal_engine::PROGRESS;
+use tribunal_history::{Claim, Object, Promise};
 use tribunal_reports::clean;
 use tribunal_workloads::Workload;
 
-use crate::clusters::report_delay;
 use crate::plan::PreparedTest;
-use crate::plan::consistency_model::with_levels;
-use crate::run::failure_detectors::detector_checker;
 use crate::run::recovery::RECOVERY;
 use crate::suggest;
 
 /// Largest number of characters of a name in a warning.
 const NAME_MAX: usize = 80;
-
-/// Obligations of a run of this plan under these faults.
-pub(crate) fn obligations(
-    plan: &Plan,
-    claim: Claim,
-    workload: &Workload,
-    faults: FaultProfile,
-) -> Obligations {
-    let claimed = Obligations::new(claim, workload, faults, report_delay(&plan.cluster));
-    with_levels(claimed, plan, workload.object)
-        .planted(!plan.bugs.is_empty())
-        .with_checkers(detector_checker(plan))
-}
 
 /// Warns of each name in the `allows` of another project's system that no checker
 /// reports, and that therefore allows nothing.

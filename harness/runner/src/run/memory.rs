@@ -6,9 +6,7 @@ use tribunal_history::{FaultFamily, FaultProfile, Function, Object, with_thousan
 use tribunal_systems::Foreign;
 
 use crate::environment;
-use crate::failure::{Failure, usage};
 use crate::plan::PreparedTest;
-use crate::settings::Settings;
 
 /// Fraction of the machine's memory for the history. Checks and the page need much more.
 const HISTORY_SHARE: u64 = 8;
@@ -17,20 +15,6 @@ const CHECK_SHARE: u64 = 4;
 /// Memory of a typical operation in the history, and of a typical transaction in its check.
 const OPERATION_BYTES: u64 = 150;
 const TRANSACTION_BYTES: u64 = 450;
-
-/// Value of `--window`.
-///
-/// # Errors
-/// If it is negative.
-pub(crate) fn window(settings: &Settings) -> Result<u64, Failure> {
-    let Some(given) = settings.window else { return Ok(Window::OPERATIONS) };
-    u64::try_from(given).map_err(|_| {
-        usage(
-            format!("--window {given} is negative"),
-            "give a number of operations, or 0 to keep all",
-        )
-    })
-}
 
 /// Memory that the history of a run may use, in bytes.
 pub(super) fn history_bytes() -> Option<u64> {

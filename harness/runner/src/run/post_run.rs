@@ -22,14 +22,13 @@ use super::message_diagram::routed_messages;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::PreparedTest;
+use crate::store::report_name;
 
 /// Time limit for all checkers together, and the time that each event adds to it.
 const CHECK_LIMIT: Duration = Duration::from_secs(60);
 const CHECK_TIME_PER_EVENT: Duration = Duration::from_micros(20);
 /// Number of states for each key in a brief check.
 const BRIEF_STATES: u64 = 20_000;
-/// Largest number of characters of the nemesis in a file name.
-const NEMESIS_CHARS_MAX: usize = 100;
 
 /// Checks a run, writes its remaining files, and renders the report.
 pub(super) fn conclude(
@@ -143,7 +142,7 @@ fn judge_in_time(
 pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> FinishedRun {
     let grades = graded(folder, &trial, &record);
     trial.health.extend(grades.as_ref().map(Grades::rows).unwrap_or_default());
-    crate::run::threshold::measure(&mut trial, &record, grades.as_ref());
+    crate::settings::threshold::measure(&mut trial, &record, grades.as_ref());
     let name = report_name(&trial);
     let page = page(folder, &trial, &record, grades.as_ref());
     let summary = summary_markdown(&trial, &record);
@@ -168,17 +167,6 @@ pub(super) fn save(mut trial: Trial, record: Record, folder: &RunFolder) -> Fini
         took: Nanos::ZERO,
         unrecovered: None,
     }
-}
-
-/// File name of the report, from workload, nemesis and seed, without characters that artifact
-/// stores refuse.
-pub fn report_name(trial: &Trial) -> String {
-    let plan = &trial.plan;
-    // File names are limited to 255 bytes, and a list of all nemeses is longer.
-    let nemesis: String = plan.nemesis.chars().take(NEMESIS_CHARS_MAX).collect();
-    let name = format!("report-{}-{nemesis}-{}.html", plan.workload, plan.seed);
-    let plain = |c: char| if c.is_ascii_alphanumeric() || "-_.,".contains(c) { c } else { '-' };
-    name.chars().map(plain).collect()
 }
 
 /// Records that the cluster could not be set up, and returns the failure.
@@ -281,9 +269,9 @@ mod tests {
 
     use super::*;
     use crate::plan::prepare;
+    use crate::run::run_log;
     use crate::run::trial::begun;
     use crate::settings::Settings;
-    use crate::store::run_log;
 
     fn begin(store: &Path) -> (Trial, RunFolder) {
         let settings = Settings { seed: Some(5), ..Settings::default() };

@@ -13,14 +13,14 @@ use tribunal_history::{
 
 use super::recovery::{Patience, RECOVERY, is_obstacle};
 use super::{FinishedRun, attempt_once};
-use crate::batch::kept_folders::discard;
 use crate::clusters::SIM;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::plan::PreparedTest;
+use crate::run::run_log;
 use crate::settings::Settings;
-use crate::store::run_log;
+use crate::store::discard;
 
 /// Largest number of repetitions of one run.
 const REPETITIONS_MAX: usize = 2;

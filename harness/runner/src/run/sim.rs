@@ -3,7 +3,6 @@
 mod findings;
 mod verify;
 
-pub(crate) use findings::progress_bound;
 pub use verify::trace;
 pub(crate) use verify::verify;
 
@@ -26,8 +25,8 @@ use tribunal_sim::{
 use tribunal_systems::Clients;
 
 use crate::plan::PreparedTest;
+use crate::plan::run_options;
 use crate::run::message_diagram::{MESSAGES_MAX, end_of_diagram};
-use crate::run::run_options;
 use findings::{finding, progress};
 
 /// Wall-clock time of the nodes at the start of a run: 2026-01-01 in UTC.

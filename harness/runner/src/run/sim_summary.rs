@@ -12,10 +12,11 @@ use tribunal_history::{
 };
 use tribunal_reports::partition_totals;
 
-use super::{FinishedRun, post_run, run_options, trial};
-use crate::plan::PreparedTest;
+use super::{FinishedRun, post_run, trial};
+use crate::plan::{PreparedTest, run_options};
+use crate::run::sim;
 use crate::run::sim::SimDetails;
-use crate::run::{sim, threshold};
+use crate::settings::threshold;
 
 /// Summary of a simulation.
 #[derive(Clone, Debug)]

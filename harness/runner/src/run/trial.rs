@@ -3,9 +3,9 @@
 use tribunal_history::{Environment, RunState, Trial, Verdict};
 
 use crate::clusters;
-use crate::commands::{CHECK_AGAIN, rust_call, site_flags, store_flag, system_flag};
 use crate::plan::PreparedTest;
-use crate::run::threshold::Threshold;
+use crate::settings::threshold::Threshold;
+use crate::suggestions::{CHECK_AGAIN, rust_call, site_flags, store_flag, system_flag};
 
 /// Description of a run before its start.
 pub(super) fn begun(run_id: String, started: &str, prepared: &PreparedTest) -> Trial {

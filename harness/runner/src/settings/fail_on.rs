@@ -3,8 +3,6 @@
 use tribunal_history::{RunLine, Status};
 
 use crate::failure::Failure;
-use crate::run::threshold::is_missed;
-use crate::run::{FinishedRun, SimSummary};
 use crate::suggest;
 
 /// Results that `--fail-on` can name.
@@ -72,22 +70,6 @@ impl FullStatus {
             status: Status::of_code(line.exit),
             is_missed: !line.missed_thresholds.is_empty(),
             has_violation: line.has_violation(),
-        }
-    }
-
-    pub(crate) fn of_run(done: &FinishedRun) -> FullStatus {
-        FullStatus {
-            status: done.status(),
-            is_missed: is_missed(&done.trial),
-            has_violation: done.trial.forbidden_violations().next().is_some(),
-        }
-    }
-
-    pub(crate) const fn of_summary(run: &SimSummary) -> FullStatus {
-        FullStatus {
-            status: run.status,
-            is_missed: run.is_missed,
-            has_violation: run.has_violation,
         }
     }
 

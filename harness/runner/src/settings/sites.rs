@@ -1,8 +1,12 @@
 //! Settings that name other machines. Only the user gives them: they never come from a stored plan
 //! or a system's folder.
 
-use crate::clusters::{KUBERNETES, SSH};
 use crate::text::quoted;
+
+/// Name of the cluster whose nodes are on hosts that `ssh` reaches.
+pub(crate) const SSH: &str = "ssh";
+/// Name of the cluster whose nodes are pods.
+pub(crate) const KUBERNETES: &str = "kubernetes";
 
 /// Settings of the clusters `ssh` and `kubernetes`.
 #[derive(Clone, Debug, Default)]

@@ -7,7 +7,7 @@ use tribunal_history::Nanos;
 
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::interrupts::InterruptCounter;
+use crate::observer::interrupts::InterruptCounter;
 
 pub(super) struct Budget {
     interrupt_counter: InterruptCounter,

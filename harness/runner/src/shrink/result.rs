@@ -10,9 +10,9 @@ use crate::clusters::SIM;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::with_absolute_paths;
-use crate::run::FinishedRun;
+use crate::run::{FinishedRun, run_log};
 use crate::settings::Settings;
-use crate::store::{find_folder, run_log};
+use crate::store::find_folder;
 
 /// Largest number of other kinds of failure that the result lists.
 const OTHERS_MAX: usize = 5;

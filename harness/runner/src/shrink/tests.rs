@@ -7,8 +7,8 @@ use tribunal_nodes::in_core;
 
 use crate::context::Context;
 use crate::plan::recorded::record_plan;
-use crate::plan::{PreparedTest, prepare};
-use crate::run::{run_options, sim};
+use crate::plan::{PreparedTest, prepare, run_options};
+use crate::run::sim;
 use crate::settings::Settings;
 
 /// Events of a run that are visible to clients, nodes and the nemesis.

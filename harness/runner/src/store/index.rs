@@ -21,9 +21,9 @@ use tribunal_reports::store_pages::{
 };
 use tribunal_reports::{Batch, BatchRun, Gap, batch_junit};
 
-use crate::batch::folder;
 use crate::context::Context;
 use crate::failure::Failure;
+use crate::store::batch_folder;
 
 /// Largest number of runs on a page; the oldest valid ones are omitted first.
 const RUNS_MAX: usize = 20_000;
@@ -73,7 +73,7 @@ pub fn write_index(
         let message = format!("no run is recorded in {}", describe(stores));
         return Err(Failure::new(Status::NothingRan, message, "see `tribunal run --runs`"));
     };
-    folder::write(folder, &batch, &batch_junit(&batch)).map_err(unwritable)?;
+    batch_folder::write(folder, &batch, &batch_junit(&batch)).map_err(unwritable)?;
     write_pages(folder, &catalog).map_err(unwritable)?;
     Ok(batch)
 }
@@ -107,9 +107,13 @@ fn catalog(summary: &Batch, stores: &[PathBuf], folder: &Path) -> Result<Catalog
 /// Writes the list of runs, the list of batches and the trends.
 fn write_pages(folder: &Path, catalog: &Catalog) -> std::io::Result<()> {
     let (query, site) = (Query::default(), Site::Files);
-    folder::replace(folder, "runs.html", render_runs(catalog, &query, site).as_bytes())?;
-    folder::replace(folder, "batches.html", render_batches(catalog, &query, site).as_bytes())?;
-    folder::replace(folder, "trends.html", render_trends(catalog, &query, site).as_bytes())
+    batch_folder::replace(folder, "runs.html", render_runs(catalog, &query, site).as_bytes())?;
+    batch_folder::replace(
+        folder,
+        "batches.html",
+        render_batches(catalog, &query, site).as_bytes(),
+    )?;
+    batch_folder::replace(folder, "trends.html", render_trends(catalog, &query, site).as_bytes())
 }
 
 fn describe(stores: &[PathBuf]) -> String {

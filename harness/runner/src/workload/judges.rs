@@ -4,14 +4,13 @@ use std::sync::Arc;
 
 use tribunal_checkers::{Checker, own_finding};
 use tribunal_engine::Obligations;
-use tribunal_history::{Claim, FaultProfile, Finding, OwnParts, Plan, Verdict};
+use tribunal_history::{Finding, OwnParts, Verdict};
 use tribunal_systems::{OwnProgram, WorkloadPrograms};
 use tribunal_workloads::Workload;
 
 use super::checker_program::CheckerProgram;
 use super::json_form::JsonForm;
 use super::model_program::ModelProgram;
-use crate::run::claims::obligations;
 
 /// Names in the findings of a model and of a checker program.
 pub(crate) const MODEL: &str = "linearizable";
@@ -55,15 +54,8 @@ impl Judges {
         Workload { model: if self.parts.model { Some("own") } else { workload.model }, ..*workload }
     }
 
-    /// Obligations of a run of this plan under these faults.
-    pub(crate) fn obligations(
-        &self,
-        plan: &Plan,
-        claim: Claim,
-        workload: &Workload,
-        faults: FaultProfile,
-    ) -> Obligations {
-        let mut all = obligations(plan, claim, &self.workload(workload), faults);
+    /// The obligations with this model and these checkers.
+    pub(crate) fn added_to(&self, mut all: Obligations) -> Obligations {
         if self.parts.model || self.parts.object {
             all = all.with_model(self.model.as_ref().map(|make| make()));
         }

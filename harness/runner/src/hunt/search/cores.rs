@@ -7,8 +7,8 @@ use super::menu::{level, members, weighted};
 use super::sequences::Sequences;
 use super::{Candidate, Search, Target, one_of, storms};
 use crate::failure::Failure;
+use crate::plan::progress_bound;
 use crate::plan::{DrawnSettings, PreparedTest};
-use crate::run::sim::progress_bound;
 
 /// Options with numbers. Half of the runs keep the default, or what a swarm draws.
 const NUMBERS: [(&str, &[u32]); 5] = [

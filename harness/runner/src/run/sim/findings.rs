@@ -5,7 +5,7 @@ use tribunal_history::{Cost, Finding, Nanos, NodeEvent, NodeId, Note, Record, Ve
 use tribunal_nodes::Config;
 use tribunal_sim::{Conditions, Violation};
 
-use crate::plan::PreparedTest;
+use crate::plan::{PreparedTest, progress_bound};
 
 /// Finding for a violated invariant.
 pub(super) fn finding(violation: &Violation) -> Finding {
@@ -73,12 +73,6 @@ fn round_trip_limit(config: &Config) -> Nanos {
     Nanos((commit.timeout.0 - commit.timeout.0 / u64::from(commit.ticks.max(1))) / trips)
 }
 
-/// Time within which a cluster without faults must serve requests: twenty election timeouts, and
-/// five seconds for transferring missing data.
-pub(crate) fn progress_bound(config: &Config) -> Nanos {
-    config.election_max.times(20) + Nanos::from_secs(5)
-}
-
 /// Last known state and role of a node.
 fn last_state(node: NodeId, events: &[NodeEvent]) -> String {
     let state = events.iter().rev().find_map(|event| match event {
@@ -109,7 +103,7 @@ mod tests {
     use super::*;
     use crate::context::Context;
     use crate::plan::prepare;
-    use crate::run::run_options;
+    use crate::plan::run_options;
     use crate::run::sim::simulate_in_memory;
     use crate::settings::Settings;
 

@@ -15,8 +15,7 @@ use tribunal_sim::{SimOptions, TRACE_STEP, Trace};
 use super::{SimDetails, sim_options, simulate_with_monitors};
 use crate::context::Context;
 use crate::failure::Failure;
-use crate::plan::{PreparedTest, prepare};
-use crate::run;
+use crate::plan::{PreparedTest, prepare, run_options};
 use crate::settings::Settings;
 
 /// Output of `tribunal trace`: digests of a simulation, and the requested events as text.
@@ -64,7 +63,7 @@ pub fn trace(
 
 fn traced_here(prepared: &PreparedTest, window: Option<(u64, u64)>) -> Digests {
     let options = SimOptions { window, ..sim_options(prepared) };
-    let mut run = Run::simulated(run::run_options(prepared, true), &prepared.fitting);
+    let mut run = Run::simulated(run_options(prepared, true), &prepared.fitting);
     let monitors = OnlineMonitors::new(prepared.monitors(), prepared.stop_on_violation);
     let (done, _) =
         simulate_with_monitors(prepared, monitors, options, &mut run, &AtomicU32::new(0));

@@ -4,13 +4,13 @@ use tribunal_engine::RunFolder;
 use tribunal_history::{Record, RunPlan, Status, Trial, Verdict};
 
 use super::{Effort, FailedRun, Oracle, Stopped};
-use crate::batch::kept_folders::discard;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::plan::prepare_from;
 use crate::run::{FailureKind, FinishedRun, reproduce, timed_failures};
 use crate::settings::Settings;
+use crate::store::discard;
 
 /// Number of harness errors in a row that ends shrinking.
 const ERRORS_MAX: u32 = 3;

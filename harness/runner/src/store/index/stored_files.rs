@@ -1,5 +1,6 @@
 //! Parts of a store's files that lists of runs and batches need.
 
+use crate::store::report_name;
 use std::io;
 use std::sync::Arc;
 
@@ -9,8 +10,6 @@ use tribunal_engine::PassedLine;
 use tribunal_history::{Record, RunLine, RunState, Status as RunResult, Trial};
 use tribunal_reports::store_pages::{Status, Subject};
 use tribunal_reports::{Ending, run_line};
-
-use crate::run::report_name;
 
 /// End of the reason for missing runs while a batch has recorded no end.
 const UNFINISHED: &str = "running or was killed";

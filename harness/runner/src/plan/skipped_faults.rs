@@ -10,7 +10,7 @@ use tribunal_namespace::NamespaceHost;
 use tribunal_remote::RemoteHost;
 use tribunal_systems::Foreign;
 
-use super::Driver;
+use crate::clusters::Driver;
 use crate::plan::PreparedTest;
 
 impl PreparedTest {

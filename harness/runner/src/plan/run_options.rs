@@ -47,7 +47,7 @@ pub(crate) fn run_options(prepared: &PreparedTest, start_nodes: bool) -> RunOpti
     }
     if let Some(timetable) = &prepared.timetable {
         let is_built_in = prepared.own_workload().is_none();
-        generator = Box::new(crate::doctor::AimedLoad::new(generator, timetable, is_built_in));
+        generator = Box::new(super::aimed_load::AimedLoad::new(generator, timetable, is_built_in));
     }
     RunOptions {
         plan: plan.clone(),

@@ -8,7 +8,7 @@ use tribunal_disk::DiskOptions;
 use tribunal_history::{Action, Effect, FaultFamily, FaultId, FaultKind, PlannedFault};
 use tribunal_systems::Foreign;
 
-use super::{Driver, KUBERNETES, SSH};
+use crate::clusters::{Driver, KUBERNETES, SSH};
 use crate::failure::{Failure, usage};
 use crate::plan::{PreparedTest, whole_number};
 
@@ -46,7 +46,7 @@ impl PreparedTest {
     }
 
     /// Reason why these programs cannot get a fault of clocks, power or disks.
-    pub(super) fn lack(&self, programs: &dyn Foreign, kind: FaultKind) -> Option<&'static str> {
+    pub(crate) fn lack(&self, programs: &dyn Foreign, kind: FaultKind) -> Option<&'static str> {
         let is_of_disk = MachineOptions::is_of_disk(kind);
         Some(match self.cluster.driver {
             _ if !is_of_disk && !MachineOptions::is_of_clocks(kind) => {
@@ -128,7 +128,7 @@ impl PreparedTest {
     }
 
     /// Checks that this machine allows what the nodes need. Others have rules of their own.
-    pub(super) fn probe(&self, machines: &MachineOptions) -> Result<(), ClusterError> {
+    pub(crate) fn probe(&self, machines: &MachineOptions) -> Result<(), ClusterError> {
         let is_local =
             self.cluster.starts_processes && ![SSH, KUBERNETES].contains(&&*self.plan.cluster);
         let Some(program) = self.context.program.as_ref().filter(|_| is_local) else {

@@ -30,7 +30,7 @@ pub(crate) fn refuse_flags(settings: &Settings) -> Result<(), Failure> {
 ///
 /// # Errors
 /// If the user gave it, and the runs are not simulations.
-pub(super) fn require_simulations(
+pub(crate) fn require_simulations(
     settings: &Settings,
     first: &PreparedTest,
 ) -> Result<(), Failure> {
@@ -43,7 +43,7 @@ pub(super) fn require_simulations(
 
 /// Note that names the thresholds of a batch, since runs that meet them leave no report. Empty
 /// without thresholds.
-pub(super) fn thresholds_note(first: &PreparedTest) -> Vec<String> {
+pub(crate) fn thresholds_note(first: &PreparedTest) -> Vec<String> {
     let names: Vec<String> = first.thresholds.iter().map(ToString::to_string).collect();
     let note = || format!("thresholds of each run: {}", names.join(", "));
     (!names.is_empty()).then(note).into_iter().collect()

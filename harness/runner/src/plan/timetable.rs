@@ -16,9 +16,9 @@ const INSTALL: Nanos = Nanos::from_millis(150);
 /// Time in which it finds and stops all processes of some nodes.
 const STOP: Nanos = Nanos::from_millis(700);
 /// Time after a heal in which waiting requests take effect, and again for reading their keys.
-pub(super) const SETTLE: Nanos = Nanos::from_millis(250);
+pub(crate) const SETTLE: Nanos = Nanos::from_millis(250);
 /// Time by which an answer may be late on a busy machine.
-pub(super) const LATE: Nanos = Nanos::from_secs(1);
+pub(crate) const LATE: Nanos = Nanos::from_secs(1);
 /// Least time between two faults, and length of the partition.
 const GAP_MIN: Nanos = Nanos::from_secs(1);
 
@@ -27,26 +27,26 @@ const GAP_MIN: Nanos = Nanos::from_secs(1);
 pub(crate) struct Timetable {
     /// Time limit that the clients get. The run waits longer, to see whether they keep it.
     pub(crate) client_timeout: Nanos,
-    pub(super) length: Nanos,
-    pub(super) rounds: Vec<Round>,
+    pub(crate) length: Nanos,
+    pub(crate) rounds: Vec<Round>,
 }
 
 /// One fault, with the time before it.
 #[derive(Clone, Debug)]
-pub(super) struct Round {
+pub(crate) struct Round {
     /// From now on, clients keep back functions that nobody else has.
-    pub(super) choose: Nanos,
+    pub(crate) choose: Nanos,
     /// From now on they keep back any, so that the fault finds them connected and idle.
-    pub(super) rest: Nanos,
+    pub(crate) rest: Nanos,
     /// The fault is in force, and they send what they have kept.
-    pub(super) send: Nanos,
-    pub(super) end: Nanos,
-    pub(super) fault: PlannedFault,
+    pub(crate) send: Nanos,
+    pub(crate) end: Nanos,
+    pub(crate) fault: PlannedFault,
 }
 
 impl Timetable {
     /// The faults from which a system recovers slowly come last.
-    pub(super) fn of(test: &PreparedTest) -> Timetable {
+    pub(crate) fn of(test: &PreparedTest) -> Timetable {
         let topology = test.test().topology(test.plan.nodes);
         let client_timeout = test.plan.operation_timeout;
         let mut table = Timetable { client_timeout, length: GAP_MIN, rounds: Vec::new() };
@@ -90,11 +90,11 @@ impl Timetable {
     }
 
     /// Time after which the run gives up an operation.
-    pub(super) fn patience(&self) -> Nanos {
+    pub(crate) fn patience(&self) -> Nanos {
         self.client_timeout + LATE
     }
 
-    pub(super) fn schedule(&self) -> Schedule {
+    pub(crate) fn schedule(&self) -> Schedule {
         Schedule::new(self.rounds.iter().map(|round| round.fault.clone()).collect::<Vec<_>>())
     }
 

@@ -99,7 +99,7 @@ pub(crate) fn create(store: &Path, name: &str) -> Result<(String, PathBuf, Optio
 
 /// Locks the folder of a batch against `tribunal clean`. `None` if the lock file cannot be made or
 /// locked, for example on a full disk; the batch then runs without a lock.
-pub(super) fn lock(folder: &Path) -> Option<File> {
+pub(crate) fn lock(folder: &Path) -> Option<File> {
     let file = File::create(folder.join(BATCH_LOCK)).ok()?;
     file.try_lock().ok()?;
     Some(file)

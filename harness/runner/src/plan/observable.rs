@@ -3,7 +3,7 @@
 use tribunal_history::{Action, FaultKind};
 use tribunal_systems::Foreign;
 
-use super::Driver;
+use crate::clusters::Driver;
 use crate::plan::PreparedTest;
 
 impl PreparedTest {
@@ -45,7 +45,7 @@ impl PreparedTest {
     }
 
     /// Whether a fault waits for such an action, and the cluster can show it.
-    pub(super) fn awaits(&self, action: Action) -> bool {
+    pub(crate) fn awaits(&self, action: Action) -> bool {
         let mut triggers = self.test().faults.values().flat_map(|aim| aim.triggers());
         triggers.any(|it| it.event == action) && self.observable(action)
     }

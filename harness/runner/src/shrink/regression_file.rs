@@ -5,7 +5,6 @@ use std::path::Path;
 use tribunal_history::{RunPlan, Status};
 
 use crate::clusters::SIM;
-use crate::commands::{site_flags, system_flag};
 use crate::context::Context;
 use crate::evidence::repetitions;
 use crate::failure::Failure;
@@ -13,6 +12,7 @@ use crate::plan::fix_faults;
 use crate::plan::regression_file::{Head, VERSION, text_of};
 use crate::run::{FinishedRun, timed_failures};
 use crate::shrink::needs;
+use crate::suggestions::{site_flags, system_flag};
 use crate::text::quoted;
 
 /// Smallest number of runs in a new file.

@@ -4,10 +4,10 @@ use tribunal_engine::{PassedLine, RUN_LOG, RunLog, StoreError};
 use tribunal_history::{RunLine, Setting, Status, Trial};
 use tribunal_reports::{Ending, clean, run_line};
 
-use crate::commands::rust_call;
 use crate::context::Context;
 use crate::run::FinishedRun;
 use crate::settings::{Settings, keys};
+use crate::suggestions::rust_call;
 use crate::text::quoted;
 
 /// Log line of a run.
