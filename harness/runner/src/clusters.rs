@@ -63,6 +63,17 @@ pub(crate) enum Driver {
     Own(Arc<MakeCluster>),
 }
 
+/// Things that a kind of cluster can do. Batches, hunts, replays and regression tests go by these.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Abilities {
+    /// Whether a plan always gives the same run.
+    pub(crate) repeats_exactly: bool,
+    /// Whether several runs at a time leave each other undisturbed.
+    pub(crate) runs_in_parallel: bool,
+    /// Whether time passes only as the run computes, so that no work of the harness delays it.
+    pub(crate) has_virtual_time: bool,
+}
+
 type MakeCluster = dyn Fn(LiveParts<'_>) -> Box<dyn Cluster> + Send + Sync;
 
 /// All kinds of clusters.
@@ -139,7 +150,12 @@ pub(crate) fn names() -> Vec<&'static str> {
 
 /// Largest delay with which reports of nodes reach the record of a run in this cluster.
 pub(crate) fn report_delay(cluster: &str) -> Nanos {
-    if cluster == SIM { Nanos::ZERO } else { OneAtATime::LIVE_DELAY }
+    if abilities(cluster).has_virtual_time { Nanos::ZERO } else { OneAtATime::LIVE_DELAY }
+}
+
+/// Abilities of the cluster that a stored plan names. A caller's own cluster has none.
+pub(crate) fn abilities(name: &str) -> Abilities {
+    find(name).map(ClusterKind::abilities).unwrap_or_default()
 }
 
 /// Kind of cluster with this name.
@@ -172,6 +188,15 @@ impl ClusterKind {
     #[doc(hidden)]
     pub fn named(name: &str) -> Result<ClusterKind, Failure> {
         find(name).cloned().ok_or_else(|| suggest::unknown("cluster", name, &names()))
+    }
+
+    pub(crate) fn abilities(&self) -> Abilities {
+        match self.driver {
+            Driver::Simulator => {
+                Abilities { repeats_exactly: true, runs_in_parallel: true, has_virtual_time: true }
+            }
+            _ => Abilities::default(),
+        }
     }
 
     /// Whether the nodes are on the hosts of `--hosts`.

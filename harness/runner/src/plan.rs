@@ -46,7 +46,7 @@ use tribunal_systems::Foreign;
 use tribunal_workloads::GeneratorOptions;
 
 use crate::clusters::kubernetes::system_in_pods;
-use crate::clusters::{ClusterKind, PROCESS, SIM};
+use crate::clusters::{ClusterKind, PROCESS, SIM, abilities};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::settings::threshold::Threshold;
@@ -143,7 +143,7 @@ pub(crate) fn prepare_from(
         .map_err(|error| usage(error.to_string(), "see `tribunal list workloads`"))?;
     let stop_on_violation = settings.stop_on_violation;
     let verify = settings.verify;
-    if verify && plan.cluster != SIM {
+    if verify && !abilities(&plan.cluster).repeats_exactly {
         return Err(usage(
             format!("--verify compares simulations, but cluster '{}' is real", plan.cluster),
             "use --cluster sim, or leave --verify out",

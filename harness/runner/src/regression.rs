@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use tribunal_history::{RunLine, Seed, Status};
 use tribunal_reports::hunt::Streak;
 
-use crate::clusters::SIM;
+use crate::clusters::abilities;
 use crate::context::Context;
 use crate::evidence::{Policy, REPETITIONS_MAX};
 use crate::failure::{Failure, usage};
@@ -79,7 +79,8 @@ pub(crate) fn continue_regression(
             "a regression test takes no --verify, no threshold and no flag of batches but --runs";
         return Err(usage(message, "leave them out"));
     }
-    let stop_on_violation = settings.stop_on_violation || file.plan.settings.cluster != SIM;
+    let stop_on_violation =
+        settings.stop_on_violation || !abilities(&file.plan.settings.cluster).repeats_exactly;
     let single =
         Settings { batch: BatchSettings::default(), stop_on_violation, ..settings.clone() };
     let (prepared, settings) = prepare_run(context, &single)?;

@@ -11,7 +11,7 @@ mod tally;
 use serde_json::Value;
 use tribunal_history::{RunState, Status};
 
-use crate::clusters;
+use crate::clusters::abilities;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::settings::SiteSettings;
@@ -88,14 +88,14 @@ pub fn replay(
         let help = format!("`tribunal run --plan {}` repeats its plan", folder.id());
         return Err(Failure::new(Status::History, message, help));
     }
-    let was_simulated = trial.plan.cluster == clusters::SIM;
+    let repeats_exactly = abilities(&trial.plan.cluster).repeats_exactly;
     let cluster = settings.cluster.clone().unwrap_or_else(|| trial.plan.cluster.clone());
     let id = folder.id();
     let stored = StoredRun { folder, trial };
-    if cluster != clusters::SIM {
+    if !abilities(&cluster).repeats_exactly {
         return live::play(context, settings, &stored, &cluster, settings.times()?);
     }
-    if !was_simulated {
+    if !repeats_exactly {
         let message = format!("run {id} used a live cluster, so a simulation cannot reproduce it");
         let help = format!("`tribunal run --plan {id} --cluster sim` simulates its plan");
         return Err(Failure::new(Status::Usage, message, help));

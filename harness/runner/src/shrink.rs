@@ -24,7 +24,7 @@ use std::time::Duration;
 
 use tribunal_history::{Status, Verdict};
 
-use crate::clusters::SIM;
+use crate::clusters::abilities;
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::observer::Activity;
@@ -57,8 +57,9 @@ pub fn shrink(
     name: &str,
     budget: Option<Duration>,
 ) -> Result<Shrunk, Failure> {
-    let is_simulated = find_run(&context.store, name)?.1.plan.cluster == SIM;
-    let default = if is_simulated { SIMULATED_BUDGET } else { LIVE_BUDGET };
+    let repeats_exactly =
+        abilities(&find_run(&context.store, name)?.1.plan.cluster).repeats_exactly;
+    let default = if repeats_exactly { SIMULATED_BUDGET } else { LIVE_BUDGET };
     shrink_run(context, settings, name, None, budget.unwrap_or(default))
 }
 
@@ -78,7 +79,7 @@ pub(crate) fn shrink_run(
     let Settings { system, maelstrom, sites, origins, .. } = settings.clone();
     let settings = Settings { system, maelstrom, sites, origins, ..Settings::default() };
     let budget = Budget::begin(context, budget)?;
-    let reduced = match stored.trial.plan.cluster == SIM {
+    let reduced = match abilities(&stored.trial.plan.cluster).repeats_exactly {
         true => simulated(context, &stored, kind, budget),
         false => live(context, settings, &stored, kind, budget),
     };

@@ -6,6 +6,7 @@ use tribunal_history::{BugInfo, Plan, RunState, Setting, Trial, Verdict};
 use tribunal_systems::{System, is_folder, maelstrom_command};
 
 use crate::clusters;
+use crate::clusters::abilities;
 use crate::context::Context;
 use crate::settings::SiteSettings;
 use crate::text::quoted;
@@ -29,10 +30,10 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
     let is_shrunk = trial.plan.script.is_some() || trial.shrink_summary().is_some();
     let examine = if is_shrunk { "replay" } else { "shrink" };
     match (trial.verdict, trial.state) {
-        (Verdict::Invalid, RunState::Interrupted) if is_simulated(trial) => {
+        (Verdict::Invalid, RunState::Interrupted) if repeats_exactly(trial) => {
             command("run --plan", "")
         }
-        (Verdict::Invalid, _) if is_simulated(trial) => command(examine, ""),
+        (Verdict::Invalid, _) if repeats_exactly(trial) => command(examine, ""),
         (Verdict::Invalid, _) => {
             let shown = trial.findings.iter().any(|it| it.witness.is_some());
             if shown { command("check", programs) } else { command("report", " --open") }
@@ -61,7 +62,7 @@ pub fn next_step(trial: &Trial, name: &str, context: &Context) -> String {
             None if ran_out(trial) => command("check", &format!("{programs} --time-limit 10m")),
             None => command("show", ""),
         },
-        (Verdict::Valid, _) if is_simulated(trial) && !trial.expected.is_empty() => {
+        (Verdict::Valid, _) if repeats_exactly(trial) && !trial.expected.is_empty() => {
             command(examine, "")
         }
         (Verdict::Valid, _) if trial.thresholds.iter().any(|it| it.passed == Some(false)) => {
@@ -98,8 +99,8 @@ pub(crate) fn site_flags(settings: &[Setting]) -> String {
     named.map(|it| format!(" --{} {}", it.name, quoted(&it.value))).collect()
 }
 
-fn is_simulated(trial: &Trial) -> bool {
-    trial.plan.cluster == clusters::SIM
+fn repeats_exactly(trial: &Trial) -> bool {
+    abilities(&trial.plan.cluster).repeats_exactly
 }
 
 /// Advice of the first failed gate that has any.

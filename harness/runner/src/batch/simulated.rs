@@ -254,6 +254,7 @@ impl RunningBatch<'_> {
 /// Whether the runs of a batch are performed in parallel: they are simulations, and neither
 /// `--keep-all` nor `--verify` is given.
 pub(super) fn runs_in_parallel(settings: &Settings, first: &PreparedTest) -> bool {
-    let is_sim = first.plan.cluster == crate::clusters::SIM && !first.system.is_in_process();
-    is_sim && !settings.batch.keep_all && !settings.verify
+    let runs_in_parallel =
+        first.cluster.abilities().runs_in_parallel && !first.system.is_in_process();
+    runs_in_parallel && !settings.batch.keep_all && !settings.verify
 }

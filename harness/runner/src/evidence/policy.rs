@@ -38,7 +38,7 @@ pub(crate) struct HuntPolicy {
     pub(crate) faults: RequiredFaults,
     /// Topics that an earlier hunt tried in vain. A night that skips them must not pass.
     pub(crate) owed: BTreeSet<Topic>,
-    pub(crate) is_simulated: bool,
+    pub(crate) has_virtual_time: bool,
 }
 
 /// Faults under which a valid hunt has had operations.
@@ -91,7 +91,7 @@ fn shared_rows(evidence: &Evidence) -> Vec<Check> {
 impl HuntPolicy {
     /// Topics that had their chance, in this hunt or an earlier one, and got no verdict.
     pub(crate) fn tried_in_vain(&self, evidence: &Evidence) -> BTreeSet<Topic> {
-        let least = if self.is_simulated { SIMULATED_CHANCE } else { 0 };
+        let least = if self.has_virtual_time { SIMULATED_CHANCE } else { 0 };
         let tried = evidence.topics.iter().filter(|(_, count)| count.operations >= least);
         let topics = tried.map(|(topic, _)| topic).chain(&self.owed);
         topics.filter(|topic| !evidence.has_judged(topic)).cloned().collect()

@@ -44,7 +44,7 @@ fn good() -> SimSummary {
 fn hunt(named: Option<&[&str]>) -> HuntPolicy {
     let each = |names: &[&str]| RequiredFaults::Each(names.iter().map(|it| (*it).into()).collect());
     let faults = named.map_or(RequiredFaults::Any, each);
-    HuntPolicy { faults, owed: BTreeSet::new(), is_simulated: false }
+    HuntPolicy { faults, owed: BTreeSet::new(), has_virtual_time: false }
 }
 
 /// Names of the failed gates.
@@ -101,7 +101,7 @@ fn a_workload_without_successes_fails_after_its_chance() {
     let mut runs = vec![good()];
     runs.resize(6, run(Status::Valid, "set", &[], &[GateKind::Successes]));
     assert_eq!(lacks(Policy::Hunt(&hunt(None)), &runs[..2]), "workload set");
-    let simulated = HuntPolicy { is_simulated: true, ..hunt(None) };
+    let simulated = HuntPolicy { has_virtual_time: true, ..hunt(None) };
     assert_eq!(lacks(Policy::Hunt(&simulated), &runs[..5]), "");
     assert_eq!(lacks(Policy::Hunt(&simulated), &runs), "workload set");
 }

@@ -30,7 +30,7 @@ pub(super) fn policy(
     } else {
         RequiredFaults::Each(BTreeSet::new())
     };
-    Ok(HuntPolicy { faults, owed, is_simulated: planned.is_simulated() })
+    Ok(HuntPolicy { faults, owed, has_virtual_time: planned.abilities().has_virtual_time })
 }
 
 /// Gives a report its gates: those of the policy, and one for each finding without a result.

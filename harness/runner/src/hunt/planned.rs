@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tribunal_history::{Nanos, Seed};
 
-use crate::clusters::{ClusterKind, NAMESPACE, SIM};
+use crate::clusters::{Abilities, ClusterKind, NAMESPACE, SIM, abilities};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
 use crate::plan::{prepare, whole_number};
@@ -105,7 +105,10 @@ impl PlannedHunt {
             text.parse().map_err(|failure| Failure { message, ..failure })
         });
         let (system, cluster) = system_and_cluster(context, settings)?;
-        if cluster != SIM && jobs.is_some_and(|it| it > 1) && !settings.origins.has("jobs") {
+        if !abilities(&cluster).runs_in_parallel
+            && jobs.is_some_and(|it| it > 1)
+            && !settings.origins.has("jobs")
+        {
             let help = "leave it out; for live runs in parallel, start hunts with --shard";
             return Err(usage("--jobs works only for simulations", help));
         }
@@ -132,8 +135,8 @@ impl PlannedHunt {
         })
     }
 
-    pub(super) fn is_simulated(&self) -> bool {
-        self.cluster == SIM
+    pub(super) fn abilities(&self) -> Abilities {
+        abilities(&self.cluster)
     }
 
     /// Seed of the search, which differs between shards.

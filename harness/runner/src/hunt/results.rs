@@ -139,7 +139,8 @@ impl RunningHunt<'_> {
         add_memory(&mut report, self.search.memory());
         (report.nights, report.seconds) = (self.state.nights.clone(), self.night.seconds);
         report.page = self.folder.join(PAGE).display().to_string();
-        report.digest = self.planned.is_simulated().then(|| format!("{:016x}", tallies.digest()));
+        report.digest =
+            self.planned.abilities().repeats_exactly.then(|| format!("{:016x}", tallies.digest()));
         report.counted = self.counts.remarks.iter().map(|(what, n)| (what.clone(), *n)).collect();
         report.not_reached = Some(self.scope.not_reached(&tallies.evidence));
         self.state.note_topics(&self.policy.tried_in_vain(&tallies.evidence), &tallies.evidence);

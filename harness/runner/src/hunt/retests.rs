@@ -70,7 +70,7 @@ impl RunningHunt<'_> {
         }
         let Settings { system, maelstrom, sites, mut options, .. } = self.planned.fixed.clone();
         // Files of live runs lack private options. A shrunk simulation must stay as it is.
-        options.retain(|_| !self.planned.is_simulated());
+        options.retain(|_| !self.planned.abilities().repeats_exactly);
         let plan = Some(finding.regression.clone());
         let settings = Settings { system, maelstrom, sites, options, plan, ..Settings::default() };
         let retested = continue_regression(timed, &settings, finding.streak);

@@ -91,7 +91,7 @@ pub(super) fn perform(
             results[position] = Some(tried);
         }
     };
-    let jobs = if planned.is_simulated() { planned.jobs } else { 1 };
+    let jobs = if planned.abilities().runs_in_parallel { planned.jobs } else { 1 };
     std::thread::scope(|scope| {
         for _ in 1..jobs.min(turns.len() as u64) {
             scope.spawn(work);
@@ -114,7 +114,7 @@ fn perform_one(
     let mut inspection = Inspection::default();
     // The memory sorts runs of cores by their variant, which a targeted run does not draw.
     let teaches = matches!(turn, Turn::Drawn(_)) || prepared.system.programs().is_some();
-    let (summary, source) = if planned.is_simulated() {
+    let (summary, source) = if planned.abilities().repeats_exactly {
         let summary = inspected_summary(&prepared, stop.interrupts(), &mut |trial, record| {
             inspection = Inspection::of(&prepared, trial, record);
         });

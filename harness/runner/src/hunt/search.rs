@@ -86,7 +86,7 @@ impl Search {
 
     /// Number of runs to propose before the search learns from them.
     pub(crate) fn round_size(&self) -> u64 {
-        if self.is_simulated() { SIMULATED_ROUND } else { 1 }
+        if self.usual.cluster.abilities().runs_in_parallel { SIMULATED_ROUND } else { 1 }
     }
 
     /// The run with this number. It depends only on the seed and the memory.
@@ -133,7 +133,7 @@ impl Search {
 
     fn prepared(&self, candidate: &Candidate) -> Result<PreparedTest, Failure> {
         let mut test = prepare(&candidate.settings(&self.given), &self.usual.context)?;
-        test.is_checked_briefly = self.is_simulated();
+        test.is_checked_briefly = test.cluster.abilities().has_virtual_time;
         test.fitting.timeline = Some(std::sync::Arc::default());
         Ok(test)
     }

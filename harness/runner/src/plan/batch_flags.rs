@@ -1,7 +1,6 @@
 //! Flags that only a batch accepts. In a project file they are ignored where they have no effect,
 //! so that one profile serves single runs and batches on every cluster.
 
-use crate::clusters::SIM;
 use crate::failure::{Failure, usage};
 use crate::plan::PreparedTest;
 use crate::settings::Settings;
@@ -34,7 +33,10 @@ pub(crate) fn require_simulations(
     settings: &Settings,
     first: &PreparedTest,
 ) -> Result<(), Failure> {
-    if settings.batch.shrink && !settings.origins.has("shrink") && first.plan.cluster != SIM {
+    if settings.batch.shrink
+        && !settings.origins.has("shrink")
+        && !first.cluster.abilities().repeats_exactly
+    {
         let help = "use --cluster sim, or leave --shrink out";
         return Err(usage("--shrink works only for simulations", help));
     }

@@ -11,7 +11,7 @@ use tribunal_history::{
 use tribunal_nodes::Config;
 use tribunal_workloads::Workload;
 
-use crate::clusters::{ClusterKind, SIM};
+use crate::clusters::ClusterKind;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::run_options;
@@ -108,7 +108,7 @@ impl PreparedTest {
         let obligations = self.obligations(planned).with_test(self.test().clone());
         let mut monitors = obligations.monitors();
         if self.stop_on_violation && self.judges_prefixes {
-            let is_live = self.plan.cluster != SIM;
+            let is_live = !self.cluster.abilities().has_virtual_time;
             monitors.push(obligations.into_prefix_monitor(self.has_unique_values(), is_live));
         }
         monitors

@@ -5,7 +5,7 @@ use tribunal_history::{
 };
 
 use super::seed_of_run;
-use crate::clusters::SIM;
+use crate::clusters::abilities;
 use crate::evidence::{Evidence, Policy};
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
@@ -47,7 +47,7 @@ impl Runs {
         counter: &InterruptCounter,
     ) -> Result<Option<(FinishedRun, RunLine)>, Failure> {
         let context = prepared.context.clone();
-        if prepared.plan.cluster == SIM {
+        if prepared.cluster.abilities().repeats_exactly {
             prepared.plan.seed = seed_of_run(prepared.plan.seed, self.made);
             for setting in prepared.settings.iter_mut().filter(|it| it.name == "seed") {
                 setting.value = prepared.plan.seed.to_string();
@@ -83,7 +83,9 @@ impl Runs {
         let gate = trial.gates.iter().find(|gate| !gate.shared && gate.has_failed());
         // Correct nodes may answer none of the few operations of a script.
         let has_nothing_to_judge = trial.plan.script.is_some()
-            && (trial.plan.cluster == SIM && trial.state == RunState::Finished && gate.is_none())
+            && (abilities(&trial.plan.cluster).repeats_exactly
+                && trial.state == RunState::Finished
+                && gate.is_none())
             && !record.history.events().iter().any(|event| event.kind == EventKind::Ok);
         let finding = trial.findings.iter().find(|finding| finding.verdict != Verdict::Valid);
         let gate = gate.map(|gate| format!("gate {}: {}", gate.name, gate.figure));

@@ -137,7 +137,7 @@ fn perform(
     position: Option<BatchPosition>,
     patience: Patience,
 ) -> Result<FinishedRun, Failure> {
-    if prepared.plan.cluster == clusters::SIM {
+    if let clusters::Driver::Simulator = prepared.cluster.driver {
         let is_first_failure = position.is_none_or(|it| it.failed == 0);
         return perform_simulated(begun, folder, &prepared, is_first_failure);
     }

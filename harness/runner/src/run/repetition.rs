@@ -13,7 +13,6 @@ use tribunal_history::{
 
 use super::recovery::{Patience, RECOVERY, is_obstacle};
 use super::{FinishedRun, attempt_once};
-use crate::clusters::SIM;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
@@ -172,7 +171,7 @@ fn repeating(
 /// A simulation would end the same way, and servers that Tribunal does not start keep the data of
 /// the first run.
 fn can_repeat(prepared: &PreparedTest) -> bool {
-    prepared.plan.cluster != SIM
+    !prepared.cluster.abilities().repeats_exactly
         && prepared.plan.time_limit <= LOAD_MAX
         && !prepared.system.is_in_process()
         && prepared.system.programs().is_none_or(|it| it.existing().is_none())

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use tribunal_history::{RunPlan, Status};
 
-use crate::clusters::SIM;
+use crate::clusters::abilities;
 use crate::context::Context;
 use crate::evidence::repetitions;
 use crate::failure::Failure;
@@ -45,7 +45,11 @@ pub(crate) fn write_regression(
     plan.settings.options.retain(|name, _| !options_to_give.contains(name));
     let options: String =
         options_to_give.iter().map(|it| format!(" --option {}=VALUE", quoted(it))).collect();
-    let least = if trial.plan.cluster == SIM { SIMULATED_RUNS_MIN } else { LIVE_RUNS_MIN };
+    let least = if abilities(&trial.plan.cluster).repeats_exactly {
+        SIMULATED_RUNS_MIN
+    } else {
+        LIVE_RUNS_MIN
+    };
     let head = Head {
         tribunal_regression: VERSION,
         failure: timed_failures(trial).first().map(|it| it.0.to_string()).unwrap_or_default(),

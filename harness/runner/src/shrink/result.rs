@@ -6,7 +6,7 @@ use tribunal_reports::rate_words;
 use super::needs::{needs, schedule_lines};
 use super::oracle::{Count, Effort};
 use super::{size, write_regression};
-use crate::clusters::SIM;
+use crate::clusters::abilities;
 use crate::context::Context;
 use crate::failure::Failure;
 use crate::plan::with_absolute_paths;
@@ -71,7 +71,7 @@ impl Reduced {
             rate: Some(rate),
         });
         let Reduced { run, effort, mut fresh, .. } = self;
-        if run.trial.plan.cluster == SIM {
+        if abilities(&run.trial.plan.cluster).repeats_exactly {
             fresh.add(true);
         }
         let Count { failed, tried } = fresh;
@@ -94,7 +94,7 @@ impl Reduced {
 
     fn rate(&self) -> String {
         let Count { failed, tried } = self.fresh;
-        match (self.run.trial.plan.cluster == SIM, tried) {
+        match (abilities(&self.run.trial.plan.cluster).repeats_exactly, tried) {
             (true, 0) => "always with its seed".to_owned(),
             (true, _) => format!("always with its seed, and with {failed} of {tried} other seeds"),
             (false, 0) => "at least once; no time was left to measure how often".to_owned(),
@@ -110,7 +110,8 @@ impl Reduced {
 
     fn effort_lines(&self) -> Vec<String> {
         let Effort { budget, target, runs, others } = &self.effort;
-        let noun = if self.before.cluster == SIM { "candidates" } else { "runs" };
+        let noun =
+            if abilities(&self.before.cluster).repeats_exactly { "candidates" } else { "runs" };
         let mut lines = vec![
             format!("shrunk {target}"),
             format!("  {}", size::change(&self.before, &self.run.trial.plan)),

@@ -5,7 +5,6 @@ use tribunal_history::{Link, Nanos, Targets};
 use super::reach::Point;
 use super::sequences::{Sequences, has_centre, is_movable, is_of_links};
 use super::{Candidate, one_of, storms};
-use crate::clusters::SIM;
 
 /// Longest load of a variation, in paces.
 const LOAD_PACES_MAX: u64 = 60;
@@ -13,7 +12,7 @@ const LOAD_PACES_MAX: u64 = 60;
 /// Changes a kept run, which reached something rare at `point`.
 pub(super) fn vary(candidate: &mut Candidate, point: Point, source: &mut Sequences<'_>) {
     // Only a simulation reaches the point again.
-    let can_branch = source.test.plan.cluster == SIM
+    let can_branch = source.test.cluster.abilities().repeats_exactly
         && point.time + candidate.pace.times(5) < candidate.pace.times(LOAD_PACES_MAX);
     let before = candidate.steps.clone();
     if can_branch && source.random.chance(3, 5) {
