@@ -109,8 +109,11 @@ class Replica:
         self.log.add("restart" if self.was_restarted else "start")
         crash = "crash-at-restart" if self.was_restarted else "crash-at-start"
         if self.log.node == BAD_NODE and crash in self.switches and crash not in self.log.events:
+            print("the replica crashed", file=sys.stderr, flush=True)
             self.log.add(crash)
-            sys.exit("the replica crashed")
+            # Python's orderly exit takes long enough for the next kill to come first. The log
+            # would then have a crash that never happened.
+            os._exit(1)
         if "timestamps" in self.switches:
             # The tracer cannot translate the timestamps of packets.
             with socket.socket(type=socket.SOCK_DGRAM) as unused:
