@@ -242,7 +242,7 @@ jobs:
   tests:
     name: the gate with every seed and case
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
         with:

@@ -74,7 +74,7 @@ pub struct Subject {
     pub doubts: Vec<Check>,
     /// Number of operations that were judged while the file was read, and are not in the record.
     pub(super) dropped: u64,
-    /// Outcomes of those operations.
+    /// Successes among the dropped operations.
     pub(super) successes: Successes,
 }
 
