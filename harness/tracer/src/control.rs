@@ -4,11 +4,14 @@ use std::fs::{self, File, Permissions};
 use std::io;
 use std::os::unix::fs::{FileExt, PermissionsExt};
 use std::path::Path;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use crate::gap::{Gap, GapKind};
 use crate::shared::clock::{Clock, SECOND, TRUE_RATE, host_now};
+use crate::shared::files::{self, FileElsewhere};
 use crate::shared::{self, Settings};
 use crate::sys::{Mapping, PAGE};
 
@@ -20,7 +23,7 @@ const OFFSET_MAX: i64 = 36_525 * 86_400 * SECOND;
 pub struct Needs {
     /// Clock readings and deadlines.
     pub clocks: bool,
-    /// `sync` and `syncfs`, which the kernel does not pass to a FUSE file system.
+    /// Syncs that the kernel does not pass to a FUSE file system, and files outside it.
     pub syncs: bool,
     /// Sends, for [`Control::hold_send`].
     pub sends: bool,
@@ -36,6 +39,7 @@ pub struct Control {
     /// Used only as a futex, because an access to a truncated file raises SIGBUS.
     mapping: Mapping,
     settings: Mutex<Settings>,
+    file_times: AtomicU64,
 }
 
 impl Control {
@@ -58,7 +62,8 @@ impl Control {
         for id in [libc::CLOCK_MONOTONIC_RAW, libc::CLOCK_BOOTTIME, libc::CLOCK_BOOTTIME_ALARM] {
             words[shared::SHIFTS + id as usize] = shift(id, Clock::Monotonic);
         }
-        let control = Self { mapping: Mapping::new(&file)?, file, settings: Mutex::default() };
+        let (settings, file_times) = Default::default();
+        let control = Self { mapping: Mapping::new(&file)?, file, settings, file_times };
         control.write(0, &words)?;
         Ok(control)
     }
@@ -103,7 +108,26 @@ impl Control {
 
     /// Number of readings of a clock so far.
     pub fn readings(&self, clock: Clock) -> u64 {
-        self.read(shared::READINGS + clock as usize)
+        let file_times = if clock == Clock::Wall { self.file_times.load(Relaxed) } else { 0 };
+        self.read(shared::READINGS + clock as usize).saturating_add(file_times)
+    }
+
+    /// Node's wall time since 1970, for the time of a file. It counts as a reading.
+    pub fn file_time_ns(&self) -> i64 {
+        self.file_times.fetch_add(1, Relaxed);
+        self.settings().skews[Clock::Wall as usize].node_time(Clock::Wall.host_now()).max(0)
+    }
+
+    /// Files that the node wrote outside the file system of its working directory, by path: the
+    /// first 128 and the latest 128. Pid files, lock files and the caches of Python and the JVM are
+    /// left out. Empty without [`Needs::syncs`].
+    pub fn files_elsewhere(&self) -> Vec<FileElsewhere> {
+        files::by_path(files::read(&self.file, self.read(shared::FILES)))
+    }
+
+    /// Notes that all processes of the node have ended, so the next ones belong to a later start.
+    pub fn end_start(&self) {
+        let _ = self.write(shared::START, &[self.read(shared::START).wrapping_add(1) as i64]);
     }
 
     /// Number of deadlines translated so far. A wait counts again after each change of its clock.

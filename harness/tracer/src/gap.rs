@@ -31,10 +31,11 @@ pub(crate) enum GapKind {
     PacketTimes,
     UnknownSend,
     MappedFile,
+    WriteOut,
 }
 
 impl GapKind {
-    pub(crate) const ALL: [Self; 14] = [
+    pub(crate) const ALL: [Self; 15] = [
         Self::Bits32,
         Self::Setuid,
         Self::Ptrace,
@@ -49,6 +50,7 @@ impl GapKind {
         Self::PacketTimes,
         Self::UnknownSend,
         Self::MappedFile,
+        Self::WriteOut,
     ];
 
     pub(crate) fn with_count(self, count: u64) -> Gap {
@@ -66,16 +68,17 @@ impl GapKind {
             Self::SetClock => "a refused attempt to set the clock",
             Self::PacketTimes => "timestamps of packets, which show the host's clock",
             Self::MappedFile => "a sync that may have missed stores to a mapped file",
+            Self::WriteOut => "a sync_file_range that the disk did not learn of",
             Self::UnknownSend => "a possible send of a process that is not dumpable",
         };
         Gap {
             what: what.to_owned(),
             count,
-            concerns_clocks: !matches!(self, Self::UnknownSend | Self::MappedFile),
+            concerns_clocks: !matches!(self, Self::UnknownSend | Self::MappedFile | Self::WriteOut),
             changes_program: matches!(self, Self::Setuid | Self::Ptrace | Self::SetClock),
             concerns_syncs: matches!(
                 self,
-                Self::Bits32 | Self::Setuid | Self::Ptrace | Self::MappedFile
+                Self::Bits32 | Self::Setuid | Self::Ptrace | Self::MappedFile | Self::WriteOut
             ),
         }
     }

@@ -32,3 +32,4 @@ pub use loader::loader_arguments;
 pub use probe::{probe, probe_in};
 pub use refusal::Refusal;
 pub use shared::clock::Clock;
+pub use shared::files::FileElsewhere;

@@ -7,9 +7,9 @@ use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 use std::sync::atomic::AtomicU64;
 
 use libc::{c_long, syscall};
-use nix::Result;
 use nix::errno::Errno;
 use nix::unistd::Pid;
+use nix::{NixPath, Result};
 
 /// Size of a [`Mapping`] in bytes.
 pub(crate) const PAGE: usize = 4096;
@@ -145,6 +145,48 @@ pub(crate) fn write_back(file: &File) -> Result<()> {
         | libc::SYNC_FILE_RANGE_WAIT_AFTER;
     // SAFETY: the arguments are numbers.
     Errno::result(unsafe { libc::sync_file_range(file.as_raw_fd(), 0, 0, flags) }).map(drop)
+}
+
+/// Identity of a file.
+#[derive(Clone, Copy, Default, PartialEq)]
+pub(crate) struct FileId {
+    pub(crate) device: u64,
+    pub(crate) inode: u64,
+    /// Time of creation, because inode numbers are reused. 0 if the file system has none.
+    pub(crate) birth: u64,
+}
+
+pub(crate) struct FileStatus {
+    pub(crate) id: FileId,
+    pub(crate) is_regular: bool,
+    pub(crate) links: u32,
+    pub(crate) size: u64,
+}
+
+/// Status of the file behind a link in `/proc`. It asks no FUSE server, and so does not block.
+pub(crate) fn cached_status(path: &str) -> Result<FileStatus> {
+    const DONT_SYNC: c_long = 0x4000;
+    const BASIC_AND_BIRTH: c_long = 0xfff;
+    // `libc` lacks `struct statx` for musl.
+    let mut words = [0_u64; 32];
+    // SAFETY: the path ends with 0, and `words` is as large as a `struct statx`.
+    Errno::result(path.with_nix_path(|it| unsafe {
+        syscall(
+            libc::SYS_statx,
+            libc::AT_FDCWD,
+            it.as_ptr(),
+            DONT_SYNC,
+            BASIC_AND_BIRTH,
+            &raw mut words,
+        )
+    })?)?;
+    let device = libc::makedev(words[17] as u32, (words[17] >> 32) as u32);
+    Ok(FileStatus {
+        id: FileId { device, inode: words[4], birth: words[10] << 30 | words[11] },
+        is_regular: (words[3] >> 32) as u32 & libc::S_IFMT == libc::S_IFREG,
+        links: words[2] as u32,
+        size: words[5],
+    })
 }
 
 /// Reads the name of the protocol of the socket at `path`, padded with zeros.

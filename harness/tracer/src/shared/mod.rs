@@ -4,13 +4,14 @@
 //! increments the generation. A reader repeats only if the generation changed while it read.
 
 pub(crate) mod clock;
+pub(crate) mod files;
 pub(crate) mod page;
 
 use clock::Skew;
 
 pub(crate) const FILE_NAME: &str = "control";
 /// Value of the word [`FORMAT`].
-pub(crate) const FORMAT_ID: u64 = u64::from_le_bytes(*b"tracer01");
+pub(crate) const FORMAT_ID: u64 = u64::from_le_bytes(*b"tracer02");
 
 /// Number of changes, as a futex. Its lowest bit selects the slot.
 pub(crate) const GENERATION: usize = 0;
@@ -32,6 +33,10 @@ pub(crate) const TRANSLATED: usize = 72;
 pub(crate) const SENDS: usize = 73;
 /// Number of the latest hold that caught a thread.
 pub(crate) const HELD: usize = 74;
+/// Number of starts of the node that have ended.
+pub(crate) const START: usize = 75;
+/// Number of entries that were added to the table of [`files`].
+pub(crate) const FILES: usize = 76;
 /// Counter for each `GapKind`.
 pub(crate) const GAPS: usize = 80;
 

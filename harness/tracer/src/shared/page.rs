@@ -6,8 +6,9 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering::SeqCst;
 
 use super::clock::{Clock, MONOTONIC_IDS, Skew, WALL_IDS};
+use super::files::{self, Entry};
 use super::{FILE_NAME, FORMAT, FORMAT_ID, GAPS, GENERATION, HELD, LATEST, NEEDS, READINGS};
-use super::{SENDS, SHIFTS, Settings, TRANSLATED, slot};
+use super::{FILES, SENDS, SHIFTS, START, Settings, TRANSLATED, slot};
 use crate::Needs;
 use crate::gap::GapKind;
 use crate::sys::{Mapping, PAGE};
@@ -105,6 +106,25 @@ impl Page {
 
     pub(crate) fn count_gap(&self, kind: GapKind) {
         self.increment(GAPS + kind as usize);
+    }
+
+    /// Number of this start of the node, from 0.
+    pub(crate) fn start(&self) -> u64 {
+        self.word(START) as u64
+    }
+
+    /// Whether the node has written a file outside its data directory.
+    pub(crate) fn has_files(&self) -> bool {
+        self.word(FILES) != 0
+    }
+
+    pub(crate) fn files(&self) -> Vec<Entry> {
+        files::read(&self.file, self.word(FILES) as u64)
+    }
+
+    /// Reserves the index of a new entry.
+    pub(crate) fn add_file(&self) -> usize {
+        files::index_after(self.mapping.words()[FILES].fetch_add(1, SeqCst))
     }
 
     /// Counts a send among those of all tracers of the node. Returns whether it is the one to hold.

@@ -37,12 +37,12 @@ pub(crate) fn attach(page: Page) -> Result<(), Refusal> {
     let Some(vdso) = Vdso::find().or_else(|| (!needs.clocks).then(Vdso::default)) else {
         return Err(Refusal::new("the kernel has no usable vDSO", "boot Linux without `vdso=0`"));
     };
+    let mut filter = filter::build(needs, page.start() > 0 && page.has_files());
     match start(program, page, vdso).map_err(Refusal::of_start)? {
         0 => {}
         error => return Err(Refusal::of_attach(Errno::from_raw(error))),
     }
-    let installed =
-        prctl::set_no_new_privs().and_then(|()| sys::install_filter(&mut filter::build(needs)));
+    let installed = prctl::set_no_new_privs().and_then(|()| sys::install_filter(&mut filter));
     installed.map_err(|error| {
         let remedy = "use Linux 4.17 or later, and allow seccomp in the container or service";
         Refusal::new(format!("cannot install a seccomp filter: {error}"), remedy)

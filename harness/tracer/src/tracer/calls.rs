@@ -6,11 +6,11 @@ use nix::unistd::Pid;
 
 use super::buffers::{Buffers, Translation};
 use super::injection::{Injection, vdso_pointer};
-use super::syncs::Syncs;
+use super::syncs::{Report, Syncs};
 use super::timers::{Timer, Timers};
 use super::tracee::{Tracee, timespec};
 use super::waits::{Sleep, Wait};
-use super::{Hold, Thread, filter, sends};
+use super::{Hold, Thread, elsewhere, filter, sends};
 use crate::gap::GapKind;
 use crate::shared::page::Page;
 use crate::stub::{self, vdso::Vdso};
@@ -23,7 +23,10 @@ pub(super) enum Call {
     CreateTimer,
     SetTimer(Timer),
     GetAuxiliaryVector,
-    Sync,
+    Open,
+    Msync,
+    /// Call that is reported if it succeeds.
+    Reported(Report),
     /// Call that is a gap if it succeeds.
     Gap(GapKind),
 }
@@ -61,6 +64,10 @@ impl Calls {
 
     /// Handles a stop by the filter.
     pub(super) fn enter(&mut self, tracee: &mut Tracee, thread: &mut Thread) {
+        if matches!(thread.call, Some(Call::Exec(_))) {
+            // The call is the tracer's own.
+            return;
+        }
         if let Some((call, translation)) = self.begin(tracee, thread) {
             thread.call = Some(call);
             thread.redirection =
@@ -76,7 +83,25 @@ impl Calls {
     ) -> Option<(Call, Option<Translation>)> {
         let (page, [first, second, ..]) = (self.page, tracee.arguments());
         let call = match tracee.call() {
-            libc::SYS_sync | libc::SYS_syncfs => Call::Sync,
+            libc::SYS_sync | libc::SYS_syncfs => Call::Reported(Report::Sync),
+            libc::SYS_sync_file_range | libc::SYS_fadvise64 => {
+                let report = self.syncs.as_ref()?.write_out(tracee).transpose()?;
+                report.map_or_else(Call::Gap, Call::Reported)
+            }
+            libc::SYS_msync => {
+                let (address, length) = (first, second);
+                thread.hold =
+                    self.report(Report::MsyncBegins { thread: tracee.id, address, length });
+                Call::Msync
+            }
+            libc::SYS_fsync | libc::SYS_fdatasync => {
+                let file = page.has_files().then(|| tracee.file(first as i32))??.id;
+                if file.device != self.syncs.as_ref()?.device {
+                    elsewhere::synced(page, file.device, file.inode);
+                }
+                return None;
+            }
+            libc::SYS_open | libc::SYS_openat | libc::SYS_openat2 | libc::SYS_creat => Call::Open,
             libc::SYS_io_uring_setup => Call::Gap(GapKind::IoUring),
             libc::SYS_adjtimex | libc::SYS_clock_adjtime => Call::Gap(GapKind::Adjtimex),
             libc::SYS_setsockopt => Call::Gap(GapKind::PacketTimes),
@@ -108,6 +133,11 @@ impl Calls {
             _ => return Wait::enter(tracee, page).map(|(wait, it)| (Call::Wait(wait), it)),
         };
         Some((call, None))
+    }
+
+    /// Asks for a report, and returns the hold that waits for it.
+    pub(super) fn report(&mut self, report: Report) -> Option<Hold> {
+        self.syncs.as_mut().map(|it| Hold::Sync(it.request(report)))
     }
 
     /// Serves a reading that bypassed the vDSO. `None` leaves the call to the kernel.
@@ -143,11 +173,13 @@ impl Calls {
             }
             Some(Call::Wait(wait)) => wait.exit(tracee, page),
             Some(Call::Sleep(sleep)) => sleep.exit(tracee),
+            Some(Call::Msync) => thread.hold = self.report(Report::MsyncEnds(tracee.id)),
             _ if tracee.result() < 0 => {}
             Some(Call::CreateTimer) => self.timers.created(tracee, process(tracee, thread)),
             Some(Call::SetTimer(timer)) => self.timers.add(timer, page),
-            Some(Call::Sync) => {
-                thread.hold = self.syncs.as_ref().map(|it| Hold::Sync(it.request()))
+            Some(Call::Reported(report)) => thread.hold = self.report(report),
+            Some(Call::Open) => {
+                self.syncs.as_ref().and_then(|it| elsewhere::opened(tracee, page, it.device));
             }
             Some(Call::Gap(kind)) => page.count_gap(kind),
             Some(Call::GetAuxiliaryVector) => {

@@ -17,7 +17,11 @@ const TIMESTAMP_OPTIONS: [u32; 6] = [29, 35, 37, 63, 64, 65];
 const LOAD: u32 = BPF_LD | BPF_ABS;
 const ALLOW: sock_filter = statement(BPF_RET, libc::SECCOMP_RET_ALLOW);
 
-pub(super) fn build(needs: Needs) -> Vec<sock_filter> {
+/// Function that makes a call stop, unless one of the conditions allows it.
+type Stop<'a> = &'a mut dyn FnMut(i64, &[Vec<sock_filter>]);
+
+/// Builds the filter. With `sees_readers`, it also stops calls that open a file only for reading.
+pub(super) fn build(needs: Needs, sees_readers: bool) -> Vec<sock_filter> {
     let mut code =
         vec![statement(LOAD, 4), skip(AUDIT_ARCH_X86_64, 1, 0), ALLOW, statement(LOAD, 0)];
     let mut stop = |call: i64, conditions: &[Vec<sock_filter>]| {
@@ -27,43 +31,66 @@ pub(super) fn build(needs: Needs) -> Vec<sock_filter> {
         code.push(statement(BPF_RET, libc::SECCOMP_RET_TRACE));
     };
     if needs.clocks {
-        stop(libc::SYS_futex, &[one_of(1, FUTEX_COMMAND, &FUTEXES_WITH_DEADLINE), not_null(3)]);
-        stop(libc::SYS_futex_waitv, &[not_null(3)]);
-        for call in [SYS_FUTEX_WAIT, libc::SYS_mq_timedsend, libc::SYS_mq_timedreceive] {
-            stop(call, &[not_null(4)]);
-        }
-        let ids: Vec<u32> =
-            (0..32).filter(|id| (WALL_IDS | MONOTONIC_IDS) >> id & 1 == 1).collect();
-        stop(libc::SYS_clock_gettime, &[one_of(0, !0, &ids)]);
-        stop(libc::SYS_prctl, &[one_of(0, !0, &[PR_GET_AUXV])]);
-        let level = one_of(1, !0, &[libc::SOL_SOCKET as u32]);
-        stop(libc::SYS_setsockopt, &[level, one_of(2, !0, &TIMESTAMP_OPTIONS)]);
-        for call in [
-            libc::SYS_clock_nanosleep,
-            libc::SYS_gettimeofday,
-            libc::SYS_time,
-            libc::SYS_timerfd_settime,
-            libc::SYS_timer_create,
-            libc::SYS_timer_settime,
-            libc::SYS_timer_delete,
-            libc::SYS_adjtimex,
-            libc::SYS_clock_adjtime,
-            libc::SYS_settimeofday,
-            libc::SYS_clock_settime,
-        ] {
-            stop(call, &[]);
-        }
+        stop_clocks(&mut stop);
     }
     if needs.clocks || needs.sends {
         stop(libc::SYS_io_uring_setup, &[]);
     }
     if needs.syncs {
-        stop(libc::SYS_sync, &[]);
-        stop(libc::SYS_syncfs, &[]);
+        stop_files(&mut stop, sees_readers);
     }
     stop(libc::SYS_ptrace, &[]);
     code.push(ALLOW);
     code
+}
+
+fn stop_clocks(stop: Stop) {
+    stop(libc::SYS_futex, &[one_of(1, FUTEX_COMMAND, &FUTEXES_WITH_DEADLINE), not_null(3)]);
+    stop(libc::SYS_futex_waitv, &[not_null(3)]);
+    for call in [SYS_FUTEX_WAIT, libc::SYS_mq_timedsend, libc::SYS_mq_timedreceive] {
+        stop(call, &[not_null(4)]);
+    }
+    let ids: Vec<u32> = (0..32).filter(|id| (WALL_IDS | MONOTONIC_IDS) >> id & 1 == 1).collect();
+    stop(libc::SYS_clock_gettime, &[one_of(0, !0, &ids)]);
+    stop(libc::SYS_prctl, &[one_of(0, !0, &[PR_GET_AUXV])]);
+    let level = one_of(1, !0, &[libc::SOL_SOCKET as u32]);
+    stop(libc::SYS_setsockopt, &[level, one_of(2, !0, &TIMESTAMP_OPTIONS)]);
+    for call in [
+        libc::SYS_clock_nanosleep,
+        libc::SYS_gettimeofday,
+        libc::SYS_time,
+        libc::SYS_timerfd_settime,
+        libc::SYS_timer_create,
+        libc::SYS_timer_settime,
+        libc::SYS_timer_delete,
+        libc::SYS_adjtimex,
+        libc::SYS_clock_adjtime,
+        libc::SYS_settimeofday,
+        libc::SYS_clock_settime,
+    ] {
+        stop(call, &[]);
+    }
+}
+
+fn stop_files(stop: Stop, sees_readers: bool) {
+    for call in [libc::SYS_sync, libc::SYS_syncfs, libc::SYS_fsync, libc::SYS_fdatasync] {
+        stop(call, &[]);
+    }
+    stop(libc::SYS_sync_file_range, &[has_flag(3, libc::SYNC_FILE_RANGE_WRITE)]);
+    stop(libc::SYS_fadvise64, &[one_of(3, !0, &[libc::POSIX_FADV_DONTNEED as u32])]);
+    stop(libc::SYS_msync, &[has_flag(2, libc::MS_SYNC as u32)]);
+    let mut modes = vec![libc::O_WRONLY as u32, libc::O_RDWR as u32];
+    modes.extend(sees_readers.then_some(libc::O_RDONLY as u32));
+    let mask = (libc::O_ACCMODE | libc::O_DIRECTORY | libc::O_PATH) as u32;
+    stop(libc::SYS_open, &[one_of(1, mask, &modes)]);
+    stop(libc::SYS_openat, &[one_of(2, mask, &modes)]);
+    stop(libc::SYS_openat2, &[]);
+    stop(libc::SYS_creat, &[]);
+}
+
+/// Allows the call unless an argument has this flag.
+fn has_flag(argument: u32, flag: u32) -> Vec<sock_filter> {
+    one_of(argument, flag, &[flag])
 }
 
 /// Allows the call unless the masked low half of an argument is among `values`.

@@ -4,9 +4,11 @@
 mod attach;
 mod buffers;
 mod calls;
+mod elsewhere;
 mod filter;
 mod injection;
 mod interruptions;
+mod mappings;
 mod sends;
 mod syncs;
 mod timers;
@@ -23,7 +25,7 @@ use nix::unistd::Pid;
 pub(crate) use self::attach::attach;
 use self::buffers::{Buffers, Redirection};
 use self::calls::{Call, Calls};
-use self::syncs::Syncs;
+use self::syncs::{Report, Syncs};
 use self::timers::Timers;
 use self::tracee::Tracee;
 use crate::shared::Settings;
@@ -109,18 +111,18 @@ impl Tracer {
             for (id, status) in statuses.drain(..) {
                 self.handle(id, status);
             }
-            let durable = self.calls.syncs.as_ref().map_or(0, Syncs::durable);
-            let current = Some((self.calls.page.generation(), durable));
+            let reported = self.calls.syncs.as_ref().map_or(0, Syncs::reported);
+            let current = Some((self.calls.page.generation(), reported));
             if followed != current {
                 followed = current;
-                self.follow(durable);
+                self.follow(reported);
             }
             let _ = wake_up.wait();
         }
     }
 
     /// Applies new settings and finished syncs to all threads.
-    fn follow(&mut self, durable: u64) {
+    fn follow(&mut self, reported: u64) {
         let page = self.calls.page;
         self.settings = page.settings();
         self.calls.timers.follow(page);
@@ -128,7 +130,7 @@ impl Tracer {
         for (&id, thread) in &mut self.threads {
             match (thread.hold, &thread.call) {
                 (Some(Hold::Send(hold)), _) if hold == self.settings.hold => {}
-                (Some(Hold::Sync(request)), _) if request > durable => {}
+                (Some(Hold::Sync(request)), _) if request > reported => {}
                 (Some(_), _) => {
                     thread.hold = None;
                     thread.resume(id, 0, awaits_send);
@@ -176,7 +178,12 @@ impl Tracer {
     }
 
     fn forget(&mut self, id: Pid, is_exec: bool) {
-        if let Some(redirection) = self.threads.remove(&id).and_then(|it| it.redirection) {
+        let thread = self.threads.remove(&id).unwrap_or_default();
+        if matches!(thread.call, Some(Call::Msync)) {
+            // Another thread may get its id.
+            self.calls.report(Report::MsyncEnds(id));
+        }
+        if let Some(redirection) = thread.redirection {
             self.calls.buffers.release(redirection);
         }
         self.calls.timers.forget(id, is_exec);
@@ -184,8 +191,8 @@ impl Tracer {
 }
 
 /// Starts a thread that may live as long as the tracer.
-fn spawn(work: Box<dyn FnOnce() + Send>) -> io::Result<std::thread::Thread> {
-    Ok(std::thread::Builder::new().spawn(work)?.thread().clone())
+fn spawn(work: Box<dyn FnOnce() + Send>) -> io::Result<()> {
+    std::thread::Builder::new().spawn(work).map(drop)
 }
 
 /// Wakes the loop, which waits for the signal of the next stop.

@@ -19,7 +19,7 @@ pub(super) fn has_sent(tracee: &Tracee, page: &Page) -> bool {
         libc::SYS_splice => 2,
         _ => return false,
     };
-    let path = format!("/proc/{}/fd/{}", tracee.id, tracee.arguments()[argument] as i32);
+    let path = tracee.descriptor_path(tracee.arguments()[argument] as i32);
     // Read the link first, because asking a file for an attribute can block in its file system.
     match std::fs::read_link(&path) {
         Ok(target) if target.as_os_str().as_bytes().starts_with(b"socket:") => {

@@ -1,76 +1,155 @@
-//! Reports of `sync` and `syncfs` to the file system. A thread of its own makes them, because the
-//! file system may hold one while the rest of the node goes on.
+//! Reports to the file system about the calls that the kernel does not pass to it, or only in part.
+//! A thread of its own makes them, because the file system may hold one while the node goes on.
 
 use std::collections::BTreeSet;
-use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::SeqCst;
-use std::thread::{self, Thread};
+use std::sync::mpsc::{self, Sender};
 
 use nix::errno::Errno;
+use nix::unistd::Pid;
 
+use super::elsewhere;
+use super::mappings::SharedMapping;
+use super::tracee::Tracee;
 use crate::gap::GapKind;
 use crate::refusal::field;
 use crate::shared::page::Page;
-use crate::sys;
+use crate::sys::{self, PAGE};
 
-/// Name whose lookup in the root of the mount makes everything durable.
+/// Name whose lookup in the root of the mount makes everything durable. With further words, the
+/// lookup is a notice.
 const NAME: &str = ".tribunal-sync";
 
-#[derive(Default)]
-struct Counters {
-    requested: AtomicU64,
-    durable: AtomicU64,
+/// Event that the file system must know before the thread goes on.
+pub(super) enum Report {
+    /// End of a `sync` or `syncfs`.
+    Sync,
+    /// End of a call that sent bytes of a file to the device, without a flush.
+    Sent { thread: Pid, descriptor_path: String, inode: u64, range: Range<u64> },
+    /// Entry of an `msync`, whose range FUSE drops.
+    MsyncBegins { thread: Pid, address: u64, length: u64 },
+    /// End of an `msync`. Even one that succeeded may not have used up its range.
+    MsyncEnds(Pid),
 }
 
 pub(super) struct Syncs {
-    counters: Arc<Counters>,
-    reporter: Thread,
+    /// Device of the data directory.
+    pub(super) device: u64,
+    /// Queue with at most two reports for each thread, because threads wait for theirs.
+    reports: Sender<Report>,
+    requested: u64,
+    reported: Arc<AtomicU64>,
 }
 
 impl Syncs {
     pub(super) fn start(page: &'static Page) -> io::Result<Self> {
-        let counters = Arc::<Counters>::default();
-        let shared = Arc::clone(&counters);
-        Ok(Self { counters, reporter: super::spawn(Box::new(move || report(&shared, page)))? })
+        let device = sys::cached_status("/proc/self/cwd")?.id.device;
+        let ((reports, queue), reported) = (mpsc::channel::<Report>(), Arc::<AtomicU64>::default());
+        let counter = Arc::clone(&reported);
+        super::spawn(Box::new(move || {
+            // After a failure the power is being cut, so no such call may return any more.
+            while queue.recv().is_ok_and(|report| report.deliver(page, device).is_ok()) {
+                counter.fetch_add(1, SeqCst);
+                super::wake();
+            }
+        }))?;
+        Ok(Self { device, reports, requested: 0, reported })
     }
 
     /// Asks for a report, and returns its number.
-    pub(super) fn request(&self) -> u64 {
-        let number = self.counters.requested.fetch_add(1, SeqCst) + 1;
-        self.reporter.unpark();
-        number
+    pub(super) fn request(&mut self, report: Report) -> u64 {
+        let _ = self.reports.send(report);
+        self.requested += 1;
+        self.requested
     }
 
-    /// Number of the latest request whose data is durable.
-    pub(super) fn durable(&self) -> u64 {
-        self.counters.durable.load(SeqCst)
+    /// Number of the latest report that the file system has taken.
+    pub(super) fn reported(&self) -> u64 {
+        self.reported.load(SeqCst)
+    }
+
+    /// Report for the `sync_file_range` or `fadvise64` that a thread enters, should it succeed.
+    pub(super) fn write_out(&self, tracee: &Tracee) -> Result<Option<Report>, GapKind> {
+        let [fd, offset, length, ..] = tracee.arguments();
+        let Some(file) = tracee.file(fd as i32) else {
+            // No correct program relies on advice.
+            let is_advice = tracee.call() == libc::SYS_fadvise64;
+            return if is_advice { Ok(None) } else { Err(GapKind::WriteOut) };
+        };
+        Ok((file.is_regular && file.id.device == self.device).then(|| Report::Sent {
+            thread: tracee.id,
+            descriptor_path: tracee.descriptor_path(fd as i32),
+            inode: file.id.inode,
+            range: pages(offset, length),
+        }))
     }
 }
 
-fn report(counters: &Counters, page: &Page) {
-    loop {
-        let requested = counters.requested.load(SeqCst);
-        if requested == counters.durable.load(SeqCst) {
-            thread::park();
-            continue;
+impl Report {
+    fn deliver(self, page: &Page, device: u64) -> nix::Result<()> {
+        let maps = |thread| fs::read(format!("/proc/{thread}/maps")).unwrap_or_default();
+        match self {
+            Self::Sync => {
+                let is_complete = write_mapped_files().unwrap_or(false);
+                look_up(NAME)?;
+                if !is_complete {
+                    page.count_gap(GapKind::MappedFile);
+                }
+            }
+            Self::Sent { thread, descriptor_path, inode, range: Range { start, end } } => {
+                if SharedMapping::all(&maps(thread))
+                    .any(|it| (it.device, it.inode) == (device, inode))
+                {
+                    // The stores that the call began to write must arrive before the notice.
+                    let _ = File::open(descriptor_path).map(|file| sys::write_back(&file));
+                }
+                if !notify(&format!("sent {inode} {start} {end}"))? {
+                    page.count_gap(GapKind::WriteOut);
+                }
+            }
+            Self::MsyncBegins { thread, address, length } => {
+                let maps = maps(thread);
+                match SharedMapping::all(&maps)
+                    .find_map(|it| Some((it.file_range(address, length)?, it)))
+                {
+                    Some((Range { start, end }, file)) if file.device == device => {
+                        notify(&format!("range {thread} {} {start} {end}", file.inode))?;
+                    }
+                    Some((_, file)) => elsewhere::synced(page, file.device, file.inode),
+                    None => {}
+                }
+            }
+            Self::MsyncEnds(thread) => _ = notify(&format!("whole {thread}"))?,
         }
-        let is_complete = write_mapped_files().unwrap_or(false);
-        if !matches!(nix::sys::stat::lstat(NAME), Ok(_) | Err(Errno::ENOENT)) {
-            // The power is being cut, so no sync may return any more.
-            return;
-        }
-        if !is_complete {
-            page.count_gap(GapKind::MappedFile);
-        }
-        counters.durable.store(requested, SeqCst);
-        super::wake();
+        Ok(())
     }
+}
+
+/// Gives a notice. Returns false if the node has closed its data directory to the tracer.
+fn notify(words: &str) -> nix::Result<bool> {
+    match look_up(&format!("{NAME} {words}")) {
+        Err(Errno::EACCES) => Ok(false),
+        other => other.map(|()| true),
+    }
+}
+
+fn look_up(name: &str) -> nix::Result<()> {
+    match nix::sys::stat::lstat(name) {
+        Ok(_) | Err(Errno::ENOENT) => Ok(()),
+        Err(error) => Err(error),
+    }
+}
+
+/// Bytes of the pages that a range touches. A length of 0 stands for the rest of the file.
+fn pages(offset: u64, length: u64) -> Range<u64> {
+    let (page, last) = (PAGE as u64, i64::MAX as u64);
+    let end = if length == 0 { last } else { offset.saturating_add(length).min(last) };
+    (offset - offset % page).min(last)..end.next_multiple_of(page).min(last)
 }
 
 /// Writes stores through `mmap` to the file system, because `sync` may not wait for them on FUSE.
@@ -89,7 +168,7 @@ fn write_mapped_files() -> io::Result<bool> {
             is_complete &= traced_by != tracer || error.kind() != io::ErrorKind::PermissionDenied;
             Vec::new()
         });
-        let paths = maps.split(|it| *it == b'\n').filter_map(shared_file);
+        let paths = SharedMapping::all(&maps).filter_map(|it| it.path);
         files.extend(paths.filter_map(|it| Some(it.strip_prefix(&root).ok()?.to_owned())));
     }
     for path in files {
@@ -98,22 +177,15 @@ fn write_mapped_files() -> io::Result<bool> {
     Ok(is_complete)
 }
 
-/// Path in a line of `/proc/PID/maps`, if the mapping is shared and the file has a name.
-fn shared_file(line: &[u8]) -> Option<&Path> {
-    let mut fields = line.splitn(6, |it| *it == b' ');
-    let (access, path) = (fields.nth(1)?, fields.nth(3)?.trim_ascii_start());
-    (access.ends_with(b"s") && !path.ends_with(b" (deleted)"))
-        .then(|| OsStr::from_bytes(path).as_ref())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn only_named_shared_mappings_are_written() {
-        assert_eq!(shared_file(b"1-2 rw-s 0 00:2a 7    /a b/c"), Some("/a b/c".as_ref()));
-        assert_eq!(shared_file(b"1-2 rw-p 0 00:2a 7    /a"), None);
-        assert_eq!(shared_file(b"1-2 rw-s 0 00:2a 7    /a (deleted)"), None);
+    fn a_write_out_covers_whole_pages() {
+        assert_eq!(pages(4095, 2), 0..8192);
+        assert_eq!(pages(4096, 4096), 4096..8192);
+        assert_eq!(pages(5000, 0), 4096..i64::MAX as u64);
+        assert_eq!(pages(1, u64::MAX), 0..i64::MAX as u64);
     }
 }

@@ -6,7 +6,7 @@ use nix::errno::Errno;
 use nix::unistd::Pid;
 
 use super::buffers::Translation;
-use super::tracee::{Tracee, nanoseconds, timespec};
+use super::tracee::{Tracee, fdinfo, nanoseconds, timespec};
 use crate::gap::GapKind;
 use crate::refusal::field;
 use crate::shared::clock::{Clock, Skew};
@@ -189,10 +189,6 @@ impl Timer {
         // If it expired meanwhile, it may now expire twice.
         (self.source.host_now() < expiry).then_some(true)
     }
-}
-
-fn fdinfo(thread: Pid, fd: i32) -> std::io::Result<String> {
-    std::fs::read_to_string(format!("/proc/{thread}/fdinfo/{fd}"))
 }
 
 fn remaining(fdinfo: &str) -> Option<i64> {

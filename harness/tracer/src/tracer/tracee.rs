@@ -9,6 +9,7 @@ use crate::refusal::field;
 use crate::shared::clock::SECOND;
 use crate::shared::page::Page;
 use crate::stub;
+use crate::sys::{self, FileStatus};
 
 /// Result with which the kernel repeats a call, unless a signal handler runs.
 pub(super) const RESTART_UNLESS_HANDLED: i64 = -514;
@@ -97,12 +98,25 @@ impl Tracee {
         }
     }
 
+    pub(super) fn descriptor_path(&self, fd: i32) -> String {
+        format!("/proc/{}/fd/{fd}", self.id)
+    }
+
+    /// Status of an open file. `None` also if the process is not dumpable.
+    pub(super) fn file(&self, fd: i32) -> Option<FileStatus> {
+        sys::cached_status(&self.descriptor_path(fd)).ok()
+    }
+
     /// Reads the number in a column of a line of `/proc/ID/status`.
     pub(super) fn status(&self, name: &str, column: usize) -> Option<u32> {
         // The name of the thread may not be UTF-8.
         let bytes = std::fs::read(format!("/proc/{}/status", self.id)).ok()?;
         field(&String::from_utf8_lossy(&bytes), name)?.split('\t').nth(column)?.parse().ok()
     }
+}
+
+pub(super) fn fdinfo(thread: Pid, fd: i32) -> std::io::Result<String> {
+    std::fs::read_to_string(format!("/proc/{thread}/fdinfo/{fd}"))
 }
 
 pub(super) fn nanoseconds([seconds, fraction]: [u64; 2]) -> Option<i64> {

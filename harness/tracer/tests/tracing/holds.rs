@@ -4,10 +4,9 @@ use std::net::UdpSocket;
 
 use tribunal_tracer::{Clock, Needs};
 
-use crate::node::{Node, Process, TIMEOUT, status, until};
+use crate::node::{Node, Process, SYNCS, TIMEOUT, status, until};
 
 const SENDS: Needs = Needs { clocks: false, syncs: false, sends: true };
-const SYNCS: Needs = Needs { clocks: false, syncs: true, sends: false };
 
 #[test]
 fn the_chosen_send_of_all_processes_holds_one_thread() {

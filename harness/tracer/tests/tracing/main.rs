@@ -2,6 +2,7 @@
 #![cfg(all(target_arch = "x86_64", target_env = "gnu"))]
 
 mod clocks;
+mod files;
 mod holds;
 mod node;
 mod processes;

@@ -1,0 +1,58 @@
+//! File times, and files outside the data directory.
+
+use tribunal_tracer::Clock;
+
+use crate::node::{ALL, HOUR, Node, SYNCS, now};
+
+/// Runs a script in the node's folder, while the data directory is on another file system.
+fn run_elsewhere(node: &Node, script: &str) {
+    let mut launcher = node.launcher();
+    launcher.current_dir("/proc").args(["sh", "-ec", &format!("cd \"$0\"; {script}")]);
+    assert!(launcher.arg(node.folder.path()).status().unwrap().success());
+}
+
+/// Names of the files elsewhere, with `+s` if synced and `+r` if read by a later start.
+fn listed(node: &Node) -> Vec<String> {
+    let files = node.control.files_elsewhere().into_iter().map(|it| {
+        let synced = if it.is_synced { "+s" } else { "" };
+        let read = if it.is_read_by_later_start { "+r" } else { "" };
+        format!("{}{synced}{read}", it.path.rsplit('/').next().unwrap())
+    });
+    files.collect()
+}
+
+#[test]
+fn a_file_time_is_a_reading_of_the_wall_clock() {
+    let Some(node) = Node::new(ALL) else { return };
+    node.control.jump(Clock::Wall, -HOUR);
+    let (before, time, after) = (now(0), node.control.file_time_ns(), now(0));
+    assert!((before..=after).contains(&(time + HOUR)));
+    assert_eq!(node.control.readings(Clock::Wall), 1);
+}
+
+#[test]
+fn data_elsewhere_differs_from_logs_and_scratch_files() {
+    let Some(node) = Node::new(ALL) else { return };
+    let always = "echo >>log; echo >scratch; : <scratch; echo >>a.pid; : <a.pid >/dev/null";
+    run_elsewhere(&node, &format!("{always}; echo >db; sync db; echo >new; mv new state"));
+    run_elsewhere(&node, ": <>db");
+    assert_eq!(listed(&node), ["db+s", "log", "new", "scratch"]);
+    node.control.end_start();
+    run_elsewhere(&node, &format!("{always}; : <>db; : <state"));
+    assert_eq!(listed(&node), ["db+s+r", "log", "scratch", "state+r"]);
+}
+
+#[test]
+fn files_in_the_data_directory_are_not_listed() {
+    let Some(node) = Node::new(SYNCS) else { return };
+    assert!(node.launcher().args(["sh", "-c", "echo >db; sync db"]).status().unwrap().success());
+    assert_eq!(node.control.files_elsewhere(), []);
+}
+
+#[test]
+fn the_first_and_the_latest_of_many_files_are_listed() {
+    let Some(node) = Node::new(SYNCS) else { return };
+    run_elsewhere(&node, "for name in $(seq 100 399); do : >$name; done");
+    let expected: Vec<_> = (100..228).chain(272..400).map(|it| it.to_string()).collect();
+    assert_eq!(listed(&node), expected);
+}
