@@ -10,14 +10,14 @@ use tribunal_history::{Action, CrashPoint, DiskFault, FaultId, Seed};
 
 use crate::control::{Control, lock};
 use crate::fuse::Server;
-use crate::{Damage, Discarded, DiskOptions, Gap, Totals};
+use crate::{Cut, Damage, DiskOptions, Gap, Totals};
 
 /// Disk of one node for a whole run, with the thread that serves it.
 ///
 /// Only `sync_all`, `settle`, `damage`, `repair` and dropping wait for I/O. Dropping keeps all
 /// data, and fails all calls on a mount that still exists.
 pub struct Disk {
-    server: Arc<Server>,
+    pub(crate) server: Arc<Server>,
     thread: Option<JoinHandle<()>>,
 }
 
@@ -50,6 +50,11 @@ impl Disk {
         self.control().listener = Some(Box::new(listener));
     }
 
+    /// Takes the times of files from `clock`, in nanoseconds since 1970, instead of the host's.
+    pub fn use_clock(&self, clock: impl Fn() -> i64 + Send + 'static) {
+        self.control().clock = Some(Box::new(clock));
+    }
+
     /// Makes all changes so far durable.
     pub fn sync_all(&self) {
         self.server.sync_all();
@@ -69,12 +74,12 @@ impl Disk {
 
     /// Ends the mount's session, if any, and all holds. Call it after the node's processes ended.
     ///
-    /// A power cut loses unsynced changes by the seed, and returns the losses of up to 1,000 files,
-    /// largest first. All that remains is durable.
+    /// A power cut loses unsynced changes by the seed, and all that remains is durable. Otherwise
+    /// they stay unsynced, unless others change the files before the next mount or cut.
     ///
     /// # Errors
     /// If the backing directory fails. That is also a fatal gap.
-    pub fn settle(&self, is_power_cut: bool) -> io::Result<Vec<Discarded>> {
+    pub fn settle(&self, is_power_cut: bool) -> io::Result<Cut> {
         self.server.settle(is_power_cut)
     }
 

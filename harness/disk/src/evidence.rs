@@ -9,6 +9,8 @@ pub struct Totals {
     pub writes: u64,
     /// Sum of their lengths.
     pub bytes_written: u64,
+    /// Number of changes of names, sizes and extended attributes.
+    pub changes: u64,
     /// Number of syncs of files, directories or everything.
     pub syncs: u64,
 }
@@ -26,6 +28,30 @@ pub struct Gap {
     pub since: std::time::Instant,
 }
 
+/// Effect of a power cut.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Cut {
+    /// Losses of up to 1,000 files, largest first.
+    pub discarded: Vec<Discarded>,
+    /// The last ten unsynced changes that survived, oldest first.
+    pub survivors: Vec<String>,
+    /// Number of all such changes.
+    pub survivor_count: usize,
+    /// The last place at which a change survived an earlier one.
+    pub missing_sync: Option<MissingSync>,
+    /// Kind of the state, in words without numbers; empty if there were no files to cut.
+    pub state: String,
+}
+
+/// Two changes with no sync between them that covers the first.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct MissingSync {
+    /// The earlier change, which was lost.
+    pub lost: String,
+    /// The later change, which survived.
+    pub kept: String,
+}
+
 /// Loss of one file or directory in a power cut.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Discarded {
@@ -35,6 +61,6 @@ pub struct Discarded {
     pub bytes: u64,
     /// Earliest undone change other than a write, such as `creation` or `rename from x`.
     pub change: Option<String>,
-    /// Time from the file's last sync to the cut; `None` if it had none in this start.
+    /// Time from the file's last sync to the cut; `None` if it had none since the last cut.
     pub last_sync: Option<Duration>,
 }

@@ -20,12 +20,12 @@ mod options;
 mod volume;
 
 pub use disk::Disk;
-pub use evidence::{Discarded, Gap, Totals};
+pub use evidence::{Cut, Discarded, Gap, MissingSync, Totals};
 pub use fuse::{Refusal, mount, probe_device};
 pub use options::{CrashModel, DiskOptions};
 pub use volume::Damage;
 
 /// Name in the root of a mount whose lookup stands for `sync` and `syncfs`, which FUSE does not
 /// deliver. The lookup makes everything durable and fails with `ENOENT`; while syncs are held, it
-/// has no effect and fails with `EIO`.
+/// has no effect and fails with `EIO`. With further words, it tells the ranges of other syncs.
 pub const SYNC_NAME: &str = ".tribunal-sync";

@@ -8,10 +8,10 @@ use std::time::Duration;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum CrashModel {
-    /// Each file keeps a prefix of its writes, and any sync makes all changes of names durable.
+    /// A cut keeps a prefix of the journal, and any version of each page that has a block.
     #[default]
     Ext4,
-    /// As `Ext4`, but any sector of that prefix may have its old content.
+    /// As `Ext4`, but any sector may have its old content, and appended data may have gaps.
     Scatter,
     /// As `Scatter`, but a sync covers only its own file or directory.
     Posix,

@@ -1,6 +1,7 @@
 //! Clocks and disk that Tribunal gives to the unmodified programs of one node.
 
 mod clocks;
+mod cut_text;
 mod evidence;
 mod local;
 mod options;

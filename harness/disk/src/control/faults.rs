@@ -38,7 +38,7 @@ impl Faults {
         self.active.iter().find(|it| it.id == id).map_or(0, |it| it.delivered)
     }
 
-    /// Forgets the numbers of inodes, which are valid for one mount.
+    /// Forgets the errors that open files have yet to report.
     pub(crate) fn forget_files(&mut self) {
         self.active.iter_mut().for_each(|it| it.repeats_on = None);
     }

@@ -7,11 +7,14 @@ mod holds;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use nix::errno::Errno;
+use nix::sys::time::TimeValLike;
+use nix::time::ClockId;
 use tribunal_history::Action;
 
 use self::faults::Faults;
 use self::holds::Holds;
 use crate::failure::Failure;
+use crate::volume::Time;
 use crate::{Gap, Totals};
 
 /// Largest number of different gaps that are named, for fatal ones and for others.
@@ -29,9 +32,18 @@ pub(crate) struct Control {
     pub(crate) gaps: Vec<Gap>,
     pub(crate) is_closed: bool,
     pub(crate) listener: Option<Listener>,
+    /// The node's wall clock, in nanoseconds since 1970.
+    pub(crate) clock: Option<Box<dyn Fn() -> i64 + Send>>,
 }
 
 impl Control {
+    pub(crate) fn wall_time(&self) -> Time {
+        const SECOND: i64 = 1_000_000_000;
+        let of_host = || ClockId::CLOCK_REALTIME.now().map_or(0, |it| it.num_nanoseconds());
+        let nanos = self.clock.as_ref().map_or_else(of_host, |clock| clock());
+        (nanos.div_euclid(SECOND), nanos.rem_euclid(SECOND) as u32)
+    }
+
     pub(crate) fn note_gap(&mut self, mut what: String, is_fatal: bool) {
         let is_full = self.gaps.iter().filter(|gap| gap.is_fatal == is_fatal).count() >= GAPS_MAX;
         if is_full && !self.gaps.iter().any(|gap| gap.what == what) {

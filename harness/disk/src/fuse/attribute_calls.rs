@@ -1,10 +1,10 @@
 //! Requests that read or change attributes.
 
 use nix::errno::Errno;
-use nix::sys::time::TimeSpec;
 
 use super::session::Session;
 use super::wire::{CACHE_SECONDS, Reply, Request};
+use crate::control::lock;
 use crate::failure::{Result, refuse};
 use crate::volume::Ino;
 
@@ -14,6 +14,8 @@ const SET_GID: u32 = 1 << 2;
 const SET_SIZE: u32 = 1 << 3;
 const SET_ATIME: u32 = 1 << 4;
 const SET_MTIME: u32 = 1 << 5;
+const ATIME_NOW: u32 = 1 << 7;
+const MTIME_NOW: u32 = 1 << 8;
 const KILL_SUIDGID: u32 = 1 << 11;
 
 const BLOCK_BYTES: u32 = 4096;
@@ -25,14 +27,12 @@ impl Session {
         let inode = self.volume.inode(ino)?;
         let (access, device, flags) = (inode.metadata.access, 0, 0);
         let size = if access.kind() == libc::S_IFREG { inode.size } else { host.st_size as u64 };
+        let times = inode.metadata.times;
+        let times = [times.read, times.written, times.changed];
         Ok(reply
             .u64s(&[ino, size, host.st_blocks as u64])
-            .u64s(&[host.st_atime as u64, host.st_mtime as u64, host.st_ctime as u64])
-            .u32s(&[
-                host.st_atime_nsec as u32,
-                host.st_mtime_nsec as u32,
-                host.st_ctime_nsec as u32,
-            ])
+            .u64s(&times.map(|(seconds, _)| seconds as u64))
+            .u32s(&times.map(|(_, nanos)| nanos))
             .u32s(&[access.mode, inode.link_count(), access.uid, access.gid])
             .u32s(&[device, BLOCK_BYTES, flags]))
     }
@@ -51,6 +51,7 @@ impl Session {
         let (ino, has) = (request.ino, |flags| valid & flags != 0);
         if has(SET_SIZE) {
             self.volume.resize(ino, size)?;
+            lock(&self.control).totals.changes += 1;
         }
         if has(KILL_SUIDGID) {
             self.drop_privileges(ino)?;
@@ -60,13 +61,16 @@ impl Session {
         access.uid = if has(SET_UID) { uid } else { access.uid };
         access.gid = if has(SET_GID) { gid } else { access.gid };
         self.volume.set_access(ino, access)?;
+        self.volume.touch_status(ino)?;
         if has(SET_ATIME | SET_MTIME) {
-            let time = |flag, seconds: u64, nanos: u32| match has(flag) {
-                true => TimeSpec::new(seconds as i64, nanos.into()),
-                false => TimeSpec::UTIME_OMIT,
+            let (now, old) = (self.volume.wall_time, self.volume.inode(ino)?.metadata.times);
+            let time = |set, set_now, given, old| match (has(set_now), has(set)) {
+                (true, _) => now,
+                (false, true) => given,
+                (false, false) => old,
             };
-            let (read, written) =
-                (time(SET_ATIME, atime, atime_ns), time(SET_MTIME, mtime, mtime_ns));
+            let read = time(SET_ATIME, ATIME_NOW, (atime as i64, atime_ns), old.read);
+            let written = time(SET_MTIME, MTIME_NOW, (mtime as i64, mtime_ns), old.written);
             self.volume.set_times(ino, read, written)?;
         }
         self.get_attributes(ino)

@@ -1,17 +1,30 @@
 //! Requests that read or change the content of files, with their injected errors.
 
 use nix::errno::Errno;
+use nix::unistd::Whence;
 use tribunal_history::CrashPoint;
 
 use super::session::Session;
 use super::wire::{DATA_BYTES_MAX, Reply, Request};
 use crate::control::lock;
 use crate::failure::{Failure, Result, refuse};
+use crate::volume::{SECTOR, SyncScope};
 
 const OPEN_KEEP_CACHE: u32 = 1 << 1;
 /// Flag of a write of mapped pages.
 const WRITE_CACHE: u32 = 1 << 0;
 const WRITE_KILL_SUIDGID: u32 = 1 << 2;
+const FSYNC_DATA_ONLY: u32 = 1 << 0;
+
+/// Refuses a direct transfer that does not consist of whole sectors.
+fn check_alignment(open_flags: u32, offset: u64, size: u32) -> Result<()> {
+    let is_aligned = (offset | u64::from(size)).is_multiple_of(SECTOR);
+    if is_aligned || open_flags as i32 & libc::O_DIRECT == 0 {
+        Ok(())
+    } else {
+        refuse(Errno::EINVAL)
+    }
+}
 
 impl Session {
     /// Appends `fuse_open_out`.
@@ -31,10 +44,26 @@ impl Session {
 
     pub(super) fn read(&mut self, request: &mut Request) -> Result<Reply> {
         let (_handle, offset, size) = (request.u64(), request.u64(), request.u32());
+        let (_flags, _lock_owner, open_flags) = (request.u32(), request.u64(), request.u32());
+        check_alignment(open_flags, offset, size)?;
         if lock(&self.control).faults.fail_read() {
             return refuse(Errno::EIO);
         }
         self.volume.read(request.ino, offset, size.min(DATA_BYTES_MAX).into()).map(Reply)
+    }
+
+    /// Carries out `SEEK_DATA` or `SEEK_HOLE`.
+    pub(super) fn seek(&mut self, request: &mut Request) -> Result<Reply> {
+        let (_handle, offset, whence) = (request.u64(), request.u64(), request.u32() as i32);
+        let whence = if whence == libc::SEEK_DATA { Whence::SeekData } else { Whence::SeekHole };
+        Ok(Reply::default().u64s(&[self.volume.seek(request.ino, offset as i64, whence)?]))
+    }
+
+    pub(super) fn sync_scope(&mut self, request: &mut Request) -> SyncScope {
+        let (_handle, flags) = (request.u64(), request.u32());
+        let range = self.sync_ranges.take(request.thread, request.ino);
+        let is_data_only = flags & FSYNC_DATA_ONLY != 0;
+        SyncScope { range: range.unwrap_or(SyncScope::ALL.range), is_data_only }
     }
 
     /// Writes. Returns `None` if the reply is held.
@@ -46,6 +75,7 @@ impl Session {
         let is_direct = open_flags as i32 & libc::O_DIRECT != 0;
         // An error in a write of mapped pages could lose them without notice to the program.
         if flags & WRITE_CACHE == 0 {
+            check_alignment(open_flags, offset, size)?;
             let inside = self.volume.inode(ino)?.size.saturating_sub(offset).min(data.len() as u64);
             let faults = &mut lock(&self.control).faults;
             if faults.fail_write() {
@@ -58,9 +88,13 @@ impl Session {
             data = &data[..fitting as usize];
         }
         self.volume.write(ino, offset, data)?;
+        let range = offset..offset + data.len() as u64;
         if is_direct {
-            // The data is in the device's cache, which a sync of any file empties.
-            self.volume.order(ino);
+            self.volume.send(ino, &range)?;
+        }
+        // `O_SYNC` includes this flag. The kernel's sync follows, without its range.
+        if open_flags as i32 & libc::O_DSYNC != 0 && flags & WRITE_CACHE == 0 {
+            self.sync_ranges.add(request.thread, ino, range);
         }
         if flags & WRITE_KILL_SUIDGID != 0 {
             self.drop_privileges(ino)?;
@@ -77,7 +111,7 @@ impl Session {
         Ok(None)
     }
 
-    /// Carries out `fallocate`. It reserves no space on the host.
+    /// Carries out `fallocate`.
     pub(super) fn allocate(&mut self, request: &mut Request) -> Result<()> {
         let (_handle, offset, length) = (request.u64(), request.u64(), request.u64());
         let (ino, mode, end) = (request.ino, request.u32() as i32, offset + length);
@@ -99,8 +133,8 @@ impl Session {
         if zeroes {
             self.volume.punch_hole(ino, offset..end)?;
         }
-        if growth > 0 {
-            self.volume.resize(ino, end)?;
+        if mode & libc::FALLOC_FL_PUNCH_HOLE == 0 {
+            self.volume.allocate(ino, offset..end, mode & libc::FALLOC_FL_KEEP_SIZE != 0)?;
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use nix::errno::Errno;
 
 use super::session::Session;
 use super::wire::{DATA_BYTES_MAX, Reply, Request};
+use crate::control::lock;
 use crate::failure::{Failure, Result, refuse};
 
 const LOOKUP: u32 = 1;
@@ -67,9 +68,15 @@ const FEATURES: u32 = ASYNC_READ | BIG_WRITES | PARALLEL_DIROPS | MAX_PAGES | HA
 impl Session {
     /// Handles a request. Returns `None` if it needs no reply, or gets one later.
     pub(super) fn dispatch(&mut self, request: &mut Request) -> Result<Option<Reply>> {
+        if is_change(request.opcode) || matches!(request.opcode, WRITE | SETATTR) {
+            self.volume.wall_time = lock(&self.control).wall_time();
+        }
         match request.opcode {
             WRITE => return self.write(request),
-            FSYNC | FSYNCDIR => self.begin_sync(request.id, Some(request.ino)),
+            FSYNC | FSYNCDIR => {
+                let scope = self.sync_scope(request);
+                self.begin_sync(request.id, Some((request.ino, scope)));
+            }
             SYNCFS => self.begin_sync(request.id, None),
             INTERRUPT => self.interrupt(request.u64()),
             FORGET => self.volume.forget(request.ino, request.u64()),
@@ -79,7 +86,11 @@ impl Session {
                     self.volume.forget(request.u64(), request.u64());
                 }
             }
-            _ => return self.answer(request).map(Some),
+            _ => {
+                let reply = self.answer(request)?;
+                lock(&self.control).totals.changes += u64::from(is_change(request.opcode));
+                return Ok(Some(reply));
+            }
         }
         Ok(None)
     }
@@ -107,6 +118,7 @@ impl Session {
             }
             OPEN => Ok(self.opened(Reply::default())),
             READ => self.read(request),
+            LSEEK => self.seek(request),
             FALLOCATE => self.allocate(request).map(empty),
             RELEASE => self.close(request).map(empty),
             GETATTR => self.get_attributes(ino),
@@ -120,12 +132,16 @@ impl Session {
             }
             IOCTL => Err(refuse_ioctl(request)),
             // The kernel does not ask again, and does the work itself.
-            FLUSH | POLL | LSEEK | COPY_FILE_RANGE | COPY_FILE_RANGE_64 | STATX => {
-                refuse(Errno::ENOSYS)
-            }
+            FLUSH | POLL | COPY_FILE_RANGE | COPY_FILE_RANGE_64 | STATX => refuse(Errno::ENOSYS),
             other => Err(Failure::Unsupported(Errno::ENOSYS, format!("FUSE request {other}"))),
         }
     }
+}
+
+/// Whether a request changes names, space or extended attributes.
+fn is_change(opcode: u32) -> bool {
+    matches!(opcode, CREATE | TMPFILE | MKNOD | MKDIR | SYMLINK | LINK | UNLINK | RMDIR)
+        || matches!(opcode, RENAME | RENAME2 | FALLOCATE | SETXATTR | REMOVEXATTR)
 }
 
 /// Builds `fuse_init_out`.

@@ -9,6 +9,7 @@ mod dispatch;
 mod handover;
 mod mount;
 mod name_calls;
+mod notices;
 mod server;
 mod session;
 mod waiting;

@@ -5,9 +5,9 @@ use std::ffi::{OsStr, OsString};
 use nix::errno::Errno;
 use tribunal_history::Action;
 
+use super::notices::Notice;
 use super::session::Session;
 use super::wire::{CACHE_SECONDS, Reply, Request};
-use crate::SYNC_NAME;
 use crate::failure::{Failure, Result, refuse};
 use crate::volume::{Access, Entry, Ino, ROOT};
 
@@ -34,9 +34,17 @@ impl Session {
     }
 
     pub(super) fn lookup(&mut self, entry: &Entry) -> Result<Reply> {
-        if entry.directory == ROOT && entry.name == SYNC_NAME {
+        if let Some(notice) = Notice::parse(&entry.name).filter(|_| entry.directory == ROOT) {
+            match notice {
+                Notice::SyncAll if self.try_sync_all() => {}
+                Notice::SyncAll => return refuse(Errno::EIO),
+                // The file may be gone.
+                Notice::Sent(ino, range) => _ = self.volume.send(ino, &range),
+                Notice::Range(thread, ino, range) => self.sync_ranges.add(thread, ino, range),
+                Notice::Whole(thread) => self.sync_ranges.remove(thread),
+            }
             // The kernel does not cache a lookup that fails.
-            return refuse(if self.try_sync_all() { Errno::ENOENT } else { Errno::EIO });
+            return refuse(Errno::ENOENT);
         }
         match self.volume.find(entry)? {
             Some(ino) => self.found(ino),
@@ -107,6 +115,8 @@ impl Session {
             for (name, ino) in inode.children.clone() {
                 listing.push((name, ino, self.volume.inode(ino)?.metadata.access.kind()));
             }
+            // ext4 lists names in the order of a hash with a seed of the file system.
+            listing[2..].sort_by_cached_key(|it| self.seed.child(&it.0.to_string_lossy()).0);
         }
         let mut reply = Reply::default();
         for (index, (name, ino, kind)) in listing.iter().enumerate().skip(offset as usize) {

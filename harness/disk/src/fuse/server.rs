@@ -16,8 +16,8 @@ use tribunal_history::Seed;
 use super::handover;
 use super::session::Session;
 use crate::control::{Control, lock};
-use crate::volume::Stored;
-use crate::{Damage, Discarded, DiskOptions};
+use crate::volume::{Parked, PastCuts, Stored, Volume};
+use crate::{Cut, Damage, DiskOptions};
 
 /// Largest number of queued requests or offers that the end of a session handles.
 const DRAINED_MAX: usize = 4096;
@@ -27,7 +27,7 @@ pub(crate) struct Server {
     pub(crate) control: Arc<Mutex<Control>>,
     state: Mutex<State>,
     listener: UnixListener,
-    socket: PathBuf,
+    folder: PathBuf,
     wakeup: EventFd,
     options: DiskOptions,
     seed: Seed,
@@ -36,6 +36,9 @@ pub(crate) struct Server {
 struct State {
     stored: Stored,
     session: Option<Session>,
+    /// Volume of a node that ended without a power cut, and the time of its boot.
+    parked: Option<(Parked, Instant)>,
+    past_cuts: PastCuts,
     /// Connection of a process that is about to offer a mount.
     caller: Option<Arc<UnixStream>>,
     cuts: u64,
@@ -43,26 +46,31 @@ struct State {
 }
 
 impl State {
-    /// Takes the session, after the writes of mapped pages that ended processes left in its queue.
-    fn take_session(&mut self) -> Option<Session> {
-        let mut session = self.session.take()?;
+    /// Takes the volume with the time of its boot. A session first serves the writes of mapped
+    /// pages that ended processes left in its queue.
+    fn take_volume(&mut self) -> Option<(Volume, Instant)> {
+        let Some(mut session) = self.session.take() else {
+            let (parked, booted_at) = self.parked.take()?;
+            return Some((parked.resume()?, booted_at));
+        };
         for _ in 0..DRAINED_MAX {
             if !session.serve_one() {
                 break;
             }
         }
-        session.device = None;
-        Some(session)
+        session.volume.forget_all();
+        Some((session.volume, session.booted_at))
     }
 
-    /// Returns the files of a node that is down. A mount that was not settled keeps everything.
+    /// Returns the files of a node that is down, and makes them durable.
     fn unmounted(&mut self) -> io::Result<&mut Stored> {
         if self.session.as_ref().is_some_and(|session| session.device.is_some()) {
             return Err(io::Error::other("the data directory is mounted; stop the node first"));
         }
-        if let Some(session) = self.session.take() {
-            self.stored.store(session.volume);
+        if let Some(mut session) = self.session.take() {
+            self.stored.store(&mut session.volume);
         }
+        self.parked = None;
         Ok(&mut self.stored)
     }
 }
@@ -79,18 +87,28 @@ impl Server {
         let stored = Stored::new(backing);
         Ok(Server {
             control: Arc::default(),
-            state: Mutex::new(State { stored, session: None, caller: None, cuts: 0, damages: 0 }),
+            state: Mutex::new(State {
+                stored,
+                session: None,
+                parked: None,
+                past_cuts: PastCuts::default(),
+                caller: None,
+                cuts: 0,
+                damages: 0,
+            }),
             wakeup: EventFd::from_flags(EfdFlags::EFD_CLOEXEC | EfdFlags::EFD_NONBLOCK)?,
             listener: handover::listen(folder)?,
-            socket: folder.join(handover::SOCKET_NAME),
+            folder: folder.to_owned(),
             options,
             seed,
         })
     }
 
     pub(crate) fn sync_all(&self) {
-        if let Some(session) = &mut lock(&self.state).session {
-            session.volume.advance(session.mounted_at.elapsed());
+        let mut state = lock(&self.state);
+        state.parked = None;
+        if let Some(session) = &mut state.session {
+            session.volume.advance(session.booted_at.elapsed());
             session.volume.sync_all();
         }
     }
@@ -110,9 +128,9 @@ impl Server {
             let what = format!("the server of the data directory failed: {error}");
             lock(&self.control).note_gap(what, true);
         }
-        let _ = fs::remove_file(&self.socket);
+        let _ = fs::remove_file(self.folder.join(handover::SOCKET_NAME));
         let mut state = lock(&self.state);
-        state.session = None;
+        (state.session, state.parked) = (None, None);
         self.dismiss_callers(&mut state);
     }
 
@@ -172,10 +190,14 @@ impl Server {
             (control.holds.cut_at, control.holds.held) = (None, None);
         }
         drop(control);
-        match state.unmounted()?.load(self.options, mount_point) {
-            Ok(volume) => {
+        let resumed = state.parked.take().and_then(|it| Some((it.0.resume()?, it.1)));
+        let stored = state.unmounted()?;
+        let load = || stored.load(self.options, mount_point).map(|it| (it, Instant::now()));
+        match resumed.map_or_else(load, Ok) {
+            Ok((volume, booted_at)) => {
                 let (control, delay) = (self.control.clone(), self.options.sync_delay);
-                state.session = Some(Session::new(device, volume, control, delay));
+                let seed = self.seed.child("listings");
+                state.session = Some(Session::new(device, volume, booted_at, seed, control, delay));
                 handover::answer(&caller, "");
             }
             Err(failure) => {
@@ -192,24 +214,44 @@ impl Server {
         self.listener.incoming().take(DRAINED_MAX).map_while(Result::ok).for_each(drop);
     }
 
-    pub(crate) fn settle(&self, is_power_cut: bool) -> io::Result<Vec<Discarded>> {
+    pub(crate) fn settle(&self, is_power_cut: bool) -> io::Result<Cut> {
         let mut state = lock(&self.state);
         self.dismiss_callers(&mut state);
-        let session = state.take_session();
+        let volume = state.take_volume();
         let holds = std::mem::take(&mut lock(&self.control).holds);
         self.wake();
         state.cuts += u64::from(is_power_cut);
-        let Some(Session { mut volume, mounted_at, .. }) = session else { return Ok(Vec::new()) };
-        let mut discarded = Ok(Vec::new());
-        if is_power_cut {
-            let at = holds.cut_at.or(holds.released_at).unwrap_or_else(Instant::now);
-            let mut random = self.seed.child_at("cut", state.cuts).random();
-            discarded = volume.cut(at.saturating_duration_since(mounted_at), &mut random);
+        let Some((mut volume, booted_at)) = volume else { return Ok(Cut::default()) };
+        if !is_power_cut {
+            state.stored.store(&mut volume);
+            match volume.park(&self.folder) {
+                Ok(parked) => state.parked = Some((parked, booted_at)),
+                Err(error) => {
+                    let what = format!("a restart made unsynced data durable: {error}");
+                    lock(&self.control).note_gap(what, false);
+                }
+            }
+            return Ok(Cut::default());
         }
-        state.stored.store(volume);
-        discarded.map_err(io::Error::from).inspect_err(|error| {
+        let at = holds.cut_at.or(holds.released_at).unwrap_or_else(Instant::now);
+        let mut random = self.seed.child_at("cut", state.cuts).random();
+        let cut =
+            volume.cut(at.saturating_duration_since(booted_at), &mut state.past_cuts, &mut random);
+        state.stored.store(&mut volume);
+        cut.map_err(io::Error::from).inspect_err(|error| {
             lock(&self.control).note_gap(format!("a power cut failed halfway: {error}"), true);
         })
+    }
+
+    /// Ends the mount, for a test that makes the cut itself.
+    #[cfg(test)]
+    pub(crate) fn take_volume(&self) -> Volume {
+        lock(&self.state).take_volume().unwrap().0
+    }
+
+    #[cfg(test)]
+    pub(crate) fn with_volume<T>(&self, read: impl FnOnce(&mut Volume) -> T) -> T {
+        read(&mut lock(&self.state).session.as_mut().unwrap().volume)
     }
 
     pub(crate) fn damage(&self, damage: Damage) -> io::Result<Vec<String>> {

@@ -7,8 +7,10 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use nix::errno::Errno;
+use tribunal_history::Seed;
 
 use super::name_calls::Listing;
+use super::notices::SyncRanges;
 use super::waiting::Waiting;
 use super::wire::{DATA_BYTES_MAX, Reply, Request};
 use crate::control::{Control, lock};
@@ -26,7 +28,10 @@ pub(super) struct Session {
     pub(super) device: Option<Arc<File>>,
     pub(super) volume: Volume,
     pub(super) control: Arc<Mutex<Control>>,
-    pub(super) mounted_at: Instant,
+    pub(super) booted_at: Instant,
+    /// Seed of the order of listings.
+    pub(super) seed: Seed,
+    pub(super) sync_ranges: SyncRanges,
     pub(super) sync_delay: Duration,
     pub(super) waiting: Vec<Waiting>,
     /// True if a hold refused a sync of everything. It takes effect if the hold is cancelled,
@@ -41,6 +46,8 @@ impl Session {
     pub(super) fn new(
         device: File,
         volume: Volume,
+        booted_at: Instant,
+        seed: Seed,
         control: Arc<Mutex<Control>>,
         sync_delay: Duration,
     ) -> Session {
@@ -48,7 +55,9 @@ impl Session {
             device: Some(Arc::new(device)),
             volume,
             control,
-            mounted_at: Instant::now(),
+            booted_at,
+            seed,
+            sync_ranges: SyncRanges::default(),
             sync_delay,
             waiting: Vec::new(),
             owes_sync_all: false,
@@ -69,7 +78,7 @@ impl Session {
         };
         let buffer = std::mem::take(&mut self.buffer);
         let mut request = Request::parse(&buffer[..length]);
-        self.volume.advance(self.mounted_at.elapsed());
+        self.volume.advance(self.booted_at.elapsed());
         if let Some(result) = self.dispatch(&mut request).transpose() {
             self.send(request.id, result);
         }

@@ -9,7 +9,7 @@ use super::session::Session;
 use super::wire::Reply;
 use crate::control::lock;
 use crate::failure::{Result, refuse};
-use crate::volume::{Ino, ROOT};
+use crate::volume::{Ino, ROOT, SyncScope};
 
 /// Time after a kill at which a call fails although its caller has had no signal. SIGKILL reaches
 /// a node's processes one after the other, and a living one must not see the error.
@@ -18,7 +18,7 @@ const SYNC_DELAY_MAX: Duration = Duration::from_secs(86_400);
 
 enum Call {
     /// A sync of one inode or of all, which takes effect at its reply.
-    Sync { ino: Option<Ino>, due: Instant },
+    Sync { file: Option<(Ino, SyncScope)>, due: Instant },
     /// A write that has taken effect.
     Write(Reply),
 }
@@ -31,11 +31,12 @@ pub(super) struct Waiting {
 }
 
 impl Session {
-    pub(super) fn begin_sync(&mut self, id: u64, ino: Option<Ino>) {
+    pub(super) fn begin_sync(&mut self, id: u64, file: Option<(Ino, SyncScope)>) {
+        let ino = file.as_ref().map_or(ROOT, |it| it.0);
         let mut control = lock(&self.control);
-        control.holds.strikes(CrashPoint::Sync, &|| self.volume.describe(ino.unwrap_or(ROOT)));
+        control.holds.strikes(CrashPoint::Sync, &|| self.volume.describe(ino));
         let delay = self.sync_delay.saturating_add(control.faults.delay_sync());
-        let call = Call::Sync { ino, due: Instant::now() + delay.min(SYNC_DELAY_MAX) };
+        let call = Call::Sync { file, due: Instant::now() + delay.min(SYNC_DELAY_MAX) };
         self.waiting.push(Waiting { id, call, is_signalled: false });
     }
 
@@ -79,7 +80,7 @@ impl Session {
             }
             let result = match waiting.call {
                 _ if killed.is_some() => refuse(Errno::EIO),
-                Call::Sync { ino, .. } => self.finish_sync(ino),
+                Call::Sync { file, .. } => self.finish_sync(file),
                 Call::Write(reply) => Ok(reply),
             };
             self.send(waiting.id, result);
@@ -87,20 +88,20 @@ impl Session {
         next
     }
 
-    fn finish_sync(&mut self, ino: Option<Ino>) -> Result<Reply> {
-        self.volume.advance(self.mounted_at.elapsed());
-        if let Some(ino) = ino {
+    fn finish_sync(&mut self, file: Option<(Ino, SyncScope)>) -> Result<Reply> {
+        self.volume.advance(self.booted_at.elapsed());
+        if let Some((ino, ref scope)) = file {
             let failure = lock(&self.control).faults.fail_sync(ino);
             if let Some(file_system) = failure {
-                self.volume.fail_sync(ino, file_system)?;
+                self.volume.fail_sync(ino, scope, file_system)?;
                 return refuse(Errno::EIO);
             }
-            self.volume.sync(ino)?;
+            self.volume.sync(ino, scope)?;
         } else {
             self.volume.sync_all();
         }
         lock(&self.control).totals.syncs += 1;
-        self.tell_listener(Action::Syncs, ino.unwrap_or(ROOT));
+        self.tell_listener(Action::Syncs, file.map_or(ROOT, |it| it.0));
         Ok(Reply::default())
     }
 

@@ -18,6 +18,8 @@ pub(super) struct Request<'a> {
     pub(super) ino: Ino,
     pub(super) uid: u32,
     pub(super) gid: u32,
+    /// Id of the calling thread; 0 if it has none in the pid namespace of the mount.
+    pub(super) thread: u32,
     rest: &'a [u8],
 }
 
@@ -26,8 +28,8 @@ impl<'a> Request<'a> {
     pub(super) fn parse(bytes: &'a [u8]) -> Request<'a> {
         let mut header = Request { rest: bytes, ..Request::default() };
         let (_length, opcode, id, ino) = (header.u32(), header.u32(), header.u64(), header.u64());
-        let (uid, gid, _pid, _padding) = (header.u32(), header.u32(), header.u32(), header.u32());
-        Request { opcode, id, ino, uid, gid, rest: header.rest }
+        let (uid, gid, thread, _padding) = (header.u32(), header.u32(), header.u32(), header.u32());
+        Request { opcode, id, ino, uid, gid, thread, rest: header.rest }
     }
 
     pub(super) fn is_empty(&self) -> bool {

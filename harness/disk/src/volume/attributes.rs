@@ -9,14 +9,14 @@ use nix::sys::statvfs::{Statvfs, fstatvfs};
 use nix::sys::time::TimeSpec;
 
 use super::backing::pool_name;
-use super::{Access, Ino, Volume};
+use super::{Access, Ino, Stamp, Time, Volume};
 use crate::failure::{Failure, Result, refuse};
 
 /// Space for the extended attributes of one inode, as on ext4.
 const XATTR_BYTES_MAX: usize = 4096;
 
 impl Volume {
-    /// Reads the status of the backing file, which has the times and the number of blocks.
+    /// Reads the status of the backing file, which has the number of blocks.
     pub(crate) fn status(&mut self, ino: Ino) -> Result<FileStat> {
         let inode = self.inode(ino)?;
         Ok(match (inode.is_directory(), inode.links) {
@@ -50,8 +50,25 @@ impl Volume {
         Ok(())
     }
 
-    pub(crate) fn set_times(&mut self, ino: Ino, read: TimeSpec, written: TimeSpec) -> Result<()> {
+    /// Notes a change of an inode's content. Returns the stamp of that change.
+    pub(super) fn touch(&mut self, ino: Ino) -> Result<Stamp> {
+        self.inode(ino)?.metadata.times.written = self.wall_time;
+        self.touch_status(ino)
+    }
+
+    /// Notes a change of an inode's attributes or names.
+    pub(crate) fn touch_status(&mut self, ino: Ino) -> Result<Stamp> {
+        let (stamp, time) = (self.stamp(), self.wall_time);
         let inode = self.inode(ino)?;
+        (inode.log.changed, inode.metadata.times.changed) = (stamp, time);
+        Ok(stamp)
+    }
+
+    /// Sets times, also for readers on the host.
+    pub(crate) fn set_times(&mut self, ino: Ino, read: Time, written: Time) -> Result<()> {
+        let inode = self.inode(ino)?;
+        (inode.metadata.times.read, inode.metadata.times.written) = (read, written);
+        let [read, written] = [read, written].map(|it| TimeSpec::new(it.0, it.1.into()));
         if !inode.is_directory() {
             let flags = UtimensatFlags::NoFollowSymlink;
             utimensat(&self.backing.pool, &*pool_name(ino), &read, &written, flags)?;
@@ -86,6 +103,6 @@ impl Volume {
         }
         xattrs.retain(|(it, _)| it != name);
         xattrs.extend(value.map(|value| (name.to_owned(), value.to_vec())));
-        Ok(())
+        self.touch_status(ino).map(drop)
     }
 }

@@ -11,7 +11,7 @@ use tribunal_history::Random;
 
 use super::Stored;
 use super::backing::{open_below, read};
-use super::pages::PAGE;
+use super::pages::{PAGE, is_zero};
 
 const FLIPS_MAX: u32 = 1024;
 /// Largest number of pages that one damage reads in search of bytes other than zero.
@@ -201,9 +201,4 @@ impl Stored {
         self.damages += 1;
         Ok(Some(line))
     }
-}
-
-/// Whether a page, or a part of one, has only zeros.
-fn is_zero(bytes: &[u8]) -> bool {
-    [0; PAGE as usize].starts_with(bytes)
 }

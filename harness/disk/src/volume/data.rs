@@ -4,50 +4,22 @@ use std::ops::Range;
 use std::os::unix::fs::FileExt;
 
 use nix::errno::Errno;
+use nix::unistd::{Whence, lseek};
 
-use super::durability::UNDO_BYTES_MAX;
+use super::durability::LOG_BYTES_MAX;
+use super::file_log::Edit;
+use super::page_log::{PageLog, RECORD_BYTES, Step, Write, WriteKind};
 use super::pages::{self, PAGE};
 use super::{Ino, Stamp, Volume, backing};
-use crate::failure::{Failure, Result};
+use crate::failure::{Failure, Result, refuse};
 
-/// Kind of change of a file's content.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Edit {
-    Write,
-    Resize,
-    Hole,
-}
+/// Largest size of a file, as on ext4.
+pub(crate) const FILE_BYTES_MAX: u64 = (1 << 44) - PAGE;
+/// Largest number of pages with data that a truncation or hole keeps for a power cut.
+const FREED_PAGES_MAX: usize = (LOG_BYTES_MAX / 4 / PAGE) as usize;
 
-/// Record of an undo log.
-pub(super) struct Undo {
-    pub(super) stamp: Stamp,
-    pub(super) edit: Edit,
-    /// Offsets of the changed bytes.
-    pub(super) range: Range<u64>,
-    /// Former content of `range`, up to the former size.
-    pub(super) old: Vec<u8>,
-    pub(super) old_size: u64,
-}
-
-impl Undo {
-    pub(super) fn memory(&self) -> u64 {
-        (size_of::<Undo>() + self.old.len()) as u64
-    }
-
-    /// Former content of a part of `range`, with zeros beyond the former size.
-    pub(super) fn old_part(&self, part: &Range<u64>) -> Vec<u8> {
-        let index = |offset: u64| ((offset - self.range.start) as usize).min(self.old.len());
-        let mut bytes = self.old[index(part.start)..index(part.end)].to_vec();
-        bytes.resize((part.end - part.start) as usize, 0);
-        bytes
-    }
-
-    /// Splits `range` at the multiples of `unit`.
-    pub(super) fn parts(&self, unit: u64) -> impl Iterator<Item = Range<u64>> {
-        let Range { start, end } = self.range;
-        (start / unit..end.div_ceil(unit))
-            .map(move |it| start.max(it * unit)..end.min((it + 1) * unit))
-    }
+fn check_size(size: u64) -> Result<()> {
+    if size > FILE_BYTES_MAX { refuse(Errno::EFBIG) } else { Ok(()) }
 }
 
 impl Volume {
@@ -56,58 +28,109 @@ impl Volume {
         Ok(backing::read(self.backing.file(ino)?, offset, end)?)
     }
 
+    /// Finds the next data or hole.
+    pub(crate) fn seek(&mut self, ino: Ino, offset: i64, whence: Whence) -> Result<u64> {
+        match lseek(self.backing.file(ino)?, offset, whence) {
+            Err(errno @ Errno::ENXIO) => refuse(errno),
+            found => Ok(found? as u64),
+        }
+    }
+
     pub(crate) fn write(&mut self, ino: Ino, offset: u64, data: &[u8]) -> Result<()> {
         if data.is_empty() {
             return Ok(());
         }
         let range = offset..offset + data.len() as u64;
-        let (pages, end) = (pages::touched(&range), range.end);
+        check_size(range.end)?;
+        let pages = pages::touched(&range);
         let new_pages = self.inode(ino)?.metadata.written.missing(pages.clone());
         self.check_space(new_pages)?;
-        let undo = self.prepare(ino, Edit::Write, range)?;
+        pages.clone().try_for_each(|page| self.page_log(ino, page).map(drop))?;
         self.backing.file(ino)?.write_all_at(data, offset)?;
         self.written_pages += new_pages;
+        let stamp = self.begin_change(ino, &range)?;
         let inode = self.inode(ino)?;
-        inode.size = inode.size.max(end);
+        let old_size = inode.size;
+        inode.size = old_size.max(range.end);
         if new_pages > 0 {
             inode.metadata.written.insert(pages);
         }
-        self.log(ino, undo)
+        for part in pages::parts(range) {
+            let bytes = data[(part.start - offset) as usize..(part.end - offset) as usize].to_vec();
+            let kind = if part.end > old_size { WriteKind::Append } else { WriteKind::Overwrite };
+            let log = self.log_write(ino, stamp, kind, part.start, bytes)?;
+            if log.has_block && kind == WriteKind::Append {
+                self.edit(ino, stamp, Edit::Append(part.end))?;
+            }
+        }
+        self.limit_logs();
+        Ok(())
     }
 
+    /// Carries out `truncate`.
     pub(crate) fn resize(&mut self, ino: Ino, size: u64) -> Result<()> {
+        check_size(size)?;
         let inode = self.inode(ino)?;
-        inode.is_rewritten |= size == 0;
+        inode.log.is_rewritten |= size == 0;
         let old_size = inode.size;
-        if size == old_size {
-            return Ok(());
-        }
-        let undo = self.prepare(ino, Edit::Resize, size.min(old_size)..old_size)?;
+        let freed = if size > old_size { 0..0 } else { size..FILE_BYTES_MAX };
+        let is_kept = self.keep_pages(ino, &freed)?;
         self.set_size(ino, size)?;
-        self.log(ino, undo)
+        let stamp = self.begin_change(ino, &freed)?;
+        self.free(ino, stamp, freed)?;
+        self.edit(ino, stamp, Edit::Truncate(size))?;
+        self.end_freeing(is_kept);
+        Ok(())
+    }
+
+    /// Preallocates a range. It reserves no space on the host.
+    pub(crate) fn allocate(&mut self, ino: Ino, range: Range<u64>, keeps_size: bool) -> Result<()> {
+        check_size(range.end)?;
+        let stamp = self.touch(ino)?;
+        if !keeps_size {
+            let size = self.inode(ino)?.size.max(range.end);
+            self.set_size(ino, size)?;
+            self.edit(ino, stamp, Edit::Allocate(range.end))?;
+        }
+        let (log, pages) = (&mut self.inode(ino)?.log, pages::touched(&range));
+        if !log.allocated.covers(&pages) {
+            log.allocated.insert(pages);
+            log.reshaped = stamp;
+        }
+        self.limit_logs();
+        Ok(())
     }
 
     /// Replaces a range by zeros, and keeps the size.
-    pub(crate) fn punch_hole(&mut self, ino: Ino, range: Range<u64>) -> Result<()> {
-        let range = range.start..range.end.min(self.inode(ino)?.size);
-        if range.is_empty() {
+    pub(crate) fn punch_hole(&mut self, ino: Ino, mut range: Range<u64>) -> Result<()> {
+        let size = self.inode(ino)?.size;
+        if range.start >= size {
             return Ok(());
         }
-        let undo = self.prepare(ino, Edit::Hole, range.clone())?;
+        if range.end > size {
+            range.end = size.next_multiple_of(PAGE);
+        }
+        let is_kept = self.keep_pages(ino, &range)?;
         match backing::punch_hole(self.backing.file(ino)?, range.start, range.end) {
             Err(errno @ Errno::EOPNOTSUPP) => {
                 return Err(Failure::Unsupported(errno, "holes on this host".into()));
             }
             result => result?,
         }
-        self.written_pages -= self.inode(ino)?.metadata.written.remove_within(range);
-        self.log(ino, undo)
+        self.written_pages -= self.inode(ino)?.metadata.written.remove_within(range.clone());
+        let stamp = self.begin_change(ino, &range)?;
+        // No page may be left whose block would raise the size.
+        self.edit(ino, stamp, Edit::Grow(range.end.min(size)))?;
+        self.free(ino, stamp, range)?;
+        self.edit(ino, stamp, Edit::Hole)?;
+        self.end_freeing(is_kept);
+        Ok(())
     }
 
     /// Notes that a writer closed the file. ext4 then writes a file that was truncated to zero.
     pub(crate) fn close(&mut self, ino: Ino) -> Result<()> {
-        if std::mem::take(&mut self.inode(ino)?.is_rewritten) {
-            self.order(ino);
+        if std::mem::take(&mut self.inode(ino)?.log.is_rewritten) {
+            self.send_replacement(ino)?;
         }
         Ok(())
     }
@@ -137,32 +160,78 @@ impl Volume {
         Ok(())
     }
 
-    /// Saves what a change will replace; `None` if that is too much to keep.
-    fn prepare(&mut self, ino: Ino, edit: Edit, range: Range<u64>) -> Result<Option<Undo>> {
-        let inode = self.inode(ino)?;
-        inode.metadata.repairs.retain(|repair| repair.survives(&range));
-        let (old_size, length) = (inode.size, range.end - range.start);
-        if length > UNDO_BYTES_MAX / 2 {
-            inode.unwritten.rewrite(&range);
-            return Ok(None);
-        }
-        let old = self.read(ino, range.start, length)?;
-        Ok(Some(Undo { stamp: self.stamp(), edit, range, old, old_size }))
+    fn begin_change(&mut self, ino: Ino, range: &Range<u64>) -> Result<Stamp> {
+        self.inode(ino)?.metadata.repairs.retain(|repair| repair.survives(range));
+        self.touch(ino)
     }
 
-    fn log(&mut self, ino: Ino, undo: Option<Undo>) -> Result<()> {
-        let Some(undo) = undo else {
-            self.commit(self.now);
-            self.flush(ino, self.now);
-            return Ok(());
-        };
-        let edit = undo.edit;
-        self.undo_bytes += undo.memory();
-        self.inode(ino)?.undo.push_back(undo);
-        if edit != Edit::Write {
-            self.order(ino);
+    /// Finds or begins the log of a page. It must begin before the backing file changes.
+    fn page_log(&mut self, ino: Ino, page: u64) -> Result<&mut PageLog> {
+        let mut content = Vec::new();
+        if !self.inode(ino)?.log.pages.contains_key(&page) {
+            content = self.read(ino, page * PAGE, PAGE)?;
+            self.log_bytes += RECORD_BYTES + content.len() as u64;
         }
-        self.limit_undo();
+        let inode = self.inode(ino)?;
+        // `written` lacks the pages that others wrote.
+        let has_block = inode.metadata.written.has(page) || !pages::is_zero(&content);
+        Ok(inode.log.pages.entry(page).or_insert_with(|| PageLog::new(content, has_block)))
+    }
+
+    fn log_write(
+        &mut self,
+        ino: Ino,
+        stamp: Stamp,
+        kind: WriteKind,
+        offset: u64,
+        bytes: Vec<u8>,
+    ) -> Result<&mut PageLog> {
+        self.log_bytes += RECORD_BYTES + bytes.len() as u64;
+        let (page, at) = (offset / PAGE, (offset % PAGE) as usize);
+        let file_size = self.inode(ino)?.size.min((page + 1) * PAGE);
+        let log = self.page_log(ino, page)?;
+        log.push(stamp, Step::Write(Write { kind, at, bytes, file_size }));
+        Ok(log)
+    }
+
+    /// Begins a log for each page with data in `range`. Returns false if there are too many.
+    fn keep_pages(&mut self, ino: Ino, range: &Range<u64>) -> Result<bool> {
+        let file = self.backing.file(ino)?;
+        let pages = backing::pages_with_data(file, pages::touched(range), FREED_PAGES_MAX + 1)?;
+        let fit = pages.len() <= FREED_PAGES_MAX;
+        if fit {
+            pages.into_iter().try_for_each(|page| self.page_log(ino, page).map(drop))?;
+        }
+        Ok(fit)
+    }
+
+    /// Logs that the pages within `range` lose their blocks, and those at its edges get zeros.
+    fn free(&mut self, ino: Ino, stamp: Stamp, range: Range<u64>) -> Result<()> {
+        let file = &mut self.inode(ino)?.log;
+        file.allocated.remove_within(range.clone());
+        let pages: Vec<u64> = file.pages.range(pages::touched(&range)).map(|it| *it.0).collect();
+        for page in pages {
+            let part = range.start.max(page * PAGE)..range.end.min((page + 1) * PAGE);
+            let log = self.page_log(ino, page)?;
+            if part.end - part.start == PAGE {
+                log.push(stamp, Step::Free);
+            } else if log.has_block || log.is_dirty() || log.is_only_stale() {
+                let zeros = vec![0; (part.end - part.start) as usize];
+                let log = self.log_write(ino, stamp, WriteKind::Zeroing, part.start, zeros)?;
+                if log.has_block {
+                    log.push(stamp, Step::Order);
+                }
+            }
+            self.log_bytes += RECORD_BYTES;
+            self.uncommitted_pages.insert((ino, page));
+        }
         Ok(())
+    }
+
+    fn end_freeing(&mut self, can_be_undone: bool) {
+        if !can_be_undone {
+            self.commit(self.now);
+        }
+        self.limit_logs();
     }
 }

@@ -1,26 +1,59 @@
-//! Rules by which changes become durable. A durable change has no record that could undo it.
+//! Rules by which changes become durable, as on ext4 with its default options.
+//!
+//! A page goes from the kernel's cache to the device's cache, which a flush empties. Names, sizes
+//! and the blocks of files go to one journal, and become durable together with its commit.
 
-use super::{Change, Ino, Stamp, Volume};
+use std::ops::Range;
+
+use super::file_log::{Edit, FileLog};
+use super::page_log::{Progress, RECORD_BYTES, Step};
+use super::pages::{self, PAGE};
+use super::{Change, FILE_BYTES_MAX, Ino, Stamp, Volume};
 use crate::failure::Result;
 
-/// Largest memory of the undo logs of a volume.
-pub(super) const UNDO_BYTES_MAX: u64 = 64 << 20;
-/// Largest number of records in the journal.
+/// Largest memory of the logs of a volume's files.
+pub(super) const LOG_BYTES_MAX: u64 = 128 << 20;
+/// Largest number of changes of names that are not durable.
 pub(super) const JOURNAL_RECORDS_MAX: usize = 4096;
 
+/// Age at which ext4 commits its journal by default.
+const COMMIT_AGE: Stamp = 5_000_000_000;
+/// Age at which Linux writes dirty pages by default.
+const WRITE_BACK_AGE: Stamp = 30_000_000_000;
+
+/// Part of a file that a sync makes durable.
+pub(crate) struct SyncScope {
+    pub(crate) range: Range<u64>,
+    /// True if times and links need not be durable, as for `fdatasync`.
+    pub(crate) is_data_only: bool,
+}
+
+impl SyncScope {
+    /// Scope of `fsync`.
+    pub(crate) const ALL: SyncScope = SyncScope { range: 0..FILE_BYTES_MAX, is_data_only: false };
+}
+
 impl Volume {
-    /// Carries out `fsync` or `fdatasync` of a file or directory.
-    pub(crate) fn sync(&mut self, ino: Ino) -> Result<()> {
+    /// Carries out a sync of a file or directory.
+    pub(crate) fn sync(&mut self, ino: Ino, scope: &SyncScope) -> Result<()> {
         let now = self.now;
+        self.send(ino, &scope.range)?;
         let inode = self.inode(ino)?;
         inode.last_sync = Some(now);
         inode.metadata.was_synced = true;
-        let is_directory = inode.is_directory();
-        self.flush(ino, now);
-        if self.options.model.is_journaled() {
-            self.commit(now);
-        } else if is_directory {
+        let (is_directory, log) = (inode.is_directory(), &inode.log);
+        let needed = if scope.is_data_only { log.reshaped } else { log.reshaped.max(log.changed) };
+        let is_journaled = self.options.model.is_journaled();
+        if is_directory && !is_journaled {
             self.commit_directory(ino);
+        } else if is_directory || !is_journaled {
+            self.commit_for(ino)?;
+        } else if needed > self.progress.committed {
+            let by_timer = now.saturating_sub(COMMIT_AGE);
+            self.commit(if needed <= by_timer { by_timer } else { self.now });
+        }
+        if is_journaled {
+            self.flush();
         }
         Ok(())
     }
@@ -30,14 +63,50 @@ impl Volume {
         for inode in self.inodes.values_mut() {
             inode.last_sync = Some(self.now);
         }
-        self.write_back(self.now);
+        for ino in Vec::from_iter(self.logs().map(|(ino, _)| ino)) {
+            self.send(ino, &SyncScope::ALL.range).expect("invariant: a log has an inode");
+        }
+        self.commit(self.now);
+        self.flush();
     }
 
-    /// Makes the content of a file durable with the next commit, if the model has a journal.
-    pub(crate) fn order(&mut self, ino: Ino) {
-        if self.options.model.is_journaled() {
-            self.record(Change::Ordered(ino));
+    /// Sends the dirty pages of a range to the device, as `sync_file_range` does.
+    pub(crate) fn send(&mut self, ino: Ino, range: &Range<u64>) -> Result<()> {
+        let stamp = self.stamp();
+        let inode = self.inode(ino)?;
+        let (file, mut sent) = (&mut inode.log, Vec::new());
+        for (&page, log) in file.pages.range_mut(pages::touched(range)) {
+            if log.is_dirty() {
+                if !log.has_block {
+                    file.reshaped = stamp;
+                    file.allocated.insert(page..page + 1);
+                }
+                log.push(stamp, Step::Send);
+                sent.push((ino, page));
+            }
         }
+        let size = sent.last().map_or(0, |(_, page)| inode.size.min((page + 1) * PAGE));
+        if size > file.journal_size {
+            self.edit(ino, stamp, Edit::Grow(size))?;
+        }
+        self.uncommitted_pages.extend(&sent);
+        self.unflushed_pages.extend(sent);
+        Ok(())
+    }
+
+    /// Sends a file that replaces other content, as ext4's `auto_da_alloc` does.
+    pub(super) fn send_replacement(&mut self, ino: Ino) -> Result<()> {
+        if self.options.model.is_journaled() && self.inode(ino)?.log.has_delayed_page() {
+            self.send(ino, &SyncScope::ALL.range)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn edit(&mut self, ino: Ino, stamp: Stamp, edit: Edit) -> Result<()> {
+        self.inode(ino)?.log.edit(stamp, edit);
+        self.log_bytes += RECORD_BYTES;
+        self.edited_files.insert(ino);
+        Ok(())
     }
 
     pub(super) fn record(&mut self, change: Change) {
@@ -48,60 +117,96 @@ impl Volume {
         }
     }
 
-    /// Makes the content of a file durable up to and including `until`.
-    pub(super) fn flush(&mut self, ino: Ino, until: Stamp) {
-        let Some(inode) = self.inodes.get_mut(&ino) else { return };
-        let count = inode.undo.partition_point(|undo| undo.stamp <= until);
-        for undo in inode.undo.drain(..count) {
-            self.undo_bytes -= undo.memory();
-            inode.unwritten.rewrite(&undo.range);
+    /// Empties the device's cache.
+    pub(super) fn flush(&mut self) {
+        self.progress.flushed = self.now;
+        for (ino, page) in std::mem::take(&mut self.unflushed_pages) {
+            if let Some(inode) = self.inodes.get_mut(&ino) {
+                inode.log.settle_page(page, self.progress);
+            }
         }
-        inode.undo.shrink_to(2 * inode.undo.len() + 4);
     }
 
     /// Makes the journal durable up to and including `until`.
     pub(super) fn commit(&mut self, until: Stamp) {
+        self.progress.committed = self.progress.committed.max(until);
+        let (inodes, progress) = (&mut self.inodes, self.progress);
+        self.uncommitted_pages.retain(|(ino, page)| {
+            inodes.get_mut(ino).is_some_and(|inode| inode.log.settle_page(*page, progress))
+        });
+        self.unflushed_pages.retain(|page| self.uncommitted_pages.contains(page));
+        self.edited_files.retain(|ino| {
+            inodes.get_mut(ino).is_some_and(|inode| {
+                inode.log.commit(until);
+                !inode.log.edits.is_empty()
+            })
+        });
         while self.journal.front().is_some_and(|(stamp, _)| *stamp <= until) {
             if let Some((_, change)) = self.journal.pop_front() {
-                self.retire(&change, until);
+                self.retire(&change);
             }
         }
+    }
+
+    /// Makes the size and the blocks of a file durable, with all that the model ties to them.
+    pub(super) fn commit_for(&mut self, ino: Ino) -> Result<()> {
+        let now = self.now;
+        if self.options.model.is_journaled() {
+            self.commit(now);
+            return Ok(());
+        }
+        let file = &mut self.inode(ino)?.log;
+        file.commit(now);
+        for page in Vec::from_iter(file.pages.keys().copied()) {
+            file.settle_page(page, Progress { committed: now, ..Progress::default() });
+        }
+        Ok(())
     }
 
     /// Makes everything durable up to and including `until`.
-    pub(super) fn write_back(&mut self, until: Stamp) {
+    fn write_back(&mut self, until: Stamp) {
         self.commit(until);
-        for ino in self.dirty() {
-            self.flush(ino, until);
+        let progress = Progress { written_back: until, ..self.progress };
+        self.inodes.values_mut().for_each(|inode| inode.log.settle(progress));
+    }
+
+    /// Makes durable what the kernel's timers have stored by `at`.
+    pub(super) fn age(&mut self, at: Stamp) {
+        if self.options.model.is_journaled() {
+            self.commit(at.saturating_sub(COMMIT_AGE));
+            self.write_back(at.saturating_sub(WRITE_BACK_AGE));
         }
     }
 
-    /// Lists the files whose content is not durable.
-    pub(super) fn dirty(&self) -> Vec<Ino> {
-        let all = self.inodes.iter();
-        let dirty = all.filter(|(_, it)| !it.undo.is_empty() || !it.unwritten.is_empty());
-        dirty.map(|(ino, _)| *ino).collect()
+    /// Lists the files that are not durable.
+    pub(super) fn logs(&self) -> impl Iterator<Item = (Ino, &FileLog)> {
+        self.inodes.iter().map(|(ino, inode)| (*ino, &inode.log)).filter(|it| !it.1.is_empty())
     }
 
-    /// Makes the oldest data durable if the undo logs are too large.
-    pub(super) fn limit_undo(&mut self) {
-        if self.undo_bytes <= UNDO_BYTES_MAX {
+    /// Makes the oldest data durable if the logs are too large.
+    pub(super) fn limit_logs(&mut self) {
+        if self.log_bytes <= LOG_BYTES_MAX {
             return;
         }
-        let mut age = self.now;
-        while self.undo_bytes > UNDO_BYTES_MAX / 2 && age > 0 {
-            age /= 2;
+        for halvings in 0..Stamp::BITS {
+            let age = self.now >> halvings;
             self.write_back(self.now - age);
+            if age == 0 {
+                // Only the pages of failed syncs are left.
+                for inode in self.inodes.values_mut() {
+                    inode.log.pages.clear();
+                }
+            }
+            self.log_bytes = self.logs().map(|(_, file)| file.memory()).sum();
+            if self.log_bytes <= LOG_BYTES_MAX / 2 {
+                break;
+            }
         }
     }
 
-    fn retire(&mut self, change: &Change, until: Stamp) {
-        match *change {
-            Change::Ordered(ino) => self.flush(ino, until),
-            Change::Removed(_, ino) | Change::Moved { replaced: Some(ino), .. } => {
-                self.forget(ino, 1);
-            }
-            _ => {}
+    fn retire(&mut self, change: &Change) {
+        if let Change::Removed(_, ino) | Change::Moved { replaced: Some(ino), .. } = *change {
+            self.forget(ino, 1);
         }
     }
 
@@ -115,12 +220,11 @@ impl Volume {
                 Change::Removed(entry, ino) => (entry, entry, Some(*ino)),
                 Change::Moved { from, to, replaced } => (from, to, *replaced),
                 Change::Exchanged(first, second) => (first, second, None),
-                Change::Ordered(_) => continue,
             };
             if takes_all || first.directory == directory || second.directory == directory {
                 takes_all |= first.directory != second.directory
                     || removed.is_some_and(|ino| self.inode(ino).is_ok_and(|it| it.is_directory()));
-                self.retire(&change, stamp);
+                self.retire(&change);
             } else {
                 self.journal.push_front((stamp, change));
             }

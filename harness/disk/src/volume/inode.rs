@@ -1,11 +1,10 @@
 //! State of one file or directory.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 
 use super::damage::Repair;
-use super::data::Undo;
-use super::failed_sync::Unwritten;
+use super::file_log::FileLog;
 use super::pages::Pages;
 use super::{Ino, Stamp};
 
@@ -40,10 +39,22 @@ impl Access {
     }
 }
 
+/// Seconds since 1970, and nanoseconds.
+pub(crate) type Time = (i64, u32);
+
+/// Times of an inode by the node's clock.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Times {
+    pub(crate) read: Time,
+    pub(crate) written: Time,
+    pub(crate) changed: Time,
+}
+
 /// Facts about an inode that outlive a mount, and that its backing file does not hold.
 #[derive(Clone, Default)]
 pub(crate) struct Metadata {
     pub(crate) access: Access,
+    pub(crate) times: Times,
     /// Extended attributes, as names and values.
     pub(crate) xattrs: Vec<(OsString, Vec<u8>)>,
     /// Pages that the node wrote.
@@ -65,12 +76,8 @@ pub(crate) struct Inode {
     pub(super) links: u32,
     /// Number of references of the kernel and of the journal.
     pub(crate) references: u64,
-    /// Unsynced changes of the content, oldest first.
-    pub(super) undo: VecDeque<Undo>,
-    pub(super) unwritten: Unwritten,
+    pub(super) log: FileLog,
     pub(super) last_sync: Option<Stamp>,
-    /// True from a truncation to zero until a writer closes the file.
-    pub(super) is_rewritten: bool,
 }
 
 impl Inode {

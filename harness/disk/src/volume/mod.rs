@@ -1,7 +1,7 @@
-//! Files of one mount, and the crash models. Nothing here knows FUSE or reads a clock.
+//! Files of one boot, and the crash models. Nothing here knows FUSE or reads a clock.
 //!
-//! Every change goes to the backing directory at once. Until it is durable, an undo log for each
-//! file keeps the content that it replaced, and one journal keeps the changes of names.
+//! Every change goes to the backing directory at once. Until it is durable, a log for each
+//! file keeps the versions of its pages, and one journal keeps the changes of names.
 
 mod attributes;
 mod backing;
@@ -10,14 +10,17 @@ mod damage;
 mod data;
 mod durability;
 mod failed_sync;
+mod file_log;
 mod inode;
 mod names;
+mod page_log;
 mod pages;
+mod parked;
 mod stored;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -26,33 +29,48 @@ use nix::errno::Errno;
 use nix::fcntl::OFlag;
 
 use self::backing::Backing;
+pub(crate) use self::cut::PastCuts;
 pub use self::damage::Damage;
+pub(crate) use self::data::FILE_BYTES_MAX;
+pub(crate) use self::durability::SyncScope;
 use self::inode::Inode;
-pub(crate) use self::inode::{Access, Entry};
+pub(crate) use self::inode::{Access, Entry, Time};
 use self::names::Change;
+use self::page_log::Progress;
+pub(crate) use self::pages::SECTOR;
+pub(crate) use self::parked::Parked;
 pub(crate) use self::stored::Stored;
 use crate::DiskOptions;
 use crate::failure::{Failure, Result};
 
-/// Number of an inode. No number is used twice in a mount.
+/// Number of an inode. No number is used twice on a disk.
 pub(crate) type Ino = u64;
 
-/// Nanoseconds since the mount. Each change has a larger stamp than the one before.
+/// Nanoseconds since the boot. Each change has a larger stamp than the one before.
 type Stamp = u64;
 
 pub(crate) const ROOT: Ino = 1;
 
-/// Files of one mount.
+/// Files of one boot.
 pub(crate) struct Volume {
     options: DiskOptions,
     backing: Backing,
     inodes: BTreeMap<Ino, Box<Inode>>,
     last_ino: Ino,
-    /// Changes that are not durable, oldest first.
+    /// Changes of names that are not durable, oldest first.
     journal: VecDeque<(Stamp, Change)>,
     now: Stamp,
-    /// Memory of all undo logs.
-    undo_bytes: u64,
+    /// Time that changed files get.
+    pub(crate) wall_time: Time,
+    progress: Progress,
+    /// Pages that a flush may make durable.
+    unflushed_pages: BTreeSet<(Ino, u64)>,
+    /// Pages that a commit may make durable.
+    uncommitted_pages: BTreeSet<(Ino, u64)>,
+    /// Files with edits that are not committed.
+    edited_files: BTreeSet<Ino>,
+    /// Upper bound of the memory of all logs.
+    log_bytes: u64,
     written_pages: u64,
     names: usize,
 }
@@ -66,13 +84,18 @@ impl Volume {
             last_ino: 0,
             journal: VecDeque::new(),
             now: 0,
-            undo_bytes: 0,
+            wall_time: (0, 0),
+            progress: Progress::default(),
+            unflushed_pages: BTreeSet::new(),
+            uncommitted_pages: BTreeSet::new(),
+            edited_files: BTreeSet::new(),
+            log_bytes: 0,
             written_pages: 0,
             names: 0,
         }
     }
 
-    /// Sets the time since the mount.
+    /// Sets the time since the boot.
     pub(crate) fn advance(&mut self, elapsed: Duration) {
         self.now = self.now.max(elapsed.as_nanos() as Stamp);
     }
@@ -86,11 +109,13 @@ impl Volume {
         self.inodes.get_mut(&ino).map(|it| &mut **it).ok_or(Failure::Ordinary(Errno::ESTALE))
     }
 
-    fn add_inode(&mut self, inode: Inode) -> Ino {
-        self.last_ino += 1;
+    /// Adds an inode, with its former number if it has one that is free.
+    fn add_inode(&mut self, former: Option<Ino>, inode: Inode) -> Ino {
+        let ino = former.filter(|it| !self.inodes.contains_key(it)).unwrap_or(self.last_ino + 1);
+        self.last_ino = self.last_ino.max(ino);
         self.written_pages += inode.metadata.written.count();
-        self.inodes.insert(self.last_ino, Box::new(inode));
-        self.last_ino
+        self.inodes.insert(ino, Box::new(inode));
+        ino
     }
 
     /// Drops `count` references, and frees the inode if it has neither references nor names.
@@ -99,7 +124,6 @@ impl Volume {
         inode.references = inode.references.saturating_sub(count);
         if inode.references == 0 && inode.links == 0 {
             self.written_pages -= inode.metadata.written.count();
-            self.flush(ino, Stamp::MAX);
             self.inodes.remove(&ino);
             self.backing.free(ino);
         }

@@ -17,21 +17,15 @@ use crate::failure::{Failure, Result, refuse};
 /// Largest number of names in a volume.
 pub(super) const NAMES_MAX: usize = 200_000;
 const NAME_BYTES_MAX: usize = 255;
-/// Longest path of a new name. The backing directory's own path needs the rest of `PATH_MAX`.
-const PATH_BYTES_MAX: usize = 2048;
+/// Longest path of a new name: four times what one call can pass.
+const PATH_BYTES_MAX: usize = 16_384;
 
 /// Record of the journal. It holds a reference to a removed or replaced inode.
 pub(super) enum Change {
     Added(Entry),
     Removed(Entry, Ino),
-    Moved {
-        from: Entry,
-        to: Entry,
-        replaced: Option<Ino>,
-    },
+    Moved { from: Entry, to: Entry, replaced: Option<Ino> },
     Exchanged(Entry, Entry),
-    /// The content of this file becomes durable with the journal.
-    Ordered(Ino),
 }
 
 impl Volume {
@@ -84,7 +78,9 @@ impl Volume {
         }
         let mut inode = Inode::default();
         inode.metadata.access = access;
-        let ino = self.add_inode(inode);
+        inode.metadata.times.read = self.wall_time;
+        let ino = self.add_inode(None, inode);
+        self.inode(ino)?.log.reshaped = self.touch(ino)?;
         if !entry.name.is_empty() {
             self.link(entry, ino).inspect_err(|_| self.forget(ino, 0))?;
         }
@@ -94,6 +90,7 @@ impl Volume {
     pub(crate) fn link(&mut self, entry: Entry, ino: Ino) -> Result<()> {
         self.check_new(&entry)?;
         self.attach(&entry, ino)?;
+        self.touch_name(&entry, ino)?;
         self.record(Change::Added(entry));
         Ok(())
     }
@@ -105,6 +102,7 @@ impl Volume {
         }
         self.detach(&entry, ino)?;
         self.inode(ino)?.references += 1;
+        self.touch_name(&entry, ino)?;
         self.record(Change::Removed(entry, ino));
         Ok(())
     }
@@ -115,13 +113,15 @@ impl Volume {
             None => self.check_new(&to)?,
             Some(old) if old == ino => return Ok(()),
             Some(old) if !self.inode(old)?.children.is_empty() => return refuse(Errno::ENOTEMPTY),
-            // ext4's `auto_da_alloc` writes a file before it replaces another.
-            Some(_) => self.order(ino),
+            Some(_) => self.send_replacement(ino)?,
         }
         self.shift(&from, &to)?;
         if let Some(old) = replaced {
             self.inode(old)?.references += 1;
+            self.touch_status(old)?;
         }
+        self.touch_name(&from, ino)?;
+        self.touch_name(&to, ino)?;
         self.record(Change::Moved { from, to, replaced });
         Ok(())
     }
@@ -129,15 +129,23 @@ impl Volume {
     pub(crate) fn exchange(&mut self, first: Entry, second: Entry) -> Result<()> {
         if self.existing(&first)? != self.existing(&second)? {
             self.swap(&first, &second)?;
+            for entry in [&first, &second] {
+                let ino = self.existing(entry)?;
+                self.touch_name(entry, ino)?;
+            }
             self.record(Change::Exchanged(first, second));
         }
         Ok(())
     }
 
+    fn touch_name(&mut self, entry: &Entry, ino: Ino) -> Result<()> {
+        self.touch(entry.directory)?;
+        self.touch_status(ino).map(drop)
+    }
+
     /// Reverses a change. Returns the inodes that it concerned, each with a description.
     pub(super) fn revert(&mut self, change: Change) -> Result<Vec<(Ino, String)>> {
         Ok(match change {
-            Change::Ordered(_) => Vec::new(),
             Change::Added(entry) => {
                 let ino = self.existing(&entry)?;
                 let mut undone = vec![(ino, "creation".to_owned())];

@@ -6,6 +6,19 @@ use std::ops::Range;
 /// Bytes of a page.
 pub(super) const PAGE: u64 = 4096;
 
+/// Bytes that a device writes atomically.
+pub(crate) const SECTOR: u64 = 512;
+
+/// Whether a page, or a part of one, has only zeros.
+pub(super) fn is_zero(bytes: &[u8]) -> bool {
+    [0; PAGE as usize].starts_with(bytes)
+}
+
+/// Splits `bytes` at the borders of pages.
+pub(super) fn parts(bytes: Range<u64>) -> impl Iterator<Item = Range<u64>> {
+    touched(&bytes).map(move |it| bytes.start.max(it * PAGE)..bytes.end.min((it + 1) * PAGE))
+}
+
 /// Numbers of the pages that contain any of `bytes`.
 pub(super) fn touched(bytes: &Range<u64>) -> Range<u64> {
     if bytes.is_empty() { 0..0 } else { bytes.start / PAGE..bytes.end.div_ceil(PAGE) }
@@ -28,10 +41,17 @@ impl Pages {
         self.0.range(..page).next_back().map(|(start, end)| *start..*end)
     }
 
+    pub(super) fn covers(&self, pages: &Range<u64>) -> bool {
+        self.last_before(pages.start + 1).is_some_and(|run| run.end >= pages.end)
+    }
+
+    pub(super) fn has(&self, page: u64) -> bool {
+        self.covers(&(page..page + 1))
+    }
+
     /// Counts those of `pages` that are not in the set.
     pub(super) fn missing(&self, pages: Range<u64>) -> u64 {
-        let is_missing = |page: &u64| self.last_before(page + 1).is_none_or(|it| it.end <= *page);
-        pages.filter(is_missing).count() as u64
+        pages.filter(|page| !self.has(*page)).count() as u64
     }
 
     pub(super) fn insert(&mut self, mut pages: Range<u64>) {

@@ -125,3 +125,74 @@ fn endless_writing_is_a_fatal_gap_and_probing_is_not() {
     assert!(!gaps[0].is_fatal && gaps[1].is_fatal && gaps[1].what.contains("disk-mb"), "{gaps:?}");
     assert_eq!(rig.disk.errors(), 0);
 }
+
+#[test]
+fn a_synchronous_write_covers_only_its_own_pages() {
+    let Some(rig) = Rig::new() else { return };
+    rig.run("printf %8192s > f; sync f; printf lost | dd of=f conv=notrunc");
+    rig.run("printf kept | dd of=f bs=4096 seek=1 conv=notrunc oflag=dsync");
+    rig.restart(true);
+    assert_eq!(rig.run("cat f"), "kept");
+}
+
+#[test]
+fn files_get_their_times_from_the_clock_of_the_node() {
+    let Some(rig) = Rig::new() else { return };
+    for (seconds, script, expected) in [
+        (90, "mkdir d; echo a > d/f", "90:90 90:90"),
+        (80, "chmod 644 d/f", "90:90 90:80"),
+        (70, "chown 7 d/f", "90:90 90:70"),
+        (60, "echo b >> d/f", "90:90 60:60"),
+        (50, "ln d/f d/g", "50:50 60:50"),
+        (40, "touch d/f", "50:50 40:40"),
+    ] {
+        rig.disk.use_clock(move || seconds * 1_000_000_000);
+        assert_eq!(rig.run(&format!("{script}; sync d/f; echo $(stat -c %Y:%Z d d/f)")), expected);
+        rig.restart(true);
+    }
+}
+
+#[test]
+fn sizes_and_direct_transfers_have_the_limits_of_ext4() {
+    let Some(rig) = Rig::new() else { return };
+    rig.run("printf %4096s > f");
+    let mut direct = File::options();
+    let file =
+        direct.read(true).write(true).custom_flags(libc::O_DIRECT).open(rig.path("f")).unwrap();
+    assert_eq!(errno(file.write_at(&[1; 512], 1)), libc::EINVAL);
+    assert_eq!(errno(file.read_at(&mut [1; 100], 0)), libc::EINVAL);
+    assert_eq!(errno(file.write_at(&[1; 512], 512)), 0);
+    assert_eq!(errno(file.write_at(&[1; 512], 1 << 44)), libc::EFBIG);
+    assert_eq!(errno(file.set_len(1 << 44)), libc::EFBIG);
+    assert_eq!(rig.disk.gaps(), []);
+}
+
+#[test]
+fn seeking_finds_data_and_holes() {
+    use nix::unistd::{Whence, lseek};
+    let Some(rig) = Rig::new() else { return };
+    let file = File::create(rig.path("f")).unwrap();
+    file.write_all_at(b"x", 4 << 20).unwrap();
+    assert_eq!(lseek(&file, 0, Whence::SeekHole), Ok(0));
+    assert_eq!(lseek(&file, 0, Whence::SeekData), Ok(4 << 20));
+    assert_eq!(lseek(&file, 5 << 20, Whence::SeekData), Err(nix::errno::Errno::ENXIO));
+}
+
+#[test]
+fn listings_are_not_sorted_and_keep_their_order() {
+    let Some(rig) = Rig::new() else { return };
+    let listed = rig.run("touch $(seq 10 30); sync .; ls -U");
+    assert_ne!(listed, rig.run("ls"));
+    rig.restart(true);
+    assert_eq!(listed, rig.run("ls -U"));
+}
+
+#[test]
+fn the_longest_path_of_a_call_survives_kills_and_cuts() {
+    let Some(rig) = Rig::new() else { return };
+    let path = format!("{}/", "d".repeat(88)).repeat(46);
+    rig.run(&format!("mkdir -p {path}; printf a > {path}f; sync {path}f"));
+    rig.restart(false);
+    rig.restart(true);
+    assert_eq!((rig.run(&format!("cat {path}f")).as_str(), rig.disk.gaps()), ("a", Vec::new()));
+}

@@ -13,7 +13,7 @@ const CASES: &[(&str, &str)] = &[
     ("printf new > t; sync t; mv t f", "old"),
     ("printf new > t; sync t; mv t f; sync .", "new"),
     ("printf new > t; sync t; mv t f; printf x >> o; sync o", "new"),
-    ("printf new > t; sync t; mv t f; printf x | dd of=o conv=notrunc,fdatasync", "new"),
+    ("printf new > t; sync t; mv t f; printf x | dd of=o conv=notrunc,fdatasync", "old"),
     ("rm f", "old"),
     ("rm f; printf x >> o; sync o", "none"),
     ("rm f; printf new > f; sync f", "new"),
@@ -23,6 +23,8 @@ const CASES: &[(&str, &str)] = &[
     ("printf new > f", "old"),
     ("printf new > f; printf x >> o; sync o", "new"),
     ("{ sync f; printf new; } > f; printf x >> o; sync o", "new"),
+    ("rm f; fallocate -l 3 f; printf new | dd of=f conv=notrunc; sync .", "\0\0\0"),
+    ("printf new >> f; sync .", "old\0\0\0"),
     ("printf %-4096s new > t; dd if=t of=f bs=4096 oflag=direct conv=notrunc; sync .", "new"),
 ];
 

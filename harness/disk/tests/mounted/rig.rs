@@ -16,7 +16,7 @@ use tribunal_history::Seed;
 
 /// Seed whose first cut loses all that is unsynced.
 fn losing_seed() -> Seed {
-    (0..).map(Seed).find(|it| it.child_at("cut", 1).random().chance(2, 4)).unwrap()
+    (0..).map(Seed).find(|it| it.child_at("cut", 1).random().chance(7, 8)).unwrap()
 }
 
 /// Returns a prerequisite, or prints the reason for the skip.
@@ -101,7 +101,7 @@ impl Rig {
     }
 
     pub(crate) fn restart(&self, is_power_cut: bool) -> Vec<Discarded> {
-        let discarded = self.disk.settle(is_power_cut).unwrap();
+        let discarded = self.disk.settle(is_power_cut).unwrap().discarded;
         self.mount();
         discarded
     }

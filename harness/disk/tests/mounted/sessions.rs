@@ -12,14 +12,14 @@ fn a_disk_that_was_never_mounted_has_nothing_to_lose() {
     let top = tempfile::tempdir().unwrap();
     let [backing, folder] = ["backing", "folder"].map(|it| top.path().join(it));
     let disk = Disk::open(&backing, &folder, DiskOptions::default(), Seed(1)).unwrap();
-    assert_eq!(disk.settle(true).unwrap(), []);
+    assert_eq!(disk.settle(true).unwrap().discarded, []);
     assert!(disk.damage(Damage::Truncate).unwrap().is_empty() && disk.repair().unwrap());
     drop(disk);
     assert_eq!(fs::read_dir(folder).unwrap().count(), 0);
 }
 
 #[test]
-fn the_tree_between_mounts_is_ordinary_and_durable() {
+fn a_tree_that_others_change_between_mounts_is_durable() {
     let Some(rig) = Rig::new() else { return };
     rig.run("printf a > f");
     rig.disk.damage(Damage::Truncate).unwrap_err();
@@ -58,4 +58,20 @@ fn a_mount_without_a_controller_is_refused() {
     let Some(rig) = Rig::new() else { return };
     let refusal = tribunal_disk::mount(rig.top.path(), &rig.at.0).unwrap_err();
     assert!(refusal.what.starts_with("cannot reach the controller"), "{refusal}");
+}
+
+#[test]
+fn a_cut_loses_what_was_unsynced_at_an_earlier_kill() {
+    for starts_again in [true, false] {
+        let Some(rig) = Rig::new() else { return };
+        rig.run("printf a > f; printf b > g; sync f g; printf lost >> f; rm g");
+        rig.disk.settle(false).unwrap();
+        assert_eq!(shell(rig.top.path(), "cd backing; ls -A; cat f").unwrap(), "f\nalost");
+        if starts_again {
+            rig.mount();
+            assert_eq!(rig.run("cat *"), "alost");
+        }
+        rig.restart(true);
+        assert_eq!(rig.run("cat *"), "ab");
+    }
 }

@@ -3,16 +3,13 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use tribunal_disk::{Discarded, Disk};
-use tribunal_history::{Check, GateKind, Nanos};
+use tribunal_disk::Disk;
+use tribunal_history::{Check, GateKind};
 use tribunal_tracer::Clock;
 
 use super::{LocalMachine, Machine};
 use crate::Gap;
 use crate::live::quantity;
-
-/// Number of files that the evidence of a power cut names for each node.
-const FILES_MAX: usize = 10;
 
 impl LocalMachine {
     /// Counters and unfollowed calls for the report; empty before the node starts.
@@ -71,23 +68,4 @@ pub(in crate::live) fn unfollowed_calls(machines: &[Arc<Machine>]) -> Option<Che
             .into(),
         shared: false,
     })
-}
-
-/// Evidence of a power cut.
-pub(super) fn discarded_text(all: &[Discarded]) -> String {
-    if all.is_empty() {
-        return "nothing discarded".into();
-    }
-    let line = |it: &Discarded| {
-        let change = it.change.as_ref().map(|it| format!(", {it} undone")).unwrap_or_default();
-        let synced = it.last_sync.map_or_else(
-            || "not synced since the start".into(),
-            |before| format!("last synced {} before", Nanos::from(before)),
-        );
-        format!("{} ({}{change}, {synced})", it.file, quantity(it.bytes, "byte"))
-    };
-    let mut lines: Vec<String> = all.iter().take(FILES_MAX).map(line).collect();
-    lines.extend((all.len() > FILES_MAX).then(|| format!("{} more", all.len() - FILES_MAX)));
-    let bytes = quantity(all.iter().map(|it| it.bytes).sum(), "byte");
-    format!("{bytes} discarded: {}", lines.join(", "))
 }

@@ -12,7 +12,7 @@ use tribunal_disk::{Damage, Disk};
 use tribunal_history::{CrashPoint, FaultId, NodeId};
 use tribunal_tracer::Control;
 
-use super::evidence::discarded_text;
+use super::cut_text::cut_text;
 use super::{Answer, FOLDER, MachineOptions, MachinePlace, MachineState, Order};
 use crate::ledger::file_error;
 use crate::observations::Observations;
@@ -92,7 +92,11 @@ impl LocalMachine {
                 disk.set_faults(faults);
                 *ids = faults.iter().map(|it| it.0).collect::<Vec<_>>();
             }
-            Order::Settle(is_cut) => answer.lines.push(discarded_text(&disk.settle(*is_cut)?)),
+            Order::Settle(is_cut) => {
+                let cut = disk.settle(*is_cut)?;
+                answer.lines.push(cut_text(&cut));
+                answer.crash_state = cut.state;
+            }
             Order::Flip(bits) => answer.lines = disk.damage(Damage::Flip { bits: *bits })?,
             Order::Truncate => answer.lines = disk.damage(Damage::Truncate)?,
             Order::Repair => _ = disk.repair()?,
@@ -128,7 +132,10 @@ impl MachinePlace for Arc<LocalMachine> {
         let mut struck = self.disk_faults.lock().unwrap_or_else(PoisonError::into_inner).clone();
         struck.retain(|id| self.disk.as_ref().is_some_and(|disk| disk.delivered(*id) > 0));
         let gaps = self.gaps().into_iter().filter(|(_, gaps)| !gaps.is_empty());
+        let totals = self.disk.as_ref().map(Disk::totals).unwrap_or_default();
         MachineState {
+            disk_changes: totals.writes + totals.changes,
+            disk_syncs: totals.syncs,
             is_holding: self.held().is_some(),
             has_failed: self.disk.as_ref().is_some_and(|disk| disk.errors() > 0),
             struck,

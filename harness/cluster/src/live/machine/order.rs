@@ -56,6 +56,8 @@ pub struct Answer {
     pub(in crate::live) count: u64,
     pub(in crate::live) reading: Option<NodeReading>,
     pub(in crate::live) lines: Vec<String>,
+    /// Kind of state that a power cut left; empty for other orders.
+    pub(in crate::live) crash_state: String,
 }
 
 /// State of a tracer and a disk.
@@ -65,6 +67,9 @@ pub struct MachineState {
     pub(in crate::live) is_holding: bool,
     /// Whether a fault has ever made a call fail.
     pub(in crate::live) has_failed: bool,
+    /// Number of writes and other changes in the data directory.
+    pub(in crate::live) disk_changes: u64,
+    pub(in crate::live) disk_syncs: u64,
     /// Disk faults in force that have struck a call.
     pub(in crate::live) struck: Vec<FaultId>,
     pub(in crate::live) facts: Vec<(String, String)>,

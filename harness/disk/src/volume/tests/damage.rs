@@ -10,9 +10,10 @@ fn with_log() -> (Rig, Vec<u8>) {
     let (mut rig, mut volume) = Rig::new(CrashModel::Ext4);
     let content = [&[7; 100][..], &[0; 100_000]].concat();
     let ino = create(&mut volume, "wal", &content);
-    volume.sync(ino).unwrap();
+    volume.sync(ino, &SyncScope::ALL).unwrap();
     create(&mut volume, "cache", &[1; 100_000]);
-    rig.stored.store(volume);
+    rig.stored.store(&mut volume);
+    drop(volume);
     (rig, content)
 }
 
@@ -42,7 +43,8 @@ fn repair_follows_renames_and_spares_rewritten_bytes() {
             volume.write(ino, 0, &damaged).unwrap();
         }
         volume.rename(entry(&volume, "wal"), entry(&volume, "moved")).unwrap();
-        rig.stored.store(volume);
+        rig.stored.store(&mut volume);
+        drop(volume);
         assert_eq!(rig.stored.repair().unwrap(), !rewrites);
         assert!(rig.read("moved").unwrap() == if rewrites { damaged } else { content });
     }
@@ -58,7 +60,8 @@ fn damage_spares_files_without_data() {
         create(&mut volume, name, b"some text\n");
     }
     create(&mut volume, "zeros", &[0; 10]);
-    rig.stored.store(volume);
+    rig.stored.store(&mut volume);
+    drop(volume);
     for damage in DAMAGES {
         assert!(rig.stored.damage(damage, &mut Seed(1).random()).unwrap().is_empty());
     }

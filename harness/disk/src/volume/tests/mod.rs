@@ -1,8 +1,10 @@
-//! Tests of volumes, without FUSE.
+//! Tests of volumes. Only `ext4` needs FUSE.
 
 mod damage;
+mod ext4;
 mod oracle;
 mod rules;
+mod states;
 
 use std::fs;
 use std::path::Path;
@@ -11,8 +13,9 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tribunal_history::Seed;
 
-use super::{Access, Entry, Ino, ROOT, Stored, Volume};
-use crate::{CrashModel, Discarded, DiskOptions};
+use super::cut::Survival;
+use super::{Access, Entry, Ino, PastCuts, ROOT, Stored, SyncScope, Volume};
+use crate::{CrashModel, Cut, Discarded, DiskOptions};
 
 const FILE: Access = Access { mode: libc::S_IFREG | 0o644, uid: 1, gid: 1 };
 const DIRECTORY: Access = Access { mode: libc::S_IFDIR | 0o755, ..FILE };
@@ -41,17 +44,21 @@ impl Rig {
         self.stored.load(self.options, DIRECTORY).unwrap()
     }
 
+    /// Makes the second cut of a disk, because the first hardly keeps anything.
     fn cut(&mut self, mut volume: Volume, seed: u64) -> Vec<Discarded> {
-        let at = Duration::from_nanos(volume.now);
-        let discarded = volume.cut(at, &mut Seed(seed).child("cut").random()).unwrap();
-        self.stored.store(volume);
-        discarded
+        let (mut past, mut random) = (PastCuts::default(), Seed(seed).child("cut").random());
+        volume.choose_survival(&mut past, &mut random);
+        let cut = volume.cut(Duration::from_nanos(volume.now), &mut past, &mut random).unwrap();
+        self.stored.store(&mut volume);
+        cut.discarded
     }
 
-    /// Cuts with a seed that loses all that the model allows.
-    fn lose(&mut self, volume: Volume) -> Vec<Discarded> {
-        let seed = (0..).find(|seed| Seed(*seed).child("cut").random().chance(2, 4));
-        self.cut(volume, seed.unwrap())
+    /// Loses all that the model allows.
+    fn lose(&mut self, mut volume: Volume) -> Vec<Discarded> {
+        volume.age(volume.now);
+        let discarded = volume.undo(&Survival::least(&volume), volume.now).unwrap();
+        self.stored.store(&mut volume);
+        discarded
     }
 
     fn read(&self, name: &str) -> Option<Vec<u8>> {

@@ -14,8 +14,6 @@ const SEEDS: u64 = 400;
 struct Versions {
     ino: Ino,
     all: Vec<Vec<u8>>,
-    /// Index of the version after the last change of size.
-    resized: usize,
 }
 
 impl Versions {
@@ -27,7 +25,6 @@ impl Versions {
             0 if start != content.len() => {
                 volume.resize(self.ino, start as u64).unwrap();
                 content.resize(start, 0);
-                self.resized = self.all.len();
             }
             1 => {
                 volume.punch_hole(self.ino, start as u64..end as u64).unwrap();
@@ -46,17 +43,15 @@ impl Versions {
         self.all.push(content);
     }
 
-    fn keep_from(&mut self, index: usize) {
-        self.all.drain(..index);
-        self.resized = 0;
-    }
-
     fn allow_each_sector(&self, found: &[u8]) -> bool {
         let padded: Vec<_> = self.all.iter().map(|it| [&it[..], &[0; 10_000]].concat()).collect();
         let is_allowed =
             |(at, sector): (usize, _)| padded.iter().any(|it| it[at * 512..].starts_with(sector));
-        self.all.iter().any(|it| it.len() == found.len())
-            && found.chunks(512).enumerate().all(is_allowed)
+        // A page that gets its block raises the size to its end.
+        let is_size = |it: &Vec<u8>| {
+            it.len() == found.len() || it.len() > found.len() && found.len().is_multiple_of(4096)
+        };
+        self.all.iter().any(is_size) && found.chunks(512).enumerate().all(is_allowed)
     }
 }
 
@@ -68,17 +63,14 @@ fn a_cut_leaves_content_that_the_model_allows() {
             let ((mut rig, mut volume), mut random) = (Rig::new(model), Seed(seed).random());
             let mut files = ["a", "b"]
                 .map(|name| create(&mut volume, name, b"old"))
-                .map(|ino| Versions { ino, all: vec![b"old".to_vec()], resized: 0 });
+                .map(|ino| Versions { ino, all: vec![b"old".to_vec()] });
             volume.sync_all();
             for byte in 1..12 {
                 let file = &mut files[random.below(2) as usize];
                 file.change(&mut volume, byte, &mut random);
                 if random.chance(1, 5) {
-                    volume.sync(file.ino).unwrap();
-                    file.keep_from(file.all.len() - 1);
-                    for file in files.iter_mut().filter(|_| model != CrashModel::Posix) {
-                        file.keep_from(file.resized);
-                    }
+                    volume.sync(file.ino, &SyncScope::ALL).unwrap();
+                    file.all.drain(..file.all.len() - 1);
                 }
             }
             let discarded = rig.cut(volume, seed);
@@ -96,7 +88,7 @@ fn a_cut_leaves_content_that_the_model_allows() {
             }
         }
         assert!(lost > partial && partial > 20, "{model}: {lost}, {partial}");
-        assert_eq!(scattered == 0, model == CrashModel::Ext4);
+        assert!(scattered > 20, "{model}: {scattered}");
     }
 }
 
@@ -122,7 +114,10 @@ fn change_names(real: &Path, volume: &mut Volume, byte: u8, random: &mut Random)
     match random.below(7) {
         0 if !from.exists() && fs::write(&from, [byte]).is_ok() => {
             let ino = create(volume, x, &[byte]);
-            volume.flush(ino, volume.now);
+            // Only the names are to be lost.
+            let log = &mut volume.inode(ino).unwrap().log;
+            log.pages.clear();
+            (log.durable_size, log.journal_size) = (1, 1);
         }
         1 if fs::create_dir(&from).is_ok() => {
             volume.create(entry(volume, x), DIRECTORY, "".as_ref()).unwrap();
@@ -160,8 +155,20 @@ fn a_cut_leaves_names_that_the_model_allows() {
                     trees.push(read_tree(real.path()));
                 } else if random.chance(1, 10) {
                     let ino = *random.pick(&Vec::from_iter(volume.paths().into_keys())).unwrap();
-                    volume.sync(ino).unwrap();
-                    if model == CrashModel::Ext4 || ino == ROOT {
+                    volume.sync(ino, &SyncScope::ALL).unwrap();
+                    // ext4 commits for a directory, and for a file whose names have changed.
+                    let content =
+                        volume.read(ino, 0, 1).ok().filter(|_| !volume.inodes[&ino].is_directory());
+                    let names = |tree: &Tree| -> Vec<_> {
+                        let own = tree.iter().filter(|it| *it.1 == content);
+                        let mut names =
+                            Vec::from_iter(own.map(|it| it.0.file_name().unwrap().to_owned()));
+                        names.sort();
+                        names
+                    };
+                    let commits =
+                        content.is_none() || trees.iter().any(|it| names(it) != names(&trees[0]));
+                    if model == CrashModel::Ext4 && commits || ino == ROOT {
                         trees.drain(..trees.len() - 1);
                     }
                 }

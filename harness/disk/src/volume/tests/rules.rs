@@ -4,14 +4,14 @@ use tribunal_history::FileSystem;
 
 use super::*;
 use crate::failure::Failure;
-use crate::volume::durability::{JOURNAL_RECORDS_MAX, UNDO_BYTES_MAX};
+use crate::volume::durability::{JOURNAL_RECORDS_MAX, LOG_BYTES_MAX};
 
 #[test]
 fn a_cut_lists_its_losses_largest_first() {
     let (mut rig, mut volume) = Rig::new(CrashModel::Ext4);
     let log = create(&mut volume, "log", b"old");
     volume.advance(Duration::from_secs(1));
-    volume.sync(log).unwrap();
+    volume.sync(log, &SyncScope::ALL).unwrap();
     volume.write(log, 3, b"12").unwrap();
     volume.rename(entry(&volume, "log"), entry(&volume, "moved")).unwrap();
     create(&mut volume, "new", b"12345");
@@ -46,7 +46,7 @@ fn posix_needs_a_sync_of_each_directory() {
         let (mut rig, mut volume) = Rig::new(CrashModel::Posix);
         let directory = volume.create(entry(&volume, "d"), DIRECTORY, "".as_ref()).unwrap();
         for ino in &[create(&mut volume, "d/f", b"new"), directory, ROOT][..count] {
-            volume.sync(*ino).unwrap();
+            volume.sync(*ino, &SyncScope::ALL).unwrap();
         }
         rig.lose(volume);
         assert_eq!(rig.read("d/f"), (count == 3).then(|| b"new".to_vec()));
@@ -63,11 +63,11 @@ fn a_retried_sync_writes_only_pages_that_changed_again() {
     for (file_system, later, expected) in cases {
         let (mut rig, mut volume) = Rig::new(CrashModel::Ext4);
         let ino = create(&mut volume, "f", b"old");
-        volume.sync(ino).unwrap();
+        volume.sync(ino, &SyncScope::ALL).unwrap();
         volume.write(ino, 3, b"new").unwrap();
-        volume.fail_sync(ino, file_system).unwrap();
+        volume.fail_sync(ino, &SyncScope::ALL, file_system).unwrap();
         volume.write(ino, 6, later).unwrap();
-        volume.sync(ino).unwrap();
+        volume.sync(ino, &SyncScope::ALL).unwrap();
         assert_eq!(volume.read(ino, 0, 6).unwrap(), b"oldnew");
         rig.lose(volume);
         assert_eq!(rig.read("f").unwrap(), expected);
@@ -78,9 +78,9 @@ fn a_retried_sync_writes_only_pages_that_changed_again() {
 fn full_logs_make_the_oldest_changes_durable() {
     let (mut rig, mut volume) = Rig::new(CrashModel::Posix);
     let ino = create(&mut volume, "0", b"");
-    for byte in 0..80 {
+    for byte in 0..160 {
         volume.write(ino, 0, &vec![byte; 1 << 20]).unwrap();
-        assert!(volume.undo_bytes <= UNDO_BYTES_MAX);
+        assert!(volume.log_bytes <= LOG_BYTES_MAX);
     }
     for name in 0..=JOURNAL_RECORDS_MAX {
         let [from, to] = [name, name + 1].map(|it| entry(&volume, it.to_string()));
@@ -88,7 +88,7 @@ fn full_logs_make_the_oldest_changes_durable() {
     }
     rig.lose(volume);
     let content = rig.read(&(JOURNAL_RECORDS_MAX / 2 + 1).to_string()).unwrap();
-    assert!((16..79).contains(&content[0]));
+    assert!((32..159).contains(&content[0]));
 }
 
 #[test]
