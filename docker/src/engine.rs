@@ -1,5 +1,7 @@
 //! Connection to the Docker engine.
 
+mod transport;
+
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -14,6 +16,8 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tribunal_cluster::ClusterError;
+
+use self::transport::Transport;
 
 /// Oldest supported API version, that of Docker 20.10.
 pub const API_MIN: (usize, usize) = (1, 41);
@@ -172,7 +176,7 @@ fn usual_host(runtime_folder: Option<&str>, exists: &dyn Fn(&str) -> bool) -> St
 /// Client that gives each request a connection of its own, so none is sent twice.
 fn client(host: &str) -> Result<Docker, ClusterError> {
     let (seconds, version) = (ANSWER_TIMEOUT.as_secs(), bollard::API_DEFAULT_VERSION);
-    let client = if let Some(path) = host.strip_prefix("unix://") {
+    let transport = if let Some(path) = host.strip_prefix("unix://") {
         if !std::path::Path::new(path).exists() {
             return Err(ClusterError::Environment {
                 what: format!("no Docker engine: {path} does not exist"),
@@ -181,7 +185,7 @@ fn client(host: &str) -> Result<Docker, ClusterError> {
                     .into(),
             });
         }
-        Docker::connect_with_unix(path, seconds, version)
+        Transport::Unix(path.into())
     } else if let Some(address) = host.strip_prefix("tcp://") {
         let is_port = |text: &str| text.trim_end_matches('/').parse::<u16>().is_ok();
         let is_local = address == "localhost"
@@ -191,11 +195,13 @@ fn client(host: &str) -> Result<Docker, ClusterError> {
         if !is_local {
             return Err(not_local(host));
         }
-        Docker::connect_with_http(host, seconds, version)
+        Transport::tcp(address).map_err(|error| cannot_reach(host, &error.into()))?
     } else {
         return Err(not_local(host));
     };
-    client.map_err(|error| cannot_reach(host, &error))
+    let send = move |request| transport.clone().send(request);
+    Docker::connect_with_custom_transport(send, Some("http://localhost"), seconds, version)
+        .map_err(|error| cannot_reach(host, &error))
 }
 
 fn not_local(host: &str) -> ClusterError {
