@@ -3,6 +3,7 @@
 pub(crate) mod batch;
 pub(crate) mod cap_picture;
 pub(crate) mod check_table;
+pub(crate) mod combination_name;
 pub(crate) mod figures;
 pub(crate) mod groups;
 pub(crate) mod markdown;

@@ -36,6 +36,8 @@ mod violation;
 
 pub use batches::batch::{Batch, BatchRun, Gap, Passed, length};
 pub use batches::check_table::{Checked, FileJudgement, check_table};
+#[doc(hidden)]
+pub use batches::combination_name::CombinationName;
 pub use batches::markdown::{batch_markdown, cut_markdown};
 pub use batches::page::render_batch_html;
 pub use batches::parts::Part;

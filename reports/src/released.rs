@@ -2,6 +2,8 @@
 //!
 //! A [`Trial`] can get no further field, so grades are among its health rows, each with one number.
 
+mod names;
+
 use tribunal_history::{Check, DetailKind, GateKind, Nanos, NodeId, Record, RunLine, Trial};
 
 use crate::grades::figures::{GradeFigures, PERCENTILES};

@@ -13,6 +13,7 @@ mod shrinking;
 mod simulated;
 pub(crate) mod tallies;
 
+pub(crate) use planned::subject;
 pub use results::EndedBatch;
 pub(crate) use simulated::jobs;
 
@@ -22,6 +23,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use tribunal_history::{Check, CoverageMark, Nanos, RunLine, Status, Verdict};
+use tribunal_reports::store_pages::Subject;
 use tribunal_reports::{Batch, BatchRun, run_words};
 
 use crate::context::Context;
@@ -119,8 +121,8 @@ struct RunningBatch<'a> {
     settings: &'a Settings,
     series: Series,
     kept_folders: KeptFolders,
-    /// System, cluster and planted bugs, for `batch.json`.
-    tested: serde_json::Value,
+    /// Settings of all runs, for `batch.json`.
+    tested: Subject,
     id: String,
     /// Folder of the batch.
     folder: PathBuf,

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::batches::parts::{PARTS_MAX, Part, PartFailure, TITLES};
+use crate::batches::parts::{NAME_MAX, PARTS_MAX, Part, PartFailure, TITLES};
 use crate::batches::shown_status::ShownStatus;
-use crate::text::{counted, thousands};
+use crate::store_pages::Subject;
+use crate::text::{clean, counted, thousands};
 use crate::url::href;
 
 /// Maximum number of columns.
@@ -64,8 +65,8 @@ impl Matrix {
         shown.sort_by_cached_key(|(_, part)| part.shown_status().severity());
         shown.truncate(PARTS_MAX);
         shown.sort_by_key(|(number, _)| *number);
-        let names: Vec<&str> = shown.iter().map(|(_, part)| part.name()).collect();
-        let (columns, rows) = arranged(&names);
+        let parts: Vec<&Part> = shown.iter().map(|(_, part)| *part).collect();
+        let (columns, rows) = arranged(&parts);
         let entries: Vec<Entry> = shown.into_iter().map(entry).collect();
         (!entries.is_empty()).then_some(Matrix { columns, rows, entries })
     }
@@ -100,15 +101,16 @@ fn entry((number, part): (usize, &Part)) -> Entry {
 
 /// Columns and rows for the first axis that has several values and fills the matrix well. Without
 /// such an axis there is one column.
-fn arranged(names: &[&str]) -> (Vec<String>, Vec<MatrixRow>) {
-    let along = |axis| names.iter().map(|name| place(name, axis)).collect::<Option<Vec<_>>>();
+fn arranged(parts: &[&Part]) -> (Vec<String>, Vec<MatrixRow>) {
+    let along = |axis| parts.iter().map(|part| place(part, axis)).collect::<Option<Vec<_>>>();
     let axes = [Axis::Nemesis, Axis::Workload, Axis::Cluster];
     let is_readable = |(columns, rows): &(Vec<String>, Vec<MatrixRow>)| {
-        columns.len() > 1 && columns.len() * rows.len() <= names.len() * CELLS_PER_PART_MAX
+        columns.len() > 1 && columns.len() * rows.len() <= parts.len() * CELLS_PER_PART_MAX
     };
     let found = axes.into_iter().filter_map(along).filter_map(grid).find(is_readable);
-    let listed =
-        || names.iter().map(|name| ((*name).to_owned(), "Result".to_owned())).collect::<Vec<_>>();
+    let listed = || {
+        parts.iter().map(|part| (part.name().to_owned(), "Result".to_owned())).collect::<Vec<_>>()
+    };
     found.or_else(|| grid(listed())).unwrap_or_default()
 }
 
@@ -132,24 +134,28 @@ fn grid(places: Vec<(String, String)>) -> Option<(Vec<String>, Vec<MatrixRow>)> 
     Some((columns, rows))
 }
 
-/// Row and column of a combination with a name such as `raft: register × kill (sim), --nodes 3`.
-/// Stored campaigns have only this name. `None` if the name has another form.
-fn place(name: &str, axis: Axis) -> Option<(String, String)> {
-    let (system, rest) = name.split_once(": ")?;
-    let (workload, rest) = rest.split_once(" × ")?;
-    let (nemesis, rest) = rest.split_once(" (")?;
-    let (cluster, rest) = rest.split_once(')')?;
+/// Row and column of a part; `None` unless it is a combination.
+fn place(part: &Part, axis: Axis) -> Option<(String, String)> {
+    let name = part.combination()?;
+    let Subject { system, workload, cluster, .. } = &name.subject;
+    let (nemesis, rest) = (name.nemesis(), &name.suffix);
     let (row, column) = match axis {
         Axis::Nemesis => (format!("{system}: {workload} ({cluster}){rest}"), nemesis),
-        Axis::Workload => (format!("{system} × {nemesis} ({cluster}){rest}"), workload),
-        Axis::Cluster => (format!("{system}: {workload} × {nemesis}{rest}"), cluster),
+        Axis::Workload => (format!("{system} × {nemesis} ({cluster}){rest}"), workload.as_str()),
+        Axis::Cluster => (format!("{system}: {workload} × {nemesis}{rest}"), cluster.as_str()),
     };
-    Some((row, column.replace(',', ", ")))
+    Some((clean(&row, NAME_MAX), clean(column, NAME_MAX).replace(',', ", ")))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Batch;
+
+    fn arranged(names: &[&str]) -> (Vec<String>, Vec<MatrixRow>) {
+        let parts: Vec<Part> = names.iter().map(|name| Part::of(name, &Batch::default())).collect();
+        super::arranged(&parts.iter().collect::<Vec<_>>())
+    }
 
     #[test]
     fn the_columns_are_the_first_setting_that_differs() {

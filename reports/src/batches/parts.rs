@@ -3,6 +3,7 @@
 use tribunal_history::PartitionTotals;
 
 use crate::batches::batch::{Batch, Tally, length};
+use crate::batches::combination_name::CombinationName;
 use crate::batches::groups::{Group, GroupKey};
 use crate::batches::shown_status::ShownStatus;
 use crate::run::markdown::escaped;
@@ -16,6 +17,8 @@ pub(crate) const PARTS_MAX: usize = 2_000;
 const SEEDS_MAX: usize = 5;
 /// Maximum number of kinds of failure that a page describes for each part.
 const FAILURES_MAX: usize = 4;
+/// Maximum length of a name, in characters.
+pub(crate) const NAME_MAX: usize = 300;
 /// Maximum length of the last column in the terminal, in characters.
 const WHAT_MAX: usize = 100;
 
@@ -27,6 +30,8 @@ pub(crate) const TITLES: [&str; 7] =
 #[derive(Clone, Debug)]
 pub struct Part {
     name: String,
+    /// Source of the row and column in a matrix. Its texts are not cleaned.
+    combination: Option<CombinationName>,
     shown_status: ShownStatus,
     tally: Tally,
     has_tested_nothing: bool,
@@ -69,10 +74,9 @@ impl PartFailure {
 }
 
 impl Part {
-    /// Summary of the runs of a part. Its last column has the worst kind of failure with the seeds,
-    /// and the violations that the system's claim allows. The matrix of a page takes its rows and
-    /// columns from names of the form `system: workload × nemesis (cluster)`.
-    pub fn of(name: &str, batch: &Batch) -> Part {
+    /// As [`Part::of`], but `combination` gives the row and column.
+    #[doc(hidden)]
+    pub fn new(name: &str, combination: Option<CombinationName>, batch: &Batch) -> Part {
         let groups = batch.groups();
         let failures: Vec<_> = groups.iter().take(FAILURES_MAX).map(PartFailure::of).collect();
         let failure = failures.first().map(|it| format!("{}, {}", it.kind, it.rate));
@@ -83,7 +87,8 @@ impl Part {
             gap.into_iter().chain(lacks).chain(batch.expected.iter().cloned()).collect();
         let what: Vec<String> = failure.into_iter().chain(remarks.iter().cloned()).collect();
         Part {
-            name: clean(name, 300),
+            name: clean(name, NAME_MAX),
+            combination,
             shown_status: batch.shown_status(),
             tally: batch.tally(),
             has_tested_nothing: batch.has_tested_nothing(),
@@ -123,6 +128,10 @@ impl Part {
 
     pub(crate) fn name(&self) -> &str {
         &self.name
+    }
+
+    pub(crate) const fn combination(&self) -> Option<&CombinationName> {
+        self.combination.as_ref()
     }
 
     pub(crate) fn remarks(&self) -> &str {

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde::{Deserialize, Serialize};
 use tribunal_history::{Nanos, RunLine, Verdict};
 
 use super::status::Status;
@@ -41,7 +42,8 @@ pub enum Activity {
 }
 
 /// Settings that say what a run tests. A name is empty if it is not known.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
 pub struct Subject {
     /// Name of the system.
     pub system: String,

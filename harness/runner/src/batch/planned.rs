@@ -5,8 +5,9 @@ use std::fs::File;
 use std::path::PathBuf;
 use std::time::Instant;
 
-use tribunal_history::{Nanos, Status};
+use tribunal_history::{Nanos, Plan, Status};
 use tribunal_reports::Batch;
+use tribunal_reports::store_pages::Subject;
 
 use super::RunningBatch;
 use super::kept_folders::KeptFolders;
@@ -101,15 +102,16 @@ impl<'a> PlannedBatch<'a> {
     fn running(self, id: String, folder: PathBuf, lock: Option<File>) -> RunningBatch<'a> {
         let PlannedBatch { context, settings, series, kept_folders, first, runs_in_parallel } =
             self;
-        let subject = match (settings.swarm, &settings.nemesis) {
-            (true, None) => format!("{} × swarm", first.plan.workload),
-            _ => run::workload_and_nemesis(&first.plan),
+        let is_drawn = settings.swarm && settings.nemesis.is_none();
+        let tested = subject(&first.plan, is_drawn);
+        let subject = match is_drawn {
+            true => format!("{} × swarm", first.plan.workload),
+            false => run::workload_and_nemesis(&first.plan),
         };
         let title = format!("{subject}, {}", series.describe(&first));
         context.say(format!("batch {id}   {title}   {}", first.plan.cluster));
-        let (plan, bugs) = (&first.plan, first.plan.bugs.names());
         RunningBatch {
-            tested: serde_json::json!({"system": plan.system, "cluster": plan.cluster, "bugs": bugs}),
+            tested,
             context,
             settings,
             series,
@@ -135,5 +137,16 @@ impl<'a> PlannedBatch<'a> {
             waiting: Vec::new(),
             last_gates: Vec::new(),
         }
+    }
+}
+
+/// Subject of a batch that begins with this plan. `is_drawn` says that each run draws its nemesis.
+pub(crate) fn subject(plan: &Plan, is_drawn: bool) -> Subject {
+    Subject {
+        system: plan.system.clone(),
+        workload: plan.workload.clone(),
+        nemesis: if is_drawn { "swarm".into() } else { plan.nemesis.clone() },
+        cluster: plan.cluster.clone(),
+        bugs: plan.bugs.names().to_vec(),
     }
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use tribunal_history::{RunLine, Status};
+use tribunal_reports::store_pages::Subject;
 use tribunal_reports::{Batch, BatchRun, Gap, batch_junit_for_exit};
 
 use super::{RunningBatch, Unsaved};
@@ -28,7 +29,7 @@ pub struct EndedBatch {
     pub page: PathBuf,
     id: String,
     asked: u64,
-    tested: serde_json::Value,
+    tested: Subject,
 }
 
 impl EndedBatch {

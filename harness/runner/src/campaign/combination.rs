@@ -6,6 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 use tribunal_history::{BugInfo, Digest, FaultFamily, Plan, Status};
 use tribunal_nemesis::SupportedOn;
+use tribunal_reports::CombinationName;
 use tribunal_systems::{SYSTEMS, System};
 
 use super::CampaignSettings;
@@ -25,7 +26,7 @@ const COMBINATIONS_MAX: usize = 10_000;
 const SLUG_MAX: usize = 80;
 
 /// Combination of system, workload, nemesis and cluster, which a campaign runs as one batch.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Eq, Serialize, Deserialize)]
 pub(super) struct Combination {
     /// Name of the store in which the combination runs, a folder in that of the campaign. Contains
     /// a digest of the command, so that changed settings get another store.
@@ -34,6 +35,15 @@ pub(super) struct Combination {
     pub(super) name: String,
     /// Words of the command from `run` on, without `--store`.
     pub(super) words: Vec<String>,
+    /// Parts of the name; `None` in files of releases up to 0.1.2.
+    tested: Option<CombinationName>,
+}
+
+// Shards with and without `tested` can belong to one campaign.
+impl PartialEq for Combination {
+    fn eq(&self, other: &Combination) -> bool {
+        (&self.id, &self.name, &self.words) == (&other.id, &other.name, &other.words)
+    }
 }
 
 /// Combinations of a file, and those that are left out.
@@ -48,6 +58,11 @@ pub(super) struct Combinations {
 type Draft = BTreeMap<usize, Vec<String>>;
 
 impl Combination {
+    /// Parts of the name; `None` if an old file has a name of another form.
+    pub(super) fn tested(&self) -> Option<CombinationName> {
+        self.tested.clone().or_else(|| CombinationName::from_released(&self.name))
+    }
+
     /// Command that runs the combination, for users to copy.
     pub(super) fn command(&self, context: &Context, campaign_folder: &Path) -> String {
         let words: Vec<_> = self.words.iter().map(|word| quoted(word)).collect();
@@ -111,7 +126,8 @@ impl CampaignFile {
                     Ok(prepared) => {
                         can_run = true;
                         let (id, name) = (id(&prepared.plan, &words), name(&prepared.plan, &draft));
-                        let combination = Combination { id, name, words };
+                        let combination =
+                            Combination { id, name: name.to_string(), words, tested: Some(name) };
                         if seen.insert(combination.id.clone()) {
                             found.all.push(combination);
                         } else {
@@ -306,16 +322,9 @@ fn id(plan: &Plan, words: &[String]) -> String {
     format!("{slug}-{}", &Digest::of(words.join("\0").as_bytes()).to_string()[..8])
 }
 
-fn name(plan: &Plan, draft: &Draft) -> String {
-    let is_drawn = draft.get(&rank("swarm")).is_some_and(|words| !words.is_empty());
-    let nemesis = match plan.nemesis.as_str() {
-        _ if is_drawn && !draft.contains_key(&rank("nemesis")) => "swarm",
-        "none" => "no faults",
-        nemesis => nemesis,
-    };
-    let bugs = plan.bugs.names().join(", ");
-    let planted = if bugs.is_empty() { bugs } else { format!(", planted: {bugs}") };
-    format!("{}: {} × {nemesis} ({}){planted}", plan.system, plan.workload, plan.cluster)
+fn name(plan: &Plan, draft: &Draft) -> CombinationName {
+    let is_swarm = draft.get(&rank("swarm")).is_some_and(|words| !words.is_empty());
+    CombinationName::new(batch::subject(plan, is_swarm && !draft.contains_key(&rank("nemesis"))))
 }
 
 /// Makes equal names distinct by adding the settings in which their combinations differ.
@@ -337,7 +346,10 @@ fn distinguish(all: &mut [Combination]) {
         };
         let own: Vec<String> = sets.iter().map(own).collect();
         for (position, own) in positions.iter().zip(own).filter(|(_, own)| !own.is_empty()) {
-            all[*position].name.push_str(&format!(", {own}"));
+            if let Combination { name, tested: Some(tested), .. } = &mut all[*position] {
+                tested.suffix.push_str(&format!(", {own}"));
+                *name = tested.to_string();
+            }
         }
     }
 }
@@ -408,6 +420,18 @@ mod tests {
         assert_ne!(found.all[0].id, found.all[1].id);
         assert!(found.all[1].name.ends_with("(sim), --nodes 5"), "{}", found.all[1].name);
         assert!(found.left_out[0].ends_with("it is in the file twice"));
+    }
+
+    #[test]
+    fn a_combination_of_an_old_shard_equals_the_new_one() {
+        let text = "[[matrix]]\nnemeses = [\"none\"]\nnodes = 3\n[[matrix]]\nnemeses = [\"none\"]\n\
+                    [[matrix]]\nbugs = [\"vote.no_persist\"]";
+        for new in found(text).all {
+            let old = serde_json::json!({"id": new.id, "name": new.name, "words": new.words});
+            let old: Combination = serde_json::from_value(old).unwrap();
+            assert_eq!(old, new);
+            assert_eq!(old.tested(), new.tested);
+        }
     }
 
     #[test]

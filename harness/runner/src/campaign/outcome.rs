@@ -214,7 +214,8 @@ impl Outcome<'_> {
             };
             let (command, page) =
                 (combination.command(context, campaign_folder), self.page_of(&store)?);
-            all.parts.push(Part::of(name, &batch).with_source(&command, page));
+            all.parts
+                .push(Part::new(name, combination.tested(), &batch).with_source(&command, page));
             took = match batch.passed.runs {
                 0 => batch.runs.iter().fold(took, |took, run| took + run.line.duration),
                 _ => took + batch.passed.took,

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use tribunal_engine::PassedLine;
 use tribunal_history::{Check, Status};
 use tribunal_reports::hunt::HuntReport;
+use tribunal_reports::store_pages::Subject;
 use tribunal_reports::{Batch, Passed, batch_junit_for_exit};
 
 use super::planned::PlannedHunt;
@@ -176,7 +177,13 @@ impl RunningHunt<'_> {
         let workload = fixed.workload.as_deref().unwrap_or("any workload");
         let batch =
             Batch { title: format!("{workload} × hunt, seed {seed}"), ..report.as_batch() };
-        let tested = serde_json::json!({"system": system, "cluster": cluster, "bugs": fixed.bug});
+        let tested = Subject {
+            system: system.to_string(),
+            workload: workload.into(),
+            nemesis: "hunt".into(),
+            cluster: cluster.clone(),
+            bugs: fixed.bug.clone(),
+        };
         let ending = (report.runs.made, Status::of_code(report.exit));
         let document = Document::new(&batch, &report.id, ending, self.folder.join(PAGE));
         let text = serde_json::to_string_pretty(&Document { tested: Some(&tested), ..document })?;

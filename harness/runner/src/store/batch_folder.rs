@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 use tribunal_engine::BATCH_LOCK;
 use tribunal_history::{Check, RunLine, Status};
+use tribunal_reports::store_pages::Subject;
 use tribunal_reports::{Batch, batch_markdown, render_batch_html};
 
 use crate::failure::Failure;
@@ -23,9 +24,9 @@ pub(crate) struct Document<'a> {
     pub batch: &'a str,
     /// Title of the batch.
     pub title: &'a str,
-    /// System, cluster and planted bugs, which the simulations that passed do not record.
+    /// Settings of all runs, which the simulations that passed do not record.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub tested: Option<&'a serde_json::Value>,
+    pub tested: Option<&'a Subject>,
     /// Number of runs requested.
     pub asked: u64,
     /// The exit code.

@@ -17,9 +17,7 @@ use tribunal_reports::store_pages::{
 use super::file_cache::FileCache;
 use super::liveness::{is_locked, is_running, progress};
 use super::open_folder::{Links, OpenFolder};
-use super::stored_files::{
-    BatchFile, CheckpointFile, Log, ShardFile, TestedSystem, UnloggedRun, parse,
-};
+use super::stored_files::{BatchFile, CheckpointFile, Log, ShardFile, UnloggedRun, parse};
 use crate::environment;
 
 /// Maximum number of runs in a catalog; the oldest are omitted.
@@ -216,12 +214,7 @@ impl StoreReader {
         }
         batch.missing = file.missing.clone().unwrap_or_default();
         batch.has_page = folder.file("index.html").is_ok();
-        if let Some(names) = file.workload_and_nemesis() {
-            (batch.subject.workload, batch.subject.nemesis) = names;
-        }
-        if let Some(TestedSystem { system, cluster, bugs }) = file.tested.clone() {
-            batch.subject = Subject { system, cluster, bugs, ..batch.subject.clone() };
-        }
+        batch.subject = file.subject(&batch.subject);
         Some(())
     }
 

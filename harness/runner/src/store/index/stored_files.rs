@@ -9,7 +9,7 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use tribunal_engine::PassedLine;
 use tribunal_history::{Record, RunLine, RunState, Status as RunResult, Trial};
 use tribunal_reports::store_pages::{Status, Subject};
-use tribunal_reports::{Ending, run_line};
+use tribunal_reports::{CombinationName, Ending, run_line};
 
 /// End of the reason for missing runs while a batch has recorded no end.
 const UNFINISHED: &str = "running or was killed";
@@ -97,21 +97,13 @@ pub(super) struct BatchFile {
     /// `None` in files of the first release.
     passed: Option<u64>,
     runs: Vec<RunOfBatch>,
-    /// `None` if the batch did not record it.
-    pub(super) tested: Option<TestedSystem>,
+    /// Files of releases up to 0.1.2 lack it, or its workload and nemesis.
+    tested: Option<Subject>,
 }
 
 #[derive(Debug, Deserialize)]
 struct RunOfBatch {
     shrunk_from: Option<IgnoredAny>,
-}
-
-/// System that all runs of a batch test.
-#[derive(Clone, Debug, Deserialize)]
-pub(super) struct TestedSystem {
-    pub(super) system: String,
-    pub(super) cluster: String,
-    pub(super) bugs: Vec<String>,
 }
 
 impl BatchFile {
@@ -142,9 +134,14 @@ impl BatchFile {
         RunResult::of_code(self.exit).merge(missing).into()
     }
 
-    /// Workload and nemesis, from a title such as `register × kill, seeds 1–400`.
-    pub(super) fn workload_and_nemesis(&self) -> Option<(String, String)> {
-        workload_and_nemesis(self.title.split_once(", seed")?.0)
+    /// Settings of all runs. Those that an old file lacks are from its title, or else `known`.
+    pub(super) fn subject(&self, known: &Subject) -> Subject {
+        let mut subject = self.tested.as_ref().unwrap_or(known).clone();
+        if self.tested.as_ref().is_none_or(|it| it.workload.is_empty()) {
+            let named = Subject::from_released_title(&self.title).unwrap_or_else(|| known.clone());
+            (subject.workload, subject.nemesis) = (named.workload, named.nemesis);
+        }
+        subject
     }
 }
 
@@ -157,34 +154,23 @@ pub(super) struct CheckpointFile {
 /// Record of a campaign's shard.
 #[derive(Debug, Deserialize)]
 pub(super) struct ShardFile {
-    pub(super) combinations: Vec<CombinationName>,
+    pub(super) combinations: Vec<StoredCombination>,
 }
 
 /// Combination in a [`ShardFile`].
 #[derive(Debug, Deserialize)]
-pub(super) struct CombinationName {
+pub(super) struct StoredCombination {
     /// Name of the combination's store.
     pub(super) id: String,
     name: String,
+    /// `None` in files of releases up to 0.1.2.
+    tested: Option<Subject>,
 }
 
-impl CombinationName {
-    /// Settings, from a name such as `raft: register × kill (sim), planted: a, b, --nodes 3`.
+impl StoredCombination {
     pub(super) fn subject(&self) -> Option<Subject> {
-        let (system, rest) = self.name.split_once(": ")?;
-        let (tested, rest) = rest.split_once(" (")?;
-        let (cluster, rest) = rest.split_once(')')?;
-        let (workload, nemesis) = workload_and_nemesis(tested)?;
-        let planted = rest.strip_prefix(", planted: ").into_iter().flat_map(|it| it.split(", "));
-        let bugs: Vec<_> =
-            planted.take_while(|it| !it.starts_with("--")).map(str::to_owned).collect();
-        Some(Subject { system: system.into(), workload, nemesis, cluster: cluster.into(), bugs })
+        self.tested.clone().or_else(|| Some(CombinationName::from_released(&self.name)?.subject))
     }
-}
-
-fn workload_and_nemesis(text: &str) -> Option<(String, String)> {
-    let (workload, nemesis) = text.split_once(" × ")?;
-    Some((workload.into(), if nemesis == "no faults" { "none" } else { nemesis }.into()))
 }
 
 #[cfg(test)]
@@ -193,8 +179,9 @@ mod tests {
 
     #[test]
     fn the_name_of_a_combination_gives_its_settings() {
-        let subject =
-            |name: &str| CombinationName { id: String::new(), name: name.into() }.subject();
+        let subject = |name: &str| {
+            StoredCombination { id: String::new(), name: name.into(), tested: None }.subject()
+        };
         let planted =
             subject("raft: kv × kill,power:all (sim), planted: a.b, c, --nodes 3").unwrap();
         let names = [&planted.system, &planted.workload, &planted.nemesis, &planted.cluster];
@@ -203,6 +190,17 @@ mod tests {
         let plain = subject("single: queue × no faults (process), --nodes 1").unwrap();
         assert_eq!((plain.nemesis.as_str(), plain.bugs.len()), ("none", 0));
         assert_eq!(subject("something else"), None);
+    }
+
+    #[test]
+    fn recorded_settings_take_precedence_over_names() {
+        let text = r#"{"id":"a","name":"a: b × c (d)","title":"b × c, seed 1","asked":1,"exit":0,
+            "runs":[],"tested":{"workload":"kv"}}"#;
+        let expected = Subject { workload: "kv".into(), ..Subject::default() };
+        let batch: BatchFile = parse(text.as_bytes()).unwrap();
+        assert_eq!(batch.subject(&Subject::default()), expected);
+        let combination: StoredCombination = parse(text.as_bytes()).unwrap();
+        assert_eq!(combination.subject(), Some(expected));
     }
 
     #[test]
