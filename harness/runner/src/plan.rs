@@ -46,9 +46,10 @@ use tribunal_systems::Foreign;
 use tribunal_workloads::GeneratorOptions;
 
 use crate::clusters::kubernetes::system_in_pods;
-use crate::clusters::{ClusterKind, PROCESS, SIM, abilities};
+use crate::clusters::{ClusterKind, SIM, abilities};
 use crate::context::Context;
 use crate::failure::{Failure, usage};
+use crate::settings::keys::default_of;
 use crate::settings::threshold::Threshold;
 use crate::settings::{Settings, SiteSettings};
 use crate::system::SystemUnderTest;
@@ -204,8 +205,8 @@ fn cluster(
     system: &dyn SystemUnderTest,
 ) -> Result<ClusterKind, Failure> {
     let name = sources.settings.cluster.clone();
-    let default = if system.is_only_simulated() { SIM } else { PROCESS };
-    let default = system.programs().and_then(Foreign::default_cluster).unwrap_or(default);
+    let default = if system.is_only_simulated() { SIM.into() } else { default_of("cluster") };
+    let default = system.programs().and_then(Foreign::default_cluster).unwrap_or(&default);
     let name = sources.value("cluster", name, |plan| plan.cluster.clone(), || default.into());
     let own = sources.context.own.cluster.clone().filter(|own| own.name == name);
     let cluster = own.map_or_else(|| ClusterKind::named(&name), Ok)?;
@@ -269,4 +270,22 @@ fn require_nodes(plan: &Plan) -> Result<(), Failure> {
         format!("the plan has operations for n{last}, but --nodes is {}", plan.nodes),
         "leave --nodes out, or change the operations in the plan",
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::settings::keys;
+
+    #[test]
+    fn the_help_names_the_defaults_that_other_crates_decide() {
+        let plan = prepare(&Settings::default(), &Context::new("store".as_ref())).unwrap().plan;
+        let window = tribunal_engine::Window::OPERATIONS.to_string();
+        for (name, value) in
+            [("nodes", plan.nodes.to_string()), ("nemesis", plan.nemesis), ("window", window)]
+        {
+            let help = keys::named(name).unwrap().full_help();
+            assert!(help.ends_with(&format!("[default: {value}]")), "{help}");
+        }
+    }
 }

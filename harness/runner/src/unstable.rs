@@ -64,7 +64,9 @@ pub mod job {
 
 /// Keys of the settings.
 pub mod keys {
-    pub use crate::settings::keys::{Field, Key, Kind, OF_JEPSEN, named, names};
+    pub use crate::settings::keys::{
+        Field, Key, Kind, OF_JEPSEN, default_number, default_of, named, names,
+    };
 }
 
 /// Files with settings.

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use tribunal_history::reading::Written;
+use tribunal_runner::unstable::keys::default_number;
 
 /// Flags that only built-in models have.
 const BUILT_IN: [&str; 7] = [
@@ -97,9 +98,11 @@ pub(crate) struct CheckArgs {
     /// Largest memory of a check in MiB, besides the history itself.
     #[arg(long, value_name = "MIB", default_value_t = 1_024)]
     pub memory: u64,
-    /// Judge a file after this many operations, and drop those that no longer matter; 0 keeps all
-    /// [default: 1000000, or 0 with --report]
-    #[arg(long, value_name = "OPERATIONS")]
+    #[arg(long, value_name = "OPERATIONS", help = format!(
+        "Judge a file after this many operations, and drop those that no longer matter; 0 keeps \
+         all [default: {}, or 0 with --report]",
+        default_number("window")
+    ))]
     window: Option<u64>,
     /// Drop each key that half a window has not used; it must not be used again.
     #[arg(long)]
@@ -113,7 +116,7 @@ impl CheckArgs {
     /// Value of `--window`. A report shows all operations, unless a flag asks to drop some.
     pub(super) fn window(&self) -> u64 {
         let keeps_all = self.report.is_some() && !self.keys_finish;
-        self.window.unwrap_or(if keeps_all { 0 } else { 1_000_000 })
+        self.window.unwrap_or(if keeps_all { 0 } else { default_number("window") })
     }
 }
 

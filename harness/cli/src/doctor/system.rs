@@ -2,6 +2,7 @@
 
 use clap::Args;
 use tribunal_runner::unstable::doctor::{Diagnosis, Judged, diagnose};
+use tribunal_runner::unstable::keys::default_of;
 use tribunal_runner::unstable::{Settings, without_controls};
 
 use crate::args::{Cli, Format, SiteArgs};
@@ -23,8 +24,10 @@ pub(crate) struct DoctorArgs {
     /// Option of the system or the workload; repeatable.
     #[arg(long, value_name = "NAME=VALUE", requires = "system")]
     option: Vec<String>,
-    /// Time limit of an operation. A longer one also makes the examination slower [default: 1s].
-    #[arg(long, value_name = "TIME", requires = "system")]
+    #[arg(long, value_name = "TIME", requires = "system", help = format!(
+        "Time limit of an operation. A longer one also makes the examination slower [default: {}]",
+        default_of("operation-timeout")
+    ))]
     operation_timeout: Option<String>,
     /// Seed of the operations [default: random].
     #[arg(long, value_name = "N", requires = "system")]

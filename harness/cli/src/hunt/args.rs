@@ -1,6 +1,7 @@
 //! Flags of `tribunal hunt`.
 
 use clap::{Arg, Args, arg};
+use tribunal_runner::unstable::keys::default_of;
 use tribunal_runner::unstable::{HuntSettings, Settings};
 
 use crate::args::Sites;
@@ -72,9 +73,10 @@ impl FlagList for HuntArgs {
             flag("strict-claim"),
             flag("recovery-limit"),
             flag("fail-on"),
-            flag("keep-failed-data").help(
-                "Remove the nodes' data from a failed run if it is larger than this [default: 1GiB]",
-            ),
+            flag("keep-failed-data").help(format!(
+                "Remove the nodes' data from a failed run if it is larger than this [default: {}]",
+                default_of("keep-failed-data")
+            )),
             flag("open").help("Open the page in the browser"),
         ];
         let sections = [

@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use tribunal_engine::Window;
 use tribunal_history::{BugSet, Nanos, Plan, RATE_MAX, Schedule, Seed, Setting};
 
 use super::SettingSources;
 use crate::failure::{Failure, usage};
-use crate::settings::keys::default_of;
+use crate::settings::keys::{default_number, default_of};
 use crate::settings::{Settings, parse_time};
 use crate::system::SystemUnderTest;
 
@@ -163,7 +162,7 @@ pub(super) fn time(
 /// # Errors
 /// If it is negative.
 pub(super) fn window(settings: &Settings) -> Result<u64, Failure> {
-    let Some(given) = settings.window else { return Ok(Window::OPERATIONS) };
+    let Some(given) = settings.window else { return Ok(default_number("window")) };
     u64::try_from(given).map_err(|_| {
         usage(
             format!("--window {given} is negative"),

@@ -68,11 +68,12 @@ fn workload(
     let own = own_workloads(system)?;
     let served: Vec<&'static Workload> = own.into_iter().chain(served(system)).collect();
     let name = sources.settings.workload.clone();
-    let register = served.iter().find(|workload| workload.name == "register");
+    let usual = default_of("workload");
+    let preferred = served.iter().find(|workload| workload.name == usual);
     let first_object = system.core().and_then(|core| core.objects.first());
     let typical = served.iter().find(|workload| Some(&workload.object) == first_object);
     let default =
-        register.or(typical).or(served.first()).map_or("register", |workload| workload.name);
+        preferred.or(typical).or(served.first()).map_or(usual.as_str(), |workload| workload.name);
     let name = sources.value("workload", name, |plan| plan.workload.clone(), || default.into());
     if let Some(own) = sources.context.own.workload.as_ref().filter(|own| own.info.name == name) {
         return own.for_system(system);

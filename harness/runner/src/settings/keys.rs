@@ -87,7 +87,7 @@ pub(super) static KEYS: [Key; 46] = [
     of_run("workload", Kind::Name, |it| Field::Text(&mut it.workload))
         .value_name("WORKLOAD")
         .help("Operations of the clients (see `tribunal list`)")
-        .default_note("register"),
+        .default("register"),
     of_run("nemesis", Kind::Names, |it| Field::Text(&mut it.nemesis))
         .value_name("NEMESIS")
         .help("Faults, comma-separated, or `all` or `none`")
@@ -97,7 +97,7 @@ pub(super) static KEYS: [Key; 46] = [
     of_run("cluster", Kind::Name, |it| Field::Text(&mut it.cluster))
         .value_name("CLUSTER")
         .help("Cluster of the nodes: process, namespace, docker, ssh, kubernetes or sim")
-        .default_note("process"),
+        .default("process"),
     of_run("nodes", Kind::Number, |it| Field::Count(&mut it.nodes))
         .help("Number of nodes")
         .default_note("5"),
@@ -197,7 +197,7 @@ pub(super) static KEYS: [Key; 46] = [
             "From this many operations on, judge a run on registers in parts, and drop from \
              memory what no longer matters; 0 keeps all",
         )
-        .default_note("1000000"),
+        .default("1000000"),
     of_result("compress", Kind::Switch, |it| Field::Switch(&mut it.compress))
         .help("Store the history as history.jsonl.gz"),
     of_result("open", Kind::Switch, |it| Field::Switch(&mut it.open))
@@ -241,10 +241,22 @@ pub fn named(name: &str) -> Result<&'static Key, Failure> {
     key.ok_or_else(|| suggest::unknown("key", name, &names()))
 }
 
-/// Default of a key that has one, as its flag would give it.
-pub(crate) fn default_of(name: &str) -> String {
+/// Default of a key that has one, as its flag would give it. A system may prefer another workload
+/// or cluster.
+///
+/// # Panics
+/// If the key has no default.
+pub fn default_of(name: &str) -> String {
     let default = named(name).ok().and_then(|key| key.default);
     default.expect("invariant: callers name a key with a default").to_owned()
+}
+
+/// As [`default_of`], for a key of the kind [`Kind::Number`].
+///
+/// # Panics
+/// If the key has no such default.
+pub fn default_number(name: &str) -> u64 {
+    default_of(name).parse().expect("invariant: callers name a key whose default is a number")
 }
 
 /// Names of all keys.
