@@ -218,9 +218,7 @@ impl Volume {
             } else if log.has_block || log.is_dirty() || log.is_only_stale() {
                 let zeros = vec![0; (part.end - part.start) as usize];
                 let log = self.log_write(ino, stamp, WriteKind::Zeroing, part.start, zeros)?;
-                if log.has_block {
-                    log.push(stamp, Step::Order);
-                }
+                log.push(stamp, Step::Order);
             }
             self.log_bytes += RECORD_BYTES;
             self.uncommitted_pages.insert((ino, page));

@@ -102,7 +102,7 @@ impl FileLog {
     pub(super) fn settle_page(&mut self, page: u64, progress: Progress) -> bool {
         let Some(log) = self.pages.get_mut(&page) else { return false };
         log.settle(progress);
-        let awaits_commit = log.awaits_commit();
+        let awaits_commit = log.awaits_commit(progress.committed);
         if log.is_durable() {
             self.pages.remove(&page);
         }

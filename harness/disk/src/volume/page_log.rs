@@ -48,7 +48,7 @@ pub(super) enum Step {
     Write(Write),
     /// The kernel sends the page to the device, and gives it a block if it has none.
     Send,
-    /// The next commit must store the page first.
+    /// The next commit must store the page first, if it has a block.
     Order,
     /// A truncation or a hole takes the page's block.
     Free,
@@ -111,8 +111,8 @@ impl PageLog {
         self.steps.is_empty() && self.stale.is_some()
     }
 
-    pub(super) fn awaits_commit(&self) -> bool {
-        self.writes().count() < self.steps.len()
+    pub(super) fn awaits_commit(&self, committed: Stamp) -> bool {
+        self.steps.iter().any(|(stamp, step)| *stamp > committed && !matches!(step, Step::Write(_)))
     }
 
     pub(super) fn memory(&self) -> u64 {
@@ -131,6 +131,7 @@ impl PageLog {
                 Step::Send => written_back.max(flushed).max(committed),
                 // Later versions go to another block.
                 Step::Free if *stamp > committed => break,
+                Step::Order if !version.has_block => continue,
                 Step::Order | Step::Free => committed,
             };
             if *stamp <= stored_until && (version.has_block || *stamp <= committed) {

@@ -29,6 +29,10 @@ impl Versions {
             1 => {
                 volume.punch_hole(self.ino, start as u64..end as u64).unwrap();
                 content.iter_mut().take(end).skip(start).for_each(|it| *it = 0);
+                // ext4 raises the stored size to the end of a hole.
+                if end > self.all[0].len() {
+                    self.all.push(content[..end.min(content.len())].to_vec());
+                }
             }
             _ => {
                 volume.write(self.ino, start as u64, &vec![byte; end - start]).unwrap();
