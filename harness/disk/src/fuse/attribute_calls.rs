@@ -25,7 +25,7 @@ impl Session {
     pub(super) fn attributes(&mut self, reply: Reply, ino: Ino) -> Result<Reply> {
         let host = self.volume.status(ino)?;
         let inode = self.volume.inode(ino)?;
-        let (access, device, flags) = (inode.metadata.access, 0, 0);
+        let (access, device, flags) = (inode.metadata.access, inode.metadata.device, 0);
         let size = if access.kind() == libc::S_IFREG { inode.size } else { host.st_size as u64 };
         let times = inode.metadata.times;
         let times = [times.read, times.written, times.changed];

@@ -68,9 +68,12 @@ impl Session {
     }
 
     pub(super) fn make_node(&mut self, request: &mut Request) -> Result<Reply> {
-        let (mode, _device) = (request.u32(), request.u32());
+        let (mode, device) = (request.u32(), request.u32());
         let (_umask, _padding) = (request.u32(), request.u32());
-        self.make(request.entry(), mode, OsStr::new(""), request)
+        let access = Access { mode, uid: request.uid, gid: request.gid };
+        let ino = self.volume.create(request.entry(), access, OsStr::new(""))?;
+        self.volume.inode(ino)?.metadata.device = device;
+        self.found(ino)
     }
 
     pub(super) fn make_directory(&mut self, request: &mut Request) -> Result<Reply> {

@@ -32,6 +32,14 @@ impl Access {
         self.kind() == libc::S_IFDIR
     }
 
+    /// Type of the backing file. A node must not create devices on the host.
+    pub(super) fn kind_on_host(self) -> u32 {
+        match self.kind() {
+            libc::S_IFBLK | libc::S_IFCHR => libc::S_IFREG,
+            other => other,
+        }
+    }
+
     /// Permissions of the backing file, which the controller must be able to use.
     pub(super) fn on_host(self) -> nix::sys::stat::Mode {
         let own = if self.is_directory() { 0o700 } else { 0o600 };
@@ -55,6 +63,8 @@ pub(crate) struct Times {
 pub(crate) struct Metadata {
     pub(crate) access: Access,
     pub(crate) times: Times,
+    /// Number of the device that a device file names. The mount does not let anybody open it.
+    pub(crate) device: u32,
     /// Extended attributes, as names and values.
     pub(crate) xattrs: Vec<(OsString, Vec<u8>)>,
     /// Pages that the node wrote.
@@ -64,7 +74,7 @@ pub(crate) struct Metadata {
     pub(super) repairs: Vec<Repair>,
 }
 
-/// File, directory, symbolic link, FIFO or socket.
+/// File, directory, symbolic link, FIFO, socket or device file.
 #[derive(Default)]
 pub(crate) struct Inode {
     pub(crate) metadata: Metadata,

@@ -68,13 +68,12 @@ impl Volume {
             access.mode |= if access.is_directory() { libc::S_ISGID } else { 0 };
         }
         let (pool, name) = (&self.backing.pool, pool_name(self.last_ino + 1));
-        match access.kind() {
+        match access.kind_on_host() {
             libc::S_IFDIR => {}
             libc::S_IFLNK => symlinkat(target, pool, &*name)?,
-            kind @ (libc::S_IFREG | libc::S_IFIFO | libc::S_IFSOCK) => {
+            kind => {
                 mknodat(pool, &*name, SFlag::from_bits_truncate(kind), access.on_host(), 0)?;
             }
-            _ => return Err(Failure::Unsupported(Errno::EPERM, "device files".into())),
         }
         let mut inode = Inode::default();
         inode.metadata.access = access;

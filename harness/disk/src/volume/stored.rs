@@ -25,7 +25,8 @@ pub(super) struct StoredFile {
 
 impl StoredFile {
     pub(super) fn is(&self, host: &fs::Metadata) -> bool {
-        self.host_ino == host.ino() && self.metadata.access.kind() == host.mode() & libc::S_IFMT
+        self.host_ino == host.ino()
+            && self.metadata.access.kind_on_host() == host.mode() & libc::S_IFMT
     }
 }
 

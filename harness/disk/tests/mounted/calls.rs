@@ -196,3 +196,12 @@ fn the_longest_path_of_a_call_survives_kills_and_cuts() {
     rig.restart(true);
     assert_eq!((rig.run(&format!("cat {path}f")).as_str(), rig.disk.gaps()), ("a", Vec::new()));
 }
+
+#[test]
+fn a_device_file_is_only_a_name() {
+    let Some(rig) = Rig::new() else { return };
+    rig.run("mknod null c 1 3; sync .");
+    rig.restart(true);
+    assert_eq!(rig.run("test -c null; test -f ../backing/null; stat -c %t:%T null"), "1:3");
+    assert_eq!(errno(File::open(rig.path("null"))), libc::EACCES);
+}
