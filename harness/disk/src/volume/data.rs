@@ -49,8 +49,11 @@ impl Volume {
         self.backing.file(ino)?.write_all_at(data, offset)?;
         self.written_pages += new_pages;
         let stamp = self.begin_change(ino, &range)?;
+        let old_size = self.inode(ino)?.size;
+        if offset > old_size {
+            self.order_end(ino, stamp, old_size)?;
+        }
         let inode = self.inode(ino)?;
-        let old_size = inode.size;
         inode.size = old_size.max(range.end);
         if new_pages > 0 {
             inode.metadata.written.insert(pages);
@@ -78,6 +81,7 @@ impl Volume {
         self.set_size(ino, size)?;
         let stamp = self.begin_change(ino, &freed)?;
         self.free(ino, stamp, freed)?;
+        self.order_end(ino, stamp, size.min(old_size))?;
         self.edit(ino, stamp, Edit::Truncate(size))?;
         self.end_freeing(is_kept);
         Ok(())
@@ -88,15 +92,16 @@ impl Volume {
         check_size(range.end)?;
         let stamp = self.touch(ino)?;
         if !keeps_size {
-            let size = self.inode(ino)?.size.max(range.end);
-            self.set_size(ino, size)?;
+            let old_size = self.inode(ino)?.size;
+            if range.end > old_size {
+                self.set_size(ino, range.end)?;
+                self.order_end(ino, stamp, old_size)?;
+            }
             self.edit(ino, stamp, Edit::Allocate(range.end))?;
         }
-        let (log, pages) = (&mut self.inode(ino)?.log, pages::touched(&range));
-        if !log.allocated.covers(&pages) {
-            log.allocated.insert(pages);
-            log.reshaped = stamp;
-        }
+        let log = &mut self.inode(ino)?.log;
+        log.allocated.insert(pages::touched(&range));
+        log.reshaped = stamp;
         self.limit_logs();
         Ok(())
     }
@@ -105,7 +110,7 @@ impl Volume {
     pub(crate) fn punch_hole(&mut self, ino: Ino, mut range: Range<u64>) -> Result<()> {
         let size = self.inode(ino)?.size;
         if range.start >= size {
-            return Ok(());
+            return self.touch(ino).map(drop);
         }
         if range.end > size {
             range.end = size.next_multiple_of(PAGE);
@@ -217,11 +222,22 @@ impl Volume {
                 log.push(stamp, Step::Free);
             } else if log.has_block || log.is_dirty() || log.is_only_stale() {
                 let zeros = vec![0; (part.end - part.start) as usize];
-                let log = self.log_write(ino, stamp, WriteKind::Zeroing, part.start, zeros)?;
-                log.push(stamp, Step::Order);
+                self.log_write(ino, stamp, WriteKind::Zeroing, part.start, zeros)?;
             }
             self.log_bytes += RECORD_BYTES;
             self.uncommitted_pages.insert((ino, page));
+        }
+        Ok(())
+    }
+
+    /// Ties the page in which a file ends or ended to the next commit, as ext4 does,
+    /// so that no old bytes appear behind that end.
+    fn order_end(&mut self, ino: Ino, stamp: Stamp, end: u64) -> Result<()> {
+        let log = self.inode(ino)?.log.pages.get_mut(&(end / PAGE));
+        if let Some(log) = log.filter(|log| log.is_dirty() && !end.is_multiple_of(PAGE)) {
+            log.push(stamp, Step::Order);
+            self.log_bytes += RECORD_BYTES;
+            self.uncommitted_pages.insert((ino, end / PAGE));
         }
         Ok(())
     }

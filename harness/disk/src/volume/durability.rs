@@ -74,9 +74,11 @@ impl Volume {
     pub(crate) fn send(&mut self, ino: Ino, range: &Range<u64>) -> Result<()> {
         let stamp = self.stamp();
         let inode = self.inode(ino)?;
-        let (file, mut sent) = (&mut inode.log, Vec::new());
+        let (file, mut sent, mut size) = (&mut inode.log, Vec::new(), 0);
         for (&page, log) in file.pages.range_mut(pages::touched(range)) {
             if log.is_dirty() {
+                let end = if log.has_block { log.written_end() } else { Some(PAGE) };
+                size = end.map_or(size, |end| inode.size.min(page * PAGE + end));
                 if !log.has_block {
                     file.reshaped = stamp;
                     file.allocated.insert(page..page + 1);
@@ -85,7 +87,6 @@ impl Volume {
                 sent.push((ino, page));
             }
         }
-        let size = sent.last().map_or(0, |(_, page)| inode.size.min((page + 1) * PAGE));
         if size > file.journal_size {
             self.edit(ino, stamp, Edit::Grow(size))?;
         }

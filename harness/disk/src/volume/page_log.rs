@@ -97,6 +97,18 @@ impl PageLog {
         })
     }
 
+    /// Offset in the page up to which the node has written since it was last sent.
+    pub(super) fn written_end(&self) -> Option<u64> {
+        let unsent = self.steps.iter().rev().take_while(|(_, step)| !matches!(step, Step::Send));
+        let ends = unsent.filter_map(|(_, step)| match step {
+            Step::Write(write) if write.kind != WriteKind::Zeroing => {
+                Some(write.range().end as u64)
+            }
+            _ => None,
+        });
+        ends.max()
+    }
+
     /// Whether a sync would send the page.
     pub(super) fn is_dirty(&self) -> bool {
         matches!(self.steps.last(), Some((_, Step::Write(_) | Step::Order)))

@@ -41,12 +41,8 @@ impl Pages {
         self.0.range(..page).next_back().map(|(start, end)| *start..*end)
     }
 
-    pub(super) fn covers(&self, pages: &Range<u64>) -> bool {
-        self.last_before(pages.start + 1).is_some_and(|run| run.end >= pages.end)
-    }
-
     pub(super) fn has(&self, page: u64) -> bool {
-        self.covers(&(page..page + 1))
+        self.last_before(page + 1).is_some_and(|run| run.end > page)
     }
 
     /// Counts those of `pages` that are not in the set.

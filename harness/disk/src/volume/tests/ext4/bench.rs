@@ -22,11 +22,20 @@ pub(super) fn read_tree(top: &Path) -> Tree {
     NAMES.into_iter().filter_map(|name| Some((name, fs::read(top.join(name)).ok()?))).collect()
 }
 
+fn sent_pages(volume: &Volume) -> Vec<(Ino, u64)> {
+    let is_dirty = |(ino, page): &(Ino, u64)| {
+        volume.inodes[ino].log.pages.get(page).is_some_and(|it| it.is_dirty())
+    };
+    volume.unflushed_pages.iter().copied().filter(|page| !is_dirty(page)).collect()
+}
+
 /// Our disk after a sequence, before the cut.
 pub(super) struct Ours {
     pub(super) volume: Volume,
     /// Stamp after each call.
     pub(super) ends: Vec<Stamp>,
+    /// Pages in the device's cache after each call.
+    pub(super) sent: Vec<Vec<(Ino, u64)>>,
     /// Inode of each file of the sequence.
     pub(super) inodes: Vec<Ino>,
     _folder: TempDir,
@@ -93,18 +102,19 @@ impl Bench {
         let disk = Disk::open(&backing, folder.path(), DiskOptions::default(), Seed(0)).unwrap();
         crate::mount(folder.path(), &at).unwrap();
         self.perform(&format!("enter {}", at.display()));
-        let (mut ends, mut inodes) = (Vec::new(), Vec::new());
+        let (mut ends, mut sent, mut inodes) = (Vec::new(), Vec::new(), Vec::new());
         for call in calls {
             let answer = self.perform(&call.line);
             inodes.extend(call.is_creation.then_some(answer));
             ends.push(disk.server.with_volume(|volume| volume.now));
+            sent.push(disk.server.with_volume(|volume| sent_pages(volume)));
         }
         let mut volume = disk.server.take_volume();
         drop(disk);
         self.perform("enter /");
         umount2(&at, MntFlags::MNT_DETACH).unwrap();
         volume.flush();
-        Ours { volume, ends, inodes, _folder: folder }
+        Ours { volume, ends, sent, inodes, _folder: folder }
     }
 }
 

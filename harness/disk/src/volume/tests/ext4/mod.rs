@@ -32,12 +32,12 @@ type Outcome = (Vec<String>, Tree, Tree);
 
 /// Lets ext4 leave a state, and looks for the cut of our disk that leaves the same.
 fn follow_ext4(bench: &mut Bench, calls: &[Call], random: &mut Random) -> Outcome {
-    // An earlier commit could spare that sync its own, which the model does not draw.
-    let last_sync = calls.iter().rposition(|call| call.is_sync);
+    // Earlier work could spare that call some of its own, which the model does not draw.
+    let last_store = calls.iter().rposition(|call| call.stores);
     let (mut lines, activity) = (Vec::new(), random.below(3));
     for (index, call) in calls.iter().enumerate() {
         lines.push(call.line.clone());
-        if Some(index) > last_sync {
+        if Some(index) > last_store {
             let (file, pages) = call.written.clone().unwrap_or_default();
             lines.extend(
                 pages.filter(|_| random.chance(activity, 4)).map(|it| write_back(file, it)),
@@ -91,21 +91,25 @@ fn lead_ext4(bench: &mut Bench, calls: &[Call], random: &mut Random) -> Outcome 
         survival.committed = *end.or(ours.ends.last()).unwrap();
     }
     let (mut lines, mut begin) = (Vec::new(), 0);
-    for (call, &end) in calls.iter().zip(&ours.ends) {
+    let number = |ino| ours.inodes.iter().position(|it| *it == ino).unwrap();
+    for ((call, &end), sent) in calls.iter().zip(&ours.ends).zip(&ours.sent) {
         lines.push(call.line.clone());
+        // A rename sends no file whose new pages were written back before.
+        let sent = sent.iter().filter(|_| call.stores);
+        lines.extend(sent.map(|(ino, page)| write_back(number(*ino), *page)));
         for (ino, file) in ours.volume.logs() {
-            let number = ours.inodes.iter().position(|it| *it == ino).unwrap();
             for (&page, log) in &file.pages {
                 let progress = survival.progress(ino, page);
                 let (span, kept) =
                     (begin + 1..=end.min(progress.written_back), log.version(progress));
                 if log.writes().any(|(index, stamp, _)| index < kept.steps && span.contains(&stamp))
                 {
-                    lines.push(write_back(number, page));
+                    lines.push(write_back(number(ino), page));
                 }
             }
         }
-        lines.extend((end == survival.committed).then(|| COMMIT.to_owned()));
+        // A longer transaction could tie further pages to its commit.
+        lines.extend((end <= survival.committed).then(|| COMMIT.to_owned()));
         begin = end;
     }
     let real = bench.cut_ext4(&lines);

@@ -18,7 +18,8 @@ pub(super) struct Call {
     pub(super) names: BTreeMap<&'static str, usize>,
     /// File and pages that the call makes dirty.
     pub(super) written: Option<(usize, Range<u64>)>,
-    pub(super) is_sync: bool,
+    /// Whether the call may commit the journal or send a whole file.
+    pub(super) stores: bool,
     pub(super) is_creation: bool,
 }
 
@@ -31,7 +32,7 @@ pub(super) fn draw(random: &mut Random) -> Vec<Call> {
         let line = match (file, random.below(10)) {
             (None, _) | (_, 0..2) => change_names(&mut call, &mut sizes, random),
             (Some(file), 2..6) => write(&mut call, file, &mut sizes[file], calls.len(), random),
-            (Some(file), 6..8) => Some(reshape(file, &mut sizes[file], random)),
+            (Some(file), 6..8) => Some(reshape(&mut call, file, &mut sizes[file], random)),
             (Some(file), _) => sync(&mut call, file, sizes[file], random),
         };
         calls.extend(line.map(|line| Call { line, ..call }));
@@ -47,6 +48,7 @@ fn change_names(call: &mut Call, sizes: &mut Vec<u64>, random: &mut Random) -> O
         call.is_creation = true;
         return Some(format!("create {from}"));
     };
+    call.stores = names.contains_key(to);
     match random.below(5) {
         0 => names.remove(from).map(|_| format!("unlink {from}")),
         1 => names.insert(to, file).is_none().then(|| format!("link {from} {to}")),
@@ -79,15 +81,18 @@ fn write(
         _ => ("write", bytes),
     };
     *size = bytes.end.max(*size);
-    call.is_sync = matches!(way, "write-dsync" | "write-sync");
+    call.stores = matches!(way, "write-dsync" | "write-sync");
     call.written = Some((file, touched(&bytes)));
     Some(format!("{way} {file} {} {} {byte}", bytes.start, bytes.end - bytes.start))
 }
 
-fn reshape(file: usize, size: &mut u64, random: &mut Random) -> String {
+fn reshape(call: &mut Call, file: usize, size: &mut u64, random: &mut Random) -> String {
     let (start, length) = (offset(random), offset(random).max(1));
     let mode = match random.below(9) {
-        0 | 1 => return format!("close {file}"),
+        0 | 1 => {
+            call.stores = true;
+            return format!("close {file}");
+        }
         choice @ 2..5 => {
             *size = if choice == 2 { 0 } else { start };
             return format!("truncate {file} {size}");
@@ -105,7 +110,7 @@ fn reshape(file: usize, size: &mut u64, random: &mut Random) -> String {
 
 fn sync(call: &mut Call, file: usize, size: u64, random: &mut Random) -> Option<String> {
     let (start, choice) = (random.below(4) * PAGE, random.below(14));
-    call.is_sync = choice >= 3;
+    call.stores = choice >= 3;
     Some(match choice {
         0..3 => format!("send {file} {start} {}", random.between(1, 3) * PAGE),
         3..5 if start >= size => return None,
