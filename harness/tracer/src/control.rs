@@ -23,10 +23,24 @@ const OFFSET_MAX: i64 = 36_525 * 86_400 * SECOND;
 pub struct Needs {
     /// Clock readings and deadlines.
     pub clocks: bool,
+    /// Relative timeouts, which only faults of the monotonic clock change. Needs `clocks`.
+    pub timeouts: bool,
     /// Syncs that the kernel does not pass to a FUSE file system, and files outside it.
     pub syncs: bool,
     /// Sends, for [`Control::hold_send`].
     pub sends: bool,
+}
+
+impl Needs {
+    /// The fields, in their order.
+    pub const fn flags(self) -> [bool; 4] {
+        [self.clocks, self.timeouts, self.syncs, self.sends]
+    }
+
+    /// Inverse of [`Needs::flags`].
+    pub const fn from_flags([clocks, timeouts, syncs, sends]: [bool; 4]) -> Self {
+        Self { clocks, timeouts, syncs, sends }
+    }
 }
 
 /// Clocks and counters of one node, for all its processes and restarts.
@@ -56,8 +70,8 @@ impl Control {
         file.set_permissions(Permissions::from_mode(0o666))?;
         let mut words = [0; PAGE / 8];
         words[shared::FORMAT] = shared::FORMAT_ID as i64;
-        let needs = [needs.clocks, needs.syncs, needs.sends].map(i64::from);
-        words[shared::NEEDS..][..3].copy_from_slice(&needs);
+        let needs = needs.flags().map(i64::from);
+        words[shared::NEEDS..][..needs.len()].copy_from_slice(&needs);
         words[shared::SHIFTS + libc::CLOCK_TAI as usize] = shift(libc::CLOCK_TAI, Clock::Wall);
         for id in [libc::CLOCK_MONOTONIC_RAW, libc::CLOCK_BOOTTIME, libc::CLOCK_BOOTTIME_ALARM] {
             words[shared::SHIFTS + id as usize] = shift(id, Clock::Monotonic);
@@ -127,7 +141,12 @@ impl Control {
 
     /// Notes that all processes of the node have ended, so the next ones belong to a later start.
     pub fn end_start(&self) {
-        let _ = self.write(shared::START, &[self.read(shared::START).wrapping_add(1) as i64]);
+        self.increment(shared::START);
+    }
+
+    /// Notes a fault of the wall clock that the node's files do not show.
+    pub fn count_file_time_gap(&self) {
+        self.increment(shared::GAPS + GapKind::FileTimes as usize);
     }
 
     /// Number of deadlines translated so far. A wait counts again after each change of its clock.
@@ -173,6 +192,11 @@ impl Control {
             self.mapping.increment_and_wake();
             *settings = changed;
         }
+    }
+
+    /// Adds 1 to a word that no tracer writes.
+    fn increment(&self, at: usize) {
+        let _ = self.write(at, &[self.read(at).wrapping_add(1) as i64]);
     }
 
     fn read(&self, at: usize) -> u64 {

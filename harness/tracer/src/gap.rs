@@ -32,10 +32,14 @@ pub(crate) enum GapKind {
     UnknownSend,
     MappedFile,
     WriteOut,
+    Timeout,
+    Alarm,
+    SocketTimeout,
+    FileTimes,
 }
 
 impl GapKind {
-    pub(crate) const ALL: [Self; 15] = [
+    pub(crate) const ALL: [Self; 19] = [
         Self::Bits32,
         Self::Setuid,
         Self::Ptrace,
@@ -51,6 +55,10 @@ impl GapKind {
         Self::UnknownSend,
         Self::MappedFile,
         Self::WriteOut,
+        Self::Timeout,
+        Self::Alarm,
+        Self::SocketTimeout,
+        Self::FileTimes,
     ];
 
     pub(crate) fn with_count(self, count: u64) -> Gap {
@@ -69,12 +77,19 @@ impl GapKind {
             Self::PacketTimes => "timestamps of packets, which show the host's clock",
             Self::MappedFile => "a sync that may have missed stores to a mapped file",
             Self::WriteOut => "a sync_file_range that the disk did not learn of",
+            Self::Timeout => "an io_getevents that a change of the clock ended early",
+            Self::Alarm => "an alarm, setitimer or timer_settime that was early by a slow clock",
+            Self::SocketTimeout => "timeouts of sockets, which end early by a slow clock",
+            Self::FileTimes => "file times, which stayed the host's in a fault of the wall clock",
             Self::UnknownSend => "a possible send of a process that is not dumpable",
         };
         Gap {
             what: what.to_owned(),
             count,
-            concerns_clocks: !matches!(self, Self::UnknownSend | Self::MappedFile | Self::WriteOut),
+            concerns_clocks: !matches!(
+                self,
+                Self::UnknownSend | Self::FileTimes | Self::MappedFile | Self::WriteOut
+            ),
             changes_program: matches!(self, Self::Setuid | Self::Ptrace | Self::SetClock),
             concerns_syncs: matches!(
                 self,

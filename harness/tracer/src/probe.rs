@@ -50,7 +50,7 @@ fn unusable_folder(folder: &Path, error: std::io::Error) -> Refusal {
 }
 
 fn try_in(folder: &Path, mut tribunal: Command) -> Result<(), Refusal> {
-    let needs = Needs { clocks: true, syncs: true, sends: true };
+    let needs = Needs { clocks: true, timeouts: true, syncs: true, sends: true };
     let control = Control::create(folder, needs).map_err(|error| unusable_folder(folder, error))?;
     control.jump(Clock::Wall, JUMP);
     tribunal.arg("launch").arg(folder).args(["--", PROGRAM]).env_remove(TRACED);

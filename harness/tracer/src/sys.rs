@@ -130,9 +130,9 @@ pub(crate) fn copy_descriptor(process: Pid, fd: RawFd) -> Result<OwnedFd> {
     open(libc::SYS_pidfd_getfd, process.as_raw_fd(), fd)
 }
 
-/// Arms a timerfd with an absolute `itimerspec`.
-pub(crate) fn arm_timer(timer: &OwnedFd, new: [u64; 4]) -> Result<()> {
-    let (fd, flags) = (timer.as_raw_fd(), libc::TFD_TIMER_ABSTIME);
+/// Arms a timerfd with an `itimerspec`.
+pub(crate) fn arm_timer(timer: &OwnedFd, flags: i32, new: [u64; 4]) -> Result<()> {
+    let fd = timer.as_raw_fd();
     // SAFETY: the kernel only reads `new`, which is as large as an `itimerspec`.
     let result = unsafe { syscall(libc::SYS_timerfd_settime, fd, flags, &raw const new, NONE) };
     Errno::result(result).map(drop)

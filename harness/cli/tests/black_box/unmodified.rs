@@ -193,3 +193,25 @@ fn refusals_name_the_cluster_or_the_option() {
             .prints(text);
     }
 }
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_file_times_follow_the_clock_or_are_a_gap() {
+    if !has_disks() {
+        return;
+    }
+    let jump = json!({ "clock-jump": { "clock": "wall", "by_ns": -7_200_000_000_000_i64 } });
+    let system = after(
+        ": >old; (until echo >new; [ new -ot old ]; do sleep 0.05; done; echo went back) & :",
+    );
+    let step = "[[step]]\nname = 'look'\nwhen = 'ready'\noutside = true\nrun = ['ls', '{data}']";
+    for (step, flags, follows) in
+        [("", "", true), ("", "--option disk-faults=off", false), (step, "", false)]
+    {
+        let tribunal = Tribunal::new();
+        run(&tribunal, &format!("{system}{step}"), &[("clock", jump.clone())], flags).exits(0);
+        let read = |name| std::fs::read_to_string(tribunal.store().join(name)).unwrap();
+        assert_eq!(read("latest/nodes/n1/stdout.log").contains("went back"), follows);
+        assert_eq!(read("latest/report.md").contains("file times, which stayed"), !follows);
+    }
+}

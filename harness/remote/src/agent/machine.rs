@@ -33,8 +33,19 @@ pub(super) async fn serve(options: String, mut stream: Stream) {
     let _ = as_user(move || Ok(Arc::into_inner(machine).map(drop))).await;
 }
 
+fn may_mount() -> bool {
+    const SYS_ADMIN: u64 = 1 << 21;
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let set = status.lines().find_map(|line| line.strip_prefix("CapEff:"));
+    set.and_then(|it| u64::from_str_radix(it.trim(), 16).ok()).is_some_and(|it| it & SYS_ADMIN != 0)
+}
+
 async fn open(options: &str) -> io::Result<(Arc<RunFolder>, Arc<LocalMachine>)> {
     let options = MachineOptions::from_text(options).ok_or(io::ErrorKind::InvalidInput)?;
+    if options.has_optional_disk() && !may_mount() {
+        // The controller asks again without the disk. At the node's start that would be too late.
+        return Err(io::ErrorKind::PermissionDenied.into());
+    }
     if options.has_disk() {
         if std::env::var_os("KUBERNETES_SERVICE_HOST").is_some() {
             // A pod has a `/dev` of its own, usually without this device. The probe tells the rest.

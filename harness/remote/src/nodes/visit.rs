@@ -82,10 +82,14 @@ impl Visit {
         self.folder = Some((path.clone(), stream));
         let uploaded = upload.send(&self.session).await;
         uploaded.map_err(|reason| (format!("cannot copy the system's folder: {reason}"), ROOM))?;
-        if let Some(options) = machines {
-            let place = RemoteMachine::open(&self.session, options).await;
+        if let Some(mut options) = machines.cloned() {
+            let mut place = RemoteMachine::open(&self.session, &options).await;
+            if place.is_err() && options.has_optional_disk() {
+                options = options.with_optional_disk(None);
+                place = RemoteMachine::open(&self.session, &options).await;
+            }
             let place = place.map_err(|reason| (reason, "or choose other faults"))?;
-            self.machine = Some(Machine::at(Box::new(place), options, path.as_ref(), self.node));
+            self.machine = Some(Machine::at(Box::new(place), &options, path.as_ref(), self.node));
         }
         Ok(Some(path.into()))
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use tribunal_cluster::{ClusterError, MachineOptions, program_command};
 use tribunal_disk::DiskOptions;
-use tribunal_history::{Action, Effect, FaultFamily, FaultId, FaultKind, PlannedFault};
+use tribunal_history::{Action, ClockKind, Effect, FaultFamily, FaultId, FaultKind, PlannedFault};
 use tribunal_systems::Foreign;
 
 use crate::clusters::{Driver, KUBERNETES, SSH};
@@ -15,6 +15,8 @@ use crate::plan::{PreparedTest, whole_number};
 /// Options of the disks of unmodified programs.
 pub(crate) const DISK_OPTIONS: &[&str] =
     &["crash-model", "disk-faults", "disk-mb", "sync-delay-ms"];
+/// Largest size of a disk in MiB.
+const DISK_MB_MAX: i64 = 1 << 20;
 
 impl PreparedTest {
     /// Planned faults that the system cannot take in this kind of cluster, with the reasons.
@@ -95,7 +97,8 @@ impl PreparedTest {
             options.model = name.parse().map_err(refuse)?;
         }
         if let Some(text) = self.disk_option("disk-mb") {
-            options.bytes_max = (whole_number("--option disk-mb=", text, 1, 1 << 20)? as u64) << 20;
+            options.bytes_max =
+                (whole_number("--option disk-mb=", text, 1, DISK_MB_MAX)? as u64) << 20;
         }
         if let Some(text) = self.disk_option("sync-delay-ms") {
             let millis = whole_number("--option sync-delay-ms=", text, 0, 10_000)?;
@@ -109,9 +112,7 @@ impl PreparedTest {
     /// # Errors
     /// If the run has disks, and one of their options is invalid.
     pub(crate) fn machines(&self) -> Result<Option<MachineOptions>, Failure> {
-        if self.system.programs().is_none() {
-            return Ok(None);
-        }
+        let Some(programs) = self.system.programs() else { return Ok(None) };
         let refused = self.refused();
         let kind = |it: &PlannedFault| (!refused.contains_key(&it.id)).then(|| it.kind.installed());
         let mut kinds: Vec<FaultKind> = self.plan.schedule.faults.iter().filter_map(kind).collect();
@@ -124,7 +125,23 @@ impl PreparedTest {
         let disk = if has_disk { self.disk_options()? } else { DiskOptions::default() };
         let program = self.context.program.clone().unwrap_or_default();
         let program = std::path::absolute(&program).unwrap_or(program);
-        Ok(MachineOptions::for_faults(&kinds, program, self.plan.seed.child("machines"), disk))
+        let options =
+            MachineOptions::for_faults(&kinds, program, self.plan.seed.child("machines"), disk);
+        let moves_wall = kinds.iter().any(|it| MachineOptions::changes(ClockKind::Wall, *it));
+        let optional = moves_wall.then(|| self.disk_for_file_times(programs)).flatten();
+        Ok(options.map(|it| it.with_optional_disk(optional)))
+    }
+
+    /// Disk that gives files the node's times; `None` where it could make the run fail.
+    fn disk_for_file_times(&self, programs: &dyn Foreign) -> Option<DiskOptions> {
+        // An agent tries its own machine.
+        let is_remote = [SSH, KUBERNETES].contains(&&*self.plan.cluster);
+        let is_possible = self.lack(programs, FaultKind::Power).is_none()
+            && self.disk_option("disk-faults") != Some("off")
+            && !programs.folder().is_some_and(|it| it.uses_data_from_outside())
+            && (is_remote || tribunal_disk::probe_device().is_ok());
+        let (bytes_max, sync_delay) = ((DISK_MB_MAX as u64) << 20, Duration::ZERO);
+        is_possible.then(|| DiskOptions { bytes_max, sync_delay, ..DiskOptions::default() })
     }
 
     /// Checks that this machine allows what the nodes need. Others have rules of their own.

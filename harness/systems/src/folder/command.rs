@@ -12,7 +12,7 @@ use super::description::{Description, Place, Reader, Ready};
 use super::file::Text;
 use super::node_spec::{program, secrets};
 use super::problem::FolderError;
-use super::template::{Template, Values};
+use super::template::{Placeholder, Template, Values};
 
 /// Default time limit of a command.
 const WITHIN: Nanos = Nanos::from_secs(60);
@@ -123,6 +123,21 @@ impl Description {
 }
 
 impl FolderSystem {
+    /// Whether a command that runs outside its node gets `{data}`. It would not see a mount there,
+    /// and so could neither reach a socket nor change a file.
+    #[doc(hidden)]
+    pub fn uses_data_from_outside(&self) -> bool {
+        let has_data = |text: &Template| text.placeholders().any(|it| *it == Placeholder::Data);
+        let outside = self.described.commands().filter(|it| it.is_outside);
+        outside.flat_map(Command::texts).flat_map(Template::placeholders).any(|it| match it {
+            Placeholder::List(name) => {
+                let list = self.described.lists.get(name);
+                list.is_some_and(|it| it.mine.iter().chain([&it.each]).any(has_data))
+            }
+            other => *other == Placeholder::Data,
+        })
+    }
+
     /// A command for any node of a run. `with_environment` replaces `{env.…}`, which may be secret.
     pub(super) fn command_fn(
         &self,

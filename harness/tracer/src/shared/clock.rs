@@ -91,10 +91,6 @@ impl Skew {
         narrow(-(-i128::from(duration) * TRUE_RATE).div_euclid(self.rate()))
     }
 
-    pub(crate) fn node_duration(&self, duration: i64) -> i64 {
-        narrow(i128::from(duration) * self.rate() / TRUE_RATE)
-    }
-
     fn rate(&self) -> i128 {
         (TRUE_RATE + i128::from(self.drift)).max(1)
     }

@@ -48,8 +48,8 @@ impl Page {
         if file.metadata()?.len() < PAGE as u64 || word(FORMAT) != FORMAT_ID {
             return Err(io::Error::other("it is damaged, or from another version"));
         }
-        let [clocks, syncs, sends] = [0, 1, 2].map(|it| word(NEEDS + it) != 0);
-        Ok(Self { path, file, needs: Needs { clocks, syncs, sends }, mapping })
+        let needs = Needs::from_flags(std::array::from_fn(|it| word(NEEDS + it) != 0));
+        Ok(Self { path, file, needs, mapping })
     }
 
     fn word(&self, at: usize) -> i64 {
@@ -94,10 +94,20 @@ impl Page {
     pub(crate) fn serve(&self, Source { clock, shift }: Source) -> i64 {
         let mut time = self.skew(clock).node_time(clock.host_now());
         if clock == Clock::Monotonic {
-            time = time.max(self.mapping.words()[LATEST].fetch_max(time as u64, SeqCst) as i64);
+            time = self.raise_monotonic(time);
         }
         self.increment(READINGS + clock as usize);
         time.saturating_add(shift).max(0)
+    }
+
+    /// Makes the monotonic clock show at least `time` from now on. Returns its lower bound.
+    pub(crate) fn raise_monotonic(&self, time: i64) -> i64 {
+        time.max(self.mapping.words()[LATEST].fetch_max(time as u64, SeqCst) as i64)
+    }
+
+    /// Node's monotonic time at the end of a `duration` that begins at the host's time `now`.
+    pub(crate) fn monotonic_after(&self, skew: &Skew, now: i64, duration: i64) -> i64 {
+        skew.node_time(now).max(self.word(LATEST)).saturating_add(duration)
     }
 
     pub(crate) fn count_translation(&self) {

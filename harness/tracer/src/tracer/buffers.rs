@@ -13,17 +13,17 @@ pub(super) struct Buffers {
     free: Vec<u64>,
 }
 
-/// Translated value of an argument that is a pointer.
-pub(super) struct Translation {
-    pub(super) argument: usize,
-    pub(super) words: Vec<u64>,
+/// Translated value of an argument.
+pub(super) enum Translation {
+    Pointer { argument: usize, words: Vec<u64> },
+    Number { argument: usize, value: u64 },
 }
 
-/// Argument that points to a buffer until its call returns.
+/// Argument that is replaced until its call returns.
 pub(super) struct Redirection {
     argument: usize,
     original: u64,
-    buffer: u64,
+    buffer: Option<u64>,
 }
 
 impl Buffers {
@@ -33,21 +33,33 @@ impl Buffers {
         page: &Page,
         to: Translation,
     ) -> Option<Redirection> {
+        let (argument, value, buffer) = match to {
+            Translation::Number { argument, value } => (argument, value, None),
+            Translation::Pointer { argument, words } => {
+                let buffer = self.fill(tracee, page, &words)?;
+                (argument, buffer, Some(buffer))
+            }
+        };
+        let original = tracee.arguments()[argument];
+        tracee.set_argument(argument, value);
+        tracee.store();
+        page.count_translation();
+        Some(Redirection { argument, original, buffer })
+    }
+
+    /// Takes a buffer and writes `words` to it, or counts a gap.
+    fn fill(&mut self, tracee: &Tracee, page: &Page, words: &[u64]) -> Option<u64> {
         let unused = stub::BUFFERS + self.count * stub::BUFFER_SIZE;
         if self.free.is_empty() && unused < stub::END {
             self.count += 1;
             self.free.push(unused);
         }
-        let Some(buffer) = self.free.pop_if(|it| tracee.write(*it, &to.words).is_some()) else {
+        let Some(buffer) = self.free.pop_if(|it| tracee.write(*it, words).is_some()) else {
             let kind = if self.free.is_empty() { GapKind::Limit } else { GapKind::Unreachable };
             tracee.count_gap(page, kind);
             return None;
         };
-        let original = tracee.arguments()[to.argument];
-        tracee.set_argument(to.argument, buffer);
-        tracee.store();
-        page.count_translation();
-        Some(Redirection { argument: to.argument, original, buffer })
+        Some(buffer)
     }
 
     /// Gives the register its old value, which compiled code relies on.
@@ -58,6 +70,6 @@ impl Buffers {
     }
 
     pub(super) fn release(&mut self, redirection: Redirection) {
-        self.free.push(redirection.buffer);
+        self.free.extend(redirection.buffer);
     }
 }

@@ -4,12 +4,14 @@ use std::os::unix::fs::MetadataExt;
 
 use nix::unistd::Pid;
 
+use super::alarms::Alarms;
 use super::buffers::{Buffers, Translation};
 use super::injection::{Injection, vdso_pointer};
 use super::syncs::{Report, Syncs};
+use super::timeouts::{Timeout, timeout_argument};
 use super::timers::{Timer, Timers};
 use super::tracee::{Tracee, timespec};
-use super::waits::{Sleep, Wait};
+use super::waits::Wait;
 use super::{Hold, Thread, elsewhere, filter, sends};
 use crate::gap::GapKind;
 use crate::shared::page::Page;
@@ -19,7 +21,9 @@ use crate::stub::{self, vdso::Vdso};
 pub(super) enum Call {
     Exec(Box<Injection>),
     Wait(Wait),
-    Sleep(Sleep),
+    Timeout(Timeout),
+    /// Call with a timeout that is out of reach.
+    UnknownTimeout,
     CreateTimer,
     SetTimer(Timer),
     GetAuxiliaryVector,
@@ -37,6 +41,7 @@ pub(super) struct Calls {
     pub(super) vdso: Vdso,
     pub(super) buffers: Buffers,
     pub(super) timers: Timers,
+    pub(super) alarms: Alarms,
     pub(super) syncs: Option<Syncs>,
 }
 
@@ -81,7 +86,8 @@ impl Calls {
         tracee: &mut Tracee,
         thread: &mut Thread,
     ) -> Option<(Call, Option<Translation>)> {
-        let (page, [first, second, ..]) = (self.page, tracee.arguments());
+        let (page, [first, second, third, ..]) = (self.page, tracee.arguments());
+        let interrupted = thread.interrupted_timeout.take();
         let call = match tracee.call() {
             libc::SYS_sync | libc::SYS_syncfs => Call::Reported(Report::Sync),
             libc::SYS_sync_file_range | libc::SYS_fadvise64 => {
@@ -104,7 +110,17 @@ impl Calls {
             libc::SYS_open | libc::SYS_openat | libc::SYS_openat2 | libc::SYS_creat => Call::Open,
             libc::SYS_io_uring_setup => Call::Gap(GapKind::IoUring),
             libc::SYS_adjtimex | libc::SYS_clock_adjtime => Call::Gap(GapKind::Adjtimex),
-            libc::SYS_setsockopt => Call::Gap(GapKind::PacketTimes),
+            libc::SYS_setsockopt if !filter::TIMEOUT_OPTIONS.contains(&(third as u32)) => {
+                Call::Gap(GapKind::PacketTimes)
+            }
+            libc::SYS_setsockopt | libc::SYS_recvmmsg => {
+                self.alarms.set_for_socket(tracee);
+                return None;
+            }
+            libc::SYS_alarm | libc::SYS_setitimer => {
+                self.alarms.set(tracee, process(tracee, thread), page);
+                return None;
+            }
             libc::SYS_prctl if first as u32 == filter::PR_GET_AUXV => Call::GetAuxiliaryVector,
             libc::SYS_timer_create => Call::CreateTimer,
             libc::SYS_ptrace => {
@@ -122,17 +138,27 @@ impl Calls {
                 return None;
             }
             libc::SYS_timerfd_settime | libc::SYS_timer_settime | libc::SYS_timer_delete => {
-                let (timer, translation) =
-                    self.timers.enter(tracee, process(tracee, thread), page)?;
-                return Some((Call::SetTimer(timer), translation));
+                return self.begin_timer(tracee, process(tracee, thread));
             }
-            libc::SYS_clock_nanosleep if second as i32 & libc::TIMER_ABSTIME == 0 => {
-                let (sleep, translation) = Sleep::enter(tracee, page)?;
-                return Some((Call::Sleep(sleep), Some(translation)));
-            }
-            _ => return Wait::enter(tracee, page).map(|(wait, it)| (Call::Wait(wait), it)),
+            _ => return begin_wait(tracee, page, interrupted),
         };
         Some((call, None))
+    }
+
+    fn begin_timer(
+        &mut self,
+        tracee: &Tracee,
+        process: Pid,
+    ) -> Option<(Call, Option<Translation>)> {
+        if self.page.needs.timeouts
+            && tracee.call() != libc::SYS_timerfd_settime
+            && let Some(clock) = self.timers.clock(process, tracee.arguments()[0] as i32)
+            && self.page.source(clock).is_some()
+        {
+            self.alarms.set(tracee, process, self.page);
+        }
+        let (timer, translation) = self.timers.enter(tracee, process, self.page)?;
+        Some((Call::SetTimer(timer), translation))
     }
 
     /// Asks for a report, and returns the hold that waits for it.
@@ -172,7 +198,8 @@ impl Calls {
                 thread.call = goes_on.then_some(Call::Exec(injection));
             }
             Some(Call::Wait(wait)) => wait.exit(tracee, page),
-            Some(Call::Sleep(sleep)) => sleep.exit(tracee),
+            Some(Call::Timeout(timeout)) => thread.interrupted_timeout = timeout.exit(tracee, page),
+            Some(Call::UnknownTimeout) => tracee.require_stub_if_slow(page),
             Some(Call::Msync) => thread.hold = self.report(Report::MsyncEnds(tracee.id)),
             _ if tracee.result() < 0 => {}
             Some(Call::CreateTimer) => self.timers.created(tracee, process(tracee, thread)),
@@ -199,6 +226,24 @@ impl Calls {
                     thread.hold = Some(Hold::Send(settings.hold));
                 }
             }
+        }
+    }
+}
+
+fn begin_wait(
+    tracee: &Tracee,
+    page: &Page,
+    interrupted: Option<Timeout>,
+) -> Option<(Call, Option<Translation>)> {
+    let Some(argument) = timeout_argument(tracee, page) else {
+        return Wait::enter(tracee, page).map(|(wait, it)| (Call::Wait(wait), it));
+    };
+    match Timeout::enter(tracee, page, argument, interrupted) {
+        Some((timeout, translation)) => Some((Call::Timeout(timeout), translation)),
+        None if tracee.has_stub() => None,
+        None => {
+            tracee.require_stub_if_slow(page);
+            Some((Call::UnknownTimeout, None))
         }
     }
 }

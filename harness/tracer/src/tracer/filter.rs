@@ -2,6 +2,7 @@
 
 use libc::{BPF_ABS, BPF_ALU, BPF_AND, BPF_JEQ, BPF_JMP, BPF_LD, BPF_RET, sock_filter};
 
+use super::timeouts::{self, Form};
 use crate::Needs;
 use crate::shared::clock::{MONOTONIC_IDS, WALL_IDS};
 
@@ -13,6 +14,8 @@ pub(super) const FUTEX_COMMAND: u32 = 127;
 pub(super) const FUTEXES_WITH_DEADLINE: [u32; 4] = [6, 9, 11, 13];
 /// `SO_TIMESTAMP`, `SO_TIMESTAMPNS` and `SO_TIMESTAMPING`, old and new.
 const TIMESTAMP_OPTIONS: [u32; 6] = [29, 35, 37, 63, 64, 65];
+/// `SO_RCVTIMEO` and `SO_SNDTIMEO`, old and new.
+pub(super) const TIMEOUT_OPTIONS: [u32; 4] = [20, 21, 66, 67];
 
 const LOAD: u32 = BPF_LD | BPF_ABS;
 const ALLOW: sock_filter = statement(BPF_RET, libc::SECCOMP_RET_ALLOW);
@@ -31,7 +34,7 @@ pub(super) fn build(needs: Needs, sees_readers: bool) -> Vec<sock_filter> {
         code.push(statement(BPF_RET, libc::SECCOMP_RET_TRACE));
     };
     if needs.clocks {
-        stop_clocks(&mut stop);
+        stop_clocks(&mut stop, needs.timeouts);
     }
     if needs.clocks || needs.sends {
         stop(libc::SYS_io_uring_setup, &[]);
@@ -44,8 +47,16 @@ pub(super) fn build(needs: Needs, sees_readers: bool) -> Vec<sock_filter> {
     code
 }
 
-fn stop_clocks(stop: Stop) {
-    stop(libc::SYS_futex, &[one_of(1, FUTEX_COMMAND, &FUTEXES_WITH_DEADLINE), not_null(3)]);
+fn stop_clocks(stop: Stop, has_timeouts: bool) {
+    let (mut futexes, mut options) = (FUTEXES_WITH_DEADLINE.to_vec(), TIMESTAMP_OPTIONS.to_vec());
+    if has_timeouts {
+        futexes.push(libc::FUTEX_WAIT as u32);
+        options.extend(TIMEOUT_OPTIONS);
+        stop_timeouts(stop);
+    } else {
+        stop(libc::SYS_clock_nanosleep, &[has_flag(1, libc::TIMER_ABSTIME as u32)]);
+    }
+    stop(libc::SYS_futex, &[one_of(1, FUTEX_COMMAND, &futexes), not_null(3)]);
     stop(libc::SYS_futex_waitv, &[not_null(3)]);
     for call in [SYS_FUTEX_WAIT, libc::SYS_mq_timedsend, libc::SYS_mq_timedreceive] {
         stop(call, &[not_null(4)]);
@@ -54,9 +65,8 @@ fn stop_clocks(stop: Stop) {
     stop(libc::SYS_clock_gettime, &[one_of(0, !0, &ids)]);
     stop(libc::SYS_prctl, &[one_of(0, !0, &[PR_GET_AUXV])]);
     let level = one_of(1, !0, &[libc::SOL_SOCKET as u32]);
-    stop(libc::SYS_setsockopt, &[level, one_of(2, !0, &TIMESTAMP_OPTIONS)]);
+    stop(libc::SYS_setsockopt, &[level, one_of(2, !0, &options)]);
     for call in [
-        libc::SYS_clock_nanosleep,
         libc::SYS_gettimeofday,
         libc::SYS_time,
         libc::SYS_timerfd_settime,
@@ -70,6 +80,17 @@ fn stop_clocks(stop: Stop) {
     ] {
         stop(call, &[]);
     }
+}
+
+fn stop_timeouts(stop: Stop) {
+    for (call, argument, form) in timeouts::CALLS {
+        let waits = if form == Form::Milliseconds { positive } else { not_null };
+        stop(call, &[waits(argument as u32)]);
+    }
+    stop(libc::SYS_clock_nanosleep, &[]);
+    stop(libc::SYS_alarm, &[]);
+    stop(libc::SYS_setitimer, &[one_of(0, !0, &[libc::ITIMER_REAL as u32])]);
+    stop(libc::SYS_recvmmsg, &[not_null(4)]);
 }
 
 fn stop_files(stop: Stop, sees_readers: bool) {
@@ -107,6 +128,12 @@ fn one_of(argument: u32, mask: u32, values: &[u32]) -> Vec<sock_filter> {
 fn not_null(argument: u32) -> Vec<sock_filter> {
     let at = 16 + 8 * argument;
     vec![statement(LOAD, at), skip(0, 0, 3), statement(LOAD, at + 4), skip(0, 0, 1), ALLOW]
+}
+
+/// Allows the call unless an `int` argument is above 0.
+fn positive(argument: u32) -> Vec<sock_filter> {
+    let not_zero = vec![statement(LOAD, 16 + 8 * argument), skip(0, 0, 1), ALLOW];
+    [not_zero, one_of(argument, 1 << 31, &[0])].concat()
 }
 
 const fn statement(code: u32, k: u32) -> sock_filter {

@@ -1,6 +1,7 @@
 //! Tracer process: a loop over the stops of all threads of a program and its descendants. It never
 //! waits for one particular thread.
 
+mod alarms;
 mod attach;
 mod buffers;
 mod calls;
@@ -11,6 +12,7 @@ mod interruptions;
 mod mappings;
 mod sends;
 mod syncs;
+mod timeouts;
 mod timers;
 mod tracee;
 mod waits;
@@ -23,10 +25,10 @@ use nix::sys::signal::{self, SigSet, Signal};
 use nix::unistd::Pid;
 
 pub(crate) use self::attach::attach;
-use self::buffers::{Buffers, Redirection};
+use self::buffers::Redirection;
 use self::calls::{Call, Calls};
 use self::syncs::{Report, Syncs};
-use self::timers::Timers;
+use self::timeouts::Timeout;
 use self::tracee::Tracee;
 use crate::shared::Settings;
 use crate::shared::page::Page;
@@ -48,6 +50,8 @@ struct Thread {
     call: Option<Call>,
     redirection: Option<Redirection>,
     hold: Option<Hold>,
+    /// Wait that its next call continues.
+    interrupted_timeout: Option<Timeout>,
     /// Id of its process, once a timer needed it.
     process: Option<Pid>,
     /// Whether it will stop at the next entry or exit of any call.
@@ -90,8 +94,8 @@ impl Tracer {
             }
         }))?;
         let syncs = page.needs.syncs.then(|| Syncs::start(page)).transpose()?;
-        let calls =
-            Calls { page, vdso, buffers: Buffers::default(), timers: Timers::default(), syncs };
+        let (buffers, timers, alarms) = Default::default();
+        let calls = Calls { page, vdso, buffers, timers, alarms, syncs };
         Ok(Self { threads: BTreeMap::new(), calls, settings: page.settings() })
     }
 
@@ -105,9 +109,10 @@ impl Tracer {
                 match sys::next_status() {
                     Ok(Some(status)) => statuses.push(status),
                     Ok(None) => break,
-                    Err(_) => return,
+                    Err(_) => return self.calls.alarms.check(self.calls.page),
                 }
             }
+            self.calls.alarms.check(self.calls.page);
             for (id, status) in statuses.drain(..) {
                 self.handle(id, status);
             }
@@ -138,6 +143,9 @@ impl Tracer {
                 (_, Some(Call::Wait(wait))) if wait.is_outdated(&self.settings.skews) => {
                     let _ = ptrace::interrupt(id);
                 }
+                (_, Some(Call::Timeout(timeout))) if timeout.is_outdated(&self.settings.skews) => {
+                    let _ = ptrace::interrupt(id);
+                }
                 _ if awaits_send && !thread.is_stepping => {
                     thread.is_interrupted = ptrace::interrupt(id).is_ok();
                 }
@@ -164,6 +172,8 @@ impl Tracer {
             0 if signal == CALL_STOP => self.calls.step(&mut tracee, thread),
             0 => {
                 interruptions::hide(&mut tracee, is_interrupted);
+                // After a handler the call fails, and the same call again is a new wait.
+                thread.interrupted_timeout.take_if(|_| tracee.handles(signal));
                 delivered = signal;
             }
             libc::PTRACE_EVENT_STOP if signal != libc::SIGTRAP => {
@@ -187,6 +197,7 @@ impl Tracer {
             self.calls.buffers.release(redirection);
         }
         self.calls.timers.forget(id, is_exec);
+        self.calls.alarms.forget(id, is_exec);
     }
 }
 

@@ -1,4 +1,4 @@
-//! Timerfds and POSIX timers with absolute deadlines.
+//! Timerfds, and POSIX timers with absolute deadlines.
 
 use std::io::ErrorKind;
 
@@ -14,7 +14,7 @@ use crate::shared::page::{Page, Source};
 use crate::sys;
 
 /// Largest number of armed timers, and of POSIX timers, that a tracer follows.
-const TIMERS_MAX: usize = 4096;
+pub(super) const TIMERS_MAX: usize = 4096;
 /// Allowed error in nanoseconds when a timer is recognised by its expiry.
 const TOLERANCE: i64 = 100_000;
 
@@ -41,6 +41,15 @@ pub(super) struct Timer {
     reports_jumps: bool,
     skew: Skew,
     host_deadline: i64,
+    /// `None` for an absolute deadline.
+    relative: Option<Relative>,
+}
+
+/// Times of the host between which the kernel began to count the duration of a timer.
+#[derive(Clone, Copy)]
+struct Relative {
+    before: i64,
+    after: i64,
 }
 
 #[derive(Default)]
@@ -61,6 +70,12 @@ impl Timers {
         }
     }
 
+    /// Clock id of a POSIX timer.
+    pub(super) fn clock(&self, process: Pid, number: i32) -> Option<i32> {
+        let id = TimerId { process, number, is_posix: true };
+        self.clocks.iter().find(|it| it.0 == id).map(|it| it.1)
+    }
+
     /// Handles the entry of a call that sets or deletes a timer. `None` unless it has a deadline.
     pub(super) fn enter(
         &mut self,
@@ -77,13 +92,14 @@ impl Timers {
             return None;
         }
         if flags & libc::TIMER_ABSTIME == 0 {
-            return None;
+            return (page.needs.timeouts && !is_posix)
+                .then(|| Timer::relative(id, tracee, page))?;
         }
         tracee.require_stub(page)?;
         let interval = tracee.read_time(address)?;
         let deadline = tracee.read_time(address + 16).filter(|it| *it != 0)?;
         let clock = if is_posix {
-            self.clocks.iter().find(|it| it.0 == id).map(|it| it.1)
+            self.clock(process, id.number)
         } else {
             fdinfo(tracee.id, id.number).ok().and_then(|it| field(&it, "clockid:")?.parse().ok())
         };
@@ -95,15 +111,24 @@ impl Timers {
         let host_deadline = source.host_deadline(&skew, deadline);
         let reports_jumps =
             source.clock == Clock::Wall && flags & libc::TFD_TIMER_CANCEL_ON_SET != 0;
-        let timer = Timer { id, source, deadline, interval, reports_jumps, skew, host_deadline };
+        let timer = Timer {
+            id,
+            source,
+            deadline,
+            interval,
+            reports_jumps,
+            skew,
+            host_deadline,
+            relative: None,
+        };
         let differs = host_deadline != deadline || skew.drift != 0;
-        let translation =
-            differs.then(|| Translation { argument: 2, words: timer.itimerspec().into() });
+        let translation = differs.then(|| timer.translation());
         Some((timer, translation))
     }
 
     /// Follows a timer that the kernel has accepted.
     pub(super) fn add(&mut self, mut timer: Timer, page: &Page) {
+        timer.note_armed();
         self.armed.retain(|it| it.id != timer.id && it.is_pending());
         if self.armed.len() == TIMERS_MAX {
             page.count_gap(GapKind::Limit);
@@ -125,9 +150,35 @@ impl Timers {
 }
 
 impl Timer {
+    /// Timerfd for a duration, which passes by the monotonic clock whatever the timer's clock is.
+    fn relative(id: TimerId, tracee: &Tracee, page: &Page) -> Option<(Self, Option<Translation>)> {
+        tracee.require_stub_if_slow(page);
+        let address = tracee.arguments()[2];
+        let interval = tracee.read_time(address)?;
+        let duration = tracee.read_time(address + 16).filter(|it| *it != 0)?;
+        let source = page.source(libc::CLOCK_MONOTONIC)?;
+        let (skew, now) = (page.skew(source.clock), source.host_now());
+        let deadline = page.monotonic_after(&skew, now, duration);
+        let host_deadline = source.host_deadline(&skew, deadline);
+        let (relative, reports_jumps) = (Some(Relative { before: now, after: now }), false);
+        let timer =
+            Self { id, source, deadline, interval, reports_jumps, skew, host_deadline, relative };
+        let differs = host_deadline - now != duration || skew.drift != 0;
+        let translation = differs.then(|| timer.translation());
+        Some((timer, translation))
+    }
+
+    fn note_armed(&mut self) {
+        self.relative = self.relative.map(|it| Relative { after: self.source.host_now(), ..it });
+    }
+
+    fn translation(&self) -> Translation {
+        Translation::Pointer { argument: 2, words: self.itimerspec().into() }
+    }
+
     fn itimerspec(&self) -> [u64; 4] {
         let interval = timespec(self.skew.host_duration(self.interval));
-        let value = timespec(self.host_deadline);
+        let value = timespec((self.host_deadline - self.relative.map_or(0, |it| it.before)).max(1));
         [interval[0], interval[1], value[0], value[1]]
     }
 
@@ -142,12 +193,22 @@ impl Timer {
             // No fixed interval matches a strobe.
             page.count_gap(self.id.gap());
         }
-        self.is_pending()
-            && (skew == self.skew
-                || self.rearm(skew, page).unwrap_or_else(|| {
+        // A duration may end late, so only a slower clock makes a relative timer wrong.
+        let is_slower = skew.drift < self.skew.drift;
+        if !self.is_pending() {
+            if self.relative.is_some() && is_slower && self.host_deadline > skew.base {
+                page.count_gap(self.id.gap());
+            }
+            return false;
+        }
+        skew == self.skew
+            || self.rearm(skew, page).unwrap_or_else(|| {
+                let is_harmless = self.relative.is_some() && !is_slower;
+                if !is_harmless {
                     page.count_gap(self.id.gap());
-                    false
-                }))
+                }
+                is_harmless
+            })
     }
 
     /// Returns whether the timer still existed, or `None` if it could not be moved exactly.
@@ -166,7 +227,7 @@ impl Timer {
             Err(error) => return (error.kind() == ErrorKind::NotFound).then_some(false),
         };
         let after = self.source.host_now();
-        if field(&info, "settime flags:").is_none_or(|it| it == "00") {
+        if field(&info, "settime flags:").is_none_or(|it| (it == "00") != self.relative.is_some()) {
             return Some(false);
         }
         let Some(left) = remaining(&info).filter(|it| *it != 0) else {
@@ -177,17 +238,26 @@ impl Timer {
         let expiries = late.checked_div(step).unwrap_or(0);
         let expiry = self.host_deadline.saturating_add(expiries * step);
         // A duplicate of the descriptor may have set another time. Arming discards unread ticks.
+        let delay = self.relative.map_or(0, |it| it.after - it.before);
         let is_ours =
-            (before - TOLERANCE..after + TOLERANCE).contains(&expiry.saturating_sub(left));
+            (before - delay - TOLERANCE..after + TOLERANCE).contains(&expiry.saturating_sub(left));
         if !is_ours || self.reports_jumps || field(&info, "ticks:") != Some("0") {
             return None;
         }
+        let copy = copy.ok()?;
         self.deadline = self.deadline.saturating_add(expiries.saturating_mul(self.interval));
         (self.skew, self.host_deadline) = (skew, self.source.host_deadline(&skew, self.deadline));
-        sys::arm_timer(&copy.ok()?, self.itimerspec()).ok()?;
+        self.relative = self.relative.map(|it| Relative { before: self.source.host_now(), ..it });
+        let flags = if self.relative.is_some() { 0 } else { libc::TFD_TIMER_ABSTIME };
+        sys::arm_timer(&copy, flags, self.itimerspec()).ok()?;
+        self.note_armed();
         page.count_translation();
         // If it expired meanwhile, it may now expire twice.
-        (self.source.host_now() < expiry).then_some(true)
+        let is_in_time = self.source.host_now() < expiry;
+        if !is_in_time {
+            page.count_gap(self.id.gap());
+        }
+        Some(is_in_time)
     }
 }
 

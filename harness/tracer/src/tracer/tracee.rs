@@ -1,18 +1,24 @@
 //! Registers and memory of a stopped thread. Every access can fail, because SIGKILL ends a stop.
 
+use std::io::IoSlice;
+
 use libc::user_regs_struct;
+use nix::errno::Errno;
 use nix::sys::ptrace;
+use nix::sys::uio::{RemoteIoVec, process_vm_writev};
 use nix::unistd::Pid;
 
 use crate::gap::GapKind;
 use crate::refusal::field;
-use crate::shared::clock::SECOND;
+use crate::shared::clock::{Clock, SECOND};
 use crate::shared::page::Page;
 use crate::stub;
 use crate::sys::{self, FileStatus};
 
 /// Result with which the kernel repeats a call, unless a signal handler runs.
 pub(super) const RESTART_UNLESS_HANDLED: i64 = -514;
+/// Result with which the kernel would continue a wait with the old translation.
+pub(super) const RESTART_WITH_OLD_DEADLINE: i64 = -516;
 
 pub(super) struct Tracee {
     pub(super) id: Pid,
@@ -70,6 +76,16 @@ impl Tracee {
         Some(())
     }
 
+    /// Writes a time, but spares a constant of the program, which `ptrace` would overwrite.
+    pub(super) fn write_if_writable(&self, address: u64, words: [u64; 2]) {
+        let bytes = words.map(u64::to_le_bytes);
+        let to = RemoteIoVec { base: address as usize, len: size_of_val(&bytes) };
+        let written = process_vm_writev(self.id, &[IoSlice::new(bytes.as_flattened())], &[to]);
+        if written.is_err_and(|error| error != Errno::EFAULT) {
+            self.write(address, &words);
+        }
+    }
+
     /// Writes `bytes` and 1 to 8 zeros.
     pub(super) fn write_bytes(&self, address: u64, bytes: &[u8]) -> Option<()> {
         let padded = [bytes, &[0; 8]].concat();
@@ -82,9 +98,21 @@ impl Tracee {
         nanoseconds([self.read(address)?, self.read(address.wrapping_add(8))?])
     }
 
-    /// Checks that the process has the stub and that its memory is open to us, or counts a gap.
+    /// Whether the process has the stub, and its memory is open to us.
+    pub(super) fn has_stub(&self) -> bool {
+        self.read(stub::MARK) == Some(stub::MARK)
+    }
+
+    /// Counts a gap if a duration that is out of reach may end early.
+    pub(super) fn require_stub_if_slow(&self, page: &Page) {
+        if page.skew(Clock::Monotonic).drift < 0 {
+            self.require_stub(page);
+        }
+    }
+
+    /// Counts a gap unless [`Tracee::has_stub`].
     pub(super) fn require_stub(&self, page: &Page) -> Option<()> {
-        if self.read(stub::MARK) == Some(stub::MARK) {
+        if self.has_stub() {
             return Some(());
         }
         self.count_gap(page, GapKind::Unreachable);
@@ -109,9 +137,19 @@ impl Tracee {
 
     /// Reads the number in a column of a line of `/proc/ID/status`.
     pub(super) fn status(&self, name: &str, column: usize) -> Option<u32> {
+        self.status_line(name)?.split('\t').nth(column)?.parse().ok()
+    }
+
+    /// Whether a handler may run for this signal.
+    pub(super) fn handles(&self, signal: i32) -> bool {
+        let set = self.status_line("SigCgt:").and_then(|it| u64::from_str_radix(&it, 16).ok());
+        set.is_none_or(|it| it >> (signal - 1) & 1 == 1)
+    }
+
+    fn status_line(&self, name: &str) -> Option<String> {
         // The name of the thread may not be UTF-8.
         let bytes = std::fs::read(format!("/proc/{}/status", self.id)).ok()?;
-        field(&String::from_utf8_lossy(&bytes), name)?.split('\t').nth(column)?.parse().ok()
+        field(&String::from_utf8_lossy(&bytes), name).map(str::to_owned)
     }
 }
 

@@ -2,12 +2,9 @@
 
 use super::buffers::Translation;
 use super::filter::{FUTEX_COMMAND, FUTEXES_WITH_DEADLINE, SYS_FUTEX_WAIT};
-use super::tracee::{RESTART_UNLESS_HANDLED, Tracee, timespec};
-use crate::shared::clock::{Clock, Skew};
+use super::tracee::{RESTART_UNLESS_HANDLED, RESTART_WITH_OLD_DEADLINE, Tracee, timespec};
+use crate::shared::clock::Skew;
 use crate::shared::page::{Page, Source};
-
-/// Result with which the kernel would continue a wait with the old translation.
-const RESTART_WITH_OLD_DEADLINE: i64 = -516;
 
 /// Wait for an absolute deadline.
 pub(super) struct Wait {
@@ -27,7 +24,7 @@ impl Wait {
         let skew = page.skew(source.clock);
         let host = source.host_deadline(&skew, deadline);
         let translation = (host != deadline.max(1))
-            .then(|| Translation { argument, words: timespec(host).into() });
+            .then(|| Translation::Pointer { argument, words: timespec(host).into() });
         Some((Self { source, deadline, skew }, translation))
     }
 
@@ -71,30 +68,5 @@ fn deadline_argument(call: i64, arguments: [u64; 6]) -> Option<(usize, i32)> {
         SYS_FUTEX_WAIT => Some((4, arguments[5] as i32)),
         libc::SYS_mq_timedsend | libc::SYS_mq_timedreceive => Some((4, libc::CLOCK_REALTIME)),
         _ => None,
-    }
-}
-
-/// Relative sleep under a slow monotonic clock. It is lengthened, because callers rely on the
-/// clock having advanced by the whole duration. A late end under a fast clock is always allowed.
-pub(super) struct Sleep(Skew);
-
-impl Sleep {
-    pub(super) fn enter(tracee: &Tracee, page: &Page) -> Option<(Self, Translation)> {
-        let [id, _, duration, ..] = tracee.arguments();
-        let skew = Some(page.skew(Clock::Monotonic)).filter(|it| it.drift < 0)?;
-        page.source(id as i32)?;
-        tracee.require_stub(page)?;
-        let words = timespec(skew.host_duration(tracee.read_time(duration)?)).into();
-        Some((Self(skew), Translation { argument: 2, words }))
-    }
-
-    /// Converts the remaining time of an interrupted sleep.
-    pub(super) fn exit(&self, tracee: &Tracee) {
-        let address = tracee.arguments()[3];
-        if tracee.result() == RESTART_WITH_OLD_DEADLINE
-            && let Some(left) = tracee.read_time(address)
-        {
-            tracee.write(address, &timespec(self.0.node_duration(left)));
-        }
     }
 }

@@ -6,7 +6,7 @@ use tribunal_tracer::{Clock, Needs};
 
 use crate::node::{Node, Process, SYNCS, TIMEOUT, status, until};
 
-const SENDS: Needs = Needs { clocks: false, syncs: false, sends: true };
+const SENDS: Needs = Needs { clocks: false, timeouts: false, syncs: false, sends: true };
 
 #[test]
 fn the_chosen_send_of_all_processes_holds_one_thread() {

@@ -5,8 +5,10 @@ mod clocks;
 mod files;
 mod holds;
 mod node;
+mod notices;
 mod processes;
 mod program;
+mod timeouts;
 
 /// Takes the other roles before the test harness starts its threads.
 #[used]

@@ -17,8 +17,8 @@ use tribunal_tracer::{Clock, Control, Needs};
 pub(crate) const SECOND: i64 = 1_000_000_000;
 pub(crate) const HOUR: i64 = 3600 * SECOND;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(30);
-pub(crate) const ALL: Needs = Needs { clocks: true, syncs: true, sends: true };
-pub(crate) const SYNCS: Needs = Needs { clocks: false, syncs: true, sends: false };
+pub(crate) const ALL: Needs = Needs { clocks: true, timeouts: true, syncs: true, sends: true };
+pub(crate) const SYNCS: Needs = Needs { clocks: false, timeouts: false, syncs: true, sends: false };
 
 pub(crate) fn now(id: i64) -> i64 {
     let time = nix::time::ClockId::from_raw(id as i32).now().unwrap();

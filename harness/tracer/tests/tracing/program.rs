@@ -70,6 +70,19 @@ fn answer(line: &str) {
             TcpStream::connect(listener.local_addr().unwrap()).unwrap().write(b"x").unwrap() as i64
         }
         ("exec", []) => panic!("{}", Command::new("/proc/self/exe").arg(FLAG).exec()),
+        ("handle", &[number]) => {
+            extern "C" fn handler(_: i32) {}
+            // SAFETY: the handler does nothing.
+            unsafe { signal(number as i32, handler as *const () as usize) as i64 }
+        }
+        ("remainder", &[number, seconds]) => {
+            let mut time = [seconds, 0];
+            let at = &raw mut time as i64;
+            let arguments = if number == SYS_nanosleep { [at; 5] } else { [0, 0, 0, 0, at] };
+            assert_eq!(call(number, &arguments), -i64::from(EINTR));
+            time[0]
+        }
+        (_, &[duration]) => time_out(name, duration),
         (_, &[id, duration]) => wait(name, id, duration),
         _ => panic!("unknown command {line}"),
     };
@@ -82,6 +95,61 @@ fn call(number: i64, arguments: &[i64]) -> i64 {
     // SAFETY: the tests pass numbers, and addresses of live values of the right size.
     let result = unsafe { syscall(number, at(0), at(1), at(2), at(3), at(4), at(5)) };
     Errno::result(result).unwrap_or_else(|error| -(error as i64))
+}
+
+/// Waits for a duration, and returns by how much the monotonic clock has passed its end.
+fn time_out(kind: &str, duration: i64) -> i64 {
+    let (seconds, fraction, millis) = (duration / SECOND, duration % SECOND, duration / 1_000_000);
+    let (mut times, mut memory) =
+        ([0, 0, seconds, fraction, 0, 0, seconds, fraction / 1000], [0; 8]);
+    let (timer, word) = (&raw mut times as i64, &raw mut memory as i64);
+    let (spec, val, again) = (timer + 16, timer + 48, -i64::from(EAGAIN));
+    let (deadline, epoll) = (now(1) + duration, || call(SYS_epoll_create1, &[]));
+    let (result, expected) = match kind {
+        "poll" => (call(SYS_poll, &[0, 0, millis]), 0),
+        "ppoll" => (call(SYS_ppoll, &[0, 0, spec]), 0),
+        "select" => (call(SYS_select, &[0, 0, 0, 0, val]), 0),
+        "pselect" => (call(SYS_pselect6, &[0, 0, 0, 0, spec]), 0),
+        "epoll" => (call(SYS_epoll_wait, &[epoll(), word, 1, millis]), 0),
+        "pwait" => (call(SYS_epoll_pwait, &[epoll(), word, 1, millis]), 0),
+        "pwait2" => (call(SYS_epoll_pwait2, &[epoll(), word, 1, spec]), 0),
+        "nanosleep" => (call(SYS_nanosleep, &[spec]), 0),
+        "sleep" => (call(SYS_clock_nanosleep, &[0, 0, spec]), 0),
+        "futex" => (call(SYS_futex, &[word, FUTEX_WAIT.into(), 0, spec]), -i64::from(ETIMEDOUT)),
+        "signal" => (call(SYS_rt_sigtimedwait, &[word, 0, spec, 8]), again),
+        "semaphore" => {
+            let (set, down) = (call(SYS_semget, &[0, 1, 0o600]), [0_i16, -1, 0]);
+            let result = call(SYS_semtimedop, &[set, &raw const down as i64, 1, spec]);
+            call(SYS_semctl, &[set, 0, IPC_RMID.into()]);
+            (result, again)
+        }
+        "events" => {
+            call(SYS_io_setup, &[1, word]);
+            (call(SYS_io_getevents, &[memory[0], 1, 1, word, spec]), 0)
+        }
+        "timerfd" => {
+            let fd = call(SYS_timerfd_create, &[0]);
+            call(SYS_timerfd_settime, &[fd, 0, timer]);
+            (call(SYS_read, &[fd, word, 8]), 8)
+        }
+        "alarm" => {
+            let alarm = 1_i64 << (SIGALRM - 1);
+            call(SYS_rt_sigprocmask, &[SIG_BLOCK.into(), &raw const alarm as i64, 0, 8]);
+            call(SYS_setitimer, &[ITIMER_REAL.into(), val - 16]);
+            (call(SYS_rt_sigtimedwait, &[&raw const alarm as i64, 0, 0, 8]), SIGALRM.into())
+        }
+        "socket" => {
+            let fd = call(SYS_socket, &[AF_UNIX.into(), SOCK_DGRAM.into()]);
+            call(SYS_setsockopt, &[fd, SOL_SOCKET.into(), SO_RCVTIMEO.into(), val, 16]);
+            (call(SYS_read, &[fd, word, 8]), again)
+        }
+        _ => panic!("unknown timeout {kind}"),
+    };
+    if result == -i64::from(ENOSYS) {
+        return time_out("poll", duration);
+    }
+    assert_eq!(result, expected, "{kind}");
+    now(1) - deadline
 }
 
 /// Waits once, and returns by how much the clock has passed the deadline.

@@ -18,6 +18,9 @@ impl LocalMachine {
     /// Installs `kind`, which is one of the faults `in_force`.
     pub(super) fn skew(&self, kind: FaultKind, in_force: &[FaultKind]) -> NodeReading {
         self.had_clock_fault.store(true, Ordering::Relaxed);
+        if self.disk.is_none() && clock_of(kind) == Clock::Wall {
+            self.tracer.count_file_time_gap();
+        }
         let before_ns = self.tracer.offset_ns(clock_of(kind));
         if let FaultKind::ClockJump { by_ns, .. } = kind {
             self.tracer.jump(clock_of(kind), by_ns);

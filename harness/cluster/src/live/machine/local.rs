@@ -21,7 +21,7 @@ use crate::{BoxFuture, ClusterError, Equipment};
 /// Tracer and disk of a node that runs on this machine.
 pub struct LocalMachine {
     pub(super) node: NodeId,
-    pub(super) tracer: Control,
+    pub(super) tracer: Arc<Control>,
     pub(super) disk: Option<Disk>,
     pub(super) had_clock_fault: AtomicBool,
     disk_faults: Mutex<Vec<FaultId>>,
@@ -41,11 +41,16 @@ impl LocalMachine {
                 .map_err(file_error("create", path))?;
         }
         let tracer = Control::create(&folder, options.needs).map_err(file_error("use", &folder))?;
+        let tracer = Arc::new(tracer);
         let open = |disk| -> io::Result<Disk> {
             fs::create_dir_all(&files)?;
             Disk::open(&files, &folder, disk, options.seed.child_at("disk", node.0.into()))
         };
         let disk = options.disk.map(open).transpose().map_err(file_error("serve", &files))?;
+        if let Some(disk) = disk.as_ref().filter(|_| options.needs.clocks) {
+            let clock = Arc::clone(&tracer);
+            disk.use_clock(move || clock.file_time_ns());
+        }
         let (had_clock_fault, disk_faults) = Default::default();
         Ok(LocalMachine { node, tracer, disk, had_clock_fault, disk_faults })
     }
@@ -67,6 +72,7 @@ impl LocalMachine {
             }
             Order::HoldAt(CrashPoint::Send, count) => self.tracer.hold_send(*count),
             Order::Disarm | Order::Release => self.tracer.release_send(),
+            Order::Settle(_) => self.tracer.end_start(),
             _ => {}
         }
         let done = self.disk.iter().try_for_each(|disk| self.on_disk(disk, order, &mut answer));
