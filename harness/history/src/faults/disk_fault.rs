@@ -108,6 +108,33 @@ pub enum DiskFault {
 }
 
 impl DiskFault {
+    /// Names of the kinds that a claim may list in the place of `disk`. Each is also a nemesis.
+    #[doc(hidden)]
+    pub const KINDS: [&str; 6] = [
+        "disk:fsync-fails",
+        "disk:write-error",
+        "disk:read-error",
+        "disk:no-space",
+        "disk:slow",
+        "disk:rot",
+    ];
+
+    /// Name among [`DiskFault::KINDS`]; `None` unless the nemesis `disk` draws such faults.
+    #[doc(hidden)]
+    pub const fn kind_name(self) -> Option<&'static str> {
+        let [sync, write, read, space, slow, rot] = DiskFault::KINDS;
+        match self {
+            DiskFault::TRUNCATION => None,
+            DiskFault::SyncError { .. } => Some(sync),
+            DiskFault::WriteError { .. } => Some(write),
+            DiskFault::ReadError => Some(read),
+            DiskFault::NoSpace { .. } => Some(space),
+            DiskFault::Slow { .. } => Some(slow),
+            DiskFault::BitRot { .. } => Some(rot),
+            _ => None,
+        }
+    }
+
     /// Family of the fault: [`FaultFamily::Disk`] if all durable data is present after the fault,
     /// [`FaultFamily::DiskLoss`] if a node may continue without some of the data and not notice.
     pub const fn family(self) -> FaultFamily {

@@ -78,6 +78,18 @@ impl FaultRecord {
             && self.resolved.as_ref().is_some_and(harms)
     }
 
+    /// Returns true if the fault may have left bytes in the node's files that it never wrote. A
+    /// failed sync does: its pages stay old or zero, while the size and later pages go on.
+    #[doc(hidden)]
+    pub fn damages_files_of(&self, node: NodeId) -> bool {
+        use crate::DiskFault::{NoSpace, ReadError, WriteError};
+        let only_reports = matches!(
+            self.planned.kind,
+            crate::PlannedKind::Disk(WriteError { .. } | ReadError | NoSpace { .. })
+        );
+        self.harms_disk_of(node) && !only_reports
+    }
+
     /// Returns true if the fault was certainly in force.
     pub fn is_installed(&self) -> bool {
         self.injection.as_ref().is_some_and(Injection::is_installed)

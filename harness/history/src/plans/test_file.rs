@@ -20,8 +20,8 @@ pub struct TestFile {
     /// Aims of the planned faults that have one.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub faults: BTreeMap<FaultId, FaultAim>,
-    /// Levels of the claim, each with the own faults under which it holds; empty if the run has no
-    /// own fault.
+    /// Levels of the claim, each with the own faults and kinds of disk faults that it lists; empty
+    /// if the run has no own fault, and no level lists such a kind.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub claimed: Vec<(ClaimLevel, Vec<String>)>,
     /// Parts of the workload that only its user has.

@@ -15,7 +15,7 @@ const SHRINK_SETTINGS: [&str; 5] = ["shrunk by", "shrunk from", "shrunk faults",
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 17] = [
+    const FIXED: [GateKind; 18] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -33,6 +33,7 @@ impl GateKind {
         GateKind::JudgedInParts,
         GateKind::FitsInMemory,
         GateKind::Exercised,
+        GateKind::DataReached,
     ];
 
     /// Kind of a stored gate with this name.
@@ -71,6 +72,7 @@ impl GateKind {
             GateKind::JudgedInParts => [Check::DROPPED, ""],
             GateKind::FitsInMemory => [Check::FITS_IN_MEMORY, ""],
             GateKind::Exercised => [Check::EXERCISED, ""],
+            GateKind::DataReached => ["faults reach the data", ""],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],
         }

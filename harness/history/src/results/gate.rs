@@ -49,6 +49,8 @@ pub enum GateKind {
     Threshold(String),
     /// A gate of this name, which no rule treats specially.
     Other(String),
+    /// The nodes that got power cuts or disk faults keep their data where these act.
+    DataReached,
 }
 
 impl GateKind {

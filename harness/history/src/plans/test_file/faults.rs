@@ -1,9 +1,13 @@
-//! Aims of a run's faults, and own faults in its claim.
+//! Aims of a run's faults, and the faults that its claim lists by name.
 //!
 //! Claims know only families, and all own faults have the same. So a level has this family only
-//! with respect to some faults: if it lists all own faults among them.
+//! with respect to some faults: if it lists all own faults among them. The same goes for a
+//! level that lists kinds of disk faults in the place of their family.
 
-use crate::{Claim, ClaimLevel, FaultAim, FaultFamily, FaultId, FaultRecord, TestFile};
+use crate::{
+    Claim, ClaimLevel, DiskFault, FaultAim, FaultFamily, FaultId, FaultRecord, PlannedFault,
+    PlannedKind, TestFile,
+};
 
 impl TestFile {
     /// Aim of a planned fault.
@@ -24,15 +28,66 @@ impl TestFile {
         own_names(&mut faults.filter(|it| it.is_effective()).map(|it| self.aim(it.planned.id)))
     }
 
-    /// The claim for a run with these own faults.
+    /// Whether a level of the claim lists kinds of disk faults.
+    #[doc(hidden)]
+    pub fn claims_disk_kinds(&self) -> bool {
+        self.claimed.iter().any(|(_, listed)| has_disk_kind(listed))
+    }
+
+    /// Names for [`TestFile::claim_under`] of a run with these planned faults.
+    #[doc(hidden)]
+    pub fn planned_names(&self, faults: &[PlannedFault]) -> Vec<&str> {
+        [self.own_faults(), self.disk_kinds(&mut faults.iter())].concat()
+    }
+
+    /// Names for [`TestFile::claim_under`] of those among these faults that had an effect.
+    #[doc(hidden)]
+    pub fn effective_names<'a>(
+        &self,
+        faults: impl Iterator<Item = &'a FaultRecord> + Clone,
+    ) -> Vec<&str> {
+        let own = self.effective_own_faults(&mut faults.clone());
+        let struck = faults.filter(|it| it.is_effective());
+        [own, self.disk_kinds(&mut struck.map(|it| &it.planned))].concat()
+    }
+
+    /// Kinds of these disk faults, each once; none unless the claim tells them apart.
+    fn disk_kinds(&self, faults: &mut dyn Iterator<Item = &PlannedFault>) -> Vec<&'static str> {
+        if !self.claims_disk_kinds() {
+            return Vec::new();
+        }
+        let kinds = faults.filter_map(|fault| match fault.kind {
+            PlannedKind::Disk(fault) => fault.kind_name(),
+            _ => None,
+        });
+        kinds.collect::<std::collections::BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// The claim for a run with these own faults, and kinds of disk faults such as `disk:rot`.
     pub fn claim_under(&self, mut claim: Claim, own: &[&str]) -> Claim {
-        for level in claim.rungs.iter_mut().filter(|_| !self.claimed.is_empty()) {
-            level.faults.retain(|family| *family != FaultAim::OWN_FAMILY);
-            let has_all =
-                |listed: &[String]| own.iter().all(|name| listed.iter().any(|it| it == name));
-            if self.claimed.iter().any(|(stated, listed)| stated == level && has_all(listed)) {
-                level.faults.push(FaultAim::OWN_FAMILY);
-            }
+        if self.claimed.is_empty() {
+            return claim;
+        }
+        let ((kinds, own), by_kind) = (kinds_and_own(own), self.claims_disk_kinds());
+        // In a run without own faults, their family stands for built-in ones.
+        let by_own = !(by_kind && own.is_empty() && self.own_faults().is_empty());
+        let open = [by_own.then_some(FaultAim::OWN_FAMILY), by_kind.then_some(FaultFamily::Disk)];
+        let fixed_part = |level: &ClaimLevel| {
+            let mut level = level.clone();
+            level.faults.retain(|family| !open.contains(&Some(*family)));
+            level
+        };
+        let covered = |(stated, listed): &(ClaimLevel, Vec<String>)| {
+            let has_all = |names: &[&str]| names.iter().all(|it| listed.iter().any(|l| l == it));
+            let has_kinds = has_disk_kind(listed) && has_all(&kinds);
+            [has_all(&own), has_kinds || stated.faults.contains(&FaultFamily::Disk)]
+        };
+        for level in &mut claim.rungs {
+            *level = fixed_part(level);
+            // One stated level must cover both sorts of names.
+            let alike = self.claimed.iter().filter(|(stated, _)| fixed_part(stated) == *level);
+            let best = alike.map(covered).max().unwrap_or_default();
+            level.faults.extend(open.into_iter().zip(best).filter(|it| it.1).filter_map(|it| it.0));
         }
         claim
     }
@@ -51,18 +106,62 @@ impl TestFile {
         self.claimed.iter().map(describe).collect()
     }
 
-    /// Names of families, with those of own faults in the place of theirs.
+    /// Names of families, with those of own faults and kinds of disk faults in their places.
     pub fn fault_names(families: &[FaultFamily], own: &[&str]) -> String {
+        let (kinds, own) = kinds_and_own(own);
         let name = |family: &FaultFamily| match *family {
             FaultAim::OWN_FAMILY if !own.is_empty() => own.join(", "),
+            FaultFamily::Disk if !kinds.is_empty() => kinds.join(", "),
             family => family.to_string(),
         };
         families.iter().map(name).collect::<Vec<_>>().join(", ")
     }
 }
 
+fn kinds_and_own<'a>(names: &[&'a str]) -> (Vec<&'a str>, Vec<&'a str>) {
+    names.iter().partition(|name| DiskFault::KINDS.contains(name))
+}
+
+fn has_disk_kind(listed: &[String]) -> bool {
+    listed.iter().any(|name| DiskFault::KINDS.contains(&name.as_str()))
+}
+
 fn own_names<'a>(aims: &mut dyn Iterator<Item = &'a FaultAim>) -> Vec<&'a str> {
     let names: std::collections::BTreeSet<&str> =
         aims.filter_map(|aim| aim.own.as_deref()).collect();
     names.into_iter().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::FaultFamily::{Disk, Kill};
+    use crate::Promise;
+
+    fn stating(levels: &[(&[FaultFamily], &[&str])]) -> (TestFile, Claim) {
+        let mut test = TestFile::default();
+        for (families, names) in levels {
+            let level = ClaimLevel::new(families.to_vec(), Promise::Linearizable);
+            test.claimed.push((level, names.iter().map(|it| (*it).to_owned()).collect()));
+        }
+        let rungs = test.claimed.iter().map(|it| it.0.clone()).collect();
+        (test, Claim { rungs })
+    }
+
+    #[test]
+    fn a_level_covers_only_the_disk_faults_that_it_lists() {
+        let (test, claim) = stating(&[(&[Kill], &["disk:no-space"]), (&[Disk], &[])]);
+        let rotten = test.claim_under(claim, &["disk:no-space", "disk:rot"]);
+        assert_eq!([&rotten.rungs[0].faults[..], &rotten.rungs[1].faults[..]], [[Kill], [Disk]]);
+        let earlier = test.claim_under(rotten, &["disk:no-space"]);
+        assert_eq!(earlier.rungs[0].faults, [Kill, Disk]);
+        assert_eq!(test.describe_claim(&earlier)[0], "linearizable under kill, disk:no-space");
+    }
+
+    #[test]
+    fn the_names_of_two_levels_do_not_add_up() {
+        let (test, claim) = stating(&[(&[], &["disk:slow"]), (&[], &["backup"])]);
+        let both = test.claim_under(claim, &["backup", "disk:slow"]);
+        assert!(both.rungs.iter().all(|level| level.faults.len() == 1));
+    }
 }
