@@ -135,6 +135,12 @@ pub trait Cluster: Send {
         Vec::new()
     }
 
+    /// What each node did with its disk, in the order of the nodes; empty if they have none.
+    #[doc(hidden)]
+    fn disk_uses(&self) -> Vec<crate::DiskUse> {
+        Vec::new()
+    }
+
     /// Whether the cluster carries every message of its nodes, and none went to another node.
     fn has_idle_links(&self) -> bool {
         false

@@ -14,6 +14,7 @@ pub mod commands;
 #[doc(hidden)]
 pub mod container;
 mod control_groups;
+mod disk_use;
 mod driver_event;
 mod error;
 #[expect(clippy::disallowed_methods, reason = "commands run by the host's clock")]
@@ -50,6 +51,8 @@ pub use active_faults::{ActiveFaults, LinkState, NodeOutage, Transition};
 pub use clean::{CleanReport, clean, end_orphans, ledgers};
 pub use cluster::{BoxFuture, Cluster, DriverEvents, HostState, SpecFn, Unsupported};
 pub use command::{Command, Entry};
+#[doc(hidden)]
+pub use disk_use::{DiskUse, FailedStart};
 pub use driver_event::{Cause, DriverEvent};
 pub use error::ClusterError;
 pub use existing::{

@@ -8,6 +8,7 @@ mod cap;
 mod causes;
 mod check;
 mod compose;
+mod disk_verdicts;
 mod docker;
 #[path = "../ended/mod.rs"]
 mod ended;

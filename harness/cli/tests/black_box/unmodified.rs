@@ -6,26 +6,31 @@ use tribunal_history::{FaultRecord, Injection};
 use crate::prerequisites::{has_docker, has_namespaces, is_met};
 use crate::support::{Ended, Tribunal, has_program, nodes_of};
 
-const REDIS: &str = include_str!("../../../../systems/redis-single/system.toml");
+pub(crate) const REDIS: &str = include_str!("../../../../systems/redis-single/system.toml");
 
 fn has_tracer() -> bool {
     let found = tribunal_tracer::probe(std::process::Command::new(env!("CARGO_BIN_EXE_tribunal")));
     is_met("TRIBUNAL_REQUIRE_TRACER", found.map_err(|it| it.what)) && has_program("redis-server")
 }
 
-fn has_disks() -> bool {
+pub(crate) fn has_disks() -> bool {
     let found = tribunal_disk::probe_device().map_err(|it| it.what);
     is_met("TRIBUNAL_REQUIRE_FUSE", found) && has_namespaces() && has_tracer()
 }
 
 /// Redis, started after these commands of a shell.
-fn after(commands: &str) -> String {
+pub(crate) fn after(commands: &str) -> String {
     let shell = format!("'sh'\nargs = ['-c', '{commands}; exec redis-server \"$@\"', 'sh',");
     REDIS.replace("\"redis-server\"\nargs = [", &shell)
 }
 
 /// Runs `system` under faults that follow each other, given by family and kind.
-fn run(tribunal: &Tribunal, system: &str, faults: &[(&str, Value)], flags: &str) -> Ended {
+pub(crate) fn run(
+    tribunal: &Tribunal,
+    system: &str,
+    faults: &[(&str, Value)],
+    flags: &str,
+) -> Ended {
     let planned = faults.iter().enumerate().map(|(index, (family, kind))| {
         let at = format!("{}ms", 700 + 1_500 * index);
         json!({

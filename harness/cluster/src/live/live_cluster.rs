@@ -170,6 +170,10 @@ impl<H: Host> Cluster for LiveCluster<H> {
         calls.flat_map(|(_, gaps)| gaps).collect()
     }
 
+    fn disk_uses(&self) -> Vec<crate::DiskUse> {
+        self.dispatcher.machines.iter().filter_map(|machine| machine.disk_use()).collect()
+    }
+
     fn obstacles(&self) -> Vec<Check> {
         self.host
             .obstacles()

@@ -2,6 +2,7 @@
 
 mod clocks;
 mod cut_text;
+mod data_elsewhere;
 mod evidence;
 mod local;
 mod options;
@@ -9,7 +10,7 @@ mod order;
 
 use std::fs;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use tribunal_history::{NodeId, Seed};
 
@@ -21,7 +22,7 @@ pub use order::{Answer, MachinePlace, MachineState, Order};
 use super::Equipment;
 use crate::ledger::file_error;
 use crate::observations::Observations;
-use crate::{BoxFuture, ClusterError};
+use crate::{BoxFuture, ClusterError, DiskUse, FailedStart};
 
 /// Folder in the run's folder with the [`Equipment::folder`] of each node.
 const FOLDER: &str = "machines";
@@ -31,6 +32,8 @@ pub struct Machine {
     pub(super) equipment: Equipment,
     pub(super) seed: Seed,
     place: Box<dyn MachinePlace>,
+    /// Crash states and the failed start; the place knows the rest.
+    noted: Arc<Mutex<DiskUse>>,
 }
 
 // Users may rely on this trait of `LiveCluster`. All shared state is behind locks.
@@ -44,7 +47,12 @@ impl Machine {
         run: &Path,
         node: NodeId,
     ) -> Machine {
-        Machine { equipment: options.equipment(run, node), seed: options.seed, place }
+        Machine {
+            equipment: options.equipment(run, node),
+            seed: options.seed,
+            place,
+            noted: Arc::default(),
+        }
     }
 
     pub(super) fn open(
@@ -64,7 +72,16 @@ impl Machine {
     }
 
     pub(super) fn order(&self, order: Order) -> BoxFuture<'static, Result<Answer, String>> {
-        self.place.order(order)
+        let is_cut = matches!(order, Order::Settle(true));
+        let (answer, noted) = (self.place.order(order), Arc::clone(&self.noted));
+        Box::pin(async move {
+            let answer = answer.await?;
+            if is_cut {
+                let mut noted = noted.lock().unwrap_or_else(PoisonError::into_inner);
+                noted.crash_states.insert(answer.crash_state.clone());
+            }
+            Ok(answer)
+        })
     }
 
     /// Gives an order that fails only with the loss of its machine, which the host reports.
@@ -83,6 +100,18 @@ impl Machine {
 
     pub(super) fn state(&self) -> MachineState {
         self.place.state()
+    }
+
+    pub(super) fn set_failed_start(&self, start: Option<FailedStart>) {
+        self.noted.lock().unwrap_or_else(PoisonError::into_inner).failed_start = start;
+    }
+
+    /// `None` unless the node has a disk.
+    pub(super) fn disk_use(&self) -> Option<DiskUse> {
+        let MachineState { disk_changes, data_elsewhere, .. } = self.state();
+        let noted = self.noted.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        let has_written = disk_changes > 0;
+        self.equipment.has_disk.then_some(DiskUse { has_written, data_elsewhere, ..noted })
     }
 
     /// Whether a call is held now. Cancel safe.

@@ -115,6 +115,8 @@ pub(super) struct NodeSupervisor {
     own: OwnState,
     program_faults: Vec<ProgramFault>,
     files: Files,
+    /// Time of the current start, if it follows disk errors and no healed fault has struck it.
+    sound_start: Option<Instant>,
 }
 
 /// Result of a start.
@@ -149,6 +151,7 @@ impl NodeSupervisor {
             own: OwnState::default(),
             program_faults: Vec::new(),
             files: Files::Intact,
+            sound_start: None,
         }
     }
 
@@ -253,6 +256,7 @@ impl NodeSupervisor {
         if std::mem::replace(&mut self.data, Data::Used) == Data::Prepared {
             spec.files.clear();
         }
+        self.note_start();
         let process = self.launch(&spec, &context, by).await?;
         let name = process.name();
         self.current = Some(Incarnation::new(process, spec, self.options.machine.clone()));
@@ -401,6 +405,7 @@ impl NodeSupervisor {
         if let Some((_, why)) = &explained {
             detail = format!("{detail} {why}{}", quoted(&last_lines));
         } else if !is_end_requested && is_excused {
+            self.note_own_end(&detail, &last_lines);
             let discarded = &self.power.discarded;
             detail =
                 format!("{detail} after a fault of its disk{discarded}{}", quoted(&last_lines));

@@ -107,7 +107,7 @@ pub(super) fn permits(level: &ClaimLevel, planted: bool, checker: &str, anomaly:
     }
 }
 
-/// The claim, the faults and the names of the system's own faults at this time; for `None`, at the
+/// The claim, the faults and the names by which levels list them at this time; for `None`, at the
 /// end of the record.
 pub(super) fn as_of<'a>(
     claim: &Claim,
@@ -117,7 +117,7 @@ pub(super) fn as_of<'a>(
     let had_begun =
         |begun: Option<Nanos>| time.is_none_or(|at| begun.is_some_and(|begun| begun <= at));
     let begun = || record.faults.iter().filter(|fault| had_begun(fault.begun));
-    let own = record.test().effective_own_faults(&mut begun());
+    let own = record.test().effective_names(begun());
     (record.test().claim_under(claim.clone(), &own), FaultProfile::recorded(begun()), own)
 }
 

@@ -18,6 +18,9 @@ use crate::OnlineViolation;
 
 /// Anomaly of nodes that do not serve again after the last heal.
 pub const PROGRESS: &str = "progress";
+/// Name of the checker in such a finding of a live run.
+#[doc(hidden)]
+pub const RECOVERY: &str = "recovery";
 
 /// Observations of a run besides its record and its gates.
 #[derive(Clone, Debug, Default)]

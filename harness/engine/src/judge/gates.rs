@@ -23,10 +23,10 @@ pub fn claim_gate_if_failed(trial: &Trial, record: &Record) -> Option<Check> {
 /// Gate: the claim covers the faults of the run.
 fn claim_gate(claim: &Claim, effective: &FaultProfile, record: &Record) -> Check {
     let test = record.test();
-    let mut own = test.effective_own_faults(&mut record.faults.iter());
+    let mut own = test.effective_names(record.faults.iter());
     let claim = &test.claim_under(claim.clone(), &own);
     let is_unlisted = |name: &&str| !test.claimed.iter().flat_map(|it| &it.1).any(|it| it == name);
-    if own.iter().any(is_unlisted) {
+    if claim.rung(effective).is_none() && own.iter().any(is_unlisted) {
         own.retain(is_unlisted);
     }
     let names = |families: &[FaultFamily]| match families {

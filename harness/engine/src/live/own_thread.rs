@@ -128,6 +128,10 @@ impl Cluster for Background {
         self.cluster.gaps()
     }
 
+    fn disk_uses(&self) -> Vec<tribunal_cluster::DiskUse> {
+        self.cluster.disk_uses()
+    }
+
     fn obstacles(&self) -> Vec<Check> {
         self.cluster.obstacles()
     }

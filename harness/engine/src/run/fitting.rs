@@ -38,6 +38,9 @@ pub struct Fitting {
     pub quiet_time: Nanos,
     /// Inputs of the run besides its plan.
     pub test: TestFile,
+    /// Patterns of files outside the data directory that the system calls no data.
+    #[doc(hidden)]
+    pub not_data: Vec<String>,
     /// Place where the run leaves its observations when it ends; `None` if it keeps none.
     #[doc(hidden)]
     pub timeline: Option<Arc<OnceLock<Timeline>>>,
@@ -88,6 +91,11 @@ impl Run {
         self.live =
             Some(Box::new(Live { fitting, pacer: Pacer::default(), roles, has_idle_links: false }));
         self
+    }
+
+    /// `None` unless the run is live.
+    pub(crate) fn fitting(&self) -> Option<&Fitting> {
+        self.live.as_ref().map(|live| &live.fitting)
     }
 
     /// Tells the run whether it is certain that no node has sent anything to another.

@@ -1,6 +1,7 @@
 //! Observations of a run in order of time, from which a hunt learns.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::OnceLock;
 
 use tribunal_history::{Action, Digest, LogPosition, Nanos, NodeId, Observation};
 
@@ -23,6 +24,10 @@ pub struct Timeline {
     pub kinds: Vec<MomentKind>,
     /// The observations.
     pub moments: Vec<Moment>,
+    /// For each node, the kinds of state that power cuts left on its disk. The live driver adds
+    /// them after the run.
+    #[doc(hidden)]
+    pub crash_states: OnceLock<Vec<BTreeSet<String>>>,
     positions: BTreeMap<u64, usize>,
 }
 

@@ -1,6 +1,6 @@
 //! `--nemesis all`: one nemesis of each family that a test can take, and the system's own faults.
 
-use tribunal_history::{ClaimLevel, FaultFamily, FaultSpec, Nanos, Seed};
+use tribunal_history::{ClaimLevel, DiskFault, FaultFamily, FaultSpec, Nanos, Seed};
 use tribunal_nemesis::NEMESES;
 use tribunal_systems::FolderSystem;
 
@@ -35,6 +35,7 @@ fn names(test: &PreparedTest) -> String {
     let built_in = families.filter_map(|family| NEMESES.iter().find(|it| it.family == *family));
     let own = test.system.fault_names(&test.plan).own;
     let (mut sample, mut names) = (test.clone(), Vec::new());
+    let stated = test.system.folder().map(|it| it.test_file(&test.plan)).unwrap_or_default();
     for nemesis in built_in {
         let nodes_min = match nemesis.family {
             // A majority must stay unharmed.
@@ -42,7 +43,16 @@ fn names(test: &PreparedTest) -> String {
             FaultFamily::Partition | FaultFamily::Packet => 2,
             _ => 1,
         };
-        if test.plan.nodes >= nodes_min {
+        if test.plan.nodes < nodes_min {
+            continue;
+        }
+        if nemesis.family == FaultFamily::Disk && stated.claims_disk_kinds() {
+            let is_listed =
+                |kind: &&str| stated.claimed.iter().flat_map(|it| &it.1).any(|it| it == kind);
+            for kind in DiskFault::KINDS.into_iter().filter(is_listed) {
+                add(&mut names, (kind, Some(nemesis.family)), &mut sample);
+            }
+        } else {
             // Some shapes need three nodes.
             let is_pair = nemesis.family == FaultFamily::Partition && test.plan.nodes == 2;
             let name = if is_pair { "partition:one" } else { nemesis.name };

@@ -98,7 +98,8 @@ impl PreparedTest {
         let mut claim = self.system.claim_of(&self.plan);
         self.replace_level(&mut claim.rungs.iter_mut());
         let claim = self.workload.judged_part(claim);
-        let claim = self.test().claim_under(claim, &self.test().own_faults());
+        let names = self.test().planned_names(&self.plan.schedule.faults);
+        let claim = self.test().claim_under(claim, &names);
         if self.plan.strict_claim { claim.strict() } else { claim }
     }
 

@@ -90,7 +90,8 @@ pub(super) fn schedule(
     if has_maelstrom_rules(plan) {
         fault_times::follow_maelstrom(&mut fitting, plan, &sources.settings.threshold);
     }
-    if plan.strict_claim || fitting.test.own_faults().is_empty() {
+    let needs_names = !fitting.test.own_faults().is_empty() || fitting.test.claims_disk_kinds();
+    if plan.strict_claim || !needs_names {
         fitting.test.claimed.clear();
     }
     if system.is_in_process() && (!plan.schedule.faults.is_empty() || plan.nemesis != "none") {

@@ -4,13 +4,12 @@ use std::collections::BTreeSet;
 
 use tribunal_checkers::{CHECKERS, Checker, judge_of};
 use tribunal_cluster::commands::FAILED_CHECK;
-use tribunal_engine::PROGRESS;
+use tribunal_engine::{PROGRESS, RECOVERY};
 use tribunal_history::{Claim, Object, Promise};
 use tribunal_reports::clean;
 use tribunal_workloads::Workload;
 
 use crate::plan::PreparedTest;
-use crate::run::recovery::RECOVERY;
 use crate::suggest;
 
 /// Largest number of characters of a name in a warning.

@@ -2,14 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_engine::{PROGRESS, RunOutput};
+use tribunal_engine::{PROGRESS, RECOVERY, RunOutput};
 use tribunal_history::{
     Call, Check, Cost, FaultFamily, FaultRecord, Finding, GateKind, Injection, Nanos, NodeEvent,
     NodeId, NodeState, Phase, Plan, Verdict,
 };
 
-/// Name of the checker in the finding.
-pub(super) const RECOVERY: &str = "recovery";
 /// Shortest extended limit. A hasty `--recovery-limit` must not accuse a system.
 const EXTENDED_MIN: Nanos = Nanos::from_secs(30);
 
@@ -78,7 +76,12 @@ fn had_its_chance(output: &RunOutput) -> bool {
         |it: &FaultRecord| matches!(it.planned.family, FaultFamily::Kill | FaultFamily::Power);
     // A node may refuse a damaged disk, and the others may need it.
     let took_a_node = |it: &FaultRecord| {
-        let has_stopped = |node: &NodeId| it.harms_disk_of(*node) && is_down(output, *node);
+        let has_stopped = |node: &NodeId| match last_state(output, *node) {
+            Some(NodeState::Running) => false,
+            // Reported errors are no reason for a start that never ends.
+            Some(NodeState::Starting) => it.damages_files_of(*node),
+            _ => it.harms_disk_of(*node),
+        };
         targets(it).any(|node| has_stopped(&node)) || it.is_installed() && it.planned.is_departure()
     };
     !summary.interrupted
@@ -93,12 +96,11 @@ pub(super) fn is_obstacle(row: &Check) -> bool {
     row.has_failed() && matches!(row.kind(), GateKind::TrafficCarried | GateKind::SendersKnown)
 }
 
-fn is_down(output: &RunOutput, wanted: NodeId) -> bool {
-    let last = output.record.node_events.iter().rev().find_map(|event| match event {
+fn last_state(output: &RunOutput, wanted: NodeId) -> Option<NodeState> {
+    output.record.node_events.iter().rev().find_map(|event| match event {
         NodeEvent::State { node, state, .. } if *node == wanted => Some(*state),
         _ => None,
-    });
-    last != Some(NodeState::Running)
+    })
 }
 
 fn is_unhealed(fault: &FaultRecord) -> bool {
@@ -124,7 +126,7 @@ fn stopped_serving(
     let needs_each = after.is_empty() || serving(Nanos::ZERO..first_fault).len() > 1;
     let silent = output.summary.unserved.iter().copied().filter(|_| needs_each);
     let unready = output.record.faults.iter().filter(|it| is_unhealed(it)).flat_map(targets);
-    let unready = unready.filter(|node| is_down(output, *node));
+    let unready = unready.filter(|node| last_state(output, *node) != Some(NodeState::Running));
     silent.chain(unready).filter(|node| before.contains(node) && !after.contains(node)).collect()
 }
 

@@ -6,12 +6,12 @@
 use std::collections::BTreeMap;
 
 use tribunal_checkers::{Budget, Checker, NoCrash};
-use tribunal_engine::{RunFolder, give_verdict, set_expected_apart};
+use tribunal_engine::{RECOVERY, RunFolder, give_verdict, set_expected_apart};
 use tribunal_history::{
     Check, Finding, GateKind, Nanos, Phase, Record, RunState, Status, Trial, Verdict,
 };
 
-use super::recovery::{Patience, RECOVERY, is_obstacle};
+use super::recovery::{Patience, is_obstacle};
 use super::{FinishedRun, attempt_once};
 use crate::context::Context;
 use crate::failure::Failure;

@@ -1,7 +1,7 @@
 //! The `[[claim]]` tables of `system.toml`.
 
 use toml::Spanned;
-use tribunal_history::{ClaimLevel, FaultAim, FaultFamily, Promise};
+use tribunal_history::{ClaimLevel, DiskFault, FaultAim, FaultFamily, Promise};
 
 use super::file::{self, SystemFile};
 use super::problem::{FolderError, Source};
@@ -22,7 +22,7 @@ const USUAL_FAULTS: &[FaultFamily] = &[
 #[derive(Clone, Debug)]
 pub(super) struct Level {
     pub(super) level: ClaimLevel,
-    /// Own faults under which it holds.
+    /// Own faults and kinds of disk faults under which it holds.
     pub(super) own: Vec<String>,
     /// Options, with the values for which this level applies. All other options may have any value.
     pub(super) options: Vec<(String, String)>,
@@ -93,7 +93,7 @@ fn without_item(name: &str) -> String {
     name.replace("G-single-item", "G-single").replace("G-nonadjacent-item", "G-nonadjacent")
 }
 
-/// Families and own faults with these names.
+/// Families among these names, and the other names.
 fn named_faults(
     names: &[file::Text],
     file: &SystemFile,
@@ -106,15 +106,22 @@ fn named_faults(
     let (mut families, mut own) = (Vec::new(), Vec::new());
     for name in names {
         let text = name.get_ref().as_str();
-        if defined.clone().any(|it| it == text) {
+        if defined.clone().chain(DiskFault::KINDS).any(|it| it == text) {
             own.push(text.to_owned());
         } else if let Some(family) = usable.clone().find(|it| it.as_str() == text) {
             families.push(*family);
+        } else if text.starts_with("disk:") {
+            let kinds = DiskFault::KINDS.join(", ");
+            let help = format!("write disk, disk-loss for lost data, or one of: {kinds}");
+            return Err(source.error(name.span(), format!("a claim cannot name '{text}'"), help));
         } else {
             let known: Vec<&str> = usable.map(|it| it.as_str()).chain(defined).collect();
             let help = format!("write one of: {}", known.join(", "));
             return Err(source.error(name.span(), format!("unknown fault '{text}'"), help));
         }
+    }
+    if families.contains(&FaultFamily::Disk) {
+        own.retain(|name| !DiskFault::KINDS.contains(&name.as_str()));
     }
     Ok((families, own))
 }

@@ -57,6 +57,8 @@ pub(super) struct Description {
     pub(super) claim: Vec<Level>,
     pub(super) start_timeout: Nanos,
     pub(super) times: SystemTimes,
+    /// Patterns of files outside the data directory that are no data.
+    pub(super) not_data: Vec<String>,
 }
 
 /// File in a node's data directory.
@@ -170,6 +172,7 @@ pub(super) fn parse(path: &Path, text: &str) -> Result<Description, FolderError>
         claim: claim::levels(&file, source, &options)?,
         start_timeout: Nanos::ZERO,
         times: super::times::read(&file.times, source)?,
+        not_data: super::not_data::read(&file.not_data, source)?,
         ports: reader.system_ports(&file)?,
         options: options.clone(),
         ranges: super::ranges::read(&file, source)?,

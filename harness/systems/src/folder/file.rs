@@ -52,6 +52,8 @@ pub(super) struct SystemFile {
     pub(super) claims: Vec<Spanned<Claim>>,
     #[serde(default)]
     pub(super) times: Times,
+    #[serde(default, rename = "not-data")]
+    pub(super) not_data: Vec<Text>,
 }
 
 /// Times in which the system reacts to faults.

@@ -53,6 +53,12 @@ impl FolderSystem {
         test
     }
 
+    /// Patterns of files outside the data directory that are no data.
+    #[doc(hidden)]
+    pub fn not_data(&self) -> &[String] {
+        &self.described.not_data
+    }
+
     /// Levels of the claim that apply to a plan.
     fn levels(&self, plan: &Plan) -> Vec<&Level> {
         let values = self.option_values(plan);

@@ -14,6 +14,7 @@ mod folder_system;
 mod groups;
 mod new_keys;
 mod node_spec;
+mod not_data;
 mod problem;
 mod processes;
 mod ranges;

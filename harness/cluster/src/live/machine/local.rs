@@ -145,6 +145,7 @@ impl MachinePlace for Arc<LocalMachine> {
             is_holding: self.held().is_some(),
             has_failed: self.disk.as_ref().is_some_and(|disk| disk.errors() > 0),
             struck,
+            data_elsewhere: self.data_elsewhere(),
             facts: self.facts(),
             gaps: gaps.map(|(text, gaps)| (format!("{}: {text}", self.node), gaps)).collect(),
         }

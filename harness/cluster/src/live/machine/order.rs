@@ -72,6 +72,8 @@ pub struct MachineState {
     pub(in crate::live) disk_syncs: u64,
     /// Disk faults in force that have struck a call.
     pub(in crate::live) struck: Vec<FaultId>,
+    /// See [`crate::DiskUse::data_elsewhere`].
+    pub(in crate::live) data_elsewhere: Vec<String>,
     pub(in crate::live) facts: Vec<(String, String)>,
     /// Calls that were not followed, and could explain a violation.
     pub(in crate::live) gaps: Vec<(String, Vec<crate::Gap>)>,

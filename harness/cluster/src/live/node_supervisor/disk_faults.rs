@@ -1,4 +1,7 @@
-//! Errors and damage of a node's disk. After either, the node may stop or refuse to start.
+//! Errors and damage of a node's disk. After either, the node may stop.
+//!
+//! Whether it may also refuse to start depends on the faults of the whole cluster. So the
+//! supervisor only notes a [`FailedStart`], and the engine judges it.
 
 use tokio::time::{Instant, timeout_at};
 use tribunal_history::{DiskFault, FaultId, FaultKind, NodeState};
@@ -6,8 +9,8 @@ use tribunal_history::{DiskFault, FaultId, FaultKind, NodeState};
 use super::{NodeSupervisor, Start, next_event};
 use crate::live::machine::Order;
 use crate::live::node_request::NodeOutcome;
-use crate::live::quantity;
-use crate::{Cause, NodeOutage};
+use crate::live::{full_disk, quantity};
+use crate::{Cause, FailedStart, NodeOutage};
 
 /// State of the files of a node.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,7 +45,28 @@ impl NodeSupervisor {
 
     /// Returns the number of calls that were struck by the faults which end.
     async fn update_disk(&mut self) -> u64 {
-        self.machine().ask(Order::SetFaults(self.disk_faults())).await.count
+        let count = self.machine().ask(Order::SetFaults(self.disk_faults())).await.count;
+        self.sound_start.take_if(|_| count > 0);
+        count
+    }
+
+    /// Notes a start, which replaces one that has failed.
+    pub(super) fn note_start(&mut self) {
+        self.sound_start = (self.files == Files::Intact && self.is_harmed()).then(Instant::now);
+        self.options.machine.iter().for_each(|machine| machine.set_failed_start(None));
+    }
+
+    /// Notes that a harmed node has ended by itself.
+    pub(super) fn note_own_end(&mut self, status: &str, last_lines: &str) {
+        let has_reason = !self.machine().state().struck.is_empty()
+            || full_disk::is_full(&self.options.folder, last_lines);
+        self.sound_start.take_if(|_| has_reason);
+        self.machine().set_failed_start(self.sound_start.map(|began| FailedStart {
+            began: began.into_std(),
+            ended: Instant::now().into_std(),
+            status: status.to_owned(),
+            last_lines: last_lines.to_owned(),
+        }));
     }
 
     pub(super) async fn install_disk_fault(
@@ -132,13 +156,22 @@ impl NodeSupervisor {
 
     /// Starts the node. If it refuses files that it has accepted before, repairs them.
     pub(super) async fn start_or_repair(&mut self, by: Instant) -> Start {
-        let start = self.start(by).await;
-        let Start::Ended(Cause::Asked, text) = &start else { return start };
-        if !self.repair().await {
-            return start;
+        let retry_by = halfway(by);
+        let mut start = self.start(by).await;
+        // Some programs mend their files, and leave the next start to their service manager.
+        let may_retry =
+            self.sound_start.is_some() && !self.own.is_held && Instant::now() < retry_by;
+        if let Start::Ended(Cause::Asked, text) = &start
+            && (may_retry || self.repair().await)
+        {
+            self.report(NodeState::Down, Cause::Asked, text);
+            start = self.start(by).await;
         }
-        self.report(NodeState::Down, Cause::Asked, text);
-        self.start(by).await
+        // A slow start is no refusal, so the run waits for it as after a kill.
+        if let (Start::NotReady(text), Some(_)) = (&start, self.sound_start) {
+            self.report(NodeState::Starting, Cause::Asked, text);
+        }
+        start
     }
 
     /// Undoes the damage of a node that is down. Returns false if there is nothing to do.

@@ -74,6 +74,7 @@ impl NodeSupervisor {
 
     /// Ends all faults of the machine, and starts no node.
     pub(super) async fn release_machine(&mut self) {
+        self.sound_start = None;
         let Some(machine) = &self.options.machine else { return };
         self.machine_faults
             .drain(..)

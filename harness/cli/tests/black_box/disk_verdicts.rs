@@ -1,0 +1,81 @@
+//! Verdicts under power cuts and disk faults: data elsewhere, failed starts, and claims of kinds.
+
+use serde_json::{Value, json};
+
+use crate::support::Tribunal;
+use crate::unmodified::{REDIS, after, has_disks, run};
+
+fn cut() -> [(&'static str, Value); 1] {
+    [("power", json!("power"))]
+}
+
+fn full_disk() -> [(&'static str, Value); 1] {
+    [("disk", json!({ "disk": { "no-space": { "room": 0 } } }))]
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_cut_beside_the_data_is_no_evidence() {
+    if !has_disks() {
+        return;
+    }
+    let system =
+        after("cat ../state ../a.pid ../a.log; echo 1 | tee -a ../state ../a.pid ../a.log");
+    let tribunal = Tribunal::new();
+    run(&tribunal, &system, &cut(), "").exits(2).prints("nodes/n1/state").prints("not-data");
+    tribunal.call(&["check", "latest"]).exits(2);
+    run(&tribunal, &system, &cut(), "--workload set --option appendfsync=no").exits(1);
+    run(&tribunal, &format!("not-data = ['state']\n{system}"), &cut(), "").exits(0);
+}
+
+#[test]
+#[ignore = "long; TRIBUNAL_FULL_TESTS=1 .ci/slow-tests runs it"]
+fn long_test_no_batch_or_hunt_passes_beside_the_data() {
+    if !has_disks() {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let file = tribunal.file("system.toml", &after("cat ../state; echo 1 >>../state"));
+    for command in ["run", "hunt"] {
+        let mut words = vec![command, "--system", file.parent().unwrap().to_str().unwrap()];
+        words.extend("--nemesis power --runs 2 --time-limit 5s --seed 1".split(' '));
+        tribunal.call(&words).exits(2).prints("faults reach the data");
+    }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_node_must_start_after_reported_errors() {
+    if !has_disks() {
+        return;
+    }
+    let tribunal = Tribunal::new();
+    let refuses = after("mkdir first || exit 7");
+    run(&tribunal, &refuses, &full_disk(), "--recovery-limit 2s").exits(1).prints("its own files");
+    tribunal.call(&["check", "latest"]).exits(1);
+    let refuses_once = after("mkdir first || ! mkdir second || exit 7");
+    run(&tribunal, &refuses_once, &full_disk(), "").exits(0);
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_claim_covers_only_its_kinds_of_disk_faults() {
+    if !has_disks() {
+        return;
+    }
+    let (tribunal, system) = (Tribunal::new(), REDIS.replace("\"disk\"", "\"disk:no-space\""));
+    run(&tribunal, &system, &full_disk(), "").exits(0);
+    tribunal.call(&["check", "latest"]).exits(0);
+    let slow = [("disk", json!({ "disk": { "slow": { "by": 1000 } } }))];
+    run(&tribunal, &system, &slow, "").exits(2).prints("outside the claim: disk:slow");
+}
+
+#[test]
+fn bad_kinds_and_patterns_are_refused() {
+    for (system, text) in [
+        (REDIS.replace("\"disk\"", "\"disk:full\""), "disk:no-space"),
+        (format!("not-data = ['../db']\n{REDIS}"), "matches no file"),
+    ] {
+        run(&Tribunal::new(), &system, &cut(), "--dry-run").exits(64).prints(text);
+    }
+}

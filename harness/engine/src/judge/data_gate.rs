@@ -1,0 +1,64 @@
+//! Gate for power cuts and disk faults that could not reach the data of their nodes.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use tribunal_cluster::DiskUse;
+use tribunal_history::FaultFamily::{Disk, DiskLoss, Power};
+use tribunal_history::{Check, GateKind, NodeId, Record};
+
+/// Largest number of files that the gate names.
+const FILES_MAX: usize = 5;
+const MOVE_DATA: &str = "keep the data under {data}, because power cuts and disk faults act only \
+                         there; list files that are no data in `not-data` of system.toml";
+const WRITE_DATA: &str = "keep the data under {data}; if the system stores nothing, leave power \
+                          and disk out of --nemesis and of its [[claim]]";
+
+/// Failed gate if a node that got such a fault keeps its data elsewhere, or has none. `disks` has
+/// the nodes in order, `not_data` the user's patterns, and `run` is the run's absolute folder.
+pub(crate) fn data_gate(
+    record: &Record,
+    disks: &[DiskUse],
+    not_data: &[String],
+    run: &Path,
+) -> Option<Check> {
+    // Faults without an effect count too, because this gate tells why they had none.
+    let faults = record.faults.iter().filter(|fault| {
+        fault.is_installed() && matches!(fault.planned.family, Power | Disk | DiskLoss)
+    });
+    let struck = faults.flat_map(|it| &it.resolved).flat_map(|it| it.nodes.iter().copied());
+    let struck: BTreeSet<NodeId> = struck.filter(|node| node.slot() < disks.len()).collect();
+    let mut files = Vec::new();
+    for node in &struck {
+        let paths = disks[node.slot()].data_elsewhere.iter();
+        for path in paths.filter(|path| !not_data.iter().any(|it| is_named(path, it))) {
+            let path = Path::new(path);
+            files.push(format!("{} of {node}", path.strip_prefix(run).unwrap_or(path).display()));
+        }
+    }
+    if !files.is_empty() {
+        let more = files.split_off(files.len().min(FILES_MAX)).len();
+        files.extend((more > 0).then(|| format!("and {more} more")));
+        let figure = format!("data outside {{data}}: {}", files.join(", "));
+        return Some(GateKind::DataReached.check(false, figure, MOVE_DATA));
+    }
+    let group = |node: NodeId| record.test().group_name(node);
+    let writers = NodeId::all(disks.len() as u16).filter(|it| disks[it.slot()].has_written);
+    let with_data: BTreeSet<_> = writers.map(group).collect();
+    // A whole group without data beside one with data is so by design, as proxies are.
+    let needs_data = |node| with_data.is_empty() || with_data.contains(&group(node));
+    let idle = struck.into_iter().filter(|it| !disks[it.slot()].has_written && needs_data(*it));
+    let names = idle.map(|node| node.to_string()).reduce(|all, next| all + ", " + &next)?;
+    let figure = format!("{names} wrote nothing under {{data}}");
+    Some(GateKind::DataReached.check(false, figure, WRITE_DATA))
+}
+
+/// Whether a pattern matches the path, or its end from a `/` on. `*` stands for any text.
+fn is_named(path: &str, pattern: &str) -> bool {
+    let pattern = if pattern.starts_with('/') { pattern.into() } else { format!("*/{pattern}") };
+    let mut parts = pattern.split('*');
+    let Some(rest) = parts.next().and_then(|first| path.strip_prefix(first)) else { return false };
+    let Some(last) = parts.next_back() else { return rest.is_empty() };
+    let rest = parts.try_fold(rest, |rest, part| Some(rest.split_once(part)?.1));
+    rest.is_some_and(|rest| rest.ends_with(last))
+}

@@ -1,0 +1,65 @@
+//! Violation of a node that got only reported errors, and no longer starts on its sound disk.
+
+use std::time::Instant;
+
+use tribunal_cluster::{DiskUse, FailedStart};
+use tribunal_history::FaultFamily::{Disk, Kill, Power};
+use tribunal_history::{
+    Cost, FaultRecord, Finding, Nanos, NodeEvent, NodeId, NodeState, Record, Verdict,
+};
+
+use super::evidence::{PROGRESS, RECOVERY};
+
+/// The first failed start for which the run has no other cause than the node's own files. `disks`
+/// has the nodes in order, and the run began at `origin`.
+pub(crate) fn failed_start(record: &Record, disks: &[DiskUse], origin: Instant) -> Option<Finding> {
+    let time = |at: Instant| Nanos::from(at.saturating_duration_since(origin));
+    let starts = NodeId::all(disks.len() as u16).map(|it| (it, &disks[it.slot()].failed_start));
+    let starts: Vec<_> = starts.collect();
+    let is_unexplained = |(node, start): &(NodeId, &FailedStart)| {
+        let span = (time(start.began), time(start.ended));
+        let mut peers = starts.iter().filter(|(_, failed)| failed.is_none());
+        !record.faults.iter().any(|fault| may_explain(fault, *node, span))
+            && !peers.any(|(peer, _)| is_down(record, *peer, span.0))
+    };
+    let failed = starts.iter().filter_map(|(node, start)| Some((*node, start.as_ref()?)));
+    let (node, start) = failed.filter(is_unexplained).min_by_key(|(_, start)| start.ended)?;
+    Some(Finding {
+        checker: RECOVERY.to_owned(),
+        verdict: Verdict::Invalid,
+        anomaly: PROGRESS.to_owned(),
+        subject: node.to_string(),
+        summary: format!(
+            "{node} does not run on its own files, although its disk only reported errors and is \
+             sound again: {}",
+            start.status
+        ),
+        details: start.last_lines.lines().map(str::to_owned).collect(),
+        at: Some(time(start.ended)),
+        misfit: None,
+        witness: None,
+        cost: Cost::default(),
+    })
+}
+
+/// Whether the fault damaged the node's files before this start, or was in force during it.
+fn may_explain(fault: &FaultRecord, node: NodeId, (began, ended): (Nanos, Nanos)) -> bool {
+    // The heal of such a fault includes the start, and the cluster knows that no call failed.
+    let starts_node = matches!(fault.planned.family, Kill | Power | Disk)
+        && fault.resolved.as_ref().is_some_and(|it| it.nodes.contains(&node));
+    let is_in_force = !starts_node && fault.healed.is_none_or(|healed| healed >= began);
+    fault.installed.is_some()
+        && fault.begun.is_some_and(|begun| begun <= ended)
+        && (is_in_force || fault.damages_files_of(node))
+}
+
+/// Whether a node was down at this time. Some servers give up if they reach no peer.
+fn is_down(record: &Record, wanted: NodeId, at: Nanos) -> bool {
+    let last = record.node_events.iter().rev().find_map(|event| match event {
+        NodeEvent::State { node, state, time, .. } if *node == wanted && *time <= at => {
+            Some(*state)
+        }
+        _ => None,
+    });
+    last == Some(NodeState::Down)
+}
