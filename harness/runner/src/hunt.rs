@@ -142,7 +142,9 @@ impl RunningHunt<'_> {
         let mut is_targeted = !self.policy.owed.is_empty();
         while !self.is_over() && !stop.is_interrupted() && !self.interrupts.is_interrupted() {
             let (found, turns) = (self.report.findings.len(), self.next_round(is_targeted));
-            is_targeted = matches!(turns[0], Turn::Drawn(_));
+            if !matches!(turns[0], Turn::Storage(..)) {
+                is_targeted = matches!(turns[0], Turn::Drawn(_));
+            }
             let results = round::perform(&self.search, self.planned, &turns, &stop);
             for (turn, tried) in turns.iter().zip(results) {
                 if !self.is_over() {
@@ -169,12 +171,16 @@ impl RunningHunt<'_> {
     }
 
     /// Runs of the next round; at least one. Targeted rounds alternate with those of the search, as
-    /// long as the hunt lacks a workload or a fault.
+    /// long as the hunt lacks a workload or a fault. Storage runs have fixed places between them.
     fn next_round(&mut self, is_targeted: bool) -> Vec<Turn> {
         let (made, next) = (self.report.runs.made, self.state.next_number);
         // Even the shortest hunts leave a quarter of their runs for a targeted round.
         let spared = if made == 0 { self.planned.runs / 4 } else { 0 };
         let size = self.search.round_size().clamp(1, self.planned.runs - made - spared);
+        // Topics that an earlier hunt tried in vain come first.
+        if let Some(turn) = self.search.storage_turn(made).filter(|_| made > 0 || !is_targeted) {
+            return vec![Turn::Storage(next + made, turn)];
+        }
         if is_targeted {
             let evidence = &self.counts.tallies.evidence;
             let targets =

@@ -26,6 +26,8 @@ pub(super) struct Counts {
     pub(super) remarks: BTreeMap<String, u64>,
     /// Run that is kept if the hunt lacks evidence, to show why.
     pub(super) example: Option<(Source, SimSummary)>,
+    /// Gate of the first run whose faults missed the data. Other runs cannot make up for it.
+    pub(super) missed_data: Option<tribunal_history::Check>,
     errors_in_a_row: u64,
 }
 
@@ -47,6 +49,7 @@ impl RunningHunt<'_> {
             return Ok(());
         }
         self.add_to_totals(&summary);
+        self.counts.missed_data = self.counts.missed_data.take().or(inspection.missed_data);
         let new = inspection.reach.map_or(0, |reach| self.search.learn(candidate, reach));
         // With a point only for each round, a short hunt would seem to rise steadily.
         let before = self.night.curve.last().map_or(0, |point| point.1);

@@ -148,6 +148,7 @@ impl RunningHunt<'_> {
         // A violation needs no evidence.
         if !self.statuses.contains(&Status::Invalid) {
             evidence::judge(&mut report, &self.policy, &tallies.evidence);
+            report.coverage.splice(..0, self.counts.missed_data.clone());
         }
         let lacks = report.coverage.iter().any(|row| row.passed == Some(false));
         let results = self.statuses.iter().copied().chain(lacks.then_some(Status::Unknown));

@@ -4,10 +4,10 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Mutex, PoisonError};
 
-use tribunal_history::{GateKind, Record, Status, Trial, Verdict};
+use tribunal_history::{Check, GateKind, Record, Status, Trial, Verdict};
 
 use super::planned::PlannedHunt;
-use super::search::{Candidate, Reach, Search, Target};
+use super::search::{Candidate, Reach, Search, StorageTurn, Target};
 use crate::failure::Failure;
 use crate::observer::BatchPosition;
 use crate::observer::interrupts::InterruptCounter;
@@ -22,6 +22,7 @@ pub(super) const QUIET: Option<BatchPosition> = Some(BatchPosition { number: 1, 
 pub(super) enum Turn {
     Drawn(u64),
     Targeted(u64, Target),
+    Storage(u64, StorageTurn),
 }
 
 /// Run of a hunt that has ended.
@@ -40,6 +41,8 @@ pub(super) struct Inspection {
     pub(super) kinds: Vec<FailureKind>,
     /// Gate or checker that leaves the run without a verdict.
     pub(super) doubt: Option<String>,
+    /// The gate [`GateKind::DataReached`], if it has failed.
+    pub(super) missed_data: Option<Check>,
 }
 
 /// Means to get the folder of a run.
@@ -52,8 +55,11 @@ pub(super) enum Source {
 impl Inspection {
     fn of(prepared: &PreparedTest, trial: &Trial, record: &Record) -> Inspection {
         let failed = trial.gates.iter().filter(|gate| !gate.shared && gate.has_failed());
+        let missed_data = failed.clone().find(|it| it.kind() == GateKind::DataReached).cloned();
         // Only the other gates can leave a violation unconfirmed.
-        let gate = failed.min_by_key(|gate| gate.kind().is_of_recovery());
+        let gate = failed.min_by_key(|gate| {
+            (gate.kind().is_of_recovery(), gate.kind() == GateKind::DataReached)
+        });
         let checker = trial.findings.iter().find(|it| it.verdict == Verdict::Unknown);
         let checker = checker.map(|it| format!("the checker '{}'", it.checker));
         Inspection {
@@ -63,6 +69,7 @@ impl Inspection {
                 .map(|it| it.0)
                 .filter(|it| !it.is_expected)
                 .collect(),
+            missed_data,
             doubt: gate.map(|gate| format!("the gate '{}'", gate.name)).or(checker),
         }
     }
@@ -110,6 +117,7 @@ fn perform_one(
     let (candidate, mut prepared) = match turn {
         Turn::Drawn(number) => search.propose(*number)?,
         Turn::Targeted(number, target) => search.propose_targeted(*number, target)?,
+        Turn::Storage(number, turn) => search.propose_storage(*number, *turn)?,
     };
     let mut inspection = Inspection::default();
     // The memory sorts runs of cores by their variant, which a targeted run does not draw.

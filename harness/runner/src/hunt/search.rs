@@ -19,6 +19,7 @@ mod yields;
 
 pub(crate) use candidate::Candidate;
 pub(crate) use memory::Memory;
+pub(crate) use programs::StorageTurn;
 pub(crate) use reach::Reach;
 pub(crate) use scope::{Scope, Target};
 
@@ -119,6 +120,19 @@ impl Search {
                 Some(_) => programs::draw_targeted(self, target, &mut random)?,
                 None => cores::draw_targeted(self, target, &mut random)?,
             };
+            self.prepared(&candidate).map(|test| (candidate, test))
+        })
+    }
+
+    /// As [`Search::propose`], for a storage run. These have numbers of their own.
+    pub(crate) fn propose_storage(
+        &self,
+        number: u64,
+        turn: StorageTurn,
+    ) -> Result<(Candidate, PreparedTest), Failure> {
+        let mut random = self.seed.child_at("storage run", number).random();
+        first_that_fits(|| {
+            let candidate = programs::draw_storage(self, turn, &mut random)?;
             self.prepared(&candidate).map(|test| (candidate, test))
         })
     }

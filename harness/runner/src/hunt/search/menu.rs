@@ -1,6 +1,6 @@
 //! Nemeses from which a hunt draws its faults.
 
-use tribunal_history::{ClaimLevel, FaultFamily, Random};
+use tribunal_history::{Claim, ClaimLevel, DiskFault, FaultFamily, Random};
 use tribunal_nemesis::{AimedSpec, ChangingMembers, NEMESES, NemesisInfo};
 
 use crate::failure::Failure;
@@ -64,6 +64,7 @@ impl Menu {
                 .iter()
                 .flatten()
                 .any(|(stated, own)| stated.promise == level.promise && own.contains(&item.name)),
+            Some(level) if item.info.family == FaultFamily::Disk => covers_kinds(test, level, item),
             Some(level) => level.faults.contains(&item.info.family),
             None => false,
         };
@@ -74,6 +75,14 @@ impl Menu {
         };
         self.items.iter().filter(fits).collect()
     }
+}
+
+/// Whether a level covers each kind of disk fault that this nemesis draws.
+fn covers_kinds(test: &PreparedTest, level: &ClaimLevel, item: &Item) -> bool {
+    let (one, all) = ([item.info.name], DiskFault::KINDS);
+    let kinds = if all.contains(&item.info.name) { &one[..] } else { &all[..] };
+    let claim = test.test().claim_under(Claim { rungs: vec![level.clone()] }, kinds);
+    claim.rungs[0].faults.contains(&FaultFamily::Disk)
 }
 
 /// Whether a sample schedule of this nemesis has a fault that can be installed.

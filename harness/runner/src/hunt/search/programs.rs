@@ -5,11 +5,14 @@
 
 mod fault_pool;
 mod shapes;
+mod storage;
 mod styles;
 #[cfg(test)]
 mod tests;
 mod times;
 
+pub(crate) use storage::StorageTurn;
+pub(super) use storage::draw_storage;
 pub(super) use times::MeasuredTimes;
 
 use tribunal_history::{Nanos, Random, Seed};

@@ -25,7 +25,8 @@ enum ThingSort {
     Event,
     /// Two events of a node in a row.
     Order,
-    /// How a node compares with another when it changes its role or gets a message.
+    /// How a node compares with another when it changes its role or gets a message, or what a
+    /// power cut left on its disk.
     State,
     /// A fault, with the event before it or one after it.
     Fault,
@@ -130,6 +131,14 @@ impl Reach {
             pass.here = Point { thing: 0, time: time.since(from), node, peer };
             pass.event(moment, &timeline.kinds[moment.kind]);
             times[moment.kind] += u64::from(time > from);
+        }
+        let crash_states = timeline.crash_states.get().into_iter().flatten();
+        for (node, states) in NodeId::all(pass.nodes.len() as u16).zip(crash_states) {
+            pass.here = Point { node, ..here };
+            for state in states {
+                let parts = [pass.nodes[node.slot()].group, Digest::of(state.as_bytes()).0];
+                pass.add(ThingSort::State, &parts);
+            }
         }
         let events = timeline.kinds.iter().zip(times).filter(|(_, times)| *times > 0);
         let events = events.map(|(kind, times)| KnownEvent {
@@ -256,4 +265,18 @@ fn compared(one: &NodeView, other: &NodeView) -> u64 {
 
 fn order(one: u64, other: u64) -> u64 {
     u64::from(one > other) | u64::from(one < other) << 1
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_kind_of_crash_state_is_one_thing() {
+        let (timeline, nodes) = (Timeline::default(), vec![NodeView::default(); 2]);
+        let states = [["all lost", "torn"], ["all lost", "all kept"]];
+        timeline.crash_states.get_or_init(|| states.map(|it| it.map(String::from).into()).into());
+        let reach = Reach::read(&timeline, &Record::default(), nodes, (Nanos::ZERO, Nanos::MAX));
+        assert_eq!(reach.points.len(), 3);
+    }
 }

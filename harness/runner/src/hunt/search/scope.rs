@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use tribunal_history::FaultAim;
+use tribunal_history::{DiskFault, FaultAim};
 use tribunal_reports::hunt::NotReached;
 
 use super::{Candidate, Search};
@@ -54,7 +54,9 @@ impl Scope {
             let Ok(test) = search.without_faults(&candidate) else { continue };
             let folder = test.system.folder();
             let own = folder.iter().flat_map(|it| it.test_file(&test.plan).claimed);
-            scope.claimed.extend(own.flat_map(|(_, names)| names).map(Topic::Fault));
+            // Gates know disk faults only by their family.
+            let own = own.flat_map(|it| it.1).filter(|it| !DiskFault::KINDS.contains(&&**it));
+            scope.claimed.extend(own.map(Topic::Fault));
             for (level, stated) in test.claim().rungs.iter().enumerate() {
                 let families = stated
                     .faults

@@ -43,6 +43,9 @@ const USUAL: Clients = Clients {
     are_patient: false,
 };
 
+/// Clients that find lost data. With many keys, a later write seldom hides the loss.
+pub(super) const STORAGE: Clients = Clients { rate: "200", keys: &[16, 32], ..USUAL };
+
 const MIXED: Style = Style {
     clients: USUAL,
     faults: Faults::Sequences(&[Single, Nested, Relay, Successor, AtEvent, AtEvent]),
@@ -74,9 +77,9 @@ pub(super) const STYLES: [Style; 7] = [
         slow_of_four: 3,
         ..MIXED
     },
-    // Lost data. With many keys, a later write seldom hides the loss.
+    // Lost data.
     Style {
-        clients: Clients { rate: "200", keys: &[16, 32], ..USUAL },
+        clients: STORAGE,
         faults: Faults::Sequences(&[Crash, Crash, Crash, Relay]),
         slow_of_four: 0,
         suits_fewest_nodes: true,

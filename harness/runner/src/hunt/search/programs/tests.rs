@@ -159,3 +159,25 @@ fn a_round_ends_with_a_variation_of_a_kept_run() {
     assert_eq!((&varied.flags, &varied.options), (&kept.flags, &kept.options));
     assert_ne!(varied.seed, kept.seed);
 }
+
+#[test]
+fn the_first_five_runs_have_many_cuts_and_each_disk_error() {
+    for name in ["etcd", "redis-single"] {
+        let search = search(&folder(name));
+        let turns = (0..5).filter_map(|made| search.storage_turn(made));
+        let runs: Vec<_> = turns.map(|it| search.propose_storage(0, it).unwrap().1).collect();
+        let kinds: Vec<PlannedKind> = faults(&runs).map(|it| it.kind).collect();
+        for wanted in &tribunal_history::DiskFault::KINDS[..5] {
+            let is_wanted = |it: &PlannedKind| matches!(it, PlannedKind::Disk(it) if it.kind_name() == Some(wanted));
+            assert!(kinds.iter().any(is_wanted), "{name} {wanted}");
+        }
+        assert!(kinds.iter().filter(|it| matches!(it, PlannedKind::CrashAt { .. })).count() > 50);
+        assert!(kinds.windows(2).any(|it| it == [PlannedKind::Kill, PlannedKind::Power]));
+    }
+}
+
+#[test]
+fn a_hunt_without_disks_has_no_storage_runs() {
+    let search = search(&Settings { cluster: Some("process".into()), ..folder("etcd") });
+    assert!((0..10).all(|made| search.storage_turn(made).is_none()));
+}

@@ -1,0 +1,168 @@
+//! *Storage runs*: as many power cuts, or disk errors, as the system's restarts allow.
+//!
+//! A missing sync shows in only a small share of the cuts, and the other styles leave seconds
+//! between two faults for failovers.
+
+use tribunal_history::FaultFamily::{self, Disk, Power};
+use tribunal_history::{
+    Action, DiskFault, Effect, FaultSpec, Nanos, PlannedKind, Random, Targets, Trigger,
+};
+use tribunal_nemesis::STEPS_MAX;
+
+use super::styles::STORAGE;
+use super::times::Times;
+use super::{choose_workload, draw_options};
+use crate::failure::Failure;
+use crate::hunt::search::menu::{self, Item};
+use crate::hunt::search::sequences::Sequences;
+use crate::hunt::search::{Candidate, Search};
+use crate::plan::PreparedTest;
+
+/// Number of runs of a hunt of which the last is a storage run.
+const PERIOD: u64 = 5;
+/// Nemeses of a run of cuts, in turn. The cut after a kill loses what the restart read unsynced.
+const CUTS: [&str; 7] = [
+    "power",
+    "crash-at-sync",
+    "crash-at-write",
+    "kill",
+    "power",
+    "crash-at-sync",
+    "crash-at-write",
+];
+/// Nemeses of a run of errors. Those that excuse a failed start come last.
+const ERRORS: [&str; 11] = {
+    let [sync, write, read, space, slow, rot] = DiskFault::KINDS;
+    [space, write, read, slow, space, write, sync, sync, sync, sync, rot]
+};
+/// Shortest load of a run of cuts.
+const CUTS_LOAD: Nanos = Nanos::from_secs(30);
+/// Length of a kill or a plain cut.
+const OUTAGE: Nanos = Nanos::from_millis(20);
+/// Length of a fault that waits for a call.
+const CALL_WAIT: Nanos = Nanos::from_millis(300);
+/// Largest number of calls that such a fault lets pass.
+const SKIPPED_MAX: u32 = 3;
+/// Time for a disk error, its heal and a few operations, on a node that starts at once.
+const ERROR_TIME: Nanos = Nanos::from_millis(1_300);
+/// Interval of the schedule from which a fault is taken.
+const SAMPLE_INTERVAL: Nanos = Nanos::from_secs(10);
+
+/// Place of a storage run among the others.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct StorageTurn {
+    family: FaultFamily,
+    /// Number of the hunt's earlier storage runs of this family.
+    round: usize,
+}
+
+impl Search {
+    /// `None` unless a storage run follows this number of runs.
+    pub(crate) fn storage_turn(&self, made: u64) -> Option<StorageTurn> {
+        self.usual.system.programs()?;
+        // A single node has little else to get wrong.
+        let early: &[u64] = if self.usual.plan.nodes == 1 { &[0, 1, 3] } else { &[2] };
+        let later = (made % PERIOD == PERIOD - 1).then(|| early.len() + (made / PERIOD) as usize);
+        let turn = early.iter().position(|it| *it == made).or(later)?;
+        let test = self.without_faults(&Candidate::default()).ok()?;
+        let (family, round) = match [Disk, Power].map(|it| !levels(self, &test, it).is_empty()) {
+            [false, false] => return None,
+            [true, false] => (Disk, turn),
+            [false, true] => (Power, turn),
+            [true, true] if turn.is_multiple_of(3) => (Disk, turn / 3),
+            [true, true] => (Power, turn - turn / 3 - 1),
+        };
+        Some(StorageTurn { family, round })
+    }
+}
+
+const fn nemeses(family: FaultFamily) -> &'static [&'static str] {
+    if matches!(family, Disk) { &ERRORS } else { &CUTS }
+}
+
+/// Positions of the levels of the claim that can have a storage run of this family.
+fn levels(search: &Search, test: &PreparedTest, family: FaultFamily) -> Vec<usize> {
+    let suits = |it: &&Item| it.info.family == family && nemeses(family).contains(&&*it.name);
+    let all = test.claim().rungs;
+    let has_faults = |at: &usize| search.menu.within(test, all.get(*at)).iter().any(suits);
+    (0..all.len()).filter(has_faults).collect()
+}
+
+pub(in crate::hunt::search) fn draw_storage(
+    search: &Search,
+    StorageTurn { family, round }: StorageTurn,
+    random: &mut Random,
+) -> Result<Candidate, Failure> {
+    let times = search.memory.times.typical(search.usual.fitting.times);
+    let mut candidate = Candidate { pace: times.failover, ..Candidate::new(random) };
+    // In the smallest cluster, no copy hides a node's loss.
+    let is_small = round.is_multiple_of(2);
+    if is_small && !search.usual.cluster.has_hosts() && search.given.nemesis.is_none() {
+        candidate.set("nodes", &search.usual.system.nodes().min);
+    }
+    STORAGE.draw(&mut candidate, &times, random);
+    draw_options(search, &mut candidate, random);
+    let test = choose_workload(search, &mut candidate, round)?;
+    let (levels, drawn) = (levels(search, &test, family), menu::level(&test, random));
+    let is_drawn = round > 0 && levels.contains(&drawn);
+    candidate.level = levels.first().copied().filter(|_| !is_drawn).unwrap_or(drawn);
+    let mut source = Sequences::new(search, &test, &candidate, random);
+    let (count, load) = match family {
+        // The last one flips bits, against which a system may need its copies.
+        Disk => (
+            ERRORS.len() - usize::from(is_small),
+            (ERROR_TIME + times.restart + rest(&test, times)).times(ERRORS.len() as u64),
+        ),
+        _ => (STEPS_MAX, CUTS_LOAD.max(times.set_up.times(3)).max(times.restart.times(10))),
+    };
+    candidate.load = if search.given.time_limit.is_some() { test.plan.time_limit } else { load };
+    // All errors go to one node, because it may stay down.
+    let victim = Targets::Turn(source.random.below(test.plan.nodes.into()) as _);
+    let targets = if family == Disk && test.plan.nodes > 1 { victim } else { Targets::All };
+    let is_given = search.given.nemesis.as_ref().is_some_and(|it| it != "all");
+    let (mut last, mut delay) = (None, Nanos::ZERO);
+    for name in nemeses(family).iter().cycle().take(count) {
+        let Some(mut fault) = brief_fault(name, &mut source) else { continue };
+        if family == Disk || !is_given {
+            fault.targets = targets.clone();
+        }
+        let mut next = fault.lasts.unwrap_or_default();
+        if fault.targets != Targets::All {
+            next = next + rest(&test, times);
+        }
+        if family == Disk {
+            // A node that went on after its error still answers while the heal ends it.
+            next = next + CALL_WAIT;
+        }
+        (last, delay) = (candidate.steps.follow(last, delay, fault), next);
+    }
+    Ok(candidate)
+}
+
+/// Time for a node to return while others answer, so that no answer shows its return.
+fn rest(test: &PreparedTest, times: Times) -> Nanos {
+    if test.plan.nodes > 1 { times.failover + times.restart } else { Nanos::ZERO }
+}
+
+/// A fault of this nemesis that begins after a few answers, and ends as soon as it can have struck.
+/// `None` if the run may not have it.
+fn brief_fault(name: &str, source: &mut Sequences<'_>) -> Option<FaultSpec> {
+    let item = *source.items.iter().find(|item| item.name == name)?;
+    let drawn = source.draw(item, SAMPLE_INTERVAL, SAMPLE_INTERVAL.times(3));
+    let mut fault = drawn.into_iter().next()?;
+    let Effect::BuiltIn(kind) = &mut fault.effect else { return None };
+    match kind {
+        PlannedKind::CrashAt { count, .. } => *count = 1 + *count % (SKIPPED_MAX + 1),
+        PlannedKind::Disk(DiskFault::SyncError { skip, .. } | DiskFault::WriteError { skip }) => {
+            *skip %= SKIPPED_MAX + 1;
+        }
+        _ => {}
+    }
+    let is_outage = matches!(kind, PlannedKind::Kill | PlannedKind::Power);
+    let mut served = Trigger::new(Action::Answers, "ok");
+    served.skip = source.random.between(3, 10) as u32;
+    // Right after an answer, a node is seldom between a write and its sync.
+    served.delay = Nanos::from_millis(source.random.between(0, 40));
+    let lasts = Some(if is_outage { OUTAGE } else { CALL_WAIT });
+    Some(FaultSpec { on: Some(served), lasts, overlaps: true, ..fault })
+}
