@@ -217,6 +217,6 @@ fn slow_test_file_times_follow_the_clock_or_are_a_gap() {
         run(&tribunal, &format!("{system}{step}"), &[("clock", jump.clone())], flags).exits(0);
         let read = |name| std::fs::read_to_string(tribunal.store().join(name)).unwrap();
         assert_eq!(read("latest/nodes/n1/stdout.log").contains("went back"), follows);
-        assert_eq!(read("latest/report.md").contains("file times, which stayed"), !follows);
+        assert_eq!(read("latest/run.json").contains("file times, which stayed"), !follows);
     }
 }
