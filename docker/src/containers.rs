@@ -69,14 +69,14 @@ impl ContainerMaker<'_> {
     /// gets the device [`TUN`].
     ///
     /// The node shares the agent's host name and hosts file, because it shares its network
-    /// namespace.
+    /// namespace. A node with a disk also shares its `/dev/shm`, which has `shm_size` bytes.
     ///
     /// # Errors
     /// If the engine refuses.
     pub(crate) async fn agent(
         &self,
         node: NodeId,
-        (network, names): (&Network, &HostNames),
+        (network, names, shm_size): (&Network, &HostNames, Option<i64>),
         token: &str,
         with_tun: bool,
     ) -> Result<String, bollard::errors::Error> {
@@ -94,6 +94,8 @@ impl ContainerMaker<'_> {
             exposed_ports: Some([self.client_port, ADMIN_PORT, AGENT_PORT].map(port_name).into()),
             host_config: Some(HostConfig {
                 extra_hosts: Some(names.entries.clone()),
+                ipc_mode: shm_size.map(|_| "shareable".into()),
+                shm_size,
                 ..self.agent_host_config(&network.name, with_tun)
             }),
             networking_config: Some(at_address(&network.name, address)),

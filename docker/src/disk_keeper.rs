@@ -32,6 +32,7 @@ pub fn run_disk_keeper(command: &[OsString]) -> io::Result<i32> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(async {
         let mut request = signal(SignalKind::from_raw(KILL_REQUEST as i32))?;
         tribunal_disk::mount(SHARED_FOLDER.as_ref(), DATA.as_ref()).map_err(io::Error::other)?;
+        crate::boot::enter(SHARED_FOLDER.as_ref())?;
         setgroups(&[])?;
         setgid(Gid::from_raw(NOBODY as u32))?;
         setuid(Uid::from_raw(NOBODY as u32))?;

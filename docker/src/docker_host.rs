@@ -11,7 +11,7 @@ use tokio::time::{Instant, sleep};
 use tribunal_cluster::container::NodeContainer;
 use tribunal_cluster::{
     BoxFuture, ClusterError, Host, HostSetup, Ledger, LedgerEntry, LiveCluster, LiveOptions, Logs,
-    NodePlacement, SystemImage, SystemPorts, Unsupported,
+    MachineOptions, NodePlacement, SystemImage, SystemPorts, Unsupported,
 };
 use tribunal_history::{Fault, Nanos, NodeId, Seed};
 use tribunal_netfault::protocol::Abilities;
@@ -37,6 +37,9 @@ const AGENT_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Time for the engine to finish pending requests after a failed set-up.
 const PENDING_REQUESTS_TIME: Duration = Duration::from_secs(2);
+
+/// Size of `/dev/shm` unless the system gives one, as in Docker.
+const SHM_BYTES: i64 = 64 << 20;
 
 /// Options of a Docker cluster.
 #[derive(Clone, Debug)]
@@ -93,6 +96,7 @@ pub fn docker_cluster_of(options: DockerOptions, containers: Vec<NodeContainer>)
         user_images: Vec::new(),
         abilities: Abilities::default(),
         is_open: false,
+        has_disks: false,
         setup_times: Vec::new(),
     };
     LiveCluster::on(host, live)
@@ -110,6 +114,7 @@ pub struct DockerHost {
     abilities: Abilities,
     /// Whether `open` has succeeded.
     is_open: bool,
+    has_disks: bool,
     setup_times: Vec<(String, Nanos)>,
 }
 
@@ -223,7 +228,9 @@ impl DockerHost {
         let client_port = self.published_port(node);
         let ledger = &self.options.ledger;
         let settings: Vec<_> = self.containers.iter().map(|it| it.settings.as_ref()).collect();
-        let place = (network, &HostNames::of(node, network.subnet, &settings));
+        let shm_size = settings[node.slot()].and_then(|it| it.shm).unwrap_or(SHM_BYTES);
+        let names = HostNames::of(node, network.subnet, &settings);
+        let place = (network, &names, self.has_disks.then_some(shm_size));
         let maker =
             ContainerMaker { engine, ledger, image: &image.name, client_port, user_image: None };
         let cannot_make = |error| cannot(&format!("make the agent of {node}"), &error);
@@ -340,6 +347,11 @@ impl Host for DockerHost {
             ("container image", without_repeats(images.collect::<Vec<_>>())),
         ];
         facts.into_iter().filter(|it| !it.1.is_empty()).map(|it| (it.0.into(), it.1)).collect()
+    }
+
+    fn equip(&mut self, options: &MachineOptions) -> bool {
+        self.has_disks = options.has_disk();
+        false
     }
 
     fn timings(&self) -> Vec<(String, Nanos)> {

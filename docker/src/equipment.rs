@@ -57,6 +57,8 @@ impl ContainerEquipment {
         prepend(&[DISK_KEEPER_COMMAND]);
         (body.user, body.working_dir) = (Some("0".into()), Some("/".into()));
         host.cap_add = Some(["SYS_ADMIN", "SETUID", "SETGID"].map(String::from).into());
+        // The agent keeps the shared memory while the node is down.
+        (host.ipc_mode, host.shm_size) = (host.network_mode.clone(), None);
         // Docker's profile forbids mounts.
         host.security_opt.get_or_insert_default().push("apparmor=unconfined".into());
         host.devices = Some(vec![DeviceMapping {

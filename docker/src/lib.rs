@@ -7,6 +7,7 @@
 //! This crate is a part of the program; write your tests with `tribunal-runner`. Its released items
 //! keep working. New ones are hidden and may change.
 
+mod boot;
 mod commands;
 mod containers;
 mod disk_keeper;

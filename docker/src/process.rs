@@ -99,6 +99,8 @@ impl ContainerLauncher {
         uploaded.await.map_err(|error| refused("its files cannot be written", &error))?;
         let disk = equipment.filter(|it| it.has_disk);
         disk.map(|disk| write_files(spec, &disk.files, node)).transpose()?;
+        let announced = disk.map(crate::boot::announce).transpose();
+        announced.map_err(|error| failed(format!("its boot id cannot be written: {error}")))?;
         Ok(id)
     }
 

@@ -87,8 +87,8 @@ pub trait Cluster: Send {
         None
     }
 
-    /// Makes the nodes' data durable when the load begins. A cluster in service was set up long
-    /// ago, so a power cut must not take its schema.
+    /// Makes the nodes' data durable. No run calls it: the files of a first start are as unsafe as
+    /// any others.
     fn sync_disks(&self) {}
 
     /// Checks whether this cluster can install `fault`. The answer depends on the fault's

@@ -1,5 +1,6 @@
 //! Parts of the process cluster that other clusters share. They may change in any release.
 
+pub use crate::boot_id::{BOOT_GAP_FILE, UtsOwner, note_boot_gap, show_boot_id};
 pub use crate::clean::sweep_own;
 pub use crate::live::Loss;
 pub use crate::live::machine::{Answer, LocalMachine, Machine, MachinePlace, MachineState, Order};

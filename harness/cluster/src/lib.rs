@@ -4,6 +4,7 @@
 //! items keep working. New items for our own crates are hidden and may change.
 
 mod active_faults;
+mod boot_id;
 #[doc(hidden)]
 pub mod child_guard;
 mod clean;

@@ -60,6 +60,26 @@ pub(crate) struct InitPlan {
     /// Folder of the node's equipment and its data directory, if a disk must be mounted.
     pub(crate) disk: Option<(PathBuf, PathBuf)>,
     pub(crate) processes: Vec<ProcessSpec>,
+    /// `None` unless the node has a disk.
+    pub(crate) boot: Option<BootPlan>,
+}
+
+/// Part of an init in a *boot*: the time between two power cuts of its node.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct BootPlan {
+    pub(crate) id: String,
+    /// Folder of the node's equipment.
+    pub(crate) folder: PathBuf,
+    pub(crate) role: BootRole,
+}
+
+/// Relation of an init to the shared memory of its boot.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum BootRole {
+    /// It creates and keeps the memory, and starts nothing. These paths must stay visible.
+    Keeper(Vec<PathBuf>),
+    /// It uses the memory of the keeper with this process id.
+    User(u32),
 }
 
 /// Request to an init.
@@ -83,6 +103,8 @@ pub(crate) enum Request {
 /// Message of an init.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Report {
+    /// The keeper of a boot is ready, and has this process id.
+    Booted(u32),
     /// The next process has started. The pipes of its output come with the message.
     Started,
     /// Answer to a request: the number of stopped or continued processes, if the request is done.

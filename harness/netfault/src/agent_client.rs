@@ -12,7 +12,8 @@ use tokio_util::codec::{Framed, LinesCodec};
 use tribunal_cluster::private_network::{self, Dialler};
 
 use crate::protocol::{
-    Abilities, Ask, LINE_BYTES_MAX, LinkFigures, Path, Reply, Request, Response, VERSION, Wanted,
+    Abilities, Ask, LINE_BYTES_MAX, LinkFigures, Path, Reply, RequestLine, Response, VERSION,
+    Wanted,
 };
 
 /// Delay between attempts to reach an agent: first and maximum value.
@@ -94,7 +95,7 @@ impl AgentClient {
         breaks: Vec<Path>,
         by: Instant,
     ) -> Result<AgentState, AgentClientError> {
-        self.ask(Ask::Set { wanted, breaks }, by).await
+        self.ask(Ask::Set { wanted, breaks }, None, by).await
     }
 
     /// Reads the counters of each link that any request has named.
@@ -102,11 +103,25 @@ impl AgentClient {
     /// # Errors
     /// If the agent is not reached or does not answer before `by`, or if it refuses.
     pub async fn read(&self, by: Instant) -> Result<AgentState, AgentClientError> {
-        self.ask(Ask::Read, by).await
+        self.ask(Ask::Read, None, by).await
+    }
+
+    /// See [`crate::Silence::set`].
+    pub(crate) async fn silence(
+        &self,
+        paths: Vec<Path>,
+        by: Instant,
+    ) -> Result<(), AgentClientError> {
+        self.ask(Ask::Read, Some(paths), by).await.map(drop)
     }
 
     /// Sends a request on the open connection, or on a new one.
-    async fn ask(&self, ask: Ask, by: Instant) -> Result<AgentState, AgentClientError> {
+    async fn ask(
+        &self,
+        ask: Ask,
+        silent: Option<Vec<Path>>,
+        by: Instant,
+    ) -> Result<AgentState, AgentClientError> {
         let address = self.address;
         let late = |_| AgentClientError::Late { address };
         let mut slot = timeout_at(by, self.connection.lock()).await.map_err(late)?;
@@ -118,7 +133,10 @@ impl AgentClient {
                 Some(connection) => connection,
                 None => reach(address, &self.token, by).await?.0,
             };
-            match timeout_at(by, connection.exchange(ask.clone())).await.map_err(late)? {
+            match timeout_at(by, connection.exchange(ask.clone(), silent.clone()))
+                .await
+                .map_err(late)?
+            {
                 Ok(reply) => {
                     *slot = Some(connection);
                     return self.state(reply);
@@ -178,7 +196,7 @@ async fn send_hello(address: SocketAddr, token: &str) -> Result<(Connection, Rep
     let lines = Framed::new(stream, LinesCodec::new_with_max_length(LINE_BYTES_MAX));
     let mut connection = Connection { lines, number: 0 };
     let hello = Ask::Hello { version: VERSION, token: token.to_owned() };
-    let reply = connection.exchange(hello).await?;
+    let reply = connection.exchange(hello, None).await?;
     Ok((connection, reply))
 }
 
@@ -190,9 +208,9 @@ struct Connection {
 
 impl Connection {
     /// Sends a request and waits for its reply. After an error, the connection is unusable.
-    async fn exchange(&mut self, ask: Ask) -> Result<Reply, String> {
+    async fn exchange(&mut self, ask: Ask, silent: Option<Vec<Path>>) -> Result<Reply, String> {
         self.number += 1;
-        let request = Request { number: self.number, ask };
+        let request = RequestLine { number: self.number, ask, silent };
         let line = serde_json::to_string(&request).map_err(|error| error.to_string())?;
         self.lines.send(line).await.map_err(|error| error.to_string())?;
         let line = self.lines.next().await.ok_or("it closed the connection")?;

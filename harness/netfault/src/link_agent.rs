@@ -22,9 +22,19 @@ pub trait LinkAgent: Send + Sync {
 
     /// As [`AgentClient::read`].
     fn read(&self, by: Instant) -> BoxFuture<'_, Result<AgentState, String>>;
+
+    /// As [`crate::Silence::set`].
+    #[doc(hidden)]
+    fn silence(&self, paths: Vec<Path>, _by: Instant) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move { if paths.is_empty() { Ok(()) } else { Err("not supported".into()) } })
+    }
 }
 
 impl LinkAgent for AgentClient {
+    fn silence(&self, paths: Vec<Path>, by: Instant) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(AgentClient::silence(self, paths, by).map_err(|error| error.to_string()))
+    }
+
     fn set(
         &self,
         wanted: Wanted,

@@ -50,6 +50,8 @@ pub struct AgentLinks {
     seed: Seed,
     /// Faults in force. Links without faults have no entry.
     states: BTreeMap<Link, LinkState>,
+    /// Nodes without power.
+    silent: BTreeSet<NodeId>,
     /// Paths whose connections must be broken. A path is removed when its agent has confirmed the
     /// break.
     breaks: Vec<Path>,
@@ -84,6 +86,7 @@ impl AgentLinks {
             ports,
             seed: seed.child("packets"),
             states: BTreeMap::new(),
+            silent: BTreeSet::new(),
             breaks: Vec::new(),
             latest_figures: BTreeMap::new(),
             before: BTreeMap::new(),
@@ -213,8 +216,27 @@ impl AgentLinks {
     fn set_gate(&self, link: Link, state: LinkState) {
         if let Some(gate) = self.gate(link) {
             let hold = state.hold.filter(|_| self.path(link).is_none());
+            let is_silent = nodes_of(link).any(|node| self.silent.contains(&node));
+            let hold = if is_silent { Some(LinkHeal::Reset) } else { hold };
             gate.set(LinkState { hold, ..state });
         }
+    }
+
+    /// Makes the proxies of a node hold their connections, and reset them afterwards.
+    fn silence_proxies(&mut self, node: NodeId, is_silent: bool) {
+        self.silent.retain(|it| *it != node);
+        self.silent.extend(is_silent.then_some(node));
+        for link in [Link::requests(node), Link::replies(node)] {
+            self.set_gate(link, self.states.get(&link).copied().unwrap_or_default());
+        }
+    }
+
+    /// Paths of all connections of a node, including those that it has opened to its peers.
+    fn paths_to(&self, node: NodeId) -> Vec<Path> {
+        let peers = self.addresses.keys().filter(|peer| **peer != node);
+        let paths = peers.filter_map(|peer| self.path(Link::between(*peer, node)));
+        let paths = paths.map(|path| Path { port: Path::ALL_PORTS, ..path });
+        paths.chain(self.path(Link::requests(node))).collect()
     }
 
     fn gate(&self, link: Link) -> Option<&LinkGate> {
@@ -273,6 +295,21 @@ impl Links for AgentLinks {
             let now = self.effect(&fault.links, &figures);
             let effect = now - self.before.remove(&fault.id).unwrap_or_default();
             Ok((evidence::during(&fault.links, fault.kind, effect), effect.has_effect(fault.kind)))
+        })
+    }
+
+    fn set_silent(
+        &mut self,
+        node: NodeId,
+        is_silent: bool,
+        by: Instant,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(async move {
+            let paths = if is_silent { self.paths_to(node) } else { Vec::new() };
+            let agent = self.agents.get(&node).ok_or_else(|| format!("{node} has no agent"))?;
+            let done = agent.client.silence(paths, by).await;
+            self.silence_proxies(node, is_silent);
+            done
         })
     }
 

@@ -25,6 +25,16 @@ pub struct Request {
     pub ask: Ask,
 }
 
+/// A [`Request`] as it is sent, with the parts that the released types cannot hold.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct RequestLine {
+    pub(crate) number: u64,
+    pub(crate) ask: Ask,
+    /// Paths that must be silent from now on; `None` changes nothing.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) silent: Option<Vec<Path>>,
+}
+
 /// Content of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]

@@ -39,6 +39,7 @@ mod planted_bugs;
 mod prerequisites;
 mod project_file;
 mod prune;
+mod reboots;
 mod recheck;
 mod redis_cluster;
 mod redis_failover;

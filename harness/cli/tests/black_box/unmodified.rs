@@ -53,7 +53,7 @@ pub(crate) fn run(
 
 /// Checks that each fault had an effect, and that its evidence has its text.
 #[track_caller]
-fn assert_evidence(tribunal: &Tribunal, texts: &[&str]) {
+pub(crate) fn assert_evidence(tribunal: &Tribunal, texts: &[&str]) {
     let lines = std::fs::read_to_string(tribunal.store().join("latest/faults.jsonl")).unwrap();
     assert_eq!(lines.lines().count(), texts.len());
     for (line, text) in lines.lines().zip(texts) {
@@ -87,17 +87,6 @@ fn slow_test_a_cut_loses_unsynced_writes_and_a_kill_does_not() {
     // The second fault gives the node a disk, and meets no sync.
     let faults = [("kill", json!("kill")), ("disk", json!({ "disk": { "slow": { "by": 1000 } } }))];
     run(&tribunal, REDIS, &faults, flags).exits(2).prints("1 met nothing");
-}
-
-#[test]
-fn files_of_the_set_up_survive_a_cut() {
-    if !has_disks() {
-        return;
-    }
-    let tribunal = Tribunal::new();
-    run(&tribunal, &after("echo start >>starts"), &[("power", json!("power"))], "").exits(0);
-    let starts = std::fs::read_to_string(tribunal.store().join("latest/nodes/n1/data/starts"));
-    assert_eq!(starts.unwrap(), "start\nstart\n");
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use tokio::join;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 use tribunal_history::{Fault, FaultId, FaultKind, Injection, Nanos, NodeId, NodeState};
@@ -14,7 +14,7 @@ use tribunal_history::{Fault, FaultId, FaultKind, Injection, Nanos, NodeId, Node
 use super::LiveOptions;
 use super::aimed_faults::AimedFaults;
 use super::host::{Host, NodePlacement};
-use super::link_supervisor::LinkSupervisor;
+use super::link_supervisor::{LinkSupervisor, links_answer};
 use super::logs::Logs;
 use super::machine::{Machine, MachineOptions, Order};
 use super::node_request::{NodeOutcome, RequestKind, merge};
@@ -120,6 +120,7 @@ impl Dispatcher {
                 place,
                 steps: self.steps.clone(),
                 machine: self.machines.get(node.slot()).cloned(),
+                silencer: links.silencer(),
                 token: self.options.token.clone(),
                 lossy: self.options.lossy,
                 all_notes: self.options.all_notes,
@@ -354,18 +355,6 @@ impl Dispatcher {
         let left = host.sweep().await;
         Machine::remove_all(&self.options.folder);
         if left.is_empty() { Ok(()) } else { Err(ClusterError::LeftBehind(left)) }
-    }
-}
-
-/// Waits for an answer of the links' supervisor; returns the reason if no answer arrives.
-async fn links_answer<T>(
-    deadline: Instant,
-    answered: oneshot::Receiver<Result<T, String>>,
-) -> Result<T, String> {
-    match timeout_at(deadline, answered).await {
-        Ok(Ok(answer)) => answer,
-        Ok(Err(_)) => Err("the supervisor of the links has ended".into()),
-        Err(_) => Err("the supervisor of the links did not answer in time".into()),
     }
 }
 

@@ -16,6 +16,12 @@ pub struct Equipment {
     pub has_disk: bool,
     /// Folder with the files of that disk, which the host may change before the mount.
     pub files: PathBuf,
+    /// Boot id of a node with a disk. Starts with the same id share `/dev/shm` and System V IPC.
+    #[doc(hidden)]
+    pub boot_id: String,
+    /// Absolute paths in the node's commands, which its own `/dev/shm` must not hide.
+    #[doc(hidden)]
+    pub named_paths: Vec<PathBuf>,
 }
 
 impl Equipment {

@@ -175,6 +175,12 @@ pub trait Launcher: Send {
         Box::pin(empty_folder(files))
     }
 
+    /// Ends and reaps what it keeps between the starts. Called once, at tear-down.
+    #[doc(hidden)]
+    fn finish(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async {})
+    }
+
     /// Logs that store the output of the node's processes.
     fn logs(&self) -> Option<&Logs> {
         None
@@ -281,6 +287,20 @@ pub trait Links: Send {
         changes: &'a [(Link, LinkState)],
         by: Instant,
     ) -> BoxFuture<'a, Result<(String, bool), String>>;
+
+    /// Makes the connections of a node silent, as those of a machine without power. At the end of
+    /// the silence, the node forgets those that no process has open.
+    #[doc(hidden)]
+    fn set_silent(
+        &mut self,
+        _node: NodeId,
+        is_silent: bool,
+        _by: Instant,
+    ) -> BoxFuture<'_, Result<(), String>> {
+        Box::pin(
+            async move { if is_silent { Err("its host has no agent".into()) } else { Ok(()) } },
+        )
+    }
 
     /// Clears the faults of all links. Idempotent.
     ///

@@ -3,7 +3,7 @@
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout_at};
-use tribunal_history::{Fault, Link};
+use tribunal_history::{Fault, Link, NodeId};
 
 use super::host::Links;
 use crate::{LinkState, Transition};
@@ -21,12 +21,35 @@ enum LinksRequest {
     Install(Fault, Vec<(Link, LinkState)>, Instant, oneshot::Sender<Result<String, String>>),
     Heal(Fault, Vec<(Link, LinkState)>, Instant, oneshot::Sender<Result<(String, bool), String>>),
     Clear(Instant, oneshot::Sender<Result<(), String>>),
+    Silence(NodeId, bool, Instant, oneshot::Sender<Result<(), String>>),
+}
+
+/// Handle with which the supervisor of a node silences it. It does not keep the links open.
+pub(super) struct Silencer(mpsc::WeakUnboundedSender<LinksRequest>);
+
+impl Silencer {
+    /// See [`Links::set_silent`].
+    pub(super) async fn set(
+        &self,
+        node: NodeId,
+        is_silent: bool,
+        by: Instant,
+    ) -> Result<(), String> {
+        let (answer, answered) = oneshot::channel();
+        let request = LinksRequest::Silence(node, is_silent, by, answer);
+        let _ = self.0.upgrade().map(move |it| it.send(request).is_ok());
+        links_answer(by, answered).await
+    }
 }
 
 impl LinkSupervisor {
     pub(super) fn new(links: Box<dyn Links>) -> LinkSupervisor {
         let (requests, received) = mpsc::unbounded_channel();
         LinkSupervisor { requests, task: tokio::spawn(run(links, received)) }
+    }
+
+    pub(super) fn silencer(&self) -> Silencer {
+        Silencer(self.requests.downgrade())
     }
 
     pub(super) fn install(
@@ -93,10 +116,25 @@ async fn run(mut links: Box<dyn Links>, mut requests: mpsc::UnboundedReceiver<Li
             LinksRequest::Heal(fault, changes, by, answer) => {
                 let _ = answer.send(links.heal(&fault, &changes, by).await);
             }
+            LinksRequest::Silence(node, is_silent, by, answer) => {
+                let _ = answer.send(links.set_silent(node, is_silent, by).await);
+            }
             LinksRequest::Clear(by, answer) => {
                 let _ = answer.send(links.clear(by).await);
             }
         }
     }
     links.close().await;
+}
+
+/// Waits for an answer of the links' supervisor; returns the reason if no answer arrives.
+pub(super) async fn links_answer<T>(
+    deadline: Instant,
+    answered: oneshot::Receiver<Result<T, String>>,
+) -> Result<T, String> {
+    match timeout_at(deadline, answered).await {
+        Ok(Ok(answer)) => answer,
+        Ok(Err(_)) => Err("the supervisor of the links has ended".into()),
+        Err(_) => Err("the supervisor of the links did not answer in time".into()),
+    }
 }

@@ -107,7 +107,8 @@ impl<H: Host> Cluster for LiveCluster<H> {
     }
 
     fn step_runner(&self) -> Option<StepRunner> {
-        Some(StepRunner::new(self.dispatcher.steps.clone()?, self.dispatcher.running.as_ref()?))
+        let Dispatcher { steps, running, machines, .. } = &self.dispatcher;
+        Some(StepRunner::new(steps.clone()?, running.as_ref()?, machines.clone()))
     }
 
     fn sync_disks(&self) {

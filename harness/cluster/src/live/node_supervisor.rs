@@ -14,6 +14,7 @@ use super::admin::{Admin, AdminOptions};
 use super::full_disk::{self, DISK_IS_FULL};
 use super::host::{End, NodePlacement, NodeProcess};
 use super::incarnation::{Incarnation, IncarnationEvent};
+use super::link_supervisor::Silencer;
 use super::machine::Machine;
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
 use crate::commands::{CommandRunner, Steps};
@@ -30,6 +31,7 @@ mod outages;
 mod own_faults;
 mod power_cuts;
 mod program_faults;
+mod reboots;
 mod requests;
 mod steps;
 
@@ -39,6 +41,7 @@ use own_faults::OwnState;
 pub(super) use own_faults::OwnStep;
 use power_cuts::{Power, cut_is_due};
 pub(super) use program_faults::ProgramFault;
+use reboots::Boot;
 use requests::Requests;
 use steps::Data;
 
@@ -56,6 +59,7 @@ pub(super) struct NodeSupervisorOptions {
     pub(super) steps: Option<Arc<Steps>>,
     /// `None` unless the run gives clocks or a disk to an unmodified program.
     pub(super) machine: Option<Arc<Machine>>,
+    pub(super) silencer: Silencer,
     pub(super) token: String,
     pub(super) lossy: bool,
     pub(super) all_notes: bool,
@@ -112,6 +116,7 @@ pub(super) struct NodeSupervisor {
     leaves: bool,
     machine_faults: Vec<MachineFault>,
     power: Power,
+    boot: Boot,
     own: OwnState,
     program_faults: Vec<ProgramFault>,
     files: Files,
@@ -148,6 +153,7 @@ impl NodeSupervisor {
             leaves: false,
             machine_faults: Vec::new(),
             power: Power::default(),
+            boot: Boot::default(),
             own: OwnState::default(),
             program_faults: Vec::new(),
             files: Files::Intact,
@@ -170,7 +176,7 @@ impl NodeSupervisor {
                         };
                         self.answer(answer, part);
                     }
-                    None => return,
+                    None => return self.options.place.launcher.finish().await,
                 },
                 event = next_event(&mut self.current) => self.handle_event(event).await,
                 () = cut_is_due(&mut self.power.aim, self.options.machine.as_deref()) => {
@@ -314,9 +320,11 @@ impl NodeSupervisor {
         by: Instant,
     ) -> Result<Box<dyn NodeProcess>, String> {
         let mut ending = self.options.ending.clone();
+        self.end_silence(by).await?;
+        let equipment = self.equipment(spec);
         let launcher = &mut self.options.place.launcher;
-        let launched = match &self.options.machine {
-            Some(machine) => launcher.launch_equipped(spec, context, &machine.equipment),
+        let launched = match &equipment {
+            Some(equipment) => launcher.launch_equipped(spec, context, equipment),
             None => launcher.launch(spec, context),
         };
         tokio::select! {

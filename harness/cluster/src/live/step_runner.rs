@@ -12,6 +12,7 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use tribunal_history::{NodeId, NodeState};
 
+use super::machine::{Machine, Order};
 use super::node_request::{NodeOutcome, NodeRequest, RequestKind};
 use super::node_supervisor::NodeStatus;
 use super::running::Running;
@@ -30,6 +31,8 @@ pub struct StepRunner {
 struct SteppedCluster {
     steps: Arc<Steps>,
     nodes: Vec<Node>,
+    /// Empty unless the nodes have clocks or disks of their own.
+    machines: Vec<Arc<Machine>>,
     driver_events: DriverEvents,
 }
 
@@ -44,14 +47,18 @@ struct Node {
 type Started = Result<Vec<DriverEvent>, DriverEvent>;
 
 impl StepRunner {
-    pub(super) fn new(steps: Arc<Steps>, running: &Running) -> StepRunner {
+    pub(super) fn new(
+        steps: Arc<Steps>,
+        running: &Running,
+        machines: Vec<Arc<Machine>>,
+    ) -> StepRunner {
         let nodes = running.supervisors.values().map(|it| Node {
             requests: it.requests.downgrade(),
             status: Arc::clone(&it.status),
             commands: Arc::clone(&it.commands),
         });
         let (nodes, driver_events) = (nodes.collect::<Vec<_>>(), running.driver_events.clone());
-        let cluster = Arc::new(SteppedCluster { steps, nodes, driver_events });
+        let cluster = Arc::new(SteppedCluster { steps, nodes, machines, driver_events });
         StepRunner { cluster, runtime: Handle::current(), tasks: JoinSet::new() }
     }
 
@@ -113,13 +120,28 @@ impl SteppedCluster {
             let nodes = stage.nodes.iter().filter(|node| starting.contains(node));
             let events = all(nodes.map(|node| self.start_node(*node)).collect()).await?;
             for step in self.steps.at(Moment::Ready(index)) {
-                let (runner, command) = self.command_of(step);
-                let done = runner.run(command).await.success();
+                let done = self.run_durably(step).await;
                 done.map_err(|text| failure(step.node, NodeState::Running, text))?;
             }
             complete.send_modify(|complete| complete[index] = true);
             Ok(events)
         })
+    }
+
+    /// Runs a step at a running node, and makes its files durable. The disk cannot tell them from
+    /// the server's, so it is synced only if it changes meanwhile.
+    async fn run_durably(&self, step: &Step) -> Result<(), String> {
+        let (runner, command) = self.command_of(step);
+        let machine = self.machines.get(step.node.slot()).filter(|_| command.outside.is_none());
+        let Some(machine) = machine else { return runner.run(command).await.success().map(drop) };
+        machine.ask(Order::Look).await;
+        let before = machine.state().disk_changes;
+        runner.run(command).await.success()?;
+        machine.ask(Order::Look).await;
+        if machine.state().disk_changes != before {
+            machine.order(Order::SyncAll).await?;
+        }
+        Ok(())
     }
 
     fn start_node(&self, node: NodeId) -> BoxFuture<'_, Started> {

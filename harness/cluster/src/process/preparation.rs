@@ -85,6 +85,12 @@ pub fn write_named(
             return Err(ClusterError::Start { node, reason });
         }
         let path = data.join(name);
+        // A change from outside makes durable what a killed node has left unsynced.
+        if path.metadata().is_ok_and(|it| it.is_file() && it.len() == content.len() as u64)
+            && std::fs::read(&path).is_ok_and(|old| old == *content)
+        {
+            continue;
+        }
         let folder = path.parent().unwrap_or(data);
         std::fs::create_dir_all(folder).map_err(file_error("create", folder))?;
         std::fs::write(&path, content).map_err(file_error("write", &path))?;

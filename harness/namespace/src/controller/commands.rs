@@ -79,8 +79,9 @@ impl CommandHost for InitLauncher {
                 self.commands.init.lock().unwrap_or_else(PoisonError::into_inner).clone();
             let mut own = None;
             if init.strong_count() == 0 {
+                let boot = self.boot_plan(context).await.map_err(|it| it.to_string())?;
                 // The files of a disk that is not mounted may be changed directly.
-                let started = self.start_init(context, None, Vec::new()).await;
+                let started = self.start_init(context, boot, None, Vec::new()).await;
                 init = own.insert(started.map_err(|it| it.to_string())?).channel();
             }
             let started =

@@ -4,31 +4,34 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError};
 
+use tokio::sync::Mutex;
 use tribunal_cluster::commands::CommandHost;
 use tribunal_cluster::launching::{ProcessOutput, ProcessSpec};
 use tribunal_cluster::{
     BoxFuture, ClusterError, Equipment, Launcher, Ledger, Logs, NodeContext, NodeProcess, NodeSpec,
 };
 
+use super::boots::BootKeeper;
 use super::commands::CommandState;
 use super::init_host::InitHost;
 use super::running_node::RunningNode;
 use crate::channel;
-use crate::protocol::InitPlan;
+use crate::protocol::{BootPlan, InitPlan};
 
 /// Starts the processes and commands of one node under inits.
 #[derive(Clone)]
 pub struct InitLauncher {
-    host: Arc<dyn InitHost>,
+    pub(super) host: Arc<dyn InitHost>,
     pub(super) ledger: Arc<Ledger>,
     logs: Logs,
     pub(super) commands: Arc<CommandState>,
+    pub(super) keeper: Arc<Mutex<Option<BootKeeper>>>,
 }
 
 impl InitLauncher {
     /// Launcher whose processes write to `logs`.
     pub fn new(host: Arc<dyn InitHost>, ledger: Arc<Ledger>, logs: Logs) -> InitLauncher {
-        InitLauncher { host, ledger, logs, commands: Arc::default() }
+        InitLauncher { host, ledger, logs, commands: Arc::default(), keeper: Arc::default() }
     }
 
     async fn start(
@@ -50,7 +53,9 @@ impl InitLauncher {
         processes.iter_mut().for_each(|it| it.program = self.host.program(&it.program).into());
         let disk = equipment.filter(|equipment| equipment.has_disk);
         let disk = disk.map(|equipment| (equipment.folder.clone(), context.data.clone()));
-        let mut running = self.start_init(context, disk, processes).await?;
+        self.boot(context, equipment).await?;
+        let boot = self.boot_plan(context).await?;
+        let mut running = self.start_init(context, boot, disk, processes).await?;
         *self.commands.init.lock().unwrap_or_else(PoisonError::into_inner) = running.channel();
         for probe in probes {
             let client = context.addresses.client;
@@ -63,6 +68,7 @@ impl InitLauncher {
     pub(super) async fn start_init(
         &self,
         context: &NodeContext,
+        boot: Option<BootPlan>,
         disk: Option<(PathBuf, PathBuf)>,
         processes: Vec<ProcessSpec>,
     ) -> Result<RunningNode, ClusterError> {
@@ -70,7 +76,7 @@ impl InitLauncher {
         let failed = |error: io::Error| self.host.failure(node, &error.to_string());
         let start = context.incarnation * u32::from(context.nodes) + u32::from(node.0);
         let (channel, theirs) = channel::pair().map_err(failed)?;
-        let plan = InitPlan { node, start, disk, processes };
+        let plan = InitPlan { node, start, disk, processes, boot };
         channel::send(&channel, &plan, &self.host.namespaces(node)).map_err(failed)?;
         RunningNode::new(node, self.host.start(theirs, context).await?, channel).map_err(failed)
     }
@@ -98,13 +104,24 @@ impl Launcher for InitLauncher {
         &'a mut self,
         spec: &'a NodeSpec,
         context: &'a NodeContext,
-        _equipment: Option<&'a Equipment>,
+        equipment: Option<&'a Equipment>,
     ) -> BoxFuture<'a, Result<(), ClusterError>> {
-        self.host.write_files(spec, context)
+        Box::pin(async move {
+            self.boot(context, equipment).await?;
+            self.host.write_files(spec, context).await
+        })
     }
 
     fn wipe<'a>(&'a mut self, files: &'a Path) -> BoxFuture<'a, io::Result<()>> {
         self.host.wipe(files)
+    }
+
+    fn finish(&mut self) -> BoxFuture<'_, ()> {
+        Box::pin(async {
+            if let Some(keeper) = self.keeper.lock().await.take() {
+                keeper.end().await;
+            }
+        })
     }
 
     fn commands(&self) -> Option<Arc<dyn CommandHost>> {

@@ -1,5 +1,6 @@
 //! Controller's side of the cluster. It stays outside the namespaces.
 
+mod boots;
 mod commands;
 mod hub_inits;
 mod hub_process;

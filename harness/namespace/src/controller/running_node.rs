@@ -55,15 +55,27 @@ impl RunningNode {
     /// Waits until the init has started the next process, whose output then goes to `output`.
     pub(super) async fn await_start(&mut self, mut output: ProcessOutput) -> io::Result<()> {
         let Some((Report::Started, pipes)) = self.next_report().await? else {
-            let words = self.ended().await?.words;
-            return Err(io::Error::other(match self.end.take() {
-                Some(Err(reason)) => reason,
-                _ => format!("the init of its namespaces ended with {words}"),
-            }));
+            return self.failed_start().await;
         };
         output.read(channel::exactly(pipes)?)?;
         self.outputs.push(output);
         Ok(())
+    }
+
+    /// Waits until the keeper of a boot is ready, and returns its process id.
+    pub(super) async fn await_boot(&mut self) -> io::Result<u32> {
+        match self.next_report().await? {
+            Some((Report::Booted(pid), _)) => Ok(pid),
+            _ => self.failed_start().await,
+        }
+    }
+
+    async fn failed_start<T>(&mut self) -> io::Result<T> {
+        let words = self.ended().await?.words;
+        Err(io::Error::other(match self.end.take() {
+            Some(Err(reason)) => reason,
+            _ => format!("the init of its namespaces ended with {words}"),
+        }))
     }
 
     /// Next report; `None` if the node or its init has ended. Cancel safe.

@@ -7,6 +7,7 @@ use std::process::ExitStatus;
 use nix::mount::{MsFlags, mount};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::prctl::{set_child_subreaper, set_pdeathsig};
+use tribunal_cluster::launching::{UtsOwner, show_boot_id};
 
 use super::members;
 use crate::protocol::InitPlan;
@@ -49,11 +50,18 @@ fn run_child(child: &mut dyn FnMut() -> i32) -> Result<ExitStatus, Refusal> {
 pub(super) fn isolate(plan: &InitPlan, is_guest: bool) -> Result<(), Refusal> {
     unshare(CloneFlags::CLONE_NEWNS).map_err(Step::Namespace("mnt").failed())?;
     mount_proc().map_err(Step::MountProc.failed())?;
-    unshare(CloneFlags::CLONE_NEWIPC).map_err(Step::Namespace("ipc").failed())?;
+    if plan.boot.is_none() {
+        unshare(CloneFlags::CLONE_NEWIPC).map_err(Step::Namespace("ipc").failed())?;
+    }
     if !is_guest {
         unshare(CloneFlags::CLONE_NEWUTS).map_err(Step::Namespace("uts").failed())?;
         let named = nix::unistd::sethostname(plan.node.to_string());
         named.map_err(Step::Other("set the host name of a node").failed())?;
+    }
+    if let Some(boot) = &plan.boot {
+        let owner = if is_guest { UtsOwner::Machine } else { UtsOwner::Node };
+        let shown = show_boot_id(&boot.id, owner, &boot.folder);
+        shown.map_err(Step::Other("set the boot id of a node").failed())?;
     }
     // With the same ids at each start, a stale pid file would name a living process, and nodes
     // would choose the same names in /tmp. The setting is that of this pid namespace, and some
@@ -63,9 +71,13 @@ pub(super) fn isolate(plan: &InitPlan, is_guest: bool) -> Result<(), Refusal> {
     Ok(())
 }
 
+/// Most machines share their mounts, so those of a guest would appear outside.
+pub(super) fn stop_propagation() -> nix::Result<()> {
+    mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_SLAVE, None::<&str>)
+}
+
 fn mount_proc() -> nix::Result<()> {
-    // Most machines share their mounts, so those of a guest would appear outside.
-    mount(None::<&str>, "/", None::<&str>, MsFlags::MS_REC | MsFlags::MS_SLAVE, None::<&str>)?;
+    stop_propagation()?;
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     mount(Some("proc"), "/proc", Some("proc"), flags, None::<&str>)
 }

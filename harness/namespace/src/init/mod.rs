@@ -5,10 +5,12 @@
 //! only waits for it. Where a guest may have no namespaces, as in a pod, both are subreapers, and
 //! kill all their descendants themselves.
 
+mod boot;
 mod commands;
 mod isolation;
 mod members;
 mod processes;
+mod shared_memory;
 
 use std::io;
 use std::os::fd::{AsFd, OwnedFd};
@@ -19,7 +21,7 @@ use nix::sys::prctl::set_name;
 use nix::sys::signal::{SigSet, SigmaskHow, Signal, raise};
 use tribunal_cluster::launching::ProcessSpec;
 
-use crate::protocol::{HUB_ENDED, InitPlan, Report, Request};
+use crate::protocol::{BootPlan, BootRole, HUB_ENDED, InitPlan, Report, Request};
 use crate::{NodeUser, channel};
 pub(crate) use isolation::try_isolation;
 use processes::Processes;
@@ -53,11 +55,18 @@ fn start_init(channel: &OwnedFd) -> io::Result<()> {
     }
     let is_guest = hub_ended.is_none();
     let is_isolated = !is_guest || try_isolation().is_ok();
-    if !is_isolated && plan.disk.is_some() {
+    if !is_isolated && plan.boot.is_some() {
         return Err(io::Error::other(
             "its machine refuses the pid and mount namespaces that a disk needs; \
              see `tribunal help disks`",
         ));
+    }
+    match &plan.boot {
+        Some(BootPlan { folder, role: BootRole::Keeper(named), .. }) => {
+            return boot::keep(folder, named, channel);
+        }
+        Some(BootPlan { role: BootRole::User(keeper), .. }) => boot::enter(*keeper)?,
+        None => {}
     }
     let mut init = || {
         let _ = set_name(c"tribunal-init");

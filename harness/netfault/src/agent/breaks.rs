@@ -28,6 +28,14 @@ const SOCK_DESTROY: u16 = 21;
 /// NEW_SYN_RECV (12), except TIME_WAIT (6), CLOSE (7) and LISTEN (10).
 const STATES: u32 = 0x1ffe & !(1 << 6 | 1 << 7 | 1 << 10);
 
+/// Sockets that a search includes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Sockets {
+    All,
+    /// Those that no process has open.
+    Orphans,
+}
+
 /// Netlink socket that breaks connections in the network namespace in which it was opened.
 pub(super) struct Breaks {
     socket: NetlinkSocket,
@@ -50,7 +58,7 @@ impl Breaks {
         let address = listener.local_addr().map_err(own)?;
         let _trial = TcpStream::connect_timeout(&address, TRIAL_TIMEOUT).map_err(own)?;
         let ends = BTreeSet::from([(address.ip(), address.port())]);
-        match breaks.destroy_all(&ends) {
+        match breaks.destroy_all(&ends, Sockets::All) {
             Ok(0) => Err("SOCK_DESTROY: the kernel does not list connections".to_owned()),
             Ok(_) => Ok(Breaks { can_destroy: true, ..breaks }),
             Err(error) => Err(match netlink::code(&error) {
@@ -75,16 +83,26 @@ impl Breaks {
         }
         let what =
             |error| format!("breaking connections: {}", netlink::describe::<ReplyError>(error));
-        self.destroy_all(ends).map_err(what)
+        self.destroy_all(ends, Sockets::All).map_err(what)
     }
 
-    fn destroy_all(&mut self, ends: &BTreeSet<(IpAddr, u16)>) -> Result<u64, ReplyError> {
+    /// As [`Breaks::apply`], for the connections that no process has open.
+    pub(super) fn destroy_orphans(&mut self, ends: &BTreeSet<(IpAddr, u16)>) -> Result<(), String> {
+        let destroyed = self.destroy_all(ends, Sockets::Orphans).map(drop);
+        destroyed.map_err(|error| format!("ending connections: {}", netlink::describe(error)))
+    }
+
+    fn destroy_all(
+        &mut self,
+        ends: &BTreeSet<(IpAddr, u16)>,
+        sockets: Sockets,
+    ) -> Result<u64, ReplyError> {
         let (mut destroyed, control) = (0, self.control);
         let is_meant = |remote: SocketAddr, port| {
             [port, Path::ALL_PORTS].iter().any(|port| ends.contains(&(remote.ip(), *port)))
                 && control != Some(ControlConnection { remote, port })
         };
-        for (family, connection) in find(&mut self.socket, &is_meant)? {
+        for (family, connection) in find(&mut self.socket, sockets, &is_meant)? {
             destroyed += u64::from(self.destroy(family, connection)?);
         }
         Ok(destroyed)
@@ -120,15 +138,16 @@ const fn has_ended(code: Option<i32>, can_destroy: bool) -> bool {
 /// # Errors
 /// Returns the kernel's error.
 pub fn callers(port: u16) -> Result<Vec<SocketAddr>, String> {
-    let found = find(&mut NetlinkSocket::new(), &|_, local| local == port).map_err(|error| {
-        format!("cannot list connections (tcp_diag): {}", netlink::describe(error))
-    })?;
+    let found = find(&mut NetlinkSocket::new(), Sockets::All, &|_, local| local == port).map_err(
+        |error| format!("cannot list connections (tcp_diag): {}", netlink::describe(error)),
+    )?;
     Ok(found.iter().map(|(family, connection)| remote_end(*family, connection)).collect::<Vec<_>>())
 }
 
 /// Connections with their address families, chosen by remote end and local port.
 fn find(
     socket: &mut NetlinkSocket,
+    sockets: Sockets,
     is_meant: &dyn Fn(SocketAddr, u16) -> bool,
 ) -> Result<Vec<(u8, Sockid)>, ReplyError> {
     let (protocol, mut found) = (libc::IPPROTO_TCP as u8, Vec::new());
@@ -136,8 +155,11 @@ fn find(
         let header = ReqV2 { family, protocol, states: STATES, ..ReqV2::default() };
         let mut reply = socket.request(&Request::new().op_tcp_diag_dump(&header))?;
         while let Some(message) = reply.recv() {
-            let connection = message?.0.sockid;
-            if is_meant(remote_end(family, &connection), connection.sport()) {
+            let listed = message?.0;
+            let connection = listed.sockid;
+            if (sockets == Sockets::All || listed.inode == 0)
+                && is_meant(remote_end(family, &connection), connection.sport())
+            {
                 if found.len() == CONNECTIONS_MAX {
                     let text = format!("more than {CONNECTIONS_MAX} connections");
                     return Err(std::io::Error::other(text).into());

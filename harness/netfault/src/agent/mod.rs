@@ -12,6 +12,7 @@ mod packets;
 mod routes;
 pub(crate) mod scope;
 mod server;
+pub(crate) mod silence;
 
 use std::io::{self, Write};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -151,7 +152,7 @@ pub async fn heal(options: AgentOptions) -> Result<(), AgentError> {
     let failed = |error: AgentClientError| AgentError::Heal(error.to_string());
     let (client, _) = AgentClient::connect(address, options.token, by).await.map_err(failed)?;
     client.set(Wanted::default(), Vec::new(), by).await.map_err(failed)?;
-    Ok(())
+    client.silence(Vec::new(), by).await.map_err(failed)
 }
 
 /// Removes the nftables table with the cuts, which outlasts its agent before Linux 5.12. The kernel

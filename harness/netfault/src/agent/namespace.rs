@@ -10,6 +10,7 @@ use super::cuts::{CUTS_MAX, Cuts, Rule, Table};
 use super::packets::{Impairments, PEERS_MAX};
 use super::routes::Routes;
 use super::scope::{ControlConnection, Scope};
+use super::silence::Silence;
 use crate::protocol::{Abilities, Cut, CutFate, LinkFigures, LinkImpairment, Path, Wanted, Way};
 
 /// Faults in the network namespace of the thread that opens it.
@@ -17,6 +18,7 @@ pub struct Namespace {
     cuts: Result<Cuts, String>,
     impairments: Result<Impairments, String>,
     breaks: Result<Breaks, String>,
+    silence: Silence,
     wanted: Wanted,
     scope: Scope,
     /// Links that any request has named.
@@ -71,6 +73,7 @@ impl Namespace {
             scope: Scope::default(),
             impairments: Impairments::open(agent_port),
             breaks: Breaks::open(control),
+            silence: Silence::of_agent(),
             wanted: Wanted::default(),
             links: BTreeSet::new(),
             is_closed: false,
@@ -83,8 +86,17 @@ impl Namespace {
     /// Returns a description of the faults that could not be healed.
     pub fn close(&mut self) -> Result<(), String> {
         let healed = self.set(&Wanted::default(), &[]).map(drop);
+        let ended = self.silence(&[]);
         self.is_closed = true;
-        healed
+        healed.and(ended)
+    }
+
+    /// See [`Silence::set`].
+    pub(super) fn silence(&mut self, paths: &[Path]) -> Result<(), String> {
+        if self.is_closed {
+            return Err("this agent is ending".to_owned());
+        }
+        self.silence.set(paths, &self.scope)
     }
 
     /// Faults that are possible in this namespace.

@@ -14,7 +14,7 @@ use tracing::warn;
 
 use super::namespace::Namespace;
 use crate::protocol::{
-    Abilities, Ask, LINE_BYTES_MAX, Path, Reply, Request, Response, VERSION, Wanted,
+    Abilities, Ask, LINE_BYTES_MAX, Path, Reply, RequestLine, Response, VERSION, Wanted,
 };
 
 /// Maximum number of simultaneous connections.
@@ -110,10 +110,10 @@ impl Server {
         let hello = timeout(HELLO_TIMEOUT, next_request(&mut lines)).await;
         let Ok(Some(first)) = hello else { return };
         let reply = match first {
-            Ok(Request { number, ask: Ask::Hello { version, token } }) => {
+            Ok(RequestLine { number, ask: Ask::Hello { version, token }, .. }) => {
                 Response { number, reply: self.check_hello(version, &token) }
             }
-            Ok(Request { number, .. }) => refused(number, "send hello first".to_owned()),
+            Ok(RequestLine { number, .. }) => refused(number, "send hello first".to_owned()),
             Err(refusal) => refusal,
         };
         let is_accepted = matches!(reply.reply, Reply::Hello(_));
@@ -147,14 +147,14 @@ impl Server {
     }
 
     /// Handles one request. Other requests wait until this one is done.
-    async fn answer(&self, request: Request) -> Response {
+    async fn answer(&self, request: RequestLine) -> Response {
         let number = request.number;
         let (wanted, breaks) = match request.ask {
             Ask::Hello { .. } => return refused(number, "hello was already sent".to_owned()),
             Ask::Set { wanted, breaks } => (Some(wanted), breaks),
             Ask::Read => (None, Vec::new()),
         };
-        let work = self.work(wanted, breaks);
+        let work = self.work(wanted, breaks, request.silent);
         let reply = match timeout(REQUEST_TIMEOUT, work).await {
             Ok(Ok(reply)) => reply,
             Ok(Err(reason)) => Reply::Refused { reason },
@@ -165,11 +165,17 @@ impl Server {
         Response { number, reply }
     }
 
-    async fn work(&self, wanted: Option<Wanted>, breaks: Vec<Path>) -> Result<Reply, String> {
+    async fn work(
+        &self,
+        wanted: Option<Wanted>,
+        breaks: Vec<Path>,
+        silent: Option<Vec<Path>>,
+    ) -> Result<Reply, String> {
         let mut namespace = Arc::clone(&self.namespace).lock_owned().await;
         // Use a blocking thread: the system calls mostly take microseconds, but have no upper
         // limit.
         let work = move || {
+            silent.map_or(Ok(()), |paths| namespace.silence(&paths))?;
             let is_set = wanted.is_some();
             let broken = wanted.map_or(Ok(0), |wanted| namespace.set(&wanted, &breaks))?;
             let links = namespace.figures().map_err(|error| match is_set {
@@ -205,7 +211,7 @@ impl Drop for ConnectedController<'_> {
 }
 
 /// Next request, or the refusal of an invalid line; `None` at the end of the connection.
-async fn next_request(lines: &mut Lines) -> Option<Result<Request, Response>> {
+async fn next_request(lines: &mut Lines) -> Option<Result<RequestLine, Response>> {
     let line = lines.next().await?.ok()?;
     let request = serde_json::from_str(&line);
     Some(request.map_err(|error| refused(0, format!("invalid request: {error}"))))

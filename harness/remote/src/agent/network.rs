@@ -9,7 +9,7 @@ use std::time::Duration;
 use nix::sys::stat::{Mode, SFlag, makedev, mknod};
 use serde::Serialize;
 use tokio::task::spawn_blocking;
-use tribunal_netfault::{Namespace, callers};
+use tribunal_netfault::{Namespace, Silence, callers};
 
 use crate::channel::Stream;
 use crate::network::question::{Counters, Question, Survey, control_connection};
@@ -25,6 +25,8 @@ const HOLDER_BYTES_MAX: usize = 200;
 struct State {
     /// `None` in a run without link faults, which needs no privileges.
     faults: Option<Namespace>,
+    /// `None` before the first power cut.
+    silence: Option<Silence>,
     listener: Option<TcpListener>,
 }
 
@@ -61,6 +63,10 @@ impl State {
                 faults.set_scope(scope);
                 let broken = faults.set(&wanted, &breaks)?;
                 json::<Counters>(&(faults.figures()?, broken))
+            }
+            Question::Silence(scope, paths) => {
+                let new = || Silence::of_guest(control_connection());
+                self.silence.get_or_insert_with(new).set(&paths, &scope).and_then(|()| json(&()))
             }
             Question::Read => json::<Counters>(&(self.faults()?.figures()?, 0)),
             Question::Listen(address) => {

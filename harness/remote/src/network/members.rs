@@ -198,6 +198,17 @@ impl LinkAgent for MemberAgent {
     fn read(&self, by: Instant) -> BoxFuture<'_, Result<AgentState, String>> {
         self.members.update(self.slot, Update::Nothing, by)
     }
+
+    fn silence(&self, paths: Vec<Path>, by: Instant) -> BoxFuture<'_, Result<(), String>> {
+        let all = self.members.lock();
+        // A silence ends with its stream.
+        let line = all[self.slot].line.as_ref().filter(|it| !it.has_ended());
+        let asked = line.map(|it| it.ask(Question::Silence(scope(&all, self.slot), paths)));
+        Box::pin(async move {
+            let Some(asked) = asked else { return Ok(()) };
+            timeout_at(by, asked).await.unwrap_or_else(|_| Err("no answer in time".into()))
+        })
+    }
 }
 
 impl Drop for MemberAgent {

@@ -18,6 +18,8 @@ pub(crate) enum Question {
     Prepare(Scope),
     /// Replaces all faults, breaks the connections on the paths, and returns the [`Counters`].
     Set(Scope, Wanted, Vec<Path>),
+    /// Silences these paths, or with none ends the silence. It needs no [`Question::Prepare`].
+    Silence(Scope, Vec<Path>),
     /// Returns the [`Counters`].
     Read,
     /// Listens at an address until [`Question::StopListening`], and returns the port.

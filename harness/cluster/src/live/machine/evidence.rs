@@ -9,6 +9,7 @@ use tribunal_tracer::Clock;
 
 use super::{LocalMachine, Machine};
 use crate::Gap;
+use crate::boot_id::boot_gap;
 use crate::live::quantity;
 
 impl LocalMachine {
@@ -51,7 +52,9 @@ impl LocalMachine {
             let failure = gap.is_fatal.then_some(Gap::Failure { since: Some(gap.since) });
             (text(&gap.what, gap.count), Vec::from_iter(failure))
         });
-        of_tracer.chain(of_disk).collect()
+        // Like a missed sync, it matters from the first power cut on.
+        let of_boot = boot_gap(&self.folder).map(|text| (text, vec![Gap::Sync]));
+        of_tracer.chain(of_disk).chain(of_boot).collect()
     }
 }
 

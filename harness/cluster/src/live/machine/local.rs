@@ -3,7 +3,7 @@
 use std::fs::{self, Permissions};
 use std::io;
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
@@ -21,6 +21,8 @@ use crate::{BoxFuture, ClusterError, Equipment};
 /// Tracer and disk of a node that runs on this machine.
 pub struct LocalMachine {
     pub(super) node: NodeId,
+    /// See [`Equipment::folder`].
+    pub(super) folder: PathBuf,
     pub(super) tracer: Arc<Control>,
     pub(super) disk: Option<Disk>,
     pub(super) had_clock_fault: AtomicBool,
@@ -52,7 +54,7 @@ impl LocalMachine {
             disk.use_clock(move || clock.file_time_ns());
         }
         let (had_clock_fault, disk_faults) = Default::default();
-        Ok(LocalMachine { node, tracer, disk, had_clock_fault, disk_faults })
+        Ok(LocalMachine { node, folder, tracer, disk, had_clock_fault, disk_faults })
     }
 
     /// Carries out an order. It may wait for I/O.

@@ -82,6 +82,8 @@ impl MachineOptions {
             folder: run.join(super::FOLDER).join(node.to_string()),
             has_disk: self.has_disk(),
             files: crate::launching::data_folder(run, node),
+            boot_id: String::new(),
+            named_paths: Vec::new(),
         }
     }
 

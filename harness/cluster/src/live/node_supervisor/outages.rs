@@ -28,6 +28,11 @@ impl NodeSupervisor {
             // A thread in a held call would not stop.
             self.end_aim().await;
         }
+        if from == NodeOutage::PowerCut && to != from {
+            // The machine has power again, even if its node stays down. After a failure, the next
+            // start tries again and reports it.
+            let _ = self.end_silence(by).await;
+        }
         let lives = self.current.is_some();
         let part = match to {
             NodeOutage::Free if lives => {
@@ -41,6 +46,9 @@ impl NodeSupervisor {
             NodeOutage::Paused if lives => self.set_stopped(true, by).await,
             NodeOutage::Paused if from.is_down() => {
                 NodeOutcome::unchanged(format!("{node} stays down until its pause is healed"))
+            }
+            NodeOutage::PowerCut if self.has_disk() && self.incarnation > 0 => {
+                self.cut_power(by).await
             }
             NodeOutage::Killed | NodeOutage::PowerCut if lives => self.kill(to, by).await,
             NodeOutage::Killed | NodeOutage::PowerCut if from != NodeOutage::Free => {
@@ -122,7 +130,7 @@ impl NodeSupervisor {
 
     pub(super) async fn kill(&mut self, to: NodeOutage, by: Instant) -> NodeOutcome {
         let node = self.options.node;
-        let disk = self.prepare_disk(to, by).await;
+        let mut disk = self.prepare_disk(to, by).await;
         let Some(current) = &mut self.current else {
             return NodeOutcome::skipped(format!("{node} was down already"));
         };
@@ -141,6 +149,10 @@ impl NodeSupervisor {
                 return NodeOutcome::unsure(format!("{node} was not killed: {why}"));
             }
         }
+        if to == NodeOutage::PowerCut && self.has_disk() {
+            disk += &self.begin_silence(by).await;
+        }
+        let current = self.current.as_mut().expect("invariant: it has not ended");
         match current.kill(by).await {
             Ok(Some((end, evidence))) => {
                 let (cause, detail) = self.end_incarnation(Ok(end)).await;
@@ -218,6 +230,9 @@ impl NodeSupervisor {
 
     pub(super) async fn release(&mut self, by: Instant) -> NodeOutcome {
         self.release_machine().await;
+        if let Err(text) = self.end_silence(by).await {
+            return NodeOutcome::unsure(format!("{}: {text}", self.options.node));
+        }
         self.program_faults.retain(|fault| fault.outage == NodeOutage::Paused);
         self.program_faults.iter_mut().for_each(|fault| fault.id = None);
         let had_clocks = !self.clocks.is_empty() || self.are_clocks_unsure;

@@ -141,8 +141,9 @@ impl NodeSupervisor {
         let context = self.context();
         let spec = self.spec(&context);
         // In Docker, commands at the node need its new container.
-        let equipment = self.options.machine.as_ref().map(|machine| &machine.equipment);
-        let prepared = self.options.place.launcher.prepare(&spec, &context, equipment).await;
+        let equipment = self.equipment(&spec);
+        let prepared =
+            self.options.place.launcher.prepare(&spec, &context, equipment.as_ref()).await;
         prepared.map_err(|error| error.to_string())?;
         self.prepare_data(&spec, by).await
     }

@@ -6,12 +6,12 @@
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until};
-use tribunal_history::{CrashPoint, FaultId, Injection, Random};
+use tribunal_history::{CrashPoint, FaultId, Injection, NodeState, Random};
 
 use super::NodeSupervisor;
-use crate::NodeOutage;
 use crate::live::machine::{Machine, Order};
 use crate::live::node_request::NodeOutcome;
+use crate::{Cause, NodeOutage};
 
 /// Shortest and longest hold of a call, in milliseconds.
 const HOLD_MILLIS: (u64, u64) = (20, 200);
@@ -114,6 +114,22 @@ impl NodeSupervisor {
         }
     }
 
+    /// Cuts the power of a node with a disk. Its machine reboots also if no process runs.
+    pub(super) async fn cut_power(&mut self, by: Instant) -> NodeOutcome {
+        let (node, killed) = (self.options.node, self.kill(NodeOutage::PowerCut, by).await);
+        if !matches!(killed.injection, Injection::Skipped(_)) {
+            return killed;
+        }
+        let silence = self.begin_silence(by).await;
+        self.power.is_cut = true;
+        if let Err(text) = self.settle_disk().await {
+            self.report(NodeState::Down, Cause::Harness, &text);
+            return NodeOutcome::unsure(text);
+        }
+        let discarded = &self.power.discarded;
+        NodeOutcome::done(format!("{node}: power cut while it was down{silence}{discarded}"))
+    }
+
     /// Takes the steps of a cut before SIGKILL, and returns their evidence. Three in four cuts
     /// first hold the next sync.
     pub(super) async fn begin_cut(&mut self) -> String {
@@ -150,6 +166,7 @@ impl NodeSupervisor {
         let is_cut = is_cut || self.has_failed_sync();
         let discarded = self.machine().order(Order::Settle(is_cut)).await?;
         if is_cut {
+            self.boot.count += 1;
             self.power.discarded = format!(", {}", discarded.lines.concat());
         }
         Ok(())

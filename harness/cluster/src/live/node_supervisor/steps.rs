@@ -43,8 +43,10 @@ impl NodeSupervisor {
             return Ok(());
         }
         let (context, mut ending) = (self.context(), self.options.ending.clone());
-        let equipment = self.options.machine.as_ref().map(|machine| &machine.equipment);
-        let written = self.options.place.launcher.prepare(spec, &context, equipment);
+        // A step may copy its data from a peer.
+        self.end_silence(by).await?;
+        let equipment = self.equipment(spec);
+        let written = self.options.place.launcher.prepare(spec, &context, equipment.as_ref());
         let runner = &self.commands;
         let work = async {
             let written = timeout_at(by, written).await;

@@ -217,17 +217,18 @@ impl Cuts {
     }
 }
 
-/// Removes the table that an earlier agent left, if there is one.
+/// Removes the tables that an earlier agent left, if any.
 ///
 /// # Errors
 /// Returns the kernel's error.
 pub(super) fn remove_leftovers() -> Result<(), String> {
     // A kernel without nftables has no table.
     let is_missing = |code| matches!(code, Some(libc::ENOENT | libc::EPROTONOSUPPORT));
-    match Cuts::untested(Table::of_agent()).transact(&Table::remove) {
+    let remove = |table| match Cuts::untested(table).transact(&Table::remove) {
         Err(error) if is_missing(netlink::code(&error)) => Ok(()),
         done => done.map_err(|error| reason(&error)),
-    }
+    };
+    remove(Table::of_agent()).and(remove(Table::of_agent().for_silence()))
 }
 
 fn list_counters(

@@ -50,6 +50,8 @@ pub(in crate::agent) struct Rule {
     peer: IpAddr,
     /// Whether a cut that drops packets lets resets pass. Set while connections are being broken.
     spares_resets: bool,
+    /// Whether protocols other than TCP pass, also on a path of all ports.
+    is_only_tcp: bool,
 }
 
 impl Rule {
@@ -57,9 +59,18 @@ impl Rule {
     pub(in crate::agent) fn all(cut: &Cut, scope: &Scope, spares_resets: bool) -> Vec<Rule> {
         let rule = |(peer, port)| {
             let cut = Cut { path: Path { port, ..cut.path }, ..*cut };
-            Rule { cut, peer, spares_resets }
+            Rule { cut, peer, spares_resets, is_only_tcp: false }
         };
         scope.ends(&cut.path).into_iter().map(rule).collect()
+    }
+
+    /// Rules that drop both directions of a path. Outgoing datagrams pass: they end with their
+    /// process, which would get `EPERM` for them until then.
+    pub(in crate::agent) fn silencing(path: Path, scope: &Scope) -> Vec<Rule> {
+        let cuts =
+            [Way::In, Way::Out].map(|way| Cut { path: Path { way, ..path }, fate: CutFate::Drop });
+        let rules = cuts.iter().flat_map(|cut| Rule::all(cut, scope, false));
+        rules.map(|rule| Rule { is_only_tcp: rule.cut.path.way == Way::Out, ..rule }).collect()
     }
 
     /// Appends the rule to a chain.
@@ -68,7 +79,7 @@ impl Rule {
         let port = if path.way == Way::In { DESTINATION_PORT } else { SOURCE_PORT };
         let list = has_peer(new_rule(batch, table, chain), path.way, self.peer);
         let flags = self.flags();
-        let is_tcp = path.port != Path::ALL_PORTS || flags.is_some();
+        let is_tcp = self.is_only_tcp || path.port != Path::ALL_PORTS || flags.is_some();
         let list = match is_tcp {
             true => equals(load_meta(list, MetaKeys::L4Proto), &[libc::IPPROTO_TCP as u8]),
             false => list,

@@ -8,6 +8,7 @@ use crate::agent::scope::ControlConnection;
 use crate::protocol::Way;
 
 /// Name and properties of a table.
+#[derive(Clone)]
 pub(in crate::agent) struct Table {
     pub(super) name: CString,
     /// Whether the namespace is somebody else's. The table then covers IPv6, and must be owned.
@@ -16,12 +17,20 @@ pub(in crate::agent) struct Table {
     /// socket is closed. Needs Linux 5.12.
     pub(super) is_owned: bool,
     pub(super) control: Option<ControlConnection>,
+    /// Priority of its chains. A lower one gets a packet earlier.
+    pub(super) priority: i32,
 }
 
 impl Table {
     /// Table in a namespace that was made for the agent.
     pub(in crate::agent) fn of_agent() -> Table {
-        Table { name: c"tribunal".into(), is_guest: false, is_owned: true, control: None }
+        Table {
+            name: c"tribunal".into(),
+            is_guest: false,
+            is_owned: true,
+            control: None,
+            priority: libc::NF_IP_PRI_FILTER,
+        }
     }
 
     pub(in crate::agent) fn of_probe() -> Table {
@@ -30,6 +39,13 @@ impl Table {
 
     pub(in crate::agent) fn of_guest(control: Option<ControlConnection>) -> Table {
         Table { is_guest: true, control, ..Table::of_probe() }
+    }
+
+    /// Second table of the same agent. It comes later, so that cuts still count their packets.
+    pub(in crate::agent) fn for_silence(self) -> Table {
+        let name = CString::new([self.name.as_bytes(), b"-power"].concat());
+        let name = name.expect("invariant: our names have no zero byte");
+        Table { name, priority: self.priority + 1, ..self }
     }
 
     /// Header of messages about the table.
@@ -65,7 +81,7 @@ impl Table {
                 let hook =
                     if way == Way::In { libc::NF_INET_LOCAL_IN } else { libc::NF_INET_LOCAL_OUT };
                 let chain = chain.push_type(c"filter").push_policy(VerdictCode::Accept as u32);
-                chain.nested_hook().push_num(hook as u32).push_priority(libc::NF_IP_PRI_FILTER);
+                chain.nested_hook().push_num(hook as u32).push_priority(self.priority);
             }
         }
         let mut rules = batch.request().op_delrule_do(&self.header());
