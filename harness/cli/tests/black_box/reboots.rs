@@ -24,7 +24,8 @@ fn run(tribunal: &Tribunal, folder: &Path, nodes: u16, faults: &[(&str, u32, u32
     });
     let schedule = json!({ "tribunal_schedule": 1, "faults": planned.collect::<Value>() });
     let command = format!(
-        "run --seed 1 --system {} --schedule {} --time-limit {}ms --nodes {nodes} --rate 100",
+        "run --seed 1 --system {} --schedule {} --time-limit {}ms --nodes {nodes} --rate 100 \
+         --recovery-limit 5s",
         folder.display(),
         tribunal.file("schedule.json", &schedule.to_string()).display(),
         faults.iter().map(|(_, at, lasts)| at + lasts).max().unwrap() + 1_500,

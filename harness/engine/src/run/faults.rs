@@ -87,6 +87,8 @@ pub(super) struct FaultEntry {
     is_hindered: bool,
     /// Number of operations invoked while the fault was in force.
     pub(super) invoked: u64,
+    /// Number of operations that were in progress at the nodes of a live power cut.
+    pub(super) interrupted: u64,
     /// Number of operations that were invoked and ended `ok` while the fault was in force.
     pub(super) ok: u64,
     /// Parts of `invoked` and `ok` that went to the nodes which the fault affects.
@@ -116,6 +118,7 @@ impl FaultEntry {
             unsupported: false,
             is_hindered: false,
             invoked: 0,
+            interrupted: 0,
             ok: 0,
             on_targets: (0, 0),
         }

@@ -247,6 +247,11 @@ impl Threads {
         Some(self.all[self.outstanding[position].1.thread as usize].node)
     }
 
+    /// Node of each operation in progress.
+    pub(super) fn awaited_nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.outstanding.iter().map(|(_, it)| self.all[it.thread as usize].node)
+    }
+
     /// Removes and returns the oldest operation, if its deadline has passed.
     pub(super) fn take_overdue(&mut self, now: Nanos) -> Option<(OpId, Outstanding)> {
         self.next_deadline().filter(|by| *by <= now)?;

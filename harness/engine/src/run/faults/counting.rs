@@ -1,6 +1,6 @@
 //! Counts of the operations under each fault and after its heal, which the gates need.
 
-use tribunal_history::{Nanos, NodeId};
+use tribunal_history::{FaultId, FaultKind, Nanos, NodeId};
 
 use super::{FaultEntry, FaultTracker};
 
@@ -41,6 +41,20 @@ impl FaultTracker {
             }
         }
         self.invoked += u64::from(is_under_fault);
+    }
+
+    /// Counts the operations that a power cut meets, given the nodes of all those in progress.
+    /// Their clients wait on silent connections, and so invoke nothing under a short cut.
+    pub(in crate::run) fn count_interrupted(
+        &mut self,
+        id: FaultId,
+        nodes: impl Iterator<Item = NodeId>,
+    ) {
+        if let Some(entry) = self.entries.iter_mut().find(|it| it.record.planned.id == id)
+            && entry.record.resolved.as_ref().is_some_and(|it| it.kind == FaultKind::Power)
+        {
+            entry.interrupted = nodes.filter(|node| entry.affects(*node)).count() as u64;
+        }
     }
 
     /// Counts a successful operation of this node, which was invoked at `invoked`.

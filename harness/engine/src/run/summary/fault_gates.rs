@@ -138,6 +138,9 @@ fn operations_gate(wanted: &str, installed: &[&&FaultEntry]) -> Gate {
         if ok > 0 && !answered { ", but none under a fault that left a majority" } else { "" };
     // More operations do not help if the fault ends before the cluster serves again.
     let remedy = if invoked == 0 { Remedy::RaiseRateOrTimeLimit } else { Remedy::RaiseTimeLimit };
-    let figure = format!("{invoked} invoked, {ok} ok{but}");
-    Gate::new(GateKind::OperationsUnder(wanted.into()), invoked > 0 && answered, figure, remedy)
+    let interrupted: u64 = installed.iter().map(|entry| entry.interrupted).sum();
+    let cut = if interrupted > 0 { format!("{interrupted} interrupted, ") } else { String::new() };
+    let has_passed = invoked + interrupted > 0 && answered;
+    let figure = format!("{cut}{invoked} invoked, {ok} ok{but}");
+    Gate::new(GateKind::OperationsUnder(wanted.into()), has_passed, figure, remedy)
 }

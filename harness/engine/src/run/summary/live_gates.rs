@@ -69,8 +69,9 @@ impl Run {
             }
             [_, operations] => {
                 let met = installed.clone().filter(|it| it.record.is_effective());
-                let invoked = met.clone().map(|it| it.invoked).sum();
-                self.judge_operations(live, invoked, operations);
+                let invoked: u64 = met.clone().map(|it| it.invoked).sum();
+                let interrupted: u64 = met.clone().map(|it| it.interrupted).sum();
+                self.judge_operations(live, invoked + interrupted, operations);
                 // Clients that follow the leader have nobody else, and no node notices their cut.
                 let cuts_leader = |it: &FaultEntry| {
                     let mut links = it.record.resolved.iter().flat_map(|fault| &fault.links);
@@ -94,9 +95,9 @@ impl Run {
         gates
     }
 
-    fn judge_operations(&self, live: &Live, invoked: u64, gate: &mut Gate) {
+    fn judge_operations(&self, live: &Live, met: u64, gate: &mut Gate) {
         let least = if live.fitting.nemeses.is_empty() { 1 } else { OPERATIONS_MIN };
-        if invoked < least {
+        if met < least {
             gate.passed = Some(false);
             gate.remedy = Remedy::Specific("raise --rate and --concurrency".into());
         } else if gate.passed == Some(false) && self.has_no_failover(live) {
