@@ -87,8 +87,8 @@ pub trait Cluster: Send {
         None
     }
 
-    /// Makes the nodes' data durable. No run calls it: the files of a first start are as unsafe as
-    /// any others.
+    /// Makes the nodes' data durable after the `setup` of a client. Without its tables, no read
+    /// could show what else a power cut has taken.
     fn sync_disks(&self) {}
 
     /// Checks whether this cluster can install `fault`. The answer depends on the fault's

@@ -186,6 +186,12 @@ pub trait Callers: Debug + Send + Sync {
         Box::pin(std::future::ready(Ok(())))
     }
 
+    /// Whether [`Callers::prepare`] is a step of the set-up that creates data, such as tables.
+    #[doc(hidden)]
+    fn has_setup(&self) -> bool {
+        false
+    }
+
     /// Client of this process, connected to `node` at `endpoint`.
     fn caller(&self, process: ProcessId, node: NodeId, endpoint: SocketAddr) -> Box<dyn Caller>;
 

@@ -32,6 +32,10 @@ impl NewKeys {
 }
 
 impl Callers for NewKeys {
+    fn has_setup(&self) -> bool {
+        self.inner.has_setup()
+    }
+
     fn prepare(&self, set_up: ClientSetUp) -> BoxFuture<'static, Result<(), String>> {
         self.inner.prepare(set_up)
     }

@@ -237,6 +237,10 @@ impl Shared {
 }
 
 impl Callers for JsonCallers {
+    fn has_setup(&self) -> bool {
+        self.0.program.has_setup
+    }
+
     fn prepare(&self, set_up: ClientSetUp) -> BoxFuture<'static, Result<(), String>> {
         Box::pin(Arc::clone(&self.0).prepare(set_up))
     }
