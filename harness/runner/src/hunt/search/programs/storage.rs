@@ -3,7 +3,7 @@
 //! A missing sync shows in only a small share of the cuts, and the other styles leave seconds
 //! between two faults for failovers.
 
-use tribunal_history::FaultFamily::{self, Disk, Power};
+use tribunal_history::FaultFamily::{self, Disk, Kill, Power};
 use tribunal_history::{
     Action, DiskFault, Effect, FaultSpec, Nanos, PlannedKind, Random, Targets, Trigger,
 };
@@ -43,6 +43,10 @@ const OUTAGE: Nanos = Nanos::from_millis(20);
 const CALL_WAIT: Nanos = Nanos::from_millis(300);
 /// Largest number of calls that such a fault lets pass.
 const SKIPPED_MAX: u32 = 3;
+/// Largest free space of a full disk in bytes. A few small records must fill it.
+const ROOM_MAX: u64 = 100;
+/// Further answers before the fault after a kill, so that clients read what the kill left unsynced.
+const ANSWERS_AFTER_KILL: u32 = 20;
 /// Time for a disk error, its heal and a few operations, on a node that starts at once.
 const ERROR_TIME: Nanos = Nanos::from_millis(1_300);
 /// Interval of the schedule from which a fault is taken.
@@ -101,6 +105,10 @@ pub(in crate::hunt::search) fn draw_storage(
         candidate.set("nodes", &search.usual.system.nodes().min);
     }
     STORAGE.draw(&mut candidate, &times, random);
+    if family == Power && !is_small {
+        // The loss of an unacknowledged write shows only if a client has read its key.
+        candidate.set_option("keys", &2);
+    }
     draw_options(search, &mut candidate, random);
     let test = choose_workload(search, &mut candidate, round)?;
     let (levels, drawn) = (levels(search, &test, family), menu::level(&test, random));
@@ -125,6 +133,10 @@ pub(in crate::hunt::search) fn draw_storage(
         let Some(mut fault) = brief_fault(name, &mut source) else { continue };
         if family == Disk || !is_given {
             fault.targets = targets.clone();
+        }
+        let follows_kill = candidate.steps.last().is_some_and(|it| it.fault.family() == Kill);
+        if let Some(served) = fault.on.as_mut().filter(|_| follows_kill) {
+            served.skip += ANSWERS_AFTER_KILL;
         }
         let mut next = fault.lasts.unwrap_or_default();
         if fault.targets != Targets::All {
@@ -156,6 +168,7 @@ fn brief_fault(name: &str, source: &mut Sequences<'_>) -> Option<FaultSpec> {
         PlannedKind::Disk(DiskFault::SyncError { skip, .. } | DiskFault::WriteError { skip }) => {
             *skip %= SKIPPED_MAX + 1;
         }
+        PlannedKind::Disk(DiskFault::NoSpace { room }) => *room = 1 + *room % ROOM_MAX,
         _ => {}
     }
     let is_outage = matches!(kind, PlannedKind::Kill | PlannedKind::Power);
