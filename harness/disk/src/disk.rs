@@ -75,7 +75,7 @@ impl Disk {
     /// Ends the mount's session, if any, and all holds. Call it after the node's processes ended.
     ///
     /// A power cut loses unsynced changes by the seed, and all that remains is durable. Otherwise
-    /// they stay unsynced, unless others change the files before the next mount or cut.
+    /// they stay unsynced, except for what others change before the next mount or cut.
     ///
     /// # Errors
     /// If the backing directory fails. That is also a fatal gap.

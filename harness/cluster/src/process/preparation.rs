@@ -85,7 +85,7 @@ pub fn write_named(
             return Err(ClusterError::Start { node, reason });
         }
         let path = data.join(name);
-        // A change from outside makes durable what a killed node has left unsynced.
+        // A change from outside makes durable the names that a killed node has left unsynced.
         if path.metadata().is_ok_and(|it| it.is_file() && it.len() == content.len() as u64)
             && std::fs::read(&path).is_ok_and(|old| old == *content)
         {

@@ -5,10 +5,11 @@ use nix::unistd::Whence;
 use tribunal_history::CrashPoint;
 
 use super::session::Session;
+use super::waiting::FileSync;
 use super::wire::{DATA_BYTES_MAX, Reply, Request};
 use crate::control::lock;
 use crate::failure::{Failure, Result, refuse};
-use crate::volume::{SECTOR, SyncScope};
+use crate::volume::{Ino, SECTOR, SyncScope};
 
 const OPEN_KEEP_CACHE: u32 = 1 << 1;
 /// Flag of a write of mapped pages.
@@ -28,18 +29,17 @@ fn check_alignment(open_flags: u32, offset: u64, size: u32) -> Result<()> {
 
 impl Session {
     /// Appends `fuse_open_out`.
-    pub(super) fn opened(&self, reply: Reply) -> Reply {
+    pub(super) fn opened(&mut self, reply: Reply, ino: Ino, handle: u64) -> Reply {
+        self.open_files.open(ino, handle);
         // A read from the cache could not fail.
         let flags = if lock(&self.control).faults.has_read_error() { 0 } else { OPEN_KEEP_CACHE };
-        reply.u64s(&[0]).u32s(&[flags, 0])
+        reply.u64s(&[handle]).u32s(&[flags, 0])
     }
 
     pub(super) fn close(&mut self, request: &mut Request) -> Result<()> {
-        let (_handle, flags) = (request.u64(), request.u32());
-        match flags as i32 & libc::O_ACCMODE {
-            libc::O_RDONLY => Ok(()),
-            _ => self.volume.close(request.ino),
-        }
+        let (handle, flags) = (request.u64(), request.u32() as i32);
+        self.open_files.close(request.ino, handle);
+        self.volume.close(request.ino, flags & libc::O_ACCMODE != libc::O_RDONLY)
     }
 
     pub(super) fn read(&mut self, request: &mut Request) -> Result<Reply> {
@@ -48,6 +48,9 @@ impl Session {
         check_alignment(open_flags, offset, size)?;
         if lock(&self.control).faults.fail_read() {
             return refuse(Errno::EIO);
+        }
+        if open_flags as i32 & libc::O_DIRECT != 0 {
+            self.volume.send(request.ino, &(offset..offset + u64::from(size)))?;
         }
         self.volume.read(request.ino, offset, size.min(DATA_BYTES_MAX).into()).map(Reply)
     }
@@ -59,11 +62,12 @@ impl Session {
         Ok(Reply::default().u64s(&[self.volume.seek(request.ino, offset as i64, whence)?]))
     }
 
-    pub(super) fn sync_scope(&mut self, request: &mut Request) -> SyncScope {
-        let (_handle, flags) = (request.u64(), request.u32());
+    pub(super) fn file_sync(&mut self, request: &mut Request) -> FileSync {
+        let (handle, flags) = (request.u64(), request.u32());
         let range = self.sync_ranges.take(request.thread, request.ino);
         let is_data_only = flags & FSYNC_DATA_ONLY != 0;
-        SyncScope { range: range.unwrap_or(SyncScope::ALL.range), is_data_only }
+        let scope = SyncScope { range: range.unwrap_or(SyncScope::ALL.range), is_data_only };
+        FileSync { ino: request.ino, handle, scope }
     }
 
     /// Writes. Returns `None` if the reply is held.
@@ -76,7 +80,8 @@ impl Session {
         // An error in a write of mapped pages could lose them without notice to the program.
         if flags & WRITE_CACHE == 0 {
             check_alignment(open_flags, offset, size)?;
-            let inside = self.volume.inode(ino)?.size.saturating_sub(offset).min(data.len() as u64);
+            let inside =
+                self.volume.inode(ino)?.space().saturating_sub(offset).min(data.len() as u64);
             let faults = &mut lock(&self.control).faults;
             if faults.fail_write() {
                 return refuse(Errno::EIO);
@@ -91,6 +96,8 @@ impl Session {
         let range = offset..offset + data.len() as u64;
         if is_direct {
             self.volume.send(ino, &range)?;
+        } else if flags & WRITE_CACHE != 0 {
+            self.volume.note_mapped_pages(ino, &range)?;
         }
         // `O_SYNC` includes this flag. The kernel's sync follows, without its range.
         if open_flags as i32 & libc::O_DSYNC != 0 && flags & WRITE_CACHE == 0 {
@@ -123,8 +130,8 @@ impl Session {
                 return Err(Failure::Unsupported(Errno::EOPNOTSUPP, what));
             }
         };
-        let growth = match mode & libc::FALLOC_FL_KEEP_SIZE {
-            0 => end.saturating_sub(self.volume.inode(ino)?.size),
+        let growth = match mode & libc::FALLOC_FL_PUNCH_HOLE {
+            0 => end.saturating_sub(self.volume.inode(ino)?.space()),
             _ => 0,
         };
         if lock(&self.control).faults.take_room(growth, false) < growth {

@@ -74,8 +74,8 @@ impl Session {
         match request.opcode {
             WRITE => return self.write(request),
             FSYNC | FSYNCDIR => {
-                let scope = self.sync_scope(request);
-                self.begin_sync(request.id, Some((request.ino, scope)));
+                let file = self.file_sync(request);
+                self.begin_sync(request.id, Some(file));
             }
             SYNCFS => self.begin_sync(request.id, None),
             INTERRUPT => self.interrupt(request.u64()),
@@ -116,7 +116,7 @@ impl Session {
                 self.listings.remove(&request.u64());
                 Ok(Reply::default())
             }
-            OPEN => Ok(self.opened(Reply::default())),
+            OPEN => Ok(self.opened(Reply::default(), ino, request.id)),
             READ => self.read(request),
             LSEEK => self.seek(request),
             FALLOCATE => self.allocate(request).map(empty),

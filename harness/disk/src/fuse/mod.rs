@@ -10,6 +10,7 @@ mod handover;
 mod mount;
 mod name_calls;
 mod notices;
+mod open_files;
 mod server;
 mod session;
 mod waiting;

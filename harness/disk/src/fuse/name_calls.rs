@@ -63,8 +63,10 @@ impl Session {
         if !has_name {
             entry.name.clear();
         }
-        let reply = self.make(entry, mode | libc::S_IFREG, OsStr::new(""), request)?;
-        Ok(self.opened(reply))
+        let access = Access { mode: mode | libc::S_IFREG, uid: request.uid, gid: request.gid };
+        let ino = self.volume.create(entry, access, OsStr::new(""))?;
+        let reply = self.found(ino)?;
+        Ok(self.opened(reply, ino, request.id))
     }
 
     pub(super) fn make_node(&mut self, request: &mut Request) -> Result<Reply> {
@@ -96,12 +98,16 @@ impl Session {
         let (flags, _padding) = if has_flags { (request.u32(), request.u32()) } else { (0, 0) };
         let (from, to) = (request.entry(), Entry { directory, ..request.entry() });
         let moved = self.volume.find(&from)?;
+        let replaces = flags == 0 && self.volume.find(&to)?.is_some();
         match flags {
             // The kernel has refused `RENAME_NOREPLACE` if the name exists.
             0 | libc::RENAME_NOREPLACE => self.volume.rename(from, to),
             libc::RENAME_EXCHANGE => self.volume.exchange(from, to),
             _ => Err(Failure::Unsupported(Errno::EINVAL, "RENAME_WHITEOUT".into())),
         }?;
+        if let Some(ino) = moved.filter(|ino| replaces && self.open_files.is_open(*ino)) {
+            self.volume.expect_mapped_pages(ino)?;
+        }
         moved.into_iter().for_each(|ino| self.tell_listener(Action::Renames, ino));
         Ok(())
     }

@@ -51,7 +51,8 @@ impl State {
     fn take_volume(&mut self) -> Option<(Volume, Instant)> {
         let Some(mut session) = self.session.take() else {
             let (parked, booted_at) = self.parked.take()?;
-            return Some((parked.resume()?, booted_at));
+            // The next mount reports a tree that cannot be read.
+            return Some((parked.resume(&self.stored).ok()?, booted_at));
         };
         for _ in 0..DRAINED_MAX {
             if !session.serve_one() {
@@ -190,7 +191,8 @@ impl Server {
             (control.holds.cut_at, control.holds.held) = (None, None);
         }
         drop(control);
-        let resumed = state.parked.take().and_then(|it| Some((it.0.resume()?, it.1)));
+        let resumed =
+            state.parked.take().and_then(|it| Some((it.0.resume(&state.stored).ok()?, it.1)));
         let stored = state.unmounted()?;
         let load = || stored.load(self.options, mount_point).map(|it| (it, Instant::now()));
         match resumed.map_or_else(load, Ok) {

@@ -11,6 +11,7 @@ use tribunal_history::Seed;
 
 use super::name_calls::Listing;
 use super::notices::SyncRanges;
+use super::open_files::OpenFiles;
 use super::waiting::Waiting;
 use super::wire::{DATA_BYTES_MAX, Reply, Request};
 use crate::control::{Control, lock};
@@ -32,6 +33,7 @@ pub(super) struct Session {
     /// Seed of the order of listings.
     pub(super) seed: Seed,
     pub(super) sync_ranges: SyncRanges,
+    pub(super) open_files: OpenFiles,
     pub(super) sync_delay: Duration,
     pub(super) waiting: Vec<Waiting>,
     /// True if a hold refused a sync of everything. It takes effect if the hold is cancelled,
@@ -58,6 +60,7 @@ impl Session {
             booted_at,
             seed,
             sync_ranges: SyncRanges::default(),
+            open_files: OpenFiles::default(),
             sync_delay,
             waiting: Vec::new(),
             owes_sync_all: false,

@@ -16,9 +16,16 @@ use crate::volume::{Ino, ROOT, SyncScope};
 const SIGNAL_TIMEOUT: Duration = Duration::from_millis(500);
 const SYNC_DELAY_MAX: Duration = Duration::from_secs(86_400);
 
+/// Sync of one file or directory.
+pub(super) struct FileSync {
+    pub(super) ino: Ino,
+    pub(super) handle: u64,
+    pub(super) scope: SyncScope,
+}
+
 enum Call {
     /// A sync of one inode or of all, which takes effect at its reply.
-    Sync { file: Option<(Ino, SyncScope)>, due: Instant },
+    Sync { file: Option<FileSync>, due: Instant },
     /// A write that has taken effect.
     Write(Reply),
 }
@@ -31,8 +38,8 @@ pub(super) struct Waiting {
 }
 
 impl Session {
-    pub(super) fn begin_sync(&mut self, id: u64, file: Option<(Ino, SyncScope)>) {
-        let ino = file.as_ref().map_or(ROOT, |it| it.0);
+    pub(super) fn begin_sync(&mut self, id: u64, file: Option<FileSync>) {
+        let ino = file.as_ref().map_or(ROOT, |it| it.ino);
         let mut control = lock(&self.control);
         control.holds.strikes(CrashPoint::Sync, &|| self.volume.describe(ino));
         let delay = self.sync_delay.saturating_add(control.faults.delay_sync());
@@ -88,20 +95,24 @@ impl Session {
         next
     }
 
-    fn finish_sync(&mut self, file: Option<(Ino, SyncScope)>) -> Result<Reply> {
+    fn finish_sync(&mut self, file: Option<FileSync>) -> Result<Reply> {
         self.volume.advance(self.booted_at.elapsed());
-        if let Some((ino, ref scope)) = file {
+        if let Some(FileSync { ino, handle, ref scope }) = file {
             let failure = lock(&self.control).faults.fail_sync(ino);
             if let Some(file_system) = failure {
                 self.volume.fail_sync(ino, scope, file_system)?;
+                self.open_files.fail(ino);
+            } else {
+                self.volume.sync(ino, scope)?;
+            }
+            if self.open_files.take_error(ino, handle) || failure.is_some() {
                 return refuse(Errno::EIO);
             }
-            self.volume.sync(ino, scope)?;
         } else {
             self.volume.sync_all();
         }
         lock(&self.control).totals.syncs += 1;
-        self.tell_listener(Action::Syncs, file.map_or(ROOT, |it| it.0));
+        self.tell_listener(Action::Syncs, file.map_or(ROOT, |it| it.ino));
         Ok(Reply::default())
     }
 

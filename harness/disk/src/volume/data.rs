@@ -76,6 +76,9 @@ impl Volume {
         let inode = self.inode(ino)?;
         inode.log.is_rewritten |= size == 0;
         let old_size = inode.size;
+        if size <= old_size {
+            inode.metadata.reserved = 0;
+        }
         let freed = if size > old_size { 0..0 } else { size..FILE_BYTES_MAX };
         let is_kept = self.keep_pages(ino, &freed)?;
         self.set_size(ino, size)?;
@@ -99,9 +102,10 @@ impl Volume {
             }
             self.edit(ino, stamp, Edit::Allocate(range.end))?;
         }
-        let log = &mut self.inode(ino)?.log;
-        log.allocated.insert(pages::touched(&range));
-        log.reshaped = stamp;
+        let inode = self.inode(ino)?;
+        inode.metadata.reserved = inode.metadata.reserved.max(range.end);
+        inode.log.allocated.insert(pages::touched(&range));
+        inode.log.reshaped = stamp;
         self.limit_logs();
         Ok(())
     }
@@ -132,9 +136,11 @@ impl Volume {
         Ok(())
     }
 
-    /// Notes that a writer closed the file. ext4 then writes a file that was truncated to zero.
-    pub(crate) fn close(&mut self, ino: Ino) -> Result<()> {
-        if std::mem::take(&mut self.inode(ino)?.log.is_rewritten) {
+    /// Notes that the file was closed. ext4 then writes a file that was truncated to zero.
+    pub(crate) fn close(&mut self, ino: Ino, was_writable: bool) -> Result<()> {
+        let file = &mut self.inode(ino)?.log;
+        if file.is_rewritten {
+            file.is_rewritten = !was_writable;
             self.send_replacement(ino)?;
         }
         Ok(())

@@ -41,6 +41,7 @@ impl Volume {
         let inode = self.inode(ino)?;
         inode.last_sync = Some(now);
         inode.metadata.was_synced = true;
+        inode.log.expects_mapped_pages &= scope.range != SyncScope::ALL.range;
         let (is_directory, log) = (inode.is_directory(), &inode.log);
         let needed = if scope.is_data_only { log.reshaped } else { log.reshaped.max(log.changed) };
         let is_journaled = self.options.model.is_journaled();
@@ -68,6 +69,10 @@ impl Volume {
         }
         self.commit(self.now);
         self.flush();
+        // `syncfs` would report an earlier failed sync. Here it cannot, so it stores those pages.
+        for inode in self.inodes.values_mut().filter(|inode| !inode.log.is_empty()) {
+            inode.log = FileLog::new(inode.size, std::mem::take(&mut inode.log.allocated));
+        }
     }
 
     /// Sends the dirty pages of a range to the device, as `sync_file_range` does.
@@ -99,6 +104,23 @@ impl Volume {
     pub(super) fn send_replacement(&mut self, ino: Ino) -> Result<()> {
         if self.options.model.is_journaled() && self.inode(ino)?.log.has_delayed_page() {
             self.send(ino, &SyncScope::ALL.range)?;
+        }
+        Ok(())
+    }
+
+    /// Notes that an open file has replaced another. ext4 then also sends the pages of its
+    /// mappings, which the kernel hands to this file system only later.
+    pub(crate) fn expect_mapped_pages(&mut self, ino: Ino) -> Result<()> {
+        self.inode(ino)?.log.expects_mapped_pages = self.options.model.is_journaled();
+        Ok(())
+    }
+
+    /// Makes such pages durable when they arrive, because a commit may have come in between.
+    pub(crate) fn note_mapped_pages(&mut self, ino: Ino, range: &Range<u64>) -> Result<()> {
+        let file = &self.inode(ino)?.log;
+        if file.expects_mapped_pages && file.allocated.missing(pages::touched(range)) > 0 {
+            self.send(ino, range)?;
+            self.commit(self.now);
         }
         Ok(())
     }

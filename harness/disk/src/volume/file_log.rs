@@ -51,6 +51,8 @@ pub(super) struct FileLog {
     pub(super) reshaped: Stamp,
     /// True from a truncation to zero until a writer closes the file.
     pub(super) is_rewritten: bool,
+    /// True from a rename that may have missed mapped pages until the next sync of the file.
+    pub(super) expects_mapped_pages: bool,
 }
 
 impl FileLog {

@@ -69,6 +69,8 @@ pub(crate) struct Metadata {
     pub(crate) xattrs: Vec<(OsString, Vec<u8>)>,
     /// Pages that the node wrote.
     pub(super) written: Pages,
+    /// End of the preallocated space, which may lie beyond the end of the file.
+    pub(super) reserved: u64,
     pub(super) was_synced: bool,
     /// Damage that the node has not overwritten, oldest first.
     pub(super) repairs: Vec<Repair>,
@@ -93,6 +95,11 @@ pub(crate) struct Inode {
 impl Inode {
     pub(crate) fn is_directory(&self) -> bool {
         self.metadata.access.is_directory()
+    }
+
+    /// Offset up to which writes need no further space.
+    pub(crate) fn space(&self) -> u64 {
+        self.size.max(self.metadata.reserved)
     }
 
     pub(crate) fn link_count(&self) -> u32 {

@@ -54,6 +54,8 @@ pub(crate) const ROOT: Ino = 1;
 /// Files of one boot.
 pub(crate) struct Volume {
     options: DiskOptions,
+    /// Owner and mode of the directory under the mount.
+    mount_point: Access,
     backing: Backing,
     inodes: BTreeMap<Ino, Box<Inode>>,
     last_ino: Ino,
@@ -76,8 +78,9 @@ pub(crate) struct Volume {
 }
 
 impl Volume {
-    fn new(backing: Backing, options: DiskOptions) -> Volume {
+    fn new(backing: Backing, options: DiskOptions, mount_point: Access) -> Volume {
         Volume {
+            mount_point,
             options,
             backing,
             inodes: BTreeMap::new(),

@@ -47,7 +47,7 @@ impl Stored {
     /// Reads the tree, all of which is durable. The owner of `mount_point` stands for the owner of
     /// the backing directory, because the node's namespace may have other ids than the host.
     pub(crate) fn load(&self, options: DiskOptions, mount_point: Access) -> Result<Volume> {
-        let mut volume = Volume::new(Backing::open(&self.path)?, options);
+        let mut volume = Volume::new(Backing::open(&self.path)?, options, mount_point);
         let root = volume.backing.root.metadata()?;
         volume.last_ino = self.last_ino;
         let (_, inode) = self.inode(Path::new(""), &root, mount_point);

@@ -205,3 +205,16 @@ fn a_device_file_is_only_a_name() {
     assert_eq!(rig.run("test -c null; test -f ../backing/null; stat -c %t:%T null"), "1:3");
     assert_eq!(errno(File::open(rig.path("null"))), libc::EACCES);
 }
+
+#[test]
+fn a_rename_over_a_file_covers_mapped_pages() {
+    let Some(rig) = Rig::new() else { return };
+    let Some(_) = need("python3", shell(&rig.at.0, "python3 -V")) else { return };
+    rig.run(
+        "printf old > f; sync f; truncate -s 3 t; python3 -c \"import mmap, os; \
+         m = mmap.mmap(os.open('t', 2), 3); m[:] = b'new'; os.rename('t', 'f'); \
+         os.fsync(os.open('.', 0))\"",
+    );
+    rig.restart(true);
+    assert_eq!(rig.run("cat f"), "new");
+}

@@ -74,3 +74,23 @@ fn a_slow_sync_takes_longer_and_is_no_error() {
     assert!(start.elapsed() >= by.to_duration());
     assert_eq!((rig.disk.delivered(ID), rig.disk.errors()), (1, 0));
 }
+
+#[test]
+fn each_open_description_reports_a_failed_sync_once() {
+    let fault = DiskFault::SyncError { file_system: FileSystem::Ext4, again: false, skip: 0 };
+    let Some((rig, mut writer)) = with_fault(fault) else { return };
+    let open = || File::open(rig.path("f")).unwrap();
+    writer.write_all(b"a").unwrap();
+    assert_eq!(errno(open().sync_data()), EIO);
+    assert_eq!([&open(), &writer, &writer].map(|file| errno(file.sync_data())), [0, EIO, 0]);
+}
+
+#[test]
+fn a_full_disk_takes_writes_into_reserved_space() {
+    let Some(rig) = Rig::new() else { return };
+    let mut file = File::create(rig.path("f")).unwrap();
+    rig.run("fallocate -n -l 4096 f");
+    rig.disk.set_faults(&[(ID, DiskFault::NoSpace { room: 0 })]);
+    assert_eq!(file.write(&[1; 5000]).unwrap(), 4096);
+    assert_eq!(errno(file.write(b"x")), ENOSPC);
+}

@@ -19,9 +19,9 @@ fn a_disk_that_was_never_mounted_has_nothing_to_lose() {
 }
 
 #[test]
-fn a_tree_that_others_change_between_mounts_is_durable() {
+fn files_that_others_add_between_mounts_are_durable() {
     let Some(rig) = Rig::new() else { return };
-    rig.run("printf a > f");
+    rig.run("printf a > f; sync f");
     rig.disk.damage(Damage::Truncate).unwrap_err();
     rig.disk.settle(false).unwrap();
     fs::write(rig.path("late"), "x").unwrap_err();
@@ -73,5 +73,19 @@ fn a_cut_loses_what_was_unsynced_at_an_earlier_kill() {
         }
         rig.restart(true);
         assert_eq!(rig.run("cat *"), "ab");
+    }
+}
+
+#[test]
+fn a_file_that_others_rewrite_leaves_the_rest_unsynced() {
+    for rewrite in ["printf given > conf", "printf given > new; mv new conf"] {
+        let Some(rig) = Rig::new() else { return };
+        rig.run("printf a > f; sync f; printf b 1<> f; printf own > conf");
+        rig.disk.settle(false).unwrap();
+        shell(&rig.top.path().join("backing"), rewrite).unwrap();
+        rig.mount();
+        assert_eq!(rig.run("cat conf f"), "givenb");
+        rig.restart(true);
+        assert_eq!(rig.run("cat conf f"), "givena");
     }
 }

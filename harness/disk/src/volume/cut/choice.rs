@@ -54,7 +54,7 @@ impl PastCuts {
         }
         // Only the first cut can lose the files of the first start.
         let lost_all = self.lost_all.replace(true);
-        if random.chance(if lost_all.is_none() { 7 } else { 3 }, 8) {
+        if random.chance(if lost_all.is_none() { 7 } else { 4 }, 8) {
             return least;
         }
         let mut files: BTreeMap<Ino, Vec<&Item>> = BTreeMap::new();

@@ -126,3 +126,13 @@ fn the_tree_of_a_killed_controller_can_be_used() {
     assert_eq!(rig.read("f").unwrap(), b"new");
     assert_eq!(rig.load().names, 1);
 }
+
+#[test]
+fn a_sync_of_everything_stores_the_pages_of_a_failed_one() {
+    let (mut rig, mut volume) = Rig::new(CrashModel::Ext4);
+    let ino = create(&mut volume, "f", b"new");
+    volume.fail_sync(ino, &SyncScope::ALL, FileSystem::Xfs).unwrap();
+    volume.sync_all();
+    rig.lose(volume);
+    assert_eq!(rig.read("f").unwrap(), b"new");
+}
