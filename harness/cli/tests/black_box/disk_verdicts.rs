@@ -79,3 +79,18 @@ fn bad_kinds_and_patterns_are_refused() {
         run(&Tribunal::new(), &system, &cut(), "--dry-run").exits(64).prints(text);
     }
 }
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_an_error_excuses_no_start_after_its_heal() {
+    if !has_disks() {
+        return;
+    }
+    // The second start misbehaves once it has stored a further write.
+    let wait = "mkdir first || (s=$(cat appendonly*/*incr* | wc -c); \
+                until [ $(cat appendonly*/*incr* | wc -c) -gt $((s + 200)) ]; do sleep 0.02; done";
+    for act in ["kill -USR2 $$", "echo REDIS BUG REPORT START"] {
+        let system = after(&format!("{wait}; {act}) & :"));
+        run(&Tribunal::new(), &system, &full_disk(), "").exits(1).prints("no-crash ✗");
+    }
+}

@@ -122,6 +122,8 @@ pub(super) struct NodeSupervisor {
     files: Files,
     /// Time of the current start, if it follows disk errors and no healed fault has struck it.
     sound_start: Option<Instant>,
+    /// Whether a healed fault has failed a sync, which may have left old pages in a file.
+    had_failed_sync: bool,
 }
 
 /// Result of a start.
@@ -158,6 +160,7 @@ impl NodeSupervisor {
             program_faults: Vec::new(),
             files: Files::Intact,
             sound_start: None,
+            had_failed_sync: false,
         }
     }
 
@@ -407,7 +410,7 @@ impl NodeSupervisor {
         // Also after a kill: the log is complete only when the remaining output has been read.
         let last_lines = current.process.last_lines().await;
         let settled = self.settle_disk().await;
-        let is_excused = self.is_harmed() && !blames_host;
+        let is_excused = self.may_stop(current.is_ready()) && !blames_host;
         let unasked = end.as_ref().ok().filter(|_| !is_end_requested && !blames_host);
         let explained = unasked.and_then(|end| self.own.explain(end));
         if let Some((_, why)) = &explained {

@@ -38,19 +38,28 @@ impl RunFolder {
         })
     }
 
-    /// As [`log_matches`], without the lines that a node logged after a fault harmed its disk.
+    /// As [`log_matches`], without the lines that a node logged while its disk reported errors,
+    /// or at any time after its files were damaged.
     pub fn fatal_lines(&self, texts: Option<&[String]>, faults: &[FaultRecord]) -> Vec<LogMatch> {
         let mut lines = log_matches(self, texts);
         lines.retain(|found| {
             let harms = faults.iter().filter(|fault| fault.harms_disk_of(found.node));
-            let Some(harmed) = harms.filter_map(|fault| fault.begun).min() else { return true };
-            let (mut number, mut is_earlier) = (0, false);
+            let end = |it: &FaultRecord| it.healed.filter(|_| !it.damages_files_of(found.node));
+            let spans: Vec<_> = harms.filter_map(|it| Some((it.begun?, end(it)))).collect();
+            if spans.is_empty() {
+                return true;
+            }
+            let is_outside = |time: Nanos| {
+                spans.iter().all(|(begun, end)| {
+                    time + TIME_ERROR < *begun || end.is_some_and(|end| time > end)
+                })
+            };
+            let (mut number, mut counts) = (0, false);
             each_timed_line(&self.path().join(&found.file), &mut |_, time| {
                 number += 1;
-                is_earlier |=
-                    number == found.line && time.is_some_and(|it| it + TIME_ERROR < harmed);
+                counts |= number == found.line && time.is_some_and(is_outside);
             });
-            is_earlier
+            counts
         });
         lines
     }

@@ -27,6 +27,13 @@ impl NodeSupervisor {
         self.files != Files::Intact || self.has_disk() && self.machine().state().has_failed
     }
 
+    /// Whether the disk may be the reason for an end of the current start. Reported errors are no
+    /// reason once a later start has become ready.
+    pub(super) fn may_stop(&self, was_ready: bool) -> bool {
+        let has_recovered = was_ready && self.sound_start.is_some() && !self.had_failed_sync;
+        self.is_harmed() && !(has_recovered && self.machine().state().struck.is_empty())
+    }
+
     /// Whether the cache may show data that the device lacks. Only a power cut ends that state.
     pub(super) fn has_failed_sync(&self) -> bool {
         self.disk_faults().iter().any(|(id, fault)| {
@@ -131,6 +138,7 @@ impl NodeSupervisor {
             }
             _ => {
                 let is_of_sync = matches!(fault, DiskFault::SyncError { .. });
+                self.had_failed_sync |= is_of_sync;
                 let then = if self.current.is_some() { "went on" } else { "stopped" };
                 let end = if is_of_sync { NodeOutage::PowerCut } else { NodeOutage::Killed };
                 (format!("got {} and {then}", quantity(count, "error")), end)
