@@ -138,6 +138,36 @@ pub(crate) fn arm_timer(timer: &OwnedFd, flags: i32, new: [u64; 4]) -> Result<()
     Errno::result(result).map(drop)
 }
 
+/// Sets the number of unread expiries of a timerfd, and wakes its readers.
+pub(crate) fn set_ticks(timer: &OwnedFd, ticks: i64) -> Result<()> {
+    const SET_TICKS: c_long = 0x4008_5400;
+    // SAFETY: the kernel only reads `ticks`.
+    let result =
+        unsafe { syscall(libc::SYS_ioctl, timer.as_raw_fd(), SET_TICKS, &raw const ticks) };
+    Errno::result(result).map(drop)
+}
+
+/// Creates a queue of inotify that never blocks, and sends this process SIGCHLD for each event.
+pub(crate) fn file_events() -> Result<File> {
+    const SET_SIGNAL: i32 = 10;
+    // SAFETY: the arguments are numbers, and the descriptor is new.
+    unsafe {
+        let fd = Errno::result(libc::inotify_init1(libc::IN_CLOEXEC))?;
+        let file = File::from_raw_fd(fd);
+        Errno::result(libc::fcntl(fd, libc::F_SETOWN, libc::getpid()))?;
+        Errno::result(libc::fcntl(fd, SET_SIGNAL, libc::SIGCHLD))?;
+        Errno::result(libc::fcntl(fd, libc::F_SETFL, libc::O_ASYNC | libc::O_NONBLOCK))?;
+        Ok(file)
+    }
+}
+
+/// Adds a file to a queue of [`file_events`]. Returns the number of the watch.
+pub(crate) fn watch(events: &File, path: &str, mask: u32) -> Result<i32> {
+    // SAFETY: the path ends with 0.
+    let add = |it: &CStr| unsafe { libc::inotify_add_watch(events.as_raw_fd(), it.as_ptr(), mask) };
+    Errno::result(path.with_nix_path(add)?)
+}
+
 /// Writes the dirty pages of a file to its file system, and waits for them. This is no sync.
 pub(crate) fn write_back(file: &File) -> Result<()> {
     let flags = libc::SYNC_FILE_RANGE_WAIT_BEFORE

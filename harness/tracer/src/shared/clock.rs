@@ -91,6 +91,11 @@ impl Skew {
         narrow(-(-i128::from(duration) * TRUE_RATE).div_euclid(self.rate()))
     }
 
+    /// Inverse of [`Skew::host_duration`], also rounded up.
+    pub(crate) fn node_duration(&self, duration: i64) -> i64 {
+        narrow(-(-i128::from(duration) * self.rate()).div_euclid(TRUE_RATE))
+    }
+
     fn rate(&self) -> i128 {
         (TRUE_RATE + i128::from(self.drift)).max(1)
     }

@@ -11,7 +11,7 @@ use clock::Skew;
 
 pub(crate) const FILE_NAME: &str = "control";
 /// Value of the word [`FORMAT`].
-pub(crate) const FORMAT_ID: u64 = u64::from_le_bytes(*b"tracer02");
+pub(crate) const FORMAT_ID: u64 = u64::from_le_bytes(*b"tracer03");
 
 /// Number of changes, as a futex. Its lowest bit selects the slot.
 pub(crate) const GENERATION: usize = 0;

@@ -32,6 +32,10 @@ impl Source {
         self.clock.host_now().saturating_add(self.shift)
     }
 
+    pub(crate) fn node_now(self, skew: &Skew) -> i64 {
+        skew.node_time(self.clock.host_now()).saturating_add(self.shift)
+    }
+
     /// Translates a deadline. The result is positive, because 0 would disarm a timer.
     pub(crate) fn host_deadline(self, skew: &Skew, deadline: i64) -> i64 {
         let host = skew.host_deadline(deadline.saturating_sub(self.shift), self.clock.host_now());

@@ -7,15 +7,18 @@ use nix::unistd::Pid;
 use super::alarms::Alarms;
 use super::buffers::{Buffers, Translation};
 use super::injection::{Injection, vdso_pointer};
+use super::reads::Reads;
 use super::syncs::{Report, Syncs};
 use super::timeouts::{Timeout, timeout_argument};
-use super::timers::{Timer, Timers};
+use super::timers::{Remainder, Timer, Timers};
 use super::tracee::{Tracee, timespec};
 use super::waits::Wait;
 use super::{Hold, Thread, elsewhere, filter, sends};
 use crate::gap::GapKind;
+use crate::shared::files::Entry;
 use crate::shared::page::Page;
 use crate::stub::{self, vdso::Vdso};
+use crate::sys::FileId;
 
 /// Call whose exit the tracer awaits.
 pub(super) enum Call {
@@ -25,9 +28,13 @@ pub(super) enum Call {
     /// Call with a timeout that is out of reach.
     UnknownTimeout,
     CreateTimer,
-    SetTimer(Timer),
+    /// Call that sets a timer, or tells what remains of it, or both.
+    Timer(Option<Timer>, Option<Remainder>),
     GetAuxiliaryVector,
     Open,
+    /// Truncation to no bytes.
+    Empty(FileId),
+    Unlink(Vec<Entry>),
     Msync,
     /// Call that is reported if it succeeds.
     Reported(Report),
@@ -42,10 +49,19 @@ pub(super) struct Calls {
     pub(super) buffers: Buffers,
     pub(super) timers: Timers,
     pub(super) alarms: Alarms,
+    pub(super) reads: Reads,
     pub(super) syncs: Option<Syncs>,
 }
 
 impl Calls {
+    /// Records what has happened without a stop.
+    pub(super) fn catch_up(&mut self) {
+        self.alarms.check(self.page);
+        while let Some(file) = self.reads.take() {
+            elsewhere::read(self.page, file);
+        }
+    }
+
     /// Handles the start of a new program.
     pub(super) fn exec(&self, tracee: &Tracee) -> Option<Call> {
         if let Ok(file) = std::fs::metadata(format!("/proc/{}/exe", tracee.id)) {
@@ -89,23 +105,21 @@ impl Calls {
         let (page, [first, second, third, ..]) = (self.page, tracee.arguments());
         let interrupted = thread.interrupted_timeout.take();
         let call = match tracee.call() {
-            libc::SYS_sync | libc::SYS_syncfs => Call::Reported(Report::Sync),
-            libc::SYS_sync_file_range | libc::SYS_fadvise64 => {
-                let report = self.syncs.as_ref()?.write_out(tracee).transpose()?;
-                report.map_or_else(Call::Gap, Call::Reported)
+            libc::SYS_sync => Call::Reported(Report::Sync(None)),
+            libc::SYS_syncfs => {
+                Call::Reported(Report::Sync(Some(tracee.descriptor_path(first as i32))))
             }
+            libc::SYS_sync_file_range | libc::SYS_fadvise64 => self.begin_write_out(tracee)?,
             libc::SYS_msync => {
-                let (address, length) = (first, second);
-                thread.hold =
-                    self.report(Report::MsyncBegins { thread: tracee.id, address, length });
+                let (id, address, length) = (tracee.id, first, second);
+                thread.hold = self.report(Report::MsyncBegins { thread: id, address, length });
                 Call::Msync
             }
-            libc::SYS_fsync | libc::SYS_fdatasync => {
-                let file = page.has_files().then(|| tracee.file(first as i32))??.id;
-                if file.device != self.syncs.as_ref()?.device {
-                    elsewhere::synced(page, file.device, file.inode);
-                }
-                return None;
+            libc::SYS_fsync | libc::SYS_fdatasync | libc::SYS_mmap | libc::SYS_ftruncate => {
+                self.begin_on_file(tracee)?
+            }
+            libc::SYS_unlink | libc::SYS_unlinkat => {
+                Call::Unlink(Some(elsewhere::removable(tracee, page)).filter(|it| !it.is_empty())?)
             }
             libc::SYS_open | libc::SYS_openat | libc::SYS_openat2 | libc::SYS_creat => Call::Open,
             libc::SYS_io_uring_setup => Call::Gap(GapKind::IoUring),
@@ -137,12 +151,33 @@ impl Calls {
                 tracee.answer(self.read_clock(tracee)?);
                 return None;
             }
-            libc::SYS_timerfd_settime | libc::SYS_timer_settime | libc::SYS_timer_delete => {
-                return self.begin_timer(tracee, process(tracee, thread));
-            }
+            libc::SYS_timerfd_gettime
+            | libc::SYS_timerfd_settime
+            | libc::SYS_timer_settime
+            | libc::SYS_timer_delete => return self.begin_timer(tracee, process(tracee, thread)),
             _ => return begin_wait(tracee, page, interrupted),
         };
         Some((call, None))
+    }
+
+    fn begin_write_out(&self, tracee: &Tracee) -> Option<Call> {
+        let report = self.syncs.as_ref()?.write_out(tracee).transpose()?;
+        Some(report.map_or_else(Call::Gap, Call::Reported))
+    }
+
+    /// Handles a call that matters only for a file outside the data directory.
+    fn begin_on_file(&self, tracee: &Tracee) -> Option<Call> {
+        let (page, data, arguments) = (self.page, self.syncs.as_ref()?.device, tracee.arguments());
+        let fd = arguments[if tracee.call() == libc::SYS_mmap { 4 } else { 0 }];
+        let file = page.has_files().then(|| tracee.file(fd as i32))?;
+        let file = file.filter(|it| it.is_regular && it.links > 0 && it.id.device != data)?.id;
+        match tracee.call() {
+            libc::SYS_ftruncate => return (arguments[1] == 0).then_some(Call::Empty(file)),
+            libc::SYS_mmap if self.reads.is_watched(file) => elsewhere::read(page, file),
+            libc::SYS_mmap => {}
+            _ => elsewhere::synced(page, file.device, file.inode),
+        }
+        None
     }
 
     fn begin_timer(
@@ -150,6 +185,10 @@ impl Calls {
         tracee: &Tracee,
         process: Pid,
     ) -> Option<(Call, Option<Translation>)> {
+        let remainder = self.timers.remainder(tracee, process);
+        if tracee.call() == libc::SYS_timerfd_gettime {
+            return Some((Call::Timer(None, Some(remainder?)), None));
+        }
         if self.page.needs.timeouts
             && tracee.call() != libc::SYS_timerfd_settime
             && let Some(clock) = self.timers.clock(process, tracee.arguments()[0] as i32)
@@ -157,8 +196,9 @@ impl Calls {
         {
             self.alarms.set(tracee, process, self.page);
         }
-        let (timer, translation) = self.timers.enter(tracee, process, self.page)?;
-        Some((Call::SetTimer(timer), translation))
+        let (timer, translation) = self.timers.enter(tracee, process, self.page).unzip();
+        (timer.is_some() || remainder.is_some())
+            .then(|| (Call::Timer(timer, remainder), translation.flatten()))
     }
 
     /// Asks for a report, and returns the hold that waits for it.
@@ -203,10 +243,21 @@ impl Calls {
             Some(Call::Msync) => thread.hold = self.report(Report::MsyncEnds(tracee.id)),
             _ if tracee.result() < 0 => {}
             Some(Call::CreateTimer) => self.timers.created(tracee, process(tracee, thread)),
-            Some(Call::SetTimer(timer)) => self.timers.add(timer, page),
+            Some(Call::Timer(timer, remainder)) => {
+                if remainder.is_some_and(|it| it.translate(tracee).is_none()) {
+                    tracee.count_gap(page, GapKind::Timerfd);
+                }
+                if let Some(timer) = timer {
+                    self.timers.add(timer, page);
+                }
+            }
+            Some(Call::Empty(file)) => elsewhere::emptied(page, file),
+            Some(Call::Unlink(removable)) => elsewhere::removed(tracee, page, &removable),
             Some(Call::Reported(report)) => thread.hold = self.report(report),
             Some(Call::Open) => {
-                self.syncs.as_ref().and_then(|it| elsewhere::opened(tracee, page, it.device));
+                if let Some(syncs) = &self.syncs {
+                    elsewhere::opened(tracee, page, syncs.device, &mut self.reads);
+                }
             }
             Some(Call::Gap(kind)) => page.count_gap(kind),
             Some(Call::GetAuxiliaryVector) => {

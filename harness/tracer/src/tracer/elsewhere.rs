@@ -1,14 +1,19 @@
 //! Record of the files that a node writes outside its data directory.
 
 use std::fs;
+use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
+use nix::errno::Errno;
+
+use super::reads::Reads;
 use super::tracee::{Tracee, fdinfo};
 use crate::refusal::field;
 use crate::shared::files::Entry;
 use crate::shared::page::Page;
+use crate::sys::{self, FileId, FileStatus};
 
 /// Records a file at the exit of the call that opened it. `data` is the data directory's device.
-pub(super) fn opened(tracee: &Tracee, page: &Page, data: u64) -> Option<()> {
+pub(super) fn opened(tracee: &Tracee, page: &Page, data: u64, reads: &mut Reads) -> Option<()> {
     let fd = tracee.result() as i32;
     let status = tracee.file(fd).filter(|it| it.is_regular && it.id.device != data)?;
     let (flags, entries, start) = (flags(tracee, fd)?, page.files(), page.start());
@@ -27,9 +32,21 @@ pub(super) fn opened(tracee: &Tracee, page: &Page, data: u64) -> Option<()> {
     if known.is_none() || status.size == 0 {
         (entry.id, entry.start) = (status.id, start);
     }
-    // Many programs open their logs with `O_RDWR | O_APPEND`.
-    let reads = access != libc::O_WRONLY && flags & (libc::O_APPEND | libc::O_PATH) == 0;
-    entry.file.is_read_by_later_start |= reads && entry.start < start;
+    let program = fs::read_link(format!("/proc/{}/exe", tracee.id)).ok();
+    let program = BuildHasherDefault::<DefaultHasher>::new().hash_one(program);
+    if access != libc::O_RDONLY && !entry.writers.contains(&program) {
+        entry.writers.rotate_right(1);
+        entry.writers[0] = program;
+    }
+    if entry.start < start && access != libc::O_WRONLY && flags & libc::O_PATH == 0 {
+        // Many programs open files with `O_RDWR` and never read them. A replay comes before the
+        // first append, and whoever follows a log reads after it. Direct reads may make no event.
+        let appends = flags & libc::O_APPEND != 0;
+        let is_watched = flags & (libc::O_ACCMODE | libc::O_DIRECT) == libc::O_RDWR
+            && reads.watch(&tracee.descriptor_path(fd), status.id, appends).is_some();
+        entry.file.is_read_by_later_start |= !is_watched;
+        entry.file.is_replayed |= !is_watched && entry.writers.contains(&program);
+    }
     entry.file.is_synced |= flags & libc::O_DSYNC != 0;
     entry.file.path = path;
     if index.is_none_or(|it| entries[it] != entry) {
@@ -46,6 +63,55 @@ pub(super) fn synced(page: &Page, device: u64, inode: u64) {
     if let Some((index, mut entry)) = same.max_by_key(|(_, it)| it.id.birth)
         && !std::mem::replace(&mut entry.file.is_synced, true)
     {
+        entry.write(&page.file, index);
+    }
+}
+
+/// Records that a watched file was read or mapped.
+pub(super) fn read(page: &Page, id: FileId) {
+    change(page, id, |entry| {
+        if entry.start < page.start() {
+            (entry.file.is_read_by_later_start, entry.file.is_replayed) = (true, true);
+        }
+    });
+}
+
+/// Records that a file has lost the content of earlier starts.
+pub(super) fn emptied(page: &Page, id: FileId) {
+    change(page, id, |entry| entry.start = page.start());
+}
+
+/// Synced files of this start that an `unlink` could remove. Resolving the call's own path could
+/// block in the data directory.
+pub(super) fn removable(tracee: &Tracee, page: &Page) -> Vec<Entry> {
+    let mut entries = page.files();
+    entries.retain(|entry| {
+        entry.file.is_synced
+            && entry.start == page.start()
+            && status_at_path(tracee, entry).is_ok_and(|it| it.id == entry.id && it.links == 1)
+    });
+    entries
+}
+
+/// Forgets the syncs of the files that an `unlink` has removed, because they carry no state.
+pub(super) fn removed(tracee: &Tracee, page: &Page, removable: &[Entry]) {
+    for entry in removable {
+        // All paths of a killed thread are missing.
+        let is_missing = status_at_path(tracee, entry).err() == Some(Errno::ENOENT);
+        if is_missing && Tracee::load(tracee.id).is_some() {
+            change(page, entry.id, |it| it.file.is_synced = false);
+        }
+    }
+}
+
+fn status_at_path(tracee: &Tracee, entry: &Entry) -> nix::Result<FileStatus> {
+    sys::cached_status(&format!("/proc/{}/root{}", tracee.id, entry.file.path))
+}
+
+fn change(page: &Page, id: FileId, edit: impl FnOnce(&mut Entry)) {
+    if let Some((index, mut entry)) = page.files().into_iter().enumerate().find(|it| it.1.id == id)
+    {
+        edit(&mut entry);
         entry.write(&page.file, index);
     }
 }

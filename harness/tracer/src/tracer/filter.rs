@@ -23,7 +23,7 @@ const ALLOW: sock_filter = statement(BPF_RET, libc::SECCOMP_RET_ALLOW);
 /// Function that makes a call stop, unless one of the conditions allows it.
 type Stop<'a> = &'a mut dyn FnMut(i64, &[Vec<sock_filter>]);
 
-/// Builds the filter. With `sees_readers`, it also stops calls that open a file only for reading.
+/// Builds the filter. With `sees_readers`, it also stops calls that read or drop old content.
 pub(super) fn build(needs: Needs, sees_readers: bool) -> Vec<sock_filter> {
     let mut code =
         vec![statement(LOAD, 4), skip(AUDIT_ARCH_X86_64, 1, 0), ALLOW, statement(LOAD, 0)];
@@ -70,6 +70,7 @@ fn stop_clocks(stop: Stop, has_timeouts: bool) {
         libc::SYS_gettimeofday,
         libc::SYS_time,
         libc::SYS_timerfd_settime,
+        libc::SYS_timerfd_gettime,
         libc::SYS_timer_create,
         libc::SYS_timer_settime,
         libc::SYS_timer_delete,
@@ -105,8 +106,16 @@ fn stop_files(stop: Stop, sees_readers: bool) {
     let mask = (libc::O_ACCMODE | libc::O_DIRECTORY | libc::O_PATH) as u32;
     stop(libc::SYS_open, &[one_of(1, mask, &modes)]);
     stop(libc::SYS_openat, &[one_of(2, mask, &modes)]);
-    stop(libc::SYS_openat2, &[]);
-    stop(libc::SYS_creat, &[]);
+    for call in [libc::SYS_openat2, libc::SYS_creat, libc::SYS_unlink, libc::SYS_unlinkat] {
+        stop(call, &[]);
+    }
+    if sees_readers {
+        stop(
+            libc::SYS_mmap,
+            &[one_of(3, (libc::MAP_ANONYMOUS | libc::MAP_DENYWRITE) as u32, &[0])],
+        );
+        stop(libc::SYS_ftruncate, &[one_of(1, !0, &[0])]);
+    }
 }
 
 /// Allows the call unless an argument has this flag.

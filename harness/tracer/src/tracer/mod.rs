@@ -10,6 +10,7 @@ mod filter;
 mod injection;
 mod interruptions;
 mod mappings;
+mod reads;
 mod sends;
 mod syncs;
 mod timeouts;
@@ -94,8 +95,8 @@ impl Tracer {
             }
         }))?;
         let syncs = page.needs.syncs.then(|| Syncs::start(page)).transpose()?;
-        let (buffers, timers, alarms) = Default::default();
-        let calls = Calls { page, vdso, buffers, timers, alarms, syncs };
+        let (buffers, timers, alarms, reads) = Default::default();
+        let calls = Calls { page, vdso, buffers, timers, alarms, reads, syncs };
         Ok(Self { threads: BTreeMap::new(), calls, settings: page.settings() })
     }
 
@@ -109,10 +110,10 @@ impl Tracer {
                 match sys::next_status() {
                     Ok(Some(status)) => statuses.push(status),
                     Ok(None) => break,
-                    Err(_) => return self.calls.alarms.check(self.calls.page),
+                    Err(_) => return self.calls.catch_up(),
                 }
             }
-            self.calls.alarms.check(self.calls.page);
+            self.calls.catch_up();
             for (id, status) in statuses.drain(..) {
                 self.handle(id, status);
             }

@@ -11,6 +11,7 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::sync::mpsc::{self, Sender};
 
 use nix::errno::Errno;
+use nix::sys::statfs::{self, statfs};
 use nix::unistd::Pid;
 
 use super::elsewhere;
@@ -27,8 +28,8 @@ const NAME: &str = ".tribunal-sync";
 
 /// Event that the file system must know before the thread goes on.
 pub(super) enum Report {
-    /// End of a `sync` or `syncfs`.
-    Sync,
+    /// End of a `sync`, or of a `syncfs` with the path of its descriptor.
+    Sync(Option<String>),
     /// End of a call that sent bytes of a file to the device, without a flush.
     Sent { thread: Pid, descriptor_path: String, inode: u64, range: Range<u64> },
     /// Entry of an `msync`, whose range FUSE drops.
@@ -94,7 +95,8 @@ impl Report {
     fn deliver(self, page: &Page, device: u64) -> nix::Result<()> {
         let maps = |thread| fs::read(format!("/proc/{thread}/maps")).unwrap_or_default();
         match self {
-            Self::Sync => {
+            Self::Sync(Some(path)) if is_on_no_disk(&path, ".") => {}
+            Self::Sync(_) => {
                 let is_complete = write_mapped_files().unwrap_or(false);
                 look_up(NAME)?;
                 if !is_complete {
@@ -128,6 +130,22 @@ impl Report {
         }
         Ok(())
     }
+}
+
+/// Whether a file system is in memory, and holds neither the folder `data` nor its parent. Any
+/// other could be the one of the data directory on a real machine.
+fn is_on_no_disk(path: &str, data: &str) -> bool {
+    let kinds = [
+        statfs::TMPFS_MAGIC,
+        statfs::PROC_SUPER_MAGIC,
+        statfs::SYSFS_MAGIC,
+        statfs::DEVPTS_SUPER_MAGIC,
+        statfs::CGROUP2_SUPER_MAGIC,
+    ];
+    let device = |path: &str| sys::cached_status(path).ok().map(|it| it.id.device);
+    device(path) != device(data)
+        && statfs(path).is_ok_and(|it| kinds.contains(&it.filesystem_type()))
+        && device(path) != device(&format!("{data}/.."))
 }
 
 /// Gives a notice. Returns false if the node has closed its data directory to the tracer.
@@ -180,6 +198,14 @@ fn write_mapped_files() -> io::Result<bool> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_syncfs_in_memory_does_not_reach_the_data() {
+        assert!(is_on_no_disk("/dev/shm", "/proc") && is_on_no_disk("/proc", "/"));
+        for (path, data) in [("/", "/proc/sys"), ("/proc", "/proc"), ("/dev", "/dev/shm")] {
+            assert!(!is_on_no_disk(path, data), "{path}");
+        }
+    }
 
     #[test]
     fn a_write_out_covers_whole_pages() {

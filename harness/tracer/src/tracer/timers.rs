@@ -1,6 +1,7 @@
 //! Timerfds, and POSIX timers with absolute deadlines.
 
 use std::io::ErrorKind;
+use std::os::fd::OwnedFd;
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
@@ -52,6 +53,25 @@ struct Relative {
     after: i64,
 }
 
+/// Place where a call tells the interval and the remaining time of a timerfd under a drift.
+pub(super) struct Remainder {
+    address: u64,
+    interval: i64,
+    skew: Skew,
+}
+
+impl Remainder {
+    /// Turns the kernel's answer into durations of the node.
+    pub(super) fn translate(&self, tracee: &Tracee) -> Option<()> {
+        let (step, left) = (tracee.read_time(self.address)?, tracee.read_time(self.address + 16)?);
+        // Rounding twice would change the interval.
+        let is_ours = step == self.skew.host_duration(self.interval);
+        let interval = if is_ours { self.interval } else { self.skew.node_duration(step) };
+        let times = [interval, self.skew.node_duration(left)].map(timespec);
+        tracee.write(self.address, times.as_flattened())
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Timers {
     armed: Vec<Timer>,
@@ -74,6 +94,18 @@ impl Timers {
     pub(super) fn clock(&self, process: Pid, number: i32) -> Option<i32> {
         let id = TimerId { process, number, is_posix: true };
         self.clocks.iter().find(|it| it.0 == id).map(|it| it.1)
+    }
+
+    /// Answer that the call which a thread enters will give in durations of the host.
+    pub(super) fn remainder(&self, tracee: &Tracee, process: Pid) -> Option<Remainder> {
+        let address = match tracee.call() {
+            libc::SYS_timerfd_gettime => tracee.arguments()[1],
+            libc::SYS_timerfd_settime => tracee.arguments()[3],
+            _ => return None,
+        };
+        let id = TimerId { process, number: tracee.arguments()[0] as i32, is_posix: false };
+        let &Timer { interval, skew, .. } = self.armed.iter().find(|it| it.id == id)?;
+        (address != 0 && skew.drift != 0).then_some(Remainder { address, interval, skew })
     }
 
     /// Handles the entry of a call that sets or deletes a timer. `None` unless it has a deadline.
@@ -203,7 +235,8 @@ impl Timer {
         }
         skew == self.skew
             || self.rearm(skew, page).unwrap_or_else(|| {
-                let is_harmless = self.relative.is_some() && !is_slower;
+                // The ticks of a periodic timer would stay behind the clock.
+                let is_harmless = self.relative.is_some() && self.interval == 0 && !is_slower;
                 if !is_harmless {
                     page.count_gap(self.id.gap());
                 }
@@ -246,11 +279,8 @@ impl Timer {
         }
         let copy = copy.ok()?;
         self.deadline = self.deadline.saturating_add(expiries.saturating_mul(self.interval));
-        (self.skew, self.host_deadline) = (skew, self.source.host_deadline(&skew, self.deadline));
-        self.relative = self.relative.map(|it| Relative { before: self.source.host_now(), ..it });
-        let flags = if self.relative.is_some() { 0 } else { libc::TFD_TIMER_ABSTIME };
-        sys::arm_timer(&copy, flags, self.itimerspec()).ok()?;
-        self.note_armed();
+        self.skew = skew;
+        self.arm_with_ticks(&copy)?;
         page.count_translation();
         // If it expired meanwhile, it may now expire twice.
         let is_in_time = self.source.host_now() < expiry;
@@ -258,6 +288,36 @@ impl Timer {
             page.count_gap(self.id.gap());
         }
         Some(is_in_time)
+    }
+
+    /// Arms the timer, and gives it the ticks that a jump has skipped.
+    fn arm_with_ticks(&mut self, timer: &OwnedFd) -> Option<()> {
+        let first = self.deadline;
+        let late = self.source.node_now(&self.skew).saturating_sub(first);
+        // The kernel counts them itself from an absolute deadline, unless that is before the boot.
+        let is_counted =
+            self.relative.is_none() && self.source.host_deadline(&self.skew, first) > 1;
+        if self.interval == 0 || late < 0 || is_counted {
+            return self.arm(timer, first);
+        }
+        let ticks = late / self.interval + 1;
+        self.arm(timer, first.saturating_add(ticks.saturating_mul(self.interval)))?;
+        if sys::set_ticks(timer, ticks).is_err() {
+            self.arm(timer, first);
+            return None;
+        }
+        // A tick between the two calls may be lost.
+        (self.source.host_now() < self.host_deadline).then_some(())
+    }
+
+    fn arm(&mut self, timer: &OwnedFd, deadline: i64) -> Option<()> {
+        self.deadline = deadline;
+        self.host_deadline = self.source.host_deadline(&self.skew, deadline);
+        self.relative = self.relative.map(|it| Relative { before: self.source.host_now(), ..it });
+        let flags = if self.relative.is_some() { 0 } else { libc::TFD_TIMER_ABSTIME };
+        sys::arm_timer(timer, flags, self.itimerspec()).ok()?;
+        self.note_armed();
+        Some(())
     }
 }
 

@@ -2,7 +2,7 @@
 
 use tribunal_tracer::Clock;
 
-use crate::node::{ALL, HOUR, Node, SYNCS, now};
+use crate::node::{ALL, HOUR, Node, Process, SYNCS, now, until};
 
 /// Runs a script in the node's folder, while the data directory is on another file system.
 fn run_elsewhere(node: &Node, script: &str) {
@@ -38,7 +38,7 @@ fn data_elsewhere_differs_from_logs_and_scratch_files() {
     run_elsewhere(&node, ": <>db");
     assert_eq!(listed(&node), ["db+s", "log", "new", "scratch"]);
     node.control.end_start();
-    run_elsewhere(&node, &format!("{always}; : <>db; : <state"));
+    run_elsewhere(&node, &format!("{always}; read x <>db; : <state"));
     assert_eq!(listed(&node), ["db+s+r", "log", "scratch", "state+r"]);
 }
 
@@ -55,4 +55,43 @@ fn the_first_and_the_latest_of_many_files_are_listed() {
     run_elsewhere(&node, "for name in $(seq 100 399); do : >$name; done");
     let expected: Vec<_> = (100..228).chain(272..400).map(|it| it.to_string()).collect();
     assert_eq!(listed(&node), expected);
+}
+
+#[test]
+fn a_file_is_replayed_if_its_writer_reads_old_content() {
+    let Some(node) = Node::new(SYNCS) else { return };
+    run_elsewhere(&node, "for name in emptied opened shown wal; do echo >$name; done");
+    node.control.end_start();
+    let emptied = "exec 3<>emptied; truncate -s0 emptied; echo >&3; read x <emptied";
+    run_elsewhere(&node, &format!("touch wal; : <wal; : <>opened; grep -q '' shown; {emptied}"));
+    assert_eq!(listed(&node), ["emptied", "opened", "shown+r", "wal+r"]);
+    let replayed = node.control.files_elsewhere().into_iter().map(|it| it.is_replayed);
+    assert!(replayed.eq([false, false, false, true]));
+}
+
+#[test]
+fn a_file_for_appending_is_replayed_before_a_write() {
+    let Some(node) = Node::new(SYNCS) else { return };
+    run_elsewhere(&node, "for name in 1 2 3; do echo >$name; done");
+    node.control.end_start();
+    let mut launcher = node.launcher();
+    launcher
+        .current_dir("/proc")
+        .args(["sh", "-c", "cd \"$0\"; exec \"$@\""])
+        .arg(node.folder.path());
+    let mut process = Process::start(launcher);
+    let [log, mapped, wal] = [1, 2, 3].map(|name| process.ask(&format!("append {name}")));
+    let memory = process.ask(&format!("call {} 0 1 3 2 {mapped}", libc::SYS_mmap));
+    for (call, fd) in [(libc::SYS_write, log), (libc::SYS_pread64, log), (libc::SYS_read, wal)] {
+        assert_eq!(process.ask(&format!("call {call} {fd} {memory} 1")), 1);
+    }
+    until(|| listed(&node) == ["1", "2+r", "3+r"]);
+}
+
+#[test]
+fn the_sync_of_a_removed_file_does_not_count() {
+    let Some(node) = Node::new(SYNCS) else { return };
+    let synced = "for name in linked moved probe; do echo >$name; sync $name; done";
+    run_elsewhere(&node, &format!("{synced}; ln linked a; mv moved b; rm linked probe"));
+    assert_eq!(listed(&node), ["linked+s", "moved+s", "probe"]);
 }

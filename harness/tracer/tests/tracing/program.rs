@@ -2,6 +2,7 @@
 
 use std::io::Write;
 use std::net::{TcpListener, TcpStream, UdpSocket};
+use std::os::fd::IntoRawFd;
 use std::os::unix::net::UnixDatagram;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
@@ -69,6 +70,7 @@ fn answer(line: &str) {
             let listener = TcpListener::bind("127.0.0.1:0").unwrap();
             TcpStream::connect(listener.local_addr().unwrap()).unwrap().write(b"x").unwrap() as i64
         }
+        ("append", [name]) => open_to_append(&name.to_string()),
         ("exec", []) => panic!("{}", Command::new("/proc/self/exe").arg(FLAG).exec()),
         ("handle", &[number]) => {
             extern "C" fn handler(_: i32) {}
@@ -82,6 +84,7 @@ fn answer(line: &str) {
             assert_eq!(call(number, &arguments), -i64::from(EINTR));
             time[0]
         }
+        ("hourly" | "ticks" | "left" | "suspend", &[number]) => use_timer(name, number),
         (_, &[duration]) => time_out(name, duration),
         (_, &[id, duration]) => wait(name, id, duration),
         _ => panic!("unknown command {line}"),
@@ -95,6 +98,28 @@ fn call(number: i64, arguments: &[i64]) -> i64 {
     // SAFETY: the tests pass numbers, and addresses of live values of the right size.
     let result = unsafe { syscall(number, at(0), at(1), at(2), at(3), at(4), at(5)) };
     Errno::result(result).unwrap_or_else(|error| -(error as i64))
+}
+
+fn open_to_append(name: &str) -> i64 {
+    std::fs::File::options().read(true).append(true).open(name).unwrap().into_raw_fd().into()
+}
+
+/// Starts an hourly timerfd of a clock, or asks one for its ticks or its remaining seconds.
+fn use_timer(command: &str, number: i64) -> i64 {
+    let (mut times, never) = ([3600_i64, 0, 3600, 0], [0_i64; 4]);
+    let at = &raw mut times as i64;
+    match command {
+        "hourly" => {
+            let fd = call(SYS_timerfd_create, &[number]);
+            call(SYS_timerfd_settime, &[fd, 0, at]);
+            return fd;
+        }
+        "ticks" => call(SYS_read, &[number, at + 16, 8]),
+        "left" => call(SYS_timerfd_gettime, &[number, at]),
+        _ => call(SYS_timerfd_settime, &[number, 0, &raw const never as i64, at]),
+    };
+    assert_eq!(times[..2], [3600, 0]);
+    times[2]
 }
 
 /// Waits for a duration, and returns by how much the monotonic clock has passed its end.

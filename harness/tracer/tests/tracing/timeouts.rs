@@ -133,3 +133,31 @@ fn waits_that_no_fault_can_change_need_no_tracer() {
         signal_tracer(&process, Signal::SIGCONT);
     }
 }
+
+#[test]
+fn a_periodic_timerfd_counts_the_ticks_of_a_jump() {
+    let Some(node) = Node::new(ALL) else { return };
+    let mut process = node.start();
+    let timer = process.ask("hourly 1");
+    for (half_hours, ticks) in [(181, 90), (3, 2)] {
+        node.control.jump(Monotonic, half_hours * HOUR / 2);
+        // Linux has this file if it can set ticks.
+        if !may_copy_descriptors() || !std::fs::exists("/proc/self/timers").unwrap() {
+            return until(|| node.has_gap("timerfd"));
+        }
+        assert_eq!(process.ask(&format!("ticks {timer}")), ticks);
+    }
+    assert!(!node.has_gap("timerfd"));
+}
+
+#[test]
+fn a_timerfd_tells_its_remainder_by_the_clock_of_the_node() {
+    let Some(node) = Node::new(ALL) else { return };
+    node.control.set_rate(Monotonic, 700_001);
+    let mut process = node.start();
+    let timer = process.ask("hourly 1");
+    for command in ["left", "suspend"] {
+        let seconds = process.ask(&format!("{command} {timer}"));
+        assert!((3400..=3600).contains(&seconds), "{command}: {seconds}");
+    }
+}

@@ -36,8 +36,8 @@ fn is_data(file: &FileElsewhere) -> bool {
     if words.last().is_some_and(|it| DISPOSABLE_ENDINGS.contains(it)) {
         false
     } else if is_cached || !is_numbered && words.iter().any(|it| LOG_WORDS.contains(it)) {
-        // Some loggers sync, and some open their files for reading too.
-        file.is_synced && file.is_read_by_later_start
+        // Some loggers sync, and scripts read messages. A write-ahead log may lack its sync.
+        file.is_synced && file.is_read_by_later_start || file.is_replayed && !is_cached
     } else {
         file.is_synced && !is_temporary || file.is_read_by_later_start
     }
@@ -46,6 +46,14 @@ fn is_data(file: &FileElsewhere) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_replayed_log_is_data_without_a_sync() {
+        let file =
+            FileElsewhere { is_read_by_later_start: true, is_replayed: true, ..Default::default() };
+        assert!(is_data(&FileElsewhere { path: "/srv/wal.log".into(), ..file }));
+        assert!(!is_data(&FileElsewhere { path: "/srv/cache/fonts".into(), ..file }));
+    }
 
     #[test]
     fn logs_pid_files_and_caches_are_no_data() {
@@ -64,7 +72,12 @@ mod tests {
             ("/tmp/hsperfdata_root/7", false, true, false),
             ("/home/me/.cache/store/nodes/n1/db", false, true, true),
         ] {
-            let file = FileElsewhere { path: path.into(), is_synced, is_read_by_later_start };
+            let file = FileElsewhere {
+                path: path.into(),
+                is_synced,
+                is_read_by_later_start,
+                is_replayed: false,
+            };
             assert_eq!(is_data(&file), expected, "{path}");
         }
     }
