@@ -1,6 +1,6 @@
 //! Rows of a run's tables of properties, gates, thresholds and health checks.
 
-use tribunal_history::{Check, Finding, Trial, Verdict};
+use tribunal_history::{Check, Finding, GateKind, Trial, Verdict};
 
 use crate::released::limits_grade;
 use crate::text::{clean, counted, thousands};
@@ -95,13 +95,18 @@ fn check_row(check: &Check, failed: (&'static str, &'static str)) -> Row {
         name: clean(&check.name, 100),
         mark,
         class,
-        figure: clean(&check.figure, 60),
+        figure: figure_of(check),
         remark: clean(remedy, SENTENCE_MAX),
     }
 }
 
+fn figure_of(check: &Check) -> String {
+    // The user needs the names of the files for `not-data`.
+    clean(&check.figure, if check.kind() == GateKind::DataReached { 600 } else { 60 })
+}
+
 pub(super) fn gate_text(check: &Check) -> String {
-    let (name, figure) = (clean(&check.name, 100), clean(&check.figure, 60));
+    let (name, figure) = (clean(&check.name, 100), figure_of(check));
     if figure.is_empty() { name } else { format!("{name}: {figure}") }
 }
 
@@ -117,4 +122,15 @@ pub(super) fn bounded_rows(
         rest => cuts.push(format!("{} more {what}", thousands(rest))),
     }
     shown
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_files_of_the_data_gate_keep_their_names() {
+        let check = GateKind::DataReached.check(false, "/folder".repeat(70), "");
+        assert_eq!(gate(&check).figure, check.figure);
+    }
 }

@@ -172,7 +172,7 @@ fn a_fault_outside_the_claim_makes_a_run_unknown() {
     let wiped = tribunal
         .call(&[&args[..], &["--system", "primary-backup-async", "--nemesis", "wipe"]].concat());
     let wiped = wiped.exits(2).prints("outside the claim: disk-loss");
-    wiped.prints("next     leave these out of --nemesis, and run it again");
+    wiped.prints("next     leave these out of --nemesis or --schedule, and run it again");
 }
 
 #[test]

@@ -9,6 +9,8 @@ use tribunal_history::{Check, GateKind, NodeId, Record};
 
 /// Largest number of files that the gate names.
 const FILES_MAX: usize = 5;
+/// Largest number of characters that it shows of a path.
+const PATH_MAX: usize = 80;
 const MOVE_DATA: &str = "keep the data under {data}, because power cuts and disk faults act only \
                          there; list files that are no data in `not-data` of system.toml";
 const WRITE_DATA: &str = "keep the data under {data}; if the system stores nothing, leave power \
@@ -33,7 +35,7 @@ pub(crate) fn data_gate(
         let paths = disks[node.slot()].data_elsewhere.iter();
         for path in paths.filter(|path| !not_data.iter().any(|it| is_named(path, it))) {
             let path = Path::new(path);
-            files.push(format!("{} of {node}", path.strip_prefix(run).unwrap_or(path).display()));
+            files.push(format!("{} of {node}", end_of(path.strip_prefix(run).unwrap_or(path))));
         }
     }
     if !files.is_empty() {
@@ -51,6 +53,15 @@ pub(crate) fn data_gate(
     let names = idle.map(|node| node.to_string()).reduce(|all, next| all + ", " + &next)?;
     let figure = format!("{names} wrote nothing under {{data}}");
     Some(GateKind::DataReached.check(false, figure, WRITE_DATA))
+}
+
+/// The path, or a pattern for the end of a long one, so that it can be copied into `not-data`.
+fn end_of(path: &Path) -> String {
+    let text = path.to_string_lossy();
+    match text.char_indices().nth_back(PATH_MAX - 1) {
+        Some((start @ 1.., _)) => format!("*{}", &text[start..]),
+        _ => text.into_owned(),
+    }
 }
 
 /// Whether a pattern matches the path, or its end from a `/` on. `*` stands for any text.

@@ -80,3 +80,13 @@ fn damage_or_another_fault_excuses_a_failed_start() {
         assert_eq!(found.is_some(), is_violation, "{other:?}");
     }
 }
+
+#[test]
+fn a_long_path_is_named_by_a_pattern_for_its_end() {
+    let data_elsewhere = vec![format!("/{}/state", "é".repeat(200))];
+    let disks = [DiskUse { has_written: true, data_elsewhere, ..DiskUse::default() }];
+    let gate = |patterns: &[String]| data_gate(&cut_of_n1(), &disks, patterns, "/run".as_ref());
+    let pattern = format!("*{}/state", "é".repeat(74));
+    assert_eq!(gate(&[]).unwrap().figure, format!("data outside {{data}}: {pattern} of n1"));
+    assert!(gate(&[pattern]).is_none());
+}

@@ -166,8 +166,9 @@ impl Run {
             count => quantity(count, "failover") + ", ",
         };
         let (operations, lasted) = (with_thousands(self.faults.invoked), longest.lasted());
+        let noun = if self.faults.invoked == 1 { "operation" } else { "operations" };
         let figure = format!(
-            "{failovers}{operations} operations under faults, longest fault {lasted} ({})",
+            "{failovers}{operations} {noun} under faults, longest fault {lasted} ({})",
             longest.name()
         );
         let pacer = &live.pacer;
