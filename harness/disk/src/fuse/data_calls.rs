@@ -9,7 +9,7 @@ use super::waiting::FileSync;
 use super::wire::{DATA_BYTES_MAX, Reply, Request};
 use crate::control::lock;
 use crate::failure::{Failure, Result, refuse};
-use crate::volume::{Ino, SECTOR, SyncScope};
+use crate::volume::{Ino, SECTOR, SyncScope, Volume};
 
 const OPEN_KEEP_CACHE: u32 = 1 << 1;
 /// Flag of a write of mapped pages.
@@ -92,11 +92,13 @@ impl Session {
             }
             data = &data[..fitting as usize];
         }
-        self.volume.write(ino, offset, data)?;
         let range = offset..offset + data.len() as u64;
         if is_direct {
-            self.volume.send(ino, &range)?;
-        } else if flags & WRITE_CACHE != 0 {
+            self.volume.write_direct(ino, offset, data)?;
+        } else {
+            self.volume.write(ino, offset, data)?;
+        }
+        if flags & WRITE_CACHE != 0 {
             self.volume.note_mapped_pages(ino, &range)?;
         }
         // `O_SYNC` includes this flag. The kernel's sync follows, without its range.
@@ -122,27 +124,19 @@ impl Session {
     pub(super) fn allocate(&mut self, request: &mut Request) -> Result<()> {
         let (_handle, offset, length) = (request.u64(), request.u64(), request.u64());
         let (ino, mode, end) = (request.ino, request.u32() as i32, offset + length);
-        let zeroes = match mode & !libc::FALLOC_FL_KEEP_SIZE {
-            0 => false,
-            libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_ZERO_RANGE => true,
+        let change = match mode & !libc::FALLOC_FL_KEEP_SIZE {
+            0 => Volume::allocate,
+            libc::FALLOC_FL_ZERO_RANGE => Volume::zero,
+            libc::FALLOC_FL_PUNCH_HOLE => return self.volume.punch_hole(ino, offset..end),
             _ => {
                 let what = format!("mode {mode:#x} of fallocate");
                 return Err(Failure::Unsupported(Errno::EOPNOTSUPP, what));
             }
         };
-        let growth = match mode & libc::FALLOC_FL_PUNCH_HOLE {
-            0 => end.saturating_sub(self.volume.inode(ino)?.space()),
-            _ => 0,
-        };
+        let growth = end.saturating_sub(self.volume.inode(ino)?.space());
         if lock(&self.control).faults.take_room(growth, false) < growth {
             return refuse(Errno::ENOSPC);
         }
-        if zeroes {
-            self.volume.punch_hole(ino, offset..end)?;
-        }
-        if mode & libc::FALLOC_FL_PUNCH_HOLE == 0 {
-            self.volume.allocate(ino, offset..end, mode & libc::FALLOC_FL_KEEP_SIZE != 0)?;
-        }
-        Ok(())
+        change(&mut self.volume, ino, offset..end, mode & libc::FALLOC_FL_KEEP_SIZE != 0)
     }
 }

@@ -49,11 +49,8 @@ impl Volume {
         self.backing.file(ino)?.write_all_at(data, offset)?;
         self.written_pages += new_pages;
         let stamp = self.begin_change(ino, &range)?;
-        let old_size = self.inode(ino)?.size;
-        if offset > old_size {
-            self.order_end(ino, stamp, old_size)?;
-        }
         let inode = self.inode(ino)?;
+        let old_size = inode.size;
         inode.size = old_size.max(range.end);
         if new_pages > 0 {
             inode.metadata.written.insert(pages);
@@ -66,8 +63,22 @@ impl Volume {
                 self.edit(ino, stamp, Edit::Append(part.end))?;
             }
         }
+        if offset > old_size {
+            self.order_end(ino, stamp, old_size)?;
+        }
         self.limit_logs();
         Ok(())
+    }
+
+    /// Writes with `O_DIRECT`. Beyond the end, ext4 first sends the block in which the file ends.
+    pub(crate) fn write_direct(&mut self, ino: Ino, offset: u64, data: &[u8]) -> Result<()> {
+        let inode = self.inode(ino)?;
+        let end = inode.size;
+        if offset > end && inode.log.pages.get(&(end / PAGE)).is_some_and(|log| log.has_block) {
+            self.send(ino, &(end..end.next_multiple_of(PAGE)))?;
+        }
+        self.write(ino, offset, data)?;
+        self.send(ino, &(offset..offset + data.len() as u64))
     }
 
     /// Carries out `truncate`.
@@ -83,7 +94,7 @@ impl Volume {
         let is_kept = self.keep_pages(ino, &freed)?;
         self.set_size(ino, size)?;
         let stamp = self.begin_change(ino, &freed)?;
-        self.free(ino, stamp, freed)?;
+        self.free(ino, stamp, freed, || Step::Free)?;
         self.order_end(ino, stamp, size.min(old_size))?;
         self.edit(ino, stamp, Edit::Truncate(size))?;
         self.end_freeing(is_kept);
@@ -119,6 +130,21 @@ impl Volume {
         if range.end > size {
             range.end = size.next_multiple_of(PAGE);
         }
+        self.clear(ino, range, || Step::Free)
+    }
+
+    /// Replaces a range by preallocated space.
+    pub(crate) fn zero(&mut self, ino: Ino, range: Range<u64>, keeps_size: bool) -> Result<()> {
+        check_size(range.end)?;
+        self.send(ino, &(range.start.next_multiple_of(PAGE)..range.end / PAGE * PAGE))?;
+        if range.start < self.inode(ino)?.size {
+            self.clear(ino, range.clone(), || Step::Zero)?;
+        }
+        self.allocate(ino, range, keeps_size)
+    }
+
+    fn clear(&mut self, ino: Ino, range: Range<u64>, step: fn() -> Step) -> Result<()> {
+        let size = self.inode(ino)?.size;
         let is_kept = self.keep_pages(ino, &range)?;
         match backing::punch_hole(self.backing.file(ino)?, range.start, range.end) {
             Err(errno @ Errno::EOPNOTSUPP) => {
@@ -130,7 +156,7 @@ impl Volume {
         let stamp = self.begin_change(ino, &range)?;
         // No page may be left whose block would raise the size.
         self.edit(ino, stamp, Edit::Grow(range.end.min(size)))?;
-        self.free(ino, stamp, range)?;
+        self.free(ino, stamp, range, step)?;
         self.edit(ino, stamp, Edit::Hole)?;
         self.end_freeing(is_kept);
         Ok(())
@@ -217,7 +243,13 @@ impl Volume {
     }
 
     /// Logs that the pages within `range` lose their blocks, and those at its edges get zeros.
-    fn free(&mut self, ino: Ino, stamp: Stamp, range: Range<u64>) -> Result<()> {
+    fn free(
+        &mut self,
+        ino: Ino,
+        stamp: Stamp,
+        range: Range<u64>,
+        step: fn() -> Step,
+    ) -> Result<()> {
         let file = &mut self.inode(ino)?.log;
         file.allocated.remove_within(range.clone());
         let pages: Vec<u64> = file.pages.range(pages::touched(&range)).map(|it| *it.0).collect();
@@ -225,7 +257,7 @@ impl Volume {
             let part = range.start.max(page * PAGE)..range.end.min((page + 1) * PAGE);
             let log = self.page_log(ino, page)?;
             if part.end - part.start == PAGE {
-                log.push(stamp, Step::Free);
+                log.push(stamp, step());
             } else if log.has_block || log.is_dirty() || log.is_only_stale() {
                 let zeros = vec![0; (part.end - part.start) as usize];
                 self.log_write(ino, stamp, WriteKind::Zeroing, part.start, zeros)?;

@@ -52,6 +52,8 @@ pub(super) enum Step {
     Order,
     /// A truncation or a hole takes the page's block.
     Free,
+    /// The block becomes preallocated space, to which later versions go.
+    Zero,
 }
 
 /// Version of a page on the device.
@@ -83,7 +85,7 @@ impl PageLog {
     pub(super) fn push(&mut self, stamp: Stamp, step: Step) {
         match step {
             Step::Send => self.has_block = true,
-            Step::Free => self.has_block = false,
+            Step::Free | Step::Zero => self.has_block = false,
             Step::Write(_) | Step::Order => {}
         }
         self.steps.push((stamp, step));
@@ -144,10 +146,13 @@ impl PageLog {
                 // Later versions go to another block.
                 Step::Free if *stamp > committed => break,
                 Step::Order if !version.has_block => continue,
-                Step::Order | Step::Free => committed,
+                Step::Order | Step::Free | Step::Zero => committed,
             };
             if *stamp <= stored_until && (version.has_block || *stamp <= committed) {
-                version = Version { steps: index + 1, has_block: !matches!(step, Step::Free) };
+                version = Version {
+                    steps: index + 1,
+                    has_block: !matches!(step, Step::Free | Step::Zero),
+                };
             }
         }
         version
@@ -167,7 +172,7 @@ impl PageLog {
                     has_block |= is_stored;
                 }
                 Step::Send => has_block = true,
-                Step::Free => has_block = false,
+                Step::Free | Step::Zero => has_block = false,
                 Step::Order => {}
             }
         }
@@ -213,7 +218,7 @@ fn replay(mut content: Vec<u8>, steps: &[(Stamp, Step)]) -> Vec<u8> {
                 content.resize(content.len().max(write.range().end), 0);
                 content[write.range()].copy_from_slice(&write.bytes);
             }
-            Step::Free => content.clear(),
+            Step::Free | Step::Zero => content.clear(),
             Step::Send | Step::Order => {}
         }
     }
