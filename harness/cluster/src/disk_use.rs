@@ -1,4 +1,4 @@
-//! What a node did with its disk, as far as the verdict or a hunt depends on it.
+//! Use of a node's disk, as far as the verdict or a hunt depends on it.
 
 use std::collections::BTreeSet;
 use std::time::Instant;

@@ -77,7 +77,7 @@ pub(crate) struct BootPlan {
 #[derive(Serialize, Deserialize)]
 pub(crate) enum BootRole {
     /// It creates and keeps the memory, and starts nothing. These paths must stay visible.
-    Keeper(Vec<PathBuf>),
+    Owner(Vec<PathBuf>),
     /// It uses the memory of the keeper with this process id.
     User(u32),
 }

@@ -40,7 +40,7 @@ impl InitLauncher {
         if let Some(old) = keeper.take() {
             old.end().await;
         }
-        let role = BootRole::Keeper(named_paths);
+        let role = BootRole::Owner(named_paths);
         let plan = BootPlan { id: id.clone(), folder: folder.clone(), role };
         let mut process = self.start_init(context, Some(plan), None, Vec::new()).await?;
         let pid = process.await_boot().await;

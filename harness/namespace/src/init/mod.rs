@@ -62,7 +62,7 @@ fn start_init(channel: &OwnedFd) -> io::Result<()> {
         ));
     }
     match &plan.boot {
-        Some(BootPlan { folder, role: BootRole::Keeper(named), .. }) => {
+        Some(BootPlan { folder, role: BootRole::Owner(named), .. }) => {
             return boot::keep(folder, named, channel);
         }
         Some(BootPlan { role: BootRole::User(keeper), .. }) => boot::enter(*keeper)?,

@@ -168,7 +168,10 @@ fn the_first_five_runs_have_many_cuts_and_each_disk_error() {
         let runs: Vec<_> = turns.map(|it| search.propose_storage(0, it).unwrap().1).collect();
         let kinds: Vec<PlannedKind> = faults(&runs).map(|it| it.kind).collect();
         for wanted in &tribunal_history::DiskFault::KINDS[..5] {
-            let is_wanted = |it: &PlannedKind| matches!(it, PlannedKind::Disk(it) if it.kind_name() == Some(wanted));
+            let is_wanted = |it: &PlannedKind| match it {
+                PlannedKind::Disk(it) => it.kind_name() == Some(wanted),
+                _ => false,
+            };
             assert!(kinds.iter().any(is_wanted), "{name} {wanted}");
         }
         assert!(kinds.iter().filter(|it| matches!(it, PlannedKind::CrashAt { .. })).count() > 50);
