@@ -9,9 +9,10 @@ import termios
 ADDRESS = ("n2", 7400)
 
 
-def serve():
+def serve() -> None:
     """Greets with a name of this start. The first connection also gets more than it can take."""
-    listener, name, kept = socket.create_server(ADDRESS), os.urandom(8), []
+    listener, name = socket.create_server(ADDRESS), os.urandom(8)
+    kept: list[socket.socket] = []
     while True:
         connection = listener.accept()[0]
         connection.setblocking(False)
@@ -19,7 +20,7 @@ def serve():
         kept = kept[:2] + [connection]
 
 
-def dial(errors):
+def dial(errors: list[str]) -> tuple[socket.socket, bytes]:
     while True:
         try:
             connection = socket.create_connection(ADDRESS, 0.2)
@@ -29,7 +30,7 @@ def dial(errors):
             errors.append(type(error).__name__)
 
 
-def outcome(connection, seconds):
+def outcome(connection: socket.socket, seconds: float) -> tuple[int, str]:
     """Number of bytes that arrive, and how they end."""
     connection.settimeout(seconds)
     count = 0
@@ -37,14 +38,15 @@ def outcome(connection, seconds):
         while data := connection.recv(1 << 20):
             count += len(data)
         return count, "closed"
-    except socket.timeout:
+    except TimeoutError:
         return count, "silent"
     except ConnectionResetError:
         return count, "reset"
 
 
-def watch():
-    (full, first), (idle, _), errors = dial([]), dial([]), []
+def watch() -> None:
+    (full, first), (idle, _) = dial([]), dial([])
+    errors: list[str] = []
     print("watching", flush=True)
     while dial(errors)[1] == first:
         outcome(idle, 0.05)
