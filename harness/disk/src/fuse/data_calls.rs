@@ -49,8 +49,10 @@ impl Session {
         if lock(&self.control).faults.fail_read() {
             return refuse(Errno::EIO);
         }
-        if open_flags as i32 & libc::O_DIRECT != 0 {
-            self.volume.send(request.ino, &(offset..offset + u64::from(size)))?;
+        let range = offset..offset + u64::from(size);
+        match open_flags as i32 & libc::O_DIRECT {
+            0 => self.volume.note_cached(request.ino, &range)?,
+            _ => self.volume.send(request.ino, &range)?,
         }
         self.volume.read(request.ino, offset, size.min(DATA_BYTES_MAX).into()).map(Reply)
     }

@@ -251,7 +251,9 @@ impl Volume {
         step: fn() -> Step,
     ) -> Result<()> {
         let file = &mut self.inode(ino)?.log;
-        file.allocated.remove_within(range.clone());
+        for pages in [&mut file.allocated, &mut file.read_holes, &mut file.awaited] {
+            pages.remove_within(range.clone());
+        }
         let pages: Vec<u64> = file.pages.range(pages::touched(&range)).map(|it| *it.0).collect();
         for page in pages {
             let part = range.start.max(page * PAGE)..range.end.min((page + 1) * PAGE);

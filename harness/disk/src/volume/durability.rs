@@ -41,7 +41,7 @@ impl Volume {
         let inode = self.inode(ino)?;
         inode.last_sync = Some(now);
         inode.metadata.was_synced = true;
-        inode.log.expects_mapped_pages &= scope.range != SyncScope::ALL.range;
+        inode.log.awaited.remove_within(scope.range.clone());
         let (is_directory, log) = (inode.is_directory(), &inode.log);
         let needed = if scope.is_data_only { log.reshaped } else { log.reshaped.max(log.changed) };
         let is_journaled = self.options.model.is_journaled();
@@ -108,17 +108,29 @@ impl Volume {
         Ok(())
     }
 
+    /// Notes that the kernel reads a range into its cache.
+    pub(crate) fn note_cached(&mut self, ino: Ino, range: &Range<u64>) -> Result<()> {
+        let (file, pages) = (&mut self.inode(ino)?.log, pages::touched(range));
+        if file.allocated.missing(pages.clone()) > 0 {
+            file.read_holes.insert(pages);
+        }
+        Ok(())
+    }
+
     /// Notes that an open file has replaced another. ext4 then also sends the pages of its
     /// mappings, which the kernel hands to this file system only later.
     pub(crate) fn expect_mapped_pages(&mut self, ino: Ino) -> Result<()> {
-        self.inode(ino)?.log.expects_mapped_pages = self.options.model.is_journaled();
+        if self.options.model.is_journaled() {
+            let file = &mut self.inode(ino)?.log;
+            file.awaited = file.read_holes.clone();
+        }
         Ok(())
     }
 
     /// Makes such pages durable when they arrive, because a commit may have come in between.
     pub(crate) fn note_mapped_pages(&mut self, ino: Ino, range: &Range<u64>) -> Result<()> {
         let file = &self.inode(ino)?.log;
-        if file.expects_mapped_pages && file.allocated.missing(pages::touched(range)) > 0 {
+        if pages::touched(range).any(|page| file.awaited.has(page) && !file.allocated.has(page)) {
             self.send(ino, range)?;
             self.commit(self.now);
         }

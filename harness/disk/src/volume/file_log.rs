@@ -51,8 +51,10 @@ pub(super) struct FileLog {
     pub(super) reshaped: Stamp,
     /// True from a truncation to zero until a writer closes the file.
     pub(super) is_rewritten: bool,
-    /// True from a rename that may have missed mapped pages until the next sync of the file.
-    pub(super) expects_mapped_pages: bool,
+    /// Holes that the kernel has read, as it does before a store through a mapping.
+    pub(super) read_holes: Pages,
+    /// Those at the last rename over another file, until the next sync.
+    pub(super) awaited: Pages,
 }
 
 impl FileLog {
