@@ -89,8 +89,12 @@ fn slow_test_an_error_excuses_no_start_after_its_heal() {
     // The second start misbehaves once it has stored a further write.
     let wait = "mkdir first || (s=$(cat appendonly*/*incr* | wc -c); \
                 until [ $(cat appendonly*/*incr* | wc -c) -gt $((s + 200)) ]; do sleep 0.02; done";
-    for act in ["kill -USR2 $$", "echo REDIS BUG REPORT START"] {
+    for (act, anomaly) in
+        [("kill -USR2 $$", "unasked exit"), ("echo REDIS BUG REPORT START", "fatal log line")]
+    {
         let system = after(&format!("{wait}; {act}) & :"));
-        run(&Tribunal::new(), &system, &full_disk(), "").exits(1).prints("no-crash ✗");
+        run(&Tribunal::new(), &system, &full_disk(), "--recovery-limit 2s")
+            .exits(1)
+            .prints(anomaly);
     }
 }
