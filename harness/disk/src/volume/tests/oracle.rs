@@ -55,7 +55,9 @@ impl Versions {
         let is_size = |it: &Vec<u8>| {
             it.len() == found.len() || it.len() > found.len() && found.len().is_multiple_of(4096)
         };
-        self.all.iter().any(is_size) && found.chunks(512).enumerate().all(is_allowed)
+        self.all.iter().any(is_size)
+            && self.all.iter().any(|it| it.len() <= found.len())
+            && found.chunks(512).enumerate().all(is_allowed)
     }
 }
 
