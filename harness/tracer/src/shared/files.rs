@@ -10,8 +10,7 @@ use crate::sys::{FileId, PAGE};
 const ENTRIES_MAX: u64 = 256;
 /// Size of an entry. A longer path loses its end.
 const ENTRY_BYTES: usize = 1024;
-const WRITERS_MAX: usize = 4;
-const HEAD_WORDS: usize = 7 + WRITERS_MAX;
+const HEAD_WORDS: usize = 6;
 
 /// Regular file outside the data directory that a node opened for writing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -23,9 +22,6 @@ pub struct FileElsewhere {
     pub is_synced: bool,
     /// Whether a later start found content in it, and read it, mapped it or opened it only to read.
     pub is_read_by_later_start: bool,
-    /// Whether that reader was a program that also writes the file. This tells a write-ahead log
-    /// from messages that `tail` or `grep` reads.
-    pub is_replayed: bool,
 }
 
 #[derive(Clone, Default, PartialEq)]
@@ -33,8 +29,6 @@ pub(crate) struct Entry {
     pub(crate) id: FileId,
     /// Number of the start of the node in which the content began.
     pub(crate) start: u64,
-    /// Hashes of the paths of the latest programs that opened it for writing.
-    pub(crate) writers: [u64; WRITERS_MAX],
     pub(crate) file: FileElsewhere,
 }
 
@@ -46,22 +40,20 @@ impl Entry {
             path: String::from_utf8_lossy(path).into_owned(),
             is_synced: word(4) != 0,
             is_read_by_later_start: word(5) != 0,
-            is_replayed: word(6) != 0,
         };
         Self {
             id: FileId { device: word(0), inode: word(1), birth: word(2) },
             start: word(3),
-            writers: std::array::from_fn(|it| word(7 + it)),
             file,
         }
     }
 
     /// Writes the entry. A failure only leaves the file unnamed.
     pub(crate) fn write(&self, shared: &File, index: usize) {
-        let Self { id, start, writers, file } = self;
+        let Self { id, start, file } = self;
         let (synced, read) = (file.is_synced.into(), file.is_read_by_later_start.into());
-        let head = [id.device, id.inode, id.birth, *start, synced, read, file.is_replayed.into()];
-        let head: Vec<_> = head.iter().chain(writers).map(|it| it.to_le_bytes()).collect();
+        let head = [id.device, id.inode, id.birth, *start, synced, read];
+        let head = head.map(u64::to_le_bytes);
         let mut bytes = [head.as_flattened(), file.path.as_bytes()].concat();
         bytes.resize(ENTRY_BYTES, 0);
         let _ = shared.write_all_at(&bytes, (PAGE + index * ENTRY_BYTES) as u64);
@@ -86,7 +78,6 @@ pub(crate) fn by_path(entries: Vec<Entry>) -> Vec<FileElsewhere> {
     let mut files = BTreeMap::new();
     for Entry { file, .. } in entries.into_iter().filter(|it| !it.file.path.is_empty()) {
         let merged = files.entry(file.path.clone()).or_insert_with(|| file.clone());
-        merged.is_replayed |= file.is_replayed;
         merged.is_synced |= file.is_synced;
         merged.is_read_by_later_start |= file.is_read_by_later_start;
     }

@@ -1,7 +1,6 @@
 //! Record of the files that a node writes outside its data directory.
 
 use std::fs;
-use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 
 use nix::errno::Errno;
 
@@ -32,27 +31,29 @@ pub(super) fn opened(tracee: &Tracee, page: &Page, data: u64, reads: &mut Reads)
     if known.is_none() || status.size == 0 {
         (entry.id, entry.start) = (status.id, start);
     }
-    let program = fs::read_link(format!("/proc/{}/exe", tracee.id)).ok();
-    let program = BuildHasherDefault::<DefaultHasher>::new().hash_one(program);
-    if access != libc::O_RDONLY && !entry.writers.contains(&program) {
-        entry.writers.rotate_right(1);
-        entry.writers[0] = program;
-    }
     if entry.start < start && access != libc::O_WRONLY && flags & libc::O_PATH == 0 {
-        // Many programs open files with `O_RDWR` and never read them. A replay comes before the
-        // first append, and whoever follows a log reads after it. Direct reads may make no event.
-        let appends = flags & libc::O_APPEND != 0;
+        // Many programs open files with `O_RDWR` and never read them.
+        // Direct reads may make no event.
         let is_watched = flags & (libc::O_ACCMODE | libc::O_DIRECT) == libc::O_RDWR
-            && reads.watch(&tracee.descriptor_path(fd), status.id, appends).is_some();
+            && reads.watch(&tracee.descriptor_path(fd), status.id).is_some();
         entry.file.is_read_by_later_start |= !is_watched;
-        entry.file.is_replayed |= !is_watched && entry.writers.contains(&program);
     }
     entry.file.is_synced |= flags & libc::O_DSYNC != 0;
     entry.file.path = path;
     if index.is_none_or(|it| entries[it] != entry) {
-        entry.write(&page.file, index.unwrap_or_else(|| page.add_file()));
+        entry.write(&page.file, index.unwrap_or_else(|| place_for_new(tracee, page, &entries)));
     }
     Some(())
+}
+
+/// Index for a new entry. In a full table it skips files that still exist, so that
+/// temporary files do not displace data. If all exist, it takes the oldest that may go.
+fn place_for_new(tracee: &Tracee, page: &Page, entries: &[Entry]) -> usize {
+    let is_taken = |index: &usize| {
+        entries.get(*index).is_some_and(|entry| status_at_path(tracee, entry).is_ok())
+    };
+    let mut places = std::iter::repeat_with(|| page.add_file()).take(entries.len() / 2);
+    places.find(|index| !is_taken(index)).unwrap_or_else(|| page.add_file())
 }
 
 /// Records a sync, if the node has opened that file for writing.
@@ -71,7 +72,7 @@ pub(super) fn synced(page: &Page, device: u64, inode: u64) {
 pub(super) fn read(page: &Page, id: FileId) {
     change(page, id, |entry| {
         if entry.start < page.start() {
-            (entry.file.is_read_by_later_start, entry.file.is_replayed) = (true, true);
+            entry.file.is_read_by_later_start = true;
         }
     });
 }

@@ -16,15 +16,11 @@ pub(super) struct Reads {
 }
 
 impl Reads {
-    /// Watches a file; with `ends_at_write`, only until it changes. `None` if that is not possible.
-    pub(super) fn watch(&mut self, path: &str, id: FileId, ends_at_write: bool) -> Option<()> {
-        if self.is_watched(id) && ends_at_write {
-            return Some(());
-        }
+    /// Watches a file. `None` if that is not possible.
+    pub(super) fn watch(&mut self, path: &str, id: FileId) -> Option<()> {
         self.events = self.events.take().or_else(|| sys::file_events().ok());
         let events = self.events.as_ref().filter(|_| self.watches.len() < WATCHES_MAX)?;
-        let end = if ends_at_write { libc::IN_MODIFY } else { 0 };
-        let number = sys::watch(events, path, libc::IN_ACCESS | libc::IN_ONESHOT | end).ok()?;
+        let number = sys::watch(events, path, libc::IN_ACCESS | libc::IN_ONESHOT).ok()?;
         self.watches.retain(|it| it.0 != number);
         self.watches.push((number, id));
         Some(())

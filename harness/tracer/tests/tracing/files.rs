@@ -58,19 +58,17 @@ fn the_first_and_the_latest_of_many_files_are_listed() {
 }
 
 #[test]
-fn a_file_is_replayed_if_its_writer_reads_old_content() {
+fn only_a_read_of_old_content_counts() {
     let Some(node) = Node::new(SYNCS) else { return };
     run_elsewhere(&node, "for name in emptied opened shown wal; do echo >$name; done");
     node.control.end_start();
     let emptied = "exec 3<>emptied; truncate -s0 emptied; echo >&3; read x <emptied";
     run_elsewhere(&node, &format!("touch wal; : <wal; : <>opened; grep -q '' shown; {emptied}"));
     assert_eq!(listed(&node), ["emptied", "opened", "shown+r", "wal+r"]);
-    let replayed = node.control.files_elsewhere().into_iter().map(|it| it.is_replayed);
-    assert!(replayed.eq([false, false, false, true]));
 }
 
 #[test]
-fn a_file_for_appending_is_replayed_before_a_write() {
+fn a_read_counts_also_after_an_append() {
     let Some(node) = Node::new(SYNCS) else { return };
     run_elsewhere(&node, "for name in 1 2 3; do echo >$name; done");
     node.control.end_start();
@@ -85,7 +83,7 @@ fn a_file_for_appending_is_replayed_before_a_write() {
     for (call, fd) in [(libc::SYS_write, log), (libc::SYS_pread64, log), (libc::SYS_read, wal)] {
         assert_eq!(process.ask(&format!("call {call} {fd} {memory} 1")), 1);
     }
-    until(|| listed(&node) == ["1", "2+r", "3+r"]);
+    until(|| listed(&node) == ["1+r", "2+r", "3+r"]);
 }
 
 #[test]
@@ -94,4 +92,12 @@ fn the_sync_of_a_removed_file_does_not_count() {
     let synced = "for name in linked moved probe; do echo >$name; sync $name; done";
     run_elsewhere(&node, &format!("{synced}; ln linked a; mv moved b; rm linked probe"));
     assert_eq!(listed(&node), ["linked+s", "moved+s", "probe"]);
+}
+
+#[test]
+fn removed_files_displace_no_data() {
+    let Some(node) = Node::new(SYNCS) else { return };
+    let many = |start| format!("for n in $(seq 140); do : >{start}$n; rm {start}$n; done");
+    run_elsewhere(&node, &format!("{}; echo >wal; {}", many("a"), many("b")));
+    assert!(listed(&node).contains(&"wal".into()));
 }

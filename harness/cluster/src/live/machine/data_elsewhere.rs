@@ -5,10 +5,11 @@ use tribunal_tracer::FileElsewhere;
 use super::LocalMachine;
 
 /// Last parts of the names of files that a program can make again.
-const DISPOSABLE_ENDINGS: [&str; 9] =
-    ["pid", "pidfile", "lock", "lck", "cache", "pyc", "so", "jsa", "class"];
-/// Folders of such files.
-const CACHE_FOLDERS: [&str; 3] = ["__pycache__", ".cache", "cache"];
+const DISPOSABLE_ENDINGS: [&str; 8] =
+    ["pid", "pidfile", "lock", "lck", "pyc", "so", "jsa", "class"];
+/// Folders that Python and the XDG specification reserve for such files. The word *cache* alone
+/// proves nothing, because a server may call its only copy so.
+const CACHE_FOLDERS: [&str; 2] = ["__pycache__", ".cache"];
 /// Start of the name of the folder with the counters of a JVM.
 const JVM_COUNTERS: &str = "hsperfdata_";
 /// Parts of the names of logs.
@@ -35,11 +36,12 @@ fn is_data(file: &FileElsewhere) -> bool {
     let is_numbered = words.first().is_some_and(|it| it.parse::<u128>().is_ok());
     if words.last().is_some_and(|it| DISPOSABLE_ENDINGS.contains(it)) {
         false
-    } else if is_cached || !is_numbered && words.iter().any(|it| LOG_WORDS.contains(it)) {
-        // Some loggers sync, and scripts read messages. A write-ahead log may lack its sync.
-        file.is_synced && file.is_read_by_later_start || file.is_replayed && !is_cached
+    } else if is_cached {
+        file.is_synced && file.is_read_by_later_start
     } else {
-        file.is_synced && !is_temporary || file.is_read_by_later_start
+        // Some loggers sync. But no name tells a log that is read again from a write-ahead log.
+        let is_log = !is_numbered && words.iter().any(|it| LOG_WORDS.contains(it));
+        file.is_read_by_later_start || file.is_synced && !is_temporary && !is_log
     }
 }
 
@@ -48,21 +50,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_replayed_log_is_data_without_a_sync() {
-        let file =
-            FileElsewhere { is_read_by_later_start: true, is_replayed: true, ..Default::default() };
-        assert!(is_data(&FileElsewhere { path: "/srv/wal.log".into(), ..file }));
-        assert!(!is_data(&FileElsewhere { path: "/srv/cache/fonts".into(), ..file }));
-    }
-
-    #[test]
-    fn logs_pid_files_and_caches_are_no_data() {
+    fn unread_logs_pid_files_and_caches_are_no_data() {
         for (path, is_synced, is_read_by_later_start, expected) in [
             ("/srv/db", false, true, true),
             ("/srv/db", true, false, true),
+            ("/srv/cache/db", false, true, true),
+            ("/srv/sessions.cache", false, true, true),
             ("/tmp/sort-1", true, false, false),
             ("/tmp/db", false, true, true),
-            ("/srv/server.log", false, true, false),
+            ("/srv/wal.log", false, true, true),
+            ("/srv/.cache/fonts", false, true, false),
             ("/srv/server.log.1", true, false, false),
             ("/srv/raft.log", true, true, true),
             ("/srv/000003.log", false, true, true),
@@ -72,12 +69,7 @@ mod tests {
             ("/tmp/hsperfdata_root/7", false, true, false),
             ("/home/me/.cache/store/nodes/n1/db", false, true, true),
         ] {
-            let file = FileElsewhere {
-                path: path.into(),
-                is_synced,
-                is_read_by_later_start,
-                is_replayed: false,
-            };
+            let file = FileElsewhere { path: path.into(), is_synced, is_read_by_later_start };
             assert_eq!(is_data(&file), expected, "{path}");
         }
     }
