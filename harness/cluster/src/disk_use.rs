@@ -8,6 +8,8 @@ use std::time::Instant;
 pub struct DiskUse {
     /// Whether the node changed anything in its data directory.
     pub has_written: bool,
+    /// Whether Tribunal flipped bits of its files or truncated one.
+    pub is_damaged: bool,
     /// Absolute paths of files outside that directory which the node treats as data.
     pub data_elsewhere: Vec<String>,
     /// Kinds of state that its power cuts left.

@@ -19,8 +19,7 @@ fn slow_test_a_cut_beside_the_data_is_no_evidence() {
     if !has_disks() {
         return;
     }
-    let system =
-        after("cat ../state ../a.pid ../a.log; echo 1 | tee -a ../state ../a.pid ../a.log");
+    let system = after("cat ../state ../a.pid; echo 1 | tee -a ../state ../a.pid ../a.log");
     let tribunal = Tribunal::new();
     run(&tribunal, &system, &cut(), "").exits(2).prints("nodes/n1/state").prints("not-data");
     tribunal.call(&["check", "latest"]).exits(2);
@@ -97,4 +96,20 @@ fn slow_test_an_error_excuses_no_start_after_its_heal() {
             .exits(1)
             .prints(anomaly);
     }
+}
+
+#[test]
+#[ignore = "slow; .ci/slow-tests runs it"]
+fn slow_test_a_check_is_not_blamed_for_our_own_disk() {
+    if !has_disks() {
+        return;
+    }
+    let check = "[[step]]\nname = 'scrub'\nwhen = 'check'\nviolation = 3\n\
+                 run = ['sh', '-c', 'exit 3', '{data}']\n";
+    let tribunal = Tribunal::new();
+    let system = REDIS.replace("\"--dir\"", "'--unixsocket', 's', '--dir'") + check;
+    run(&tribunal, &system, &cut(), "").exits(1).prints("failed check");
+    run(&tribunal, &format!("{system}outside = true"), &cut(), "").exits(2).prints("socket");
+    let rot = [("disk", json!({ "disk": { "bit-rot": { "bits": 500 } } }))];
+    run(&tribunal, &system, &rot, "").exits(2).prints("the damage");
 }

@@ -1,6 +1,7 @@
 //! Time limit, log and messages of the commands of a node.
 
 use std::net::SocketAddr;
+use std::os::unix::fs::FileTypeExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
@@ -35,6 +36,18 @@ impl CommandRunner {
     /// The command for this node.
     pub fn fill(&self, command: &CommandFn) -> NodeCommand {
         command(&self.context)
+    }
+
+    /// Whether the command runs outside and gets the data directory, which has a Unix socket at
+    /// its top or one level below.
+    pub(crate) fn may_use_socket_from_outside(&self, command: &NodeCommand) -> bool {
+        let data = &self.context.data;
+        let mut texts = command.args.iter().chain(command.env.iter().map(|(_, value)| value));
+        let list = |folder: PathBuf| std::fs::read_dir(folder).into_iter().flatten().flatten();
+        let mut entries = list(data.clone()).flat_map(|entry| list(entry.path()).chain([entry]));
+        command.outside.is_some()
+            && texts.any(|text| text.contains(&*data.to_string_lossy()))
+            && entries.any(|entry| entry.file_type().is_ok_and(|it| it.is_socket()))
     }
 
     /// Runs a command until it ends or its time is over. Dropping the future kills it.

@@ -32,7 +32,7 @@ pub struct Machine {
     pub(super) equipment: Equipment,
     pub(super) seed: Seed,
     place: Box<dyn MachinePlace>,
-    /// Crash states and the failed start; the place knows the rest.
+    /// Crash states, damage and the failed start; the place knows the rest.
     noted: Arc<Mutex<DiskUse>>,
 }
 
@@ -73,11 +73,13 @@ impl Machine {
 
     pub(super) fn order(&self, order: Order) -> BoxFuture<'static, Result<Answer, String>> {
         let is_cut = matches!(order, Order::Settle(true));
+        let is_damage = matches!(order, Order::Flip(_) | Order::Truncate);
         let (answer, noted) = (self.place.order(order), Arc::clone(&self.noted));
         Box::pin(async move {
             let answer = answer.await?;
+            let mut noted = noted.lock().unwrap_or_else(PoisonError::into_inner);
+            noted.is_damaged |= is_damage && !answer.lines.is_empty();
             if is_cut {
-                let mut noted = noted.lock().unwrap_or_else(PoisonError::into_inner);
                 noted.crash_states.insert(answer.crash_state.clone());
             }
             Ok(answer)

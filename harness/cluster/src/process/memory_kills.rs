@@ -39,7 +39,7 @@ impl MemoryKills {
         } else if has_risen(self.machine, now.machine) {
             "probably the kernel, because memory ran out (oom_kill in /proc/vmstat rose)"
         } else {
-            "a process outside the run sent it"
+            "the node itself or a process outside the run sent it"
         }
     }
 }

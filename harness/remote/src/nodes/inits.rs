@@ -118,7 +118,7 @@ impl InitParent for RemoteParent {
 
     fn attributed(&self, mut end: End) -> End {
         if end.is_killed && !*self.is_killed.borrow() {
-            end.words.push_str(": memory ran out there, or a process outside the run sent it");
+            end.words.push_str(": memory ran out there, or the node or another process sent it");
         }
         end
     }

@@ -132,14 +132,17 @@ impl NodeSupervisor {
                 return NodeOutcome::done(format!("{node} runs on the damaged data"));
             }
             DiskFault::BitRot { .. } => ("refused the damaged data".into(), NodeOutage::Killed),
-            _ if count == 0 => return NodeOutcome::unchanged(format!("{node} made no such call")),
+            _ if count == 0 => return NodeOutcome::unchanged(format!("it met no call of {node}")),
             DiskFault::Slow { .. } => {
                 return NodeOutcome::done(format!("{node}: {} delayed", quantity(count, "sync")));
             }
             _ => {
                 let is_of_sync = matches!(fault, DiskFault::SyncError { .. });
                 self.had_failed_sync |= is_of_sync;
-                let then = if self.current.is_some() { "went on" } else { "stopped" };
+                let then = match self.current {
+                    Some(_) => "went on".into(),
+                    None => format!("stopped{}", self.power.discarded),
+                };
                 let end = if is_of_sync { NodeOutage::PowerCut } else { NodeOutage::Killed };
                 (format!("got {} and {then}", quantity(count, "error")), end)
             }

@@ -114,7 +114,12 @@ impl NodeSupervisor {
                 return NodeOutcome::unsure(format!("{who} was not ready in time"));
             }
         };
+        let had_error = self.has_disk() && !self.machine().state().struck.is_empty();
         self.handle_event(IncarnationEvent::Ended(end)).await;
+        if had_error {
+            // The heal of that disk fault starts the whole node.
+            return NodeOutcome::done(format!("{who} started, and stopped at a disk error"));
+        }
         NodeOutcome::unsure(format!("the node ended before {who} was ready"))
     }
 }

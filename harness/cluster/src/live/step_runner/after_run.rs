@@ -60,7 +60,23 @@ impl SteppedCluster {
             return Ok(finding(step, Verdict::Unknown, "did not run, because the node is down"));
         }
         let (runner, command) = self.command_of(step);
-        judge(step, violation, &runner.run(command).await)
+        let found = judge(step, violation, &runner.run(command).await)?;
+        Ok(match self.excuse(step).filter(|_| found.verdict == Verdict::Invalid) {
+            Some(why) => Finding { details: found.details, ..finding(step, Verdict::Unknown, why) },
+            None => found,
+        })
+    }
+
+    /// Reason why Tribunal itself may have made this check fail.
+    fn excuse(&self, step: &Step) -> Option<&'static str> {
+        let disk = self.machines.get(step.node.slot())?.disk_use()?;
+        let (runner, command) = self.command_of(step);
+        if disk.is_damaged {
+            return Some("failed, but it may have found the damage that Tribunal did to the files");
+        }
+        runner.may_use_socket_from_outside(&command).then_some(
+            "failed, but from outside it cannot reach the socket in {data}; run it at the node",
+        )
     }
 }
 
