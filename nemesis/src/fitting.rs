@@ -37,9 +37,10 @@ impl NemesisInfo {
     /// attempts go to one node after the other.
     pub fn again(&self, fault: &PlannedFault, attempt: u32) -> PlannedFault {
         use FaultTemplate::*;
-        let is_free =
-            matches!(self.template, Partition | Kill(None) | Pause(None) | ClientCut | LoseReply)
-                || fault.targets == Targets::One;
+        let is_free = matches!(
+            self.template,
+            Partition | Kill(None) | Pause(None) | Power(None) | ClientCut | LoseReply
+        ) || fault.targets == Targets::One;
         if is_free { self.aimed(fault, Targets::Turn(attempt)) } else { fault.clone() }
     }
 

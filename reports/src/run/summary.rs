@@ -117,6 +117,7 @@ impl Summary {
             RunStatus::Valid => summary.describe_valid(trial, faults),
         }
         summary.add_exercised(trial);
+        summary.add_reach_of_cuts(trial, record);
         summary.add_measurements(trial);
         summary.add_not_judged(trial);
         summary.add_expected_violations(trial);
@@ -235,6 +236,22 @@ impl Summary {
         let row = trial.health_row(GateKind::Exercised);
         if let (Some(row), RunStatus::Valid | RunStatus::Unknown) = (row, self.run_status) {
             self.paragraph.push(format!("Exercised: {}.", clean(&row.figure, SENTENCE_MAX)));
+        }
+    }
+
+    /// Warns that a pass under cuts of minorities says little about syncs.
+    fn add_reach_of_cuts(&mut self, trial: &Trial, record: &Record) {
+        let topology = record.test().topology(trial.plan.nodes);
+        let installed = record.faults.iter().filter(|it| it.is_installed());
+        let cuts = installed.filter(|it| it.planned.family == FaultFamily::Power);
+        let cuts: Vec<_> = cuts.flat_map(|it| &it.resolved).collect();
+        let is_wide =
+            |nodes| topology.quorums().iter().any(|it| it.votes && it.has_quorum_in(nodes));
+        let is_narrow = !cuts.is_empty() && !cuts.iter().any(|it| is_wide(&it.nodes));
+        if is_narrow && self.run_status == RunStatus::Valid && trial.plan.cluster != "sim" {
+            let text = "No power cut took a majority, so other copies can hide a missing sync; \
+                        --nemesis power:all tests that.";
+            self.paragraph.push(text.into());
         }
     }
 

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use glob::Pattern;
 use tribunal_cluster::DiskUse;
 use tribunal_history::FaultFamily::{Disk, DiskLoss, Power};
-use tribunal_history::{Check, GateKind, NodeId, Record};
+use tribunal_history::{Check, FaultRecord, GateKind, NodeId, Record};
 
 /// Largest number of files that the gate names.
 const FILES_MAX: usize = 5;
@@ -15,6 +16,7 @@ const MOVE_DATA: &str = "keep the data under {data}, because power cuts and disk
                          there; list files that are no data in `not-data` of system.toml";
 const WRITE_DATA: &str = "keep the data under {data}; if the system stores nothing, leave power \
                           and disk out of --nemesis and of its [[claim]]";
+const AIM_AT_DATA: &str = "leave out --time-limit, or name that group, as in --nemesis power:GROUP";
 
 /// Failed gate if a node that got such a fault keeps its data elsewhere, or has none. `disks` has
 /// the nodes in order, `not_data` the user's patterns, and `run` is the run's absolute folder.
@@ -24,10 +26,7 @@ pub(crate) fn data_gate(
     not_data: &[String],
     run: &Path,
 ) -> Option<Check> {
-    // Faults without an effect count too, because this gate tells why they had none.
-    let faults = record.faults.iter().filter(|fault| {
-        fault.is_installed() && matches!(fault.planned.family, Power | Disk | DiskLoss)
-    });
+    let faults = storage_faults(record);
     let struck = faults.flat_map(|it| &it.resolved).flat_map(|it| it.nodes.iter().copied());
     let struck: BTreeSet<NodeId> = struck.filter(|node| node.slot() < disks.len()).collect();
     let mut files = Vec::new();
@@ -55,6 +54,27 @@ pub(crate) fn data_gate(
     Some(GateKind::DataReached.check(false, figure, WRITE_DATA))
 }
 
+/// Failed gate if drawn faults met only nodes without data, although they could choose others.
+pub(crate) fn spared_data_gate(record: &Record, disks: &[DiskUse]) -> Option<Check> {
+    let test = record.test();
+    let has_data = |node: &NodeId| disks.get(node.slot()).is_some_and(|it| it.has_written);
+    let is_free =
+        |it: &FaultRecord| test.faults.get(&it.planned.id).is_none_or(|aim| aim.group.is_none());
+    let mut struck = storage_faults(record).flat_map(|it| &it.resolved).flat_map(|it| &it.nodes);
+    if !storage_faults(record).any(is_free) || struck.any(has_data) {
+        return None;
+    }
+    let name = &test.groups.iter().find(|it| it.harmed && it.nodes.iter().any(has_data))?.name;
+    let figure = format!("no fault met the group {name}, which has the data");
+    Some(GateKind::DataMet.check(false, figure, AIM_AT_DATA))
+}
+
+/// Power cuts and disk faults, also without an effect, because these gates tell why they had none.
+fn storage_faults(record: &Record) -> impl Iterator<Item = &FaultRecord> {
+    let installed = record.faults.iter().filter(|fault| fault.is_installed());
+    installed.filter(|fault| matches!(fault.planned.family, Power | Disk | DiskLoss))
+}
+
 /// The path, or a pattern for the end of a long one, so that it can be copied into `not-data`.
 fn end_of(path: &Path) -> String {
     let text = path.to_string_lossy();
@@ -67,9 +87,9 @@ fn end_of(path: &Path) -> String {
 /// Whether a pattern matches the path, or its end from a `/` on. `*` stands for any text.
 fn is_named(path: &str, pattern: &str) -> bool {
     let pattern = if pattern.starts_with('/') { pattern.into() } else { format!("*/{pattern}") };
-    let mut parts = pattern.split('*');
-    let Some(rest) = parts.next().and_then(|first| path.strip_prefix(first)) else { return false };
-    let Some(last) = parts.next_back() else { return rest.is_empty() };
-    let rest = parts.try_fold(rest, |rest, part| Some(rest.split_once(part)?.1));
-    rest.is_some_and(|rest| rest.ends_with(last))
+    // Other signs of glob are text here, and so a path from the report matches itself.
+    let parts: Vec<String> = pattern.split('*').map(Pattern::escape).collect();
+    let mut signs: Vec<char> = parts.join("*").chars().collect();
+    signs.dedup_by(|next, last| (*last, *next) == ('*', '*'));
+    Pattern::new(&String::from_iter(signs)).is_ok_and(|it| it.matches(path))
 }

@@ -10,8 +10,13 @@ use tribunal_history::{
 
 use super::evidence::{PROGRESS, RECOVERY};
 
-/// The first failed start for which the run has no other cause than the node's own files. `disks`
-/// has the nodes in order, and the run began at `origin`.
+const REFUSED: &str =
+    "does not run on its own files, although its disk only reported errors and is sound again";
+const UNDECIDED: &str = "stayed down after disk errors, but another fault or a missing peer may \
+                         be the cause (run the disk fault alone to decide)";
+
+/// The first failed start on undamaged files. It is *unknown* if the run has another possible
+/// cause. `disks` has the nodes in order, and the run began at `origin`.
 pub(crate) fn failed_start(record: &Record, disks: &[DiskUse], origin: Instant) -> Option<Finding> {
     let time = |at: Instant| Nanos::from(at.saturating_duration_since(origin));
     let starts = NodeId::all(disks.len() as u16).map(|it| (it, &disks[it.slot()].failed_start));
@@ -23,17 +28,21 @@ pub(crate) fn failed_start(record: &Record, disks: &[DiskUse], origin: Instant) 
             && !peers.any(|(peer, _)| is_down(record, *peer, span.0))
     };
     let failed = starts.iter().filter_map(|(node, start)| Some((*node, start.as_ref()?)));
-    let (node, start) = failed.filter(is_unexplained).min_by_key(|(_, start)| start.ended)?;
+    let failed = failed.filter(|(node, start)| {
+        let mut earlier = record.faults.iter().filter(|it| has_begun(it, time(start.ended)));
+        !earlier.any(|fault| fault.damages_files_of(*node))
+    });
+    let (node, start) = failed.min_by_key(|it| (!is_unexplained(it), it.1.ended))?;
+    let (verdict, anomaly, text) = match is_unexplained(&(node, start)) {
+        true => (Verdict::Invalid, PROGRESS, REFUSED),
+        false => (Verdict::Unknown, "", UNDECIDED),
+    };
     Some(Finding {
         checker: RECOVERY.to_owned(),
-        verdict: Verdict::Invalid,
-        anomaly: PROGRESS.to_owned(),
+        verdict,
+        anomaly: anomaly.to_owned(),
         subject: node.to_string(),
-        summary: format!(
-            "{node} does not run on its own files, although its disk only reported errors and is \
-             sound again: {}",
-            start.status
-        ),
+        summary: format!("{node} {text}: {}", start.status),
         details: start.last_lines.lines().map(str::to_owned).collect(),
         at: Some(time(start.ended)),
         misfit: None,
@@ -42,15 +51,17 @@ pub(crate) fn failed_start(record: &Record, disks: &[DiskUse], origin: Instant) 
     })
 }
 
-/// Whether the fault damaged the node's files before this start, or was in force during it.
+/// Whether the fault was in force during this start.
 fn may_explain(fault: &FaultRecord, node: NodeId, (began, ended): (Nanos, Nanos)) -> bool {
     // The heal of such a fault includes the start, and the cluster knows that no call failed.
     let starts_node = matches!(fault.planned.family, Kill | Power | Disk)
         && fault.resolved.as_ref().is_some_and(|it| it.nodes.contains(&node));
     let is_in_force = !starts_node && fault.healed.is_none_or(|healed| healed >= began);
-    fault.installed.is_some()
-        && fault.begun.is_some_and(|begun| begun <= ended)
-        && (is_in_force || fault.damages_files_of(node))
+    has_begun(fault, ended) && is_in_force
+}
+
+fn has_begun(fault: &FaultRecord, by: Nanos) -> bool {
+    fault.installed.is_some() && fault.begun.is_some_and(|begun| begun <= by)
 }
 
 /// Whether a node was down at this time. Some servers give up if they reach no peer.

@@ -7,7 +7,7 @@ use tribunal_cluster::DiskUse;
 
 use super::RunOutput;
 use super::masking::Masking;
-use crate::judge::{data_gate, failed_start};
+use crate::judge::{data_gate, failed_start, spared_data_gate};
 use crate::run::Fitting;
 
 impl RunOutput {
@@ -25,6 +25,9 @@ impl RunOutput {
             gate.figure = masking.text(&gate.figure);
             // First, because it also explains faults that had no effect.
             self.summary.gates.insert(0, gate);
+        }
+        if !fitting.nemeses.is_empty() {
+            self.summary.gates.extend(spared_data_gate(&self.record, &disks));
         }
         if let Some(mut finding) = failed_start(&self.record, &disks, origin) {
             let texts = finding.details.iter_mut().chain([&mut finding.summary]);

@@ -30,6 +30,8 @@ pub(super) struct CopyReads {
     readers: BTreeMap<NodeId, Reader>,
     round_at: Nanos,
     pause: Nanos,
+    /// Whether one node reads at a time. Without a leader, reads of one key can abort each other.
+    takes_turns: bool,
 }
 
 /// Progress of one node.
@@ -73,6 +75,7 @@ impl CopyReads {
         };
         self.reads =
             (0..self.reads.len()).filter(is_open).map(|at| self.reads[at].clone()).collect();
+        self.takes_turns = self.readers.values().any(|reader| reader.answers.contains(&None));
         self.readers.values_mut().for_each(|reader| reader.answers.clear());
         (self.round_at, self.pause) = (now + self.pause, self.pause.times(2).min(PAUSE_MAX));
     }
@@ -100,10 +103,13 @@ impl Run {
         if now < copies.round_at {
             return Some(copies.round_at);
         }
+        let mut is_busy = copies.readers.values().any(|reader| reader.thread.is_some());
         for (node, reader) in copies.readers.iter_mut().filter(|(_, it)| it.thread.is_none()) {
             if let Some(read) = copies.reads.get(reader.answers.len())
+                && !(is_busy && copies.takes_turns)
                 && let Some(thread) = self.threads.free_on(*node)
             {
+                is_busy = true;
                 reader.thread = Some(thread);
                 self.threads.invoke(now, thread, read.clone(), out);
             }
@@ -121,6 +127,13 @@ impl Run {
         reads.sort_by_key(|read| self.generator.awaits_write(read));
         reads.drain(..reads.len().saturating_sub(KEYS_MAX));
         let readers = self.phases.recovered.keys().map(|node| (*node, Reader::default())).collect();
-        Some(CopyReads { object: self.object, reads, readers, round_at: now, pause: PAUSE_MIN })
+        Some(CopyReads {
+            object: self.object,
+            reads,
+            readers,
+            round_at: now,
+            pause: PAUSE_MIN,
+            takes_turns: false,
+        })
     }
 }

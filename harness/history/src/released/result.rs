@@ -15,7 +15,7 @@ const SHRINK_SETTINGS: [&str; 5] = ["shrunk by", "shrunk from", "shrunk faults",
 
 impl GateKind {
     /// Kinds whose names have no variable part.
-    const FIXED: [GateKind; 18] = [
+    const FIXED: [GateKind; 19] = [
         GateKind::Successes,
         GateKind::Failover,
         GateKind::Healed,
@@ -34,6 +34,7 @@ impl GateKind {
         GateKind::FitsInMemory,
         GateKind::Exercised,
         GateKind::DataReached,
+        GateKind::DataMet,
     ];
 
     /// Kind of a stored gate with this name.
@@ -72,6 +73,7 @@ impl GateKind {
             GateKind::JudgedInParts => [Check::DROPPED, ""],
             GateKind::FitsInMemory => [Check::FITS_IN_MEMORY, ""],
             GateKind::Exercised => [Check::EXERCISED, ""],
+            GateKind::DataMet => ["a fault met a node with data", ""],
             GateKind::DataReached => ["faults reach the data", ""],
             GateKind::Threshold(limit) => [THRESHOLD, limit],
             GateKind::Other(name) => [name, ""],

@@ -51,6 +51,8 @@ pub enum GateKind {
     Other(String),
     /// The nodes that got power cuts or disk faults keep their data where these act.
     DataReached,
+    /// Drawn power cuts and disk faults met a group that has data.
+    DataMet,
 }
 
 impl GateKind {

@@ -1,6 +1,8 @@
 //! More faults and more load, while a gate lacks its evidence.
 
-use tribunal_history::{At, FaultFamily, Group, Nanos, PlannedFault};
+use tribunal_history::{
+    At, DiskFault, FaultFamily, Group, Nanos, NodeId, PlannedFault, PlannedKind, Targets,
+};
 
 use super::STEP;
 use crate::run::Run;
@@ -79,10 +81,38 @@ impl Run {
             }
             return Some((index, fault));
         }
+        if let Some(node) = self.of_spared_group(family) {
+            let freely = |(index, fault): (usize, &PlannedFault)| {
+                let fault = live.fitting.nemeses[index].again(fault, 0);
+                // All damage of a run goes to one node.
+                let is_free = matches!(fault.targets, Targets::Turn(_))
+                    && !matches!(fault.kind, PlannedKind::Disk(DiskFault::BitRot { .. }))
+                    && self.faults.entries[index].aim.group.is_none();
+                let targets = Targets::Nodes(vec![node]);
+                is_free.then_some((index, PlannedFault { targets, ..fault }))
+            };
+            if let Some(wanted) = usable.clone().find_map(freely) {
+                return Some(wanted);
+            }
+        }
         let lacks_failover = self.failover_gate(live).is_some_and(|it| it.passed == Some(false));
         let can_help = !live.pacer.gave_up_failover && !live.fitting.has_fixed_lengths;
         let aimed = |(index, _)| Some((index, self.against_leader(live, index)?));
         if lacks_failover && can_help { usable.find_map(aimed) } else { None }
+    }
+
+    /// Node of a group that no power cut or disk fault of this family has met. That group may be
+    /// the only one with data.
+    fn of_spared_group(&self, family: FaultFamily) -> Option<NodeId> {
+        let groups = self.topology().groups();
+        if groups.len() < 2 || !matches!(family, FaultFamily::Power | FaultFamily::Disk) {
+            return None;
+        }
+        let faults = self.faults.entries.iter().map(|entry| &entry.record);
+        let faults = faults.filter(|it| it.planned.family == family && it.is_installed());
+        let struck: Vec<_> = faults.flat_map(|it| &it.resolved).flat_map(|it| &it.nodes).collect();
+        let is_spared = |group: &&Group| !group.nodes.iter().any(|it| struck.contains(&it));
+        groups.iter().filter(|it| it.harmed).find(is_spared)?.nodes.first().copied()
     }
 
     /// The fault at this position, aimed at the leader; `None` unless the cluster has a leader

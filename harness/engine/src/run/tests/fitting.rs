@@ -265,3 +265,17 @@ fn a_fault_too_early_for_a_failover_is_tried_again() {
     let ended = run(Model { misses_first_failover: true, ..slow() }, drawn("pause", 1, None));
     assert!(ended.failovers > 0 && ended.failed.is_empty(), "{ended:#?}");
 }
+
+#[test]
+fn power_cuts_meet_every_group() {
+    for seed in 0..4 {
+        let (mut plan, mut fitting) = drawn("power", seed, None);
+        plan.schedule.faults.truncate(1);
+        fitting.nemeses.truncate(1);
+        fitting.test.groups =
+            NodeId::all(3).map(|node| Group::new(&format!("of-{node}"), vec![node])).collect();
+        let faults = run(Model { hides_roles: true, ..Model::default() }, (plan, fitting)).faults;
+        let struck: Vec<_> = faults.iter().flat_map(|it| &it.resolved).collect();
+        assert!(NodeId::all(3).all(|node| struck.iter().any(|it| it.nodes.contains(&node))));
+    }
+}
