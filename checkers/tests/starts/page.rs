@@ -6,7 +6,7 @@ use tribunal_checkers::CHECKERS;
 
 #[test]
 fn the_documentation_lists_every_setting() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/checkers/models.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs/design/model-rules.md");
     let page = std::fs::read_to_string(page).unwrap();
     let rows: Vec<Vec<&str>> = page
         .lines()
