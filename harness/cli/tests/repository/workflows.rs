@@ -289,12 +289,38 @@ fn the_script_refuses_unknown_flags_and_values() {
 
 #[test]
 fn a_tag_of_another_version_is_not_released() {
-    for step in ["build", "publish"] {
+    for step in ["build", "try", "book", "publish"] {
         let output =
             Command::new(root().join("scripts/release/run")).args([step, "v0.0.0"]).output();
         let output = output.expect("it starts");
         let error = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(64), "{error}");
         assert!(error.contains(concat!("has version ", env!("CARGO_PKG_VERSION"))), "{error}");
+    }
+}
+
+#[test]
+fn a_program_that_needs_a_newer_glibc_or_another_library_is_not_released() {
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    let platform = |library: &str, version: &str| {
+        // Links a program against a stub of the library, whose only function has that version.
+        let script = r#"echo "$2 { recent; };" >versions && echo 'void recent(void) {}' >stub.c &&
+            cc -nostdlib -shared stub.c -o stub.so "-Wl,-soname,$1,--version-script,versions" &&
+            echo 'void recent(void); void _start(void) { recent(); }' >main.c &&
+            cc -nostdlib main.c stub.so -o program && "$0" program 2.35"#;
+        let mut shell = Command::new("sh");
+        shell.args(["-c", script]).arg(root().join("scripts/release/platform"));
+        shell.args([library, version]).current_dir(folder.path()).output().expect("it starts")
+    };
+    for (library, version, code, expected) in [
+        ("libm.so.6", "GLIBC_2.35", 0, "manylinux_2_35_"),
+        ("libm.so.6", "GLIBC_2.4", 0, "manylinux_2_17_"),
+        ("libm.so.6", "GLIBC_2.36", 64, "needs glibc 2.36 (for recent)"),
+        ("libm.so.6", "GLIBC_ABI_DT_RELR", 64, "needs GLIBC_ABI_DT_RELR"),
+        ("libssl.so.3", "OPENSSL_3.0.0", 64, "needs libssl.so.3"),
+    ] {
+        let output = platform(library, version);
+        let printed = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
+        assert!(output.status.code() == Some(code) && printed.contains(expected), "{printed}");
     }
 }
