@@ -1,0 +1,98 @@
+#!/usr/bin/env python3
+"""Measures one release build on an idle machine, and writes docs/figures.md.
+
+It takes about ten minutes on two cores, and needs etcd, Redis, user namespaces and FUSE.
+"""
+
+import argparse
+import os
+import platform
+import re
+import shutil
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+import checking
+import running
+from bench import ROOT, Bench
+
+SECTIONS = [
+    running.first_runs,
+    checking.linearizability,
+    checking.files,
+    checking.transactions,
+    running.simulator,
+    running.model_checking,
+    running.planted_bugs,
+    running.live_clusters,
+]
+# Share of the processors that other work may use between two sections.
+BUSY_MAX = 0.1
+
+
+def busy_share() -> float:
+    """Share of all processors that is in use during the next second."""
+
+    def ticks() -> tuple[int, int]:
+        counts = [int(it) for it in Path("/proc/stat").read_text().split()[1:9]]
+        return sum(counts), counts[3] + counts[4]
+
+    before = ticks()
+    time.sleep(1)
+    total, idle = (now - then for now, then in zip(ticks(), before, strict=True))
+    return 1 - idle / total
+
+
+def require_idle() -> None:
+    # The kernel may still be writing the files of the last section.
+    if all(busy_share() > BUSY_MAX for _ in range(20)):
+        sys.exit("error: the machine is busy; end other work, or try a section with --only")
+
+
+def head(bench: Bench) -> str:
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    cores = f"{len(os.sched_getaffinity(0))} cores ({model[1] if model else platform.machine()})"
+    return f"""# Figures
+
+This page is generated from the program. One script measured all of it, with one release build of
+{bench.call("--version").output.strip()}, on an idle machine with {cores} and
+Linux {platform.release().split("-")[0]}. To measure on your machine, run this in a clone:
+
+```sh
+cargo build --release --locked
+scripts/measure/figures/main.py target/release/tribunal --seed {bench.seed}
+```
+
+A range gives the lowest and the highest of three measurements. Where a command has `SEED`, these
+used the seeds {bench.seed} to {bench.seeds[-1]}. [Findings](findings.md) lists bugs of real
+systems, and [Evidence](design/evidence.md) says how the verdicts are tested.
+"""
+
+
+def main() -> None:
+    names = {section.__name__: section for section in SECTIONS}
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("program", type=Path, help="a release build of tribunal")
+    parser.add_argument("--seed", type=int, required=True, help="a seed that nothing was tuned on")
+    parser.add_argument("--only", choices=names, help="print one section, also on a busy machine")
+    args = parser.parse_args()
+    for program in [str(args.program.absolute())] + ([] if args.only else ["etcd", "redis-server"]):
+        if not shutil.which(program):
+            parser.error(f"{program} is no program; build or install it")
+    with tempfile.TemporaryDirectory() as folder:
+        bench = Bench(args.program.absolute(), Path(folder), args.seed)
+        if args.only:
+            return print(names[args.only](bench))
+        parts = [head(bench)]
+        for section in SECTIONS:
+            require_idle()
+            parts.append(section(bench))
+            print(parts[-1], flush=True)
+        require_idle()
+    (ROOT / "docs/figures.md").write_text("\n".join(parts))
+
+
+if __name__ == "__main__":
+    main()
